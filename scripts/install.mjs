@@ -35,7 +35,7 @@ export const forAll = {
   installed: [
     ...forChange.installed,
     ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools mon openssh-server sudo
-      dbus-daemon postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
+      dbus-daemon dnsmasq-base postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
       keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common`),
   ],
   unpacked: [

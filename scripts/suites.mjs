@@ -94,13 +94,14 @@ export const suites = {
   long: { about: 'the other tests with real daemons', needs: 'root', projects: ['long', 'long-npm'] },
   'short-times': {
     about:
-      'the long forms of the suite long: the exact lease, poor ping nodes, pauses without heartbeats, HAProxy, the short turn, files of releases, other products',
+      'the long forms of the suite long: the exact lease, poor ping nodes, network managers, pauses without heartbeats, HAProxy, the short turn, files of releases, other products',
     needs: 'root',
     projects: ['long'],
     files: [
       'node-exact-lease',
       'node-lease-changes',
       'node-poor-ping',
+      'node-network-managers',
       'node-unheard',
       'recipe-haproxy',
       'node-fence-turn',

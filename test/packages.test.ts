@@ -11,7 +11,7 @@ test.each([
 )
 
 test.each([
-  ['iputils-arping', 'iputils'],
+  ['iputils-ping', 'iputils'],
   ['iproute2', 'iproute'],
   ['nfs-common', 'nfs-utils'],
   ['rsync', 'rsync'],

@@ -104,7 +104,7 @@ describe('the search', () => {
         'bin/last-resort',
         'bin/watchdog',
         'etc-examples/nagios-workers/check-job',
-        'src/agents/address/announcer.ts frameSender',
+        'bin/probe',
         'src/remote/askpass.ts program',
         'src/tools/migrate/helperClient.ts exchange',
         'src/tools/setup/probes.ts exchange',

@@ -5,13 +5,14 @@ import { leaseMs } from '../common/lease.ts'
 import { type Clock, monotonicClock } from '../system/clock.ts'
 import { keepUnsaved, textFiles } from '../system/durableFiles.ts'
 import { keepLogsShort } from '../system/logs.ts'
-import { longLived, realChild, type SpawnChild } from '../system/longLived.ts'
+import { type LongLived, longLived, realChild, type SpawnChild } from '../system/longLived.ts'
 import { oneAtATime } from '../system/oneAtATime.ts'
 import { readIfThere } from '../system/optionalFiles.ts'
-import { filesHere } from '../system/program.ts'
+import { filesHere, ownProgram } from '../system/program.ts'
 import { runner } from '../system/runner.ts'
-import { announcer, frameSender } from './address/announcer.ts'
+import { announcer } from './address/announcer.ts'
 import { openGate } from './address/gate.ts'
+import { withPresentNames } from './address/ipBatch.ts'
 import { isAboutInterface } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
@@ -55,10 +56,7 @@ export function createHost(options: HostOptions): Host & { close(): void } {
   const clock = options.clock ?? monotonicClock
   const logDir = join(options.runDir, 'agents')
   const run = runner(logDir, clock)
-  const addresses = createKeeper(options, clock, (address, device) => {
-    const args = ['-q', '-U', '-c', '1', '-I', device, address]
-    void run({ resource: address, action: 'announce', file: 'arping', args, timeoutMs: 5_000 })
-  })
+  const addresses = createKeeper(options, clock)
   const stopTruncating = keepLogsShort(logDir, clock)
   const note = (text: string): void => options.report({ type: 'note', text })
   const tools = toolBox()
@@ -126,7 +124,7 @@ function createLease(options: HostOptions, clock: Clock): Lease | undefined {
   })
 }
 
-function createKeeper(options: HostOptions, clock: Clock, arping: (address: string, device: string) => void) {
+function createKeeper(options: HostOptions, clock: Clock) {
   const {
     leaseSeconds,
     report,
@@ -136,10 +134,25 @@ function createKeeper(options: HostOptions, clock: Clock, arping: (address: stri
     spawnChild = realChild,
   } = options
   const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 900, spawnChild })
-  const sender = longLived({ file: 'perl', args: ['-e', frameSender], clock, spawnChild })
+  const sender = longLived({ file: 'perl', args: [ownProgram('probe'), 'announce'], clock, spawnChild })
   // Start `ip` and the Perl program now, so that a take-over does not have to wait for their start.
   ip.wake()
   sender.wake()
+  const monitor: LongLived = longLived({
+    file: 'ip',
+    args: ['-o', 'monitor', 'address', 'link', 'route'],
+    clock,
+    spawnChild,
+    always: true,
+    onLine(line) {
+      keeper.monitorLine(line)
+      if (isAboutInterface(line)) onMonitor?.(line)
+    },
+    onEnd(why) {
+      keeper.monitorEnded(why)
+      onMonitor?.(undefined)
+    },
+  })
   const keeper = addressKeeper({
     clock,
     leaseSeconds,
@@ -149,27 +162,12 @@ function createKeeper(options: HostOptions, clock: Clock, arping: (address: stri
     timeouts: defaultTimeouts,
     isManaged: link => isManaged(readIfThere, link),
     onHandicap,
-    ip,
-    monitor: longLived({
-      file: 'ip',
-      args: ['-o', 'monitor', 'address', 'link', 'route'],
-      clock,
-      spawnChild,
-      always: true,
-      onLine(line) {
-        keeper.monitorLine(line)
-        if (isAboutInterface(line)) onMonitor?.(line)
-      },
-      onEnd(why) {
-        keeper.monitorEnded(why)
-        onMonitor?.(undefined)
-      },
-    }),
+    ip: withPresentNames(ip, monitor.replace),
+    monitor,
     announcer: locate =>
       announcer({
         clock,
         sender,
-        arping,
         note: text => report({ type: 'note', text }),
         locate(key) {
           const shown = locate(key)

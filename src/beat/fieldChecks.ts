@@ -113,6 +113,13 @@ const isClaim = hasFields<Claim>({
   recalls: isMissingOr(isBoolean),
   noHeir: isMissingOr(isBoolean),
   frozen: isMissingOr(isBoolean),
+  confirmed: isMissingOr(isBoolean),
+  neverAnswered: isMissingOr(isBoolean),
+  acknowledged: isMissingOr(isBoolean),
+  stranger: isMissingOr(isBoolean),
+  repairs: isMissingOr(isBoolean),
+  looseFilter: isMissingOr(isBoolean),
+  strictFilter: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

@@ -30,6 +30,8 @@ export interface Interface {
   readonly device: string
   /** Its alternative names, such as `enp0s3` for `eth0`. */
   readonly altNames?: readonly string[]
+  /** The bridge or bond whose port it is. That one gets all its packets, so a port can carry no address. */
+  readonly portOf?: string
   readonly index: number
   readonly mac: string | undefined
   readonly up: boolean
@@ -72,6 +74,9 @@ export interface WrittenAddress {
 
 /** True for a service address. It can leave the host at any time, so its subnet does not show where other addresses belong. */
 export type IsService = (address: string) => boolean
+
+export const portText = ({ device, portOf }: Interface): string =>
+  `${device} is a port of ${portOf}, and so can carry no address; in haresources, write ${portOf} or no interface`
 
 /** The interface with this name, alternative name or label (`eth0:1`). */
 export function interfaceNamed(name: string, interfaces: Iterable<Interface>): Interface | undefined {
@@ -260,6 +265,7 @@ interface RawLink {
   readonly ifname?: string
   readonly altnames?: readonly string[]
   readonly ifindex?: number
+  readonly master?: string
   readonly flags?: readonly string[]
   readonly link_type?: string
   readonly address?: string
@@ -310,7 +316,19 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
         const shown = { device, index, mac, up, carrier, family, address, prefix, validSeconds, own: isOwn(one, found) }
         return isMarked(one) ? { ...shown, marked: true as const } : shown
       })
-      return { device, ...(link.altnames && { altNames: link.altnames }), index, mac, up, carrier, addresses }
+      // A VRF is a master too, but has no broadcasts.
+      const portOf =
+        link.master && entries.find(one => one.ifname === link.master && one.flags?.includes('BROADCAST'))?.ifname
+      return {
+        device,
+        ...(link.altnames && { altNames: link.altnames }),
+        ...(portOf && { portOf }),
+        index,
+        mac,
+        up,
+        carrier,
+        addresses,
+      }
     })
 }
 

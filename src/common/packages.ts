@@ -18,7 +18,6 @@ export const installerOf = (exists: (path: string) => boolean): Installer =>
 const inRhel: Table<string> = {
   'glusterfs-client': 'glusterfs-fuse',
   iproute2: 'iproute',
-  'iputils-arping': 'iputils',
   'iputils-ping': 'iputils',
   mount: 'util-linux',
   'nfs-common': 'nfs-utils',

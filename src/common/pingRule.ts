@@ -16,7 +16,7 @@ export function pingLimitMs(timing: Timing): number {
 export const warntimeForPingGap = (gapMs: number): number => 1.5 * gapMs
 export const suitsPingGap = (timing: Timing, gapMs: number): boolean => pingLimitMs(timing) >= warntimeForPingGap(gapMs)
 
-/** The interval of the program `ping`: a keepalive, but at least the 200 ms that it allows to all users. */
+/** The interval of the steady pings: a keepalive, but at most five a second, because routers limit their echoes. */
 export const pingEveryMs = (keepaliveMs: number): number => Math.max(keepaliveMs, 200)
 
 /** How soon a probe is repeated whose answer is overdue. */

@@ -153,6 +153,24 @@ export type Halts = number
 export const claimStates = ['stopped', 'starting', 'running', 'stopping', 'unknown', 'blocked', 'stuck'] as const
 export type ClaimState = (typeof claimStates)[number]
 
+/** What a node has found out about the addresses of a group. No decision depends on these flags; `tandem status` shows them. */
+export const addressFlags = [
+  /** All addresses that this node can ask answer it now. */
+  'confirmed',
+  /** One of them should answer it, and never has on the present owner. */
+  'neverAnswered',
+  /** An operator has said here that this is meant so. */
+  'acknowledged',
+  /** The group runs here, and another host answers for one of its addresses too. */
+  'stranger',
+  /** Another program keeps changing one of them here, and Tandem keeps repairing that. */
+  'repairs',
+  /** The default route leaves by another interface than that of an address, and `rp_filter` allows that, or forbids it. */
+  'looseFilter',
+  'strictFilter',
+] as const
+export type AddressFlag = (typeof addressFlags)[number]
+
 /** Flags of a group on a node: one bit each in a heartbeat, in this order. Add new ones at the end; older nodes ignore them. */
 export const claimFlags = [
   /** The group failed to start here, or one of its resources failed too often. This node takes it only as a last resort. */
@@ -193,6 +211,7 @@ export const claimFlags = [
   'noHeir',
   /** The group runs here, but its disk is frozen, so its programs hang. */
   'frozen',
+  ...addressFlags,
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
 export type CopyFlag = 'outdated' | 'noHeir' | 'frozen'

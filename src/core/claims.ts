@@ -1,5 +1,7 @@
 /** What each node reports of itself and of its groups. The state of this node is available in the same form. */
 import {
+  type AddressFlag,
+  addressFlags,
   type Claim,
   type Group,
   type GroupName,
@@ -30,6 +32,8 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   sharesTurn: sharesTurn(c),
 })
 
+const nothingFound = Object.fromEntries(addressFlags.map(flag => [flag, false])) as Record<AddressFlag, boolean>
+
 /** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
 export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim {
   const { assignment, run, halt } = c.groups.get(name)!
@@ -56,6 +60,8 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     recalls: c.marks.recalled.has(name),
     noHeir: c.noHeir.has(name),
     frozen: c.frozen.has(name),
+    ...nothingFound,
+    ...c.found.get(name),
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
@@ -73,6 +79,7 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   map(was.groups, now.groups)
   map(was.verdicts, now.verdicts)
   map(was.answers, now.answers)
+  map(was.found, now.found)
   map(was.mutes, now.mutes)
   set(was.connectivity.noCarrier, now.connectivity.noCarrier)
   set(was.newest, now.newest)

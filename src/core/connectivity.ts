@@ -5,6 +5,7 @@
  * when a peer seems better connected than this node, this node waits, and acts only if a later report of the peer still shows that.
  */
 import { endsWithLease } from '../common/lease.ts'
+import { pingEveryMs } from '../common/pingRule.ts'
 import type { Epoch, Group, GroupName, NodeId, Report, Timing } from '../common/types.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Better, Cluster, Connectivity, Difference } from './state.ts'
@@ -21,14 +22,11 @@ export const noConnectivity: Connectivity = {
   ordered: new Map(),
 }
 
-/** The interval between pings: a keepalive, but at least 200 ms, the shortest interval that `ping` allows ordinary users. */
-const probeEveryMs = ({ keepaliveMs }: Timing): number => Math.max(keepaliveMs, 200)
-
 /**
  * When a ping node fails, a peer may notice that this much later than this node. That is one ping interval because the nodes do not
  * ping at the same moment, one for a lost ping, and one keepalive until the peer looks at the result.
  */
-export const pingWaitMs = (timing: Timing): number => 2 * probeEveryMs(timing) + timing.keepaliveMs
+export const pingWaitMs = (timing: Timing): number => 2 * pingEveryMs(timing.keepaliveMs) + timing.keepaliveMs
 
 /** How long this node must lack a carrier that a peer has before a group moves. A port that renegotiates is back sooner. */
 export const carrierWaitMs = (timing: Timing): number => Math.max(3_000, pingWaitMs(timing)) // rule: carrier-may-renegotiate
@@ -231,3 +229,12 @@ export const lacksCarrier = (c: Cluster, group: Group, node: NodeId): boolean =>
 
 export const pingsReachedBy = (c: Cluster, node: NodeId): number =>
   node === c.config.self ? c.connectivity.pings : (c.members.peers.get(node)?.report?.pings ?? 0)
+
+/** That node reaches no ping node, and `other` does. So its port probably forwards nothing, although it has carrier. */
+export function isCutOffUnlike(c: Cluster, node: NodeId, other: NodeId): boolean {
+  const isComparable = (one: NodeId): boolean => {
+    const report = c.members.peers.get(one)?.report
+    return report ? report.configDigest === c.config.configDigest && !report.poorPings : !c.flags.has('poorPings')
+  }
+  return pingsReachedBy(c, node) === 0 && pingsReachedBy(c, other) > 0 && [node, other].every(isComparable)
+}

@@ -3,6 +3,7 @@
  * receives, and the effects that the daemon carries out.
  */
 import type {
+  AddressFlag,
   Assignment,
   CopyFlag,
   Epoch,
@@ -241,6 +242,7 @@ export type Event =
   /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
   | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean; readonly isExpired?: boolean }
   | ({ readonly type: 'answers'; readonly group: GroupName } & Answers)
+  | { readonly type: 'found'; readonly group: GroupName; readonly flag: AddressFlag; readonly is: boolean }
   /**
    * What this node has seen on the wire of the requests for the addresses of a group that runs here. ignored: they arrive, and no
    * answer leaves. unasked: none arrives.

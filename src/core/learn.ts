@@ -15,7 +15,7 @@ import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
 import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
 import { comparable, isOtherList } from './silence.ts'
-import { learnAnswers, learnLapse, learnLook } from './silentAddresses.ts'
+import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
 import { endAcceptance } from './starting.ts'
 import { type Cluster, groupOf, neverAsked, note, type Outside, withGroup } from './state.ts'
 import { heardSuspension, isInMaintenance, learnSuspension } from './suspension.ts'
@@ -99,6 +99,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       const next = marked(c, event)
       return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
     }
+    case 'found':
+      return [learnFound(c, event), []]
     case 'answers':
       return [learnAnswers(c, event), []]
     case 'looked':

@@ -8,7 +8,7 @@ import type { Peer } from '../membership/membership.ts'
 import { forgetFailures, holds, isHere, type Run, waitsAfterKill } from '../resources/run.ts'
 import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
-import { betterThere, isAsGood, lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { betterThere, isAsGood, isCutOffUnlike, lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -307,7 +307,8 @@ function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined
   if (peer !== undefined && describesOtherwise(c, group, peer)) return 'has another line for it in haresources'
   // The carrier counts before the checks, here and in `servedBetter`. Otherwise the two rules would pass the group back and forth.
   const isCutOff = lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner) // rule: refuge-needs-carrier
-  return isCutOff ? 'has no carrier for its addresses' : undefined
+  if (isCutOff) return 'has no carrier for its addresses'
+  return isCutOffUnlike(c, node, owner) && !lacksCarrier(c, group, owner) ? 'reaches no ping node' : undefined
 }
 
 /** Why a group stays on its owner although that is sick, as a clause; undefined: the owner is not sick, or the group is leaving. */
@@ -331,6 +332,7 @@ function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
     c.members.peers.get(node)!.health === 'up' &&
     !isMute(c, group, node) && // rule: no-move-to-mute-node
     !lacksCarrier(c, group, node) &&
+    !isCutOffUnlike(c, node, self) &&
     isReady(c, group, node) &&
     isNoSicker(c, group, node, self)
   return successors(c, group).find(canDoBetter)

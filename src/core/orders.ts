@@ -28,7 +28,7 @@ import {
   whyOtherLine,
 } from './refusals.ts'
 import { leaderOf, sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
-import { withoutSilence } from './silentAddresses.ts'
+import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
@@ -235,7 +235,8 @@ export function clear(c: Cluster, name: GroupName | undefined): Verdict {
     }
     const before = next
     next = withoutSilence(next, group.name)
-    if (next !== before && !cleared.includes(group.name)) cleared.push(group.name)
+    const hasEffect = next !== before || neverAnsweredOn(c, group).length > 0
+    if (hasEffect && !cleared.includes(group.name)) cleared.push(group.name)
     for (const peer of c.members.peers.values()) {
       if (peer.health !== 'dead' || peer.report?.claims.get(group.name)?.state !== 'blocked') continue
       // The group may still run on the dead node. So the operator must name the group in the order, after checking that it is

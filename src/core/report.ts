@@ -110,6 +110,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&
+    c.found === before.found &&
     c.mutes === before.mutes &&
     c.outdated === before.outdated &&
     c.noHeir === before.noHeir &&

@@ -263,10 +263,10 @@ export const answerAgeMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs 
 /** The lowest time limit for a round of probes. */
 export const shortestRoundMs = 500
 
-/** ping and arping are interrupted before the time limit of a round, so that they can print their results and exit. */
+/** The probes end before the time limit of a round, so that their results are read in time. */
 export const listenMs = (limitMs: number): number => 0.75 * limitMs
 
-/** On a busy host the probe programs start late, and are repeated. After this time the round of probes has failed. */
+/** On a busy host the probes start late. After this time the round of probes has failed. */
 export const longestRoundMs = 6_000
 
 /**

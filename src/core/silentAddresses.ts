@@ -6,7 +6,7 @@
  * do better. So it does if its lease keeps lapsing. The mark outlasts the move, so that the group does not simply come back.
  */
 import { hasShortLease } from '../common/lease.ts'
-import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
+import type { AddressFlag, Group, GroupName, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { holds } from '../resources/run.ts'
@@ -50,6 +50,28 @@ export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {
 /** What this node has found as a client of the group. */
 export function learnAnswers(c: Cluster, { group, answered, silentIn }: Extract<Event, { type: 'answers' }>): Cluster {
   return c.groups.has(group) ? { ...c, answers: new Map(c.answers).set(group, { answered, silentIn }) } : c
+}
+
+export function learnFound(c: Cluster, { group, flag, is }: Extract<Event, { type: 'found' }>): Cluster {
+  const was = c.found.get(group)
+  if (!c.groups.has(group) || (was?.[flag] ?? false) === is) return c
+  return { ...c, found: new Map(c.found).set(group, { ...was, [flag]: is }) }
+}
+
+/** The nodes that are heard, and report this of the group. */
+export const nodesThatFound = (c: Cluster, group: Group, flag: AddressFlag): readonly NodeId[] =>
+  group.homes.filter(node =>
+    node === c.config.self
+      ? c.found.get(group.name)?.[flag]
+      : c.members.peers.get(node)?.health === 'up' && claimOf(c, group, node)?.[flag],
+  )
+
+/** The nodes that have never got an answer from an address of the group, unless an operator has said that this is meant so. */
+export function neverAnsweredOn(c: Cluster, group: Group): readonly NodeId[] {
+  const { owner } = c.groups.get(group.name)!.assignment
+  const asking = nodesThatFound(c, group, 'neverAnswered').filter(node => node !== owner)
+  const isNews = asking.length > 0 && nodesThatFound(c, group, 'acknowledged').length === 0
+  return isNews && claimOf(c, group, owner)?.state === 'running' ? asking : []
 }
 
 function muted(c: Cluster, group: GroupName, cause: NonNullable<Mute['cause']>): Next<Cluster, Effect> {

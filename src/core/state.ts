@@ -1,6 +1,16 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
 import type { Isolation, MuteCause, Reason } from '../common/reasons.ts'
-import type { Assignment, Claim, Epoch, Group, GroupName, NodeFlag, NodeId, Report } from '../common/types.ts'
+import type {
+  AddressFlag,
+  Assignment,
+  Claim,
+  Epoch,
+  Group,
+  GroupName,
+  NodeFlag,
+  NodeId,
+  Report,
+} from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
@@ -77,6 +87,7 @@ export interface Cluster {
   readonly lapsed: ReadonlySet<GroupName>
   /** What this node has found as a client of each group; see `silentAddresses.ts`. */
   readonly answers: ReadonlyMap<GroupName, Answers>
+  readonly found: ReadonlyMap<GroupName, Readonly<Partial<Record<AddressFlag, boolean>>>>
   readonly mutes: ReadonlyMap<GroupName, Mute>
   /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
   readonly yields: ReadonlyMap<GroupName, Yield>

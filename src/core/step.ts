@@ -78,6 +78,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     travels: new Map(),
     lapsed: new Set(),
     answers: new Map(),
+    found: new Map(),
     mutes: new Map(),
     yields: new Map(),
     leaving: undefined,
@@ -121,7 +122,7 @@ function learnOnly(before: Cluster, event: Event, nowMs: number): Next<Cluster, 
  * their own: a read mark judges silence, an order is answered by the state that it finds, and a lapse counts even if it ends at once.
  */
 export const mayWait = (event: Event): boolean =>
-  event.type === 'lapsed' ? !event.is : ['heard', 'link', 'done', 'answers'].includes(event.type)
+  event.type === 'lapsed' ? !event.is : ['heard', 'link', 'done', 'answers', 'found'].includes(event.type)
 
 /** One step for several events of which `mayWait` is true: learns and assesses each, then decides and reports once. */
 export function stepAll(before: Cluster, events: readonly Event[], nowMs: number): Next<Cluster, Effect> {

@@ -86,10 +86,12 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
   const network: NetworkWatch = openNetworkWatch({
     settings,
     runDir: dirs.runDir,
+    lasting: resources.host.lasting,
     post,
     say: warn,
     state,
     announce: resources.announce,
+    onInterfaces: heartbeat.placeLinks,
     sources: peer => heartbeat.refresh().then(() => heartbeat.sources(peer)),
     onVerdict() {
       for (const one of hooks) one.rehearsed?.()
@@ -145,7 +147,7 @@ function openResources(
   { state, post }: Core,
   listeners: Pick<Parameters<typeof openLocalResources>[3] & object, 'onMonitor' | 'onAddress'>,
 ): LocalResources {
-  const resources = openLocalResources(
+  const resources: LocalResources = openLocalResources(
     settings,
     dirs,
     report => journal.say(report.type === 'note' ? 'info' : 'WARN', report.text),
@@ -156,9 +158,13 @@ function openResources(
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
       cluster: clusterView(state),
-      onCopy(group) {
-        if (!isInMaintenance(state(), group)) post({ type: 'stray-copy', group })
+      onCopy(group, address) {
+        if (isInMaintenance(state(), group)) return
+        if (state().groups.get(group)!.assignment.owner !== settings.self)
+          resources.repairs.count(group, `adds ${address}`)
+        post({ type: 'stray-copy', group })
       },
+      onRepairs: (group, is) => post({ type: 'found', group, flag: 'repairs', is }),
       livedUntilMs(node) {
         const trace = state().members.traces.get(node as NodeId)
         return trace && trace.heartbeatAtMs + settings.timing.keepaliveMs

@@ -6,7 +6,7 @@ import type { CheckStatus, Status } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'
 import { version } from './host/options.ts'
-import { deviceFinder } from './network/interfaces.ts'
+import { deviceFinder, serviceAddresses } from './network/interfaces.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
 import type { CheckResult } from './resources/checks.ts'
 import { stepsIn } from './resources/failureAdvice.ts'
@@ -37,7 +37,12 @@ export function nodeStatus(
     ears: heartbeat.listening(),
     troubles: heartbeat.troubles(),
     outside: network.troubles(),
-    silentAddresses: network.client.silent,
+    addressesOf: group => ({
+      all: serviceAddresses(group),
+      asked: network.client.asked(group.name),
+      strangers: network.strangers(group.name),
+      repair: resources.repairs.of(group.name),
+    }),
     copies: resources.copies.status(),
     agentProblems: [...resources.copies.problems(), ...resources.troubles()],
     lacking: core.lacking,

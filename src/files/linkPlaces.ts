@@ -23,6 +23,8 @@ export function linkFacts(list: () => readonly Interface[]): LinkFacts {
 export interface LinkWatch {
   /** Takes the links that the heartbeat process has, and what it says about them. */
   see(links: readonly Link[], stats: readonly LinkStats[]): void
+  /** Takes those links, and the interfaces after a change. */
+  place(links: readonly Link[], interfaces: readonly Interface[]): void
 }
 
 /** A little less than the time between two statistics of the heartbeat process. */
@@ -31,19 +33,21 @@ const lookEveryMs = 4_000
 /** Starts `ip` only while a link is in doubt. Calls back with the links that it was given, and what they should be now. */
 export function watchLinks(onChange: (was: readonly Link[], now: readonly Link[]) => void): LinkWatch {
   let nextLookMs = 0
+  function place(links: readonly Link[], interfaces: readonly Interface[]): void {
+    if (interfaces.length === 0) return
+    const facts = linkFacts(() => interfaces)
+    const now = links.map(link => placed(link, facts))
+    if (JSON.stringify(now) !== JSON.stringify(links)) onChange(links, now)
+  }
   return {
+    place,
     see(links, stats) {
       if (nowMs() < nextLookMs || !isInDoubt(links, stats)) return
       nextLookMs = Number.POSITIVE_INFINITY
       realProbe('ip', ['-j', 'addr', 'show'], {
-        printed: () => {},
         ended(output) {
           nextLookMs = nowMs() + lookEveryMs
-          const { interfaces } = readHostNetwork(output)
-          if (interfaces.length === 0) return
-          const facts = linkFacts(() => interfaces)
-          const now = links.map(link => placed(link, facts))
-          if (JSON.stringify(now) !== JSON.stringify(links)) onChange(links, now)
+          place(links, readHostNetwork(output).interfaces)
         },
       })
     },

@@ -4,6 +4,7 @@
  */
 import { type Reason, reasons } from '../common/reasons.ts'
 import {
+  addressFlags,
   type Claim,
   claimFlags,
   claimStates,
@@ -43,6 +44,9 @@ const flagValue = Object.fromEntries(
   flags.map((flag, at) => [flag, 2 ** at < failingScale ? 2 ** at : 2 ** (at + mostNamedChecks)]),
 ) as Record<(typeof flags)[number], number>
 
+/** If a heartbeat has too little room, it goes without the flags for `tandem status`, and then without all rare ones. */
+const flagLimits = [Number.POSITIVE_INFINITY, flagValue[addressFlags[0]], twoBytes]
+
 /** Most claims of a changed report are unchanged, and keep their objects. Their flags are put together only once. */
 const knownFlags = new WeakMap<Claim, number>()
 
@@ -78,7 +82,7 @@ export function writeClaims(
   book: Codebook,
   claims: ReadonlyMap<GroupName, Claim>,
   maintained: ReadonlySet<GroupName>,
-  hasRoom = true,
+  room = 0,
 ): void {
   const countAt = to.at
   let count = 0
@@ -96,15 +100,15 @@ export function writeClaims(
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
     const bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
-    writeVarint(to, hasRoom ? bits + failing * failingScale : bits % twoBytes)
+    writeVarint(to, (bits + failing * failingScale) % flagLimits[room]!)
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
   }
   to.bytes[countAt] = count
-  if (to.at <= to.bytes.length || !hasRoom) return
+  if (to.at <= to.bytes.length || room === flagLimits.length - 1) return
   // The largest cluster leaves no room to say which checks fail, or which addresses answer.
   to.at = countAt
-  writeClaims(to, book, claims, maintained, false)
+  writeClaims(to, book, claims, maintained, room + 1)
 }
 
 /** The code of the reason why a group was assigned to its node. After an upgrade the manager might use reasons unknown here. */

@@ -103,6 +103,20 @@ const group = object({
   healthyOn: optional(names('The nodes where all its healthy:: checks pass. Absent if it has none.')),
   sickOn: optional(names('The nodes where one of them fails. A node in neither list has no present result.')),
   answers: optional(flag('Whether its addresses answer the waiting node. Absent if no node can ask them now.')),
+  addresses: optional(
+    list(
+      object({
+        address: text(),
+        answer: oneOf(
+          ['confirmed', 'wrong', 'unconfirmed'],
+          'confirmed: it answers another node, as it would a client. wrong: there is evidence against it. unconfirmed: neither.',
+        ),
+        by: optional(names('The nodes that have confirmed it.')),
+        why: optional(text('Present unless it is confirmed.')),
+      }),
+      'Its service addresses. Absent if it has none, or does not run on a node that is heard.',
+    ),
+  ),
   checks: optional(
     list(
       object({

@@ -41,7 +41,7 @@ export const lookUp: LookupFunction = (host, { all }, answer) =>
     return all ? answer(null, list) : answer(null, list[0]!.address, list[0]!.family)
   })
 
-async function addressesOf(host: string): Promise<Found> {
+export async function addressesOf(host: string): Promise<Found> {
   const fixed = fixedAddresses(host)
   if (fixed.length > 0) return fixed
   const name = refreshed(host, freshMs)

@@ -9,7 +9,6 @@ export const toInstall = (name: Package): string => installCommand(ownInstaller(
 
 /** The packages of common programs, by their names without the folder. An agent names the packages of its own programs. */
 const programs: Readonly<Record<string, string>> = {
-  arping: 'iputils-arping',
   'fsck.ext2': 'e2fsprogs',
   'fsck.ext3': 'e2fsprogs',
   'fsck.ext4': 'e2fsprogs',
@@ -40,7 +39,7 @@ const lookUp = <T>(table: Readonly<Record<string, T>>, name: string): T | undefi
   Object.hasOwn(table, name) ? table[name] : undefined
 
 /**
- * Returns, for example, `arping is not installed; apt-get install iputils-arping`.
+ * Returns, for example, `perl is not installed; apt-get install perl`.
  * @param program its name or path.
  * @param given its package, if it is not a common program.
  */

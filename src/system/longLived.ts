@@ -49,6 +49,8 @@ export interface LongLived {
   ask(text: string, isLast: (line: string) => boolean, patience?: Patience): Promise<ChildAnswer | NoAnswer>
   /** Starts the child if it is not running. */
   wake(): void
+  /** Ends the child, as if it had ended by itself. */
+  replace(why: string): void
   readonly missing: boolean
   close(): void
 }
@@ -218,6 +220,12 @@ export function longLived(options: LongLivedOptions): LongLived {
       return answer
     },
     wake,
+    replace(why) {
+      const old = child
+      child = undefined
+      old?.kill()
+      if (old !== undefined) ended(why)
+    },
     get missing() {
       return missing
     },

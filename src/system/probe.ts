@@ -1,4 +1,4 @@
-/** Starts programs such as ping and arping, and reads their output while they run; and tries TCP connections. */
+/** Starts programs that look at the network, such as `ip`, and reads their output; and tries TCP connections. */
 import { randomBytes } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { connect } from 'node:net'
@@ -6,14 +6,10 @@ import type { Clock } from './clock.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
 
 export interface Probe {
-  /** Sends SIGINT: the program stops asking and prints its summary. */
-  interrupt(): void
   kill(): void
 }
 
 export interface ProbeEvents {
-  /** Called with the whole output so far, including errors. */
-  printed(output: string): void
   /** Called once, after the end of the program. `missing`: it is not installed. */
   ended(output: string, missing: boolean): void
 }
@@ -41,7 +37,6 @@ export const realProbe: StartProbe = (file, args, events) => {
       if (over) return
       output += chunk
       if (output.length > longestOutput) child.kill('SIGKILL')
-      else events.printed(output)
     })
   }
   child.on('error', (error: NodeJS.ErrnoException) => {
@@ -49,7 +44,7 @@ export const realProbe: StartProbe = (file, args, events) => {
     end(error.code === 'ENOENT')
   })
   child.on('close', () => end(false))
-  return { interrupt: () => void child.kill('SIGINT'), kill: () => void child.kill('SIGKILL') }
+  return { kill: () => void child.kill('SIGKILL') }
 }
 
 /** For connections that only show whether a host answers. A refused connection is an answer as well. */

@@ -1,4 +1,4 @@
-/** Ping nodes, the check of a silent peer, and the carrier watch, with the real programs ping, arping and ip in network namespaces. */
+/** Ping nodes, the check of a silent peer, and the carrier watch, with real probes in network namespaces. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
 import { patienceMs, signal, sleep, until } from '../hosts/shell.ts'
@@ -77,13 +77,13 @@ describe('ping nodes', () => {
     await untilMore('gw', 2)
   })
 
-  test('an answer that a stopped ping program reads late keeps the time of its probe', async () => {
+  test('an answer that a stopped program reads late keeps the time of its probe', async () => {
     const mac = (await lab.inside('gateway', 'ip -o link show eth0')).split('link/ether ')[1]!.slice(0, 17)
     await lab.inside('gateway', 'echo 8 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip neigh flush dev eth0')
     await lab.inside('here', 'ip neigh flush dev eth0')
     const beforeMs = nowMs()
     driver.order({ do: 'open-pings', pings: [gateway], keepaliveMs: 20_000 })
-    const ping = (): number | undefined => driver.children().find(({ command }) => command.startsWith('ping '))?.pid
+    const ping = (): number | undefined => driver.children().find(({ command }) => command.endsWith('probe ask'))?.pid
     await until('a probe that waits for ARP', patienceMs, async () =>
       (await lab.inside('here', 'ip neigh show 10.79.0.3 dev eth0')).includes('INCOMPLETE'),
     )
@@ -141,13 +141,13 @@ describe('ping nodes', () => {
     openPings(gateway, silent)
     await untilMore('gw', 1)
     const first = driver.children().map(({ pid }) => pid)
-    expect(first).toHaveLength(2)
+    expect(first).toHaveLength(1)
     driver.order({ do: 'close-pings' })
     await untilEnded(first)
     openPings(gateway, silent)
     await untilMore('gw', 1)
     const second = driver.children().map(({ pid }) => pid)
-    expect(second).toHaveLength(2)
+    expect(second).toHaveLength(1)
     signal(driver.process.pid!, 'SIGKILL')
     await untilEnded(second)
   })
@@ -174,7 +174,6 @@ describe('the check of a silent node', () => {
     await untilEvents('opened', 1)
     driver.order({ do: 'check-peer', node, addresses })
     await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
-    await untilEnded(driver.children().map(({ pid }) => pid))
     return eventsOf('asked')[0]!
   }
   const ignorePings = (): Promise<string> =>
@@ -206,9 +205,9 @@ describe('the check of a silent node', () => {
     })
   })
 
-  test('a refused TCP connection shows that the host is alive if it ignores pings and arping is missing', async () => {
+  test('a refused TCP connection shows that the host is alive if no other probe can be sent', async () => {
     await ignorePings()
-    const asked = await ask({ missing: ['arping'] })
+    const asked = await ask({ missing: ['perl'] })
     expect(asked).toMatchObject({ outcome: 'answered', by: '10.79.0.2 refused a connection to port 22' })
   })
 
@@ -238,19 +237,19 @@ describe('the check of a silent node', () => {
     },
   )
 
-  test('gives no result without arping, even if pings are not answered', async () => {
+  test('gives no result without perl', async () => {
     await lab.cut('there')
-    expect(await ask({ missing: ['arping'] })).toMatchObject({
+    expect(await ask({ missing: ['perl'] })).toMatchObject({
       outcome: 'unable',
-      by: 'arping is not installed; type: apt-get install iputils-arping',
+      by: 'ARP for 10.79.0.100 on eth0: perl is not installed; apt-get install perl',
     })
   })
 
-  test('gives no result without ping if the node has only an IPv6 address', async () => {
+  test('gives no result without perl if the node has only an IPv6 address', async () => {
     await lab.cut('there')
-    expect(await ask({ node: 'fd79::2', addresses: [], missing: ['ping'] })).toMatchObject({
+    expect(await ask({ node: 'fd79::2', addresses: [], missing: ['perl'] })).toMatchObject({
       outcome: 'unable',
-      by: 'ping is not installed; type: apt-get install iputils-ping',
+      by: 'ping fd79::2: perl is not installed; apt-get install perl',
     })
   })
 
@@ -269,7 +268,7 @@ describe('the check of a silent node', () => {
     await untilEvents('opened', 1)
     await lab.cut('there')
     driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
-    await until('a probe', patienceMs, () => driver.children().some(({ command }) => /^arping /.test(command)), 5)
+    await until('a probe', patienceMs, () => driver.children().some(({ command }) => /probe ask$/.test(command)), 5)
     await lab.port('here', 'down')
     await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     expect(eventsOf('asked')[0]).toMatchObject({

@@ -3,12 +3,16 @@
  * It reads orders and prints events, each as a line of JSON.
  */
 import { createInterface } from 'node:readline'
+import { isMine } from '../../src/common/hostNetwork.ts'
 import type { Group, GroupName, Job, NodeId } from '../../src/common/types.ts'
-import { activeInterfaces, watchCarrier } from '../../src/daemon/network/interfaces.ts'
+import { watchCarrier } from '../../src/daemon/network/carrier.ts'
+import { activeInterfaces } from '../../src/daemon/network/interfaces.ts'
 import { openPings, type Pings } from '../../src/daemon/network/pings.ts'
+import { openProber, type Prober } from '../../src/daemon/network/prober.ts'
 import { openPeerCheck, type PeerCheck } from '../../src/daemon/network/silentPeer.ts'
 import { openLocalResources } from '../../src/daemon/resources/localResources.ts'
 import { monotonicClock, nowMs } from '../../src/system/clock.ts'
+import { realChild } from '../../src/system/longLived.ts'
 import { realProbe, tryConnect } from '../../src/system/probe.ts'
 import type { Order } from './arbitrationLab.ts'
 
@@ -22,6 +26,7 @@ const groupsOf = (addresses: readonly string[]): readonly Group[] =>
   }))
 
 let pings: Pings | undefined
+let prober: Prober | undefined
 let peerCheck: PeerCheck | undefined
 
 createInterface({ input: process.stdin })
@@ -32,10 +37,18 @@ print({ type: 'ready' })
 function execute(order: Order): void {
   switch (order.do) {
     case 'open-pings':
-      pings = openPings({ ...order, post: print, trouble: text => print({ type: 'trouble', text }) })
+      prober = openProber()
+      pings = openPings({
+        ...order,
+        prober,
+        onEcho: ({ name }, { sentAtMs }) => print({ type: 'ping', name, atMs: sentAtMs }),
+        trouble: text => print({ type: 'trouble', text }),
+        isMine: address => isMine(address, activeInterfaces()),
+      })
       return
     case 'close-pings':
-      return pings?.close()
+      pings?.close()
+      return prober?.close()
     case 'open-peer-check': {
       const { keepaliveMs, node, addresses, missing = [], connects = true } = order
       const self = 'here' as NodeId
@@ -52,8 +65,10 @@ function execute(order: Order): void {
         post: print,
         tools: {
           clock: monotonicClock,
-          startProbe: (file, args, events) =>
-            realProbe(missing.includes(file) ? `/nowhere/${file}` : file, args, events),
+          prober: openProber(monotonicClock, (file, args, events) =>
+            realChild(missing.includes(file) ? `/nowhere/${file}` : file, args, events),
+          ),
+          startProbe: realProbe,
           tryConnect: connects ? tryConnect : () => () => {},
           activeInterfaces,
         },

@@ -99,6 +99,7 @@ export async function openArbitrationLab(): Promise<ArbitrationLab> {
     await build({
       entryPoints: ['test/integration/arbitrationDriver.ts'],
       outfile: program,
+      define: { __dirname: JSON.stringify(process.cwd()) }, // for bin/probe
       bundle: true,
       platform: 'node',
       target: 'node20',

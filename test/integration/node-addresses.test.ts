@@ -1,11 +1,10 @@
 /** Real daemons whose service address loses its network, or outlives a pause of the manager. */
-import { existsSync } from 'node:fs'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { spawnIn } from '../hosts/host.ts'
-import { ownSystem, put, shell } from '../hosts/ownSystem.ts'
+import { networkManager, startNetworkManager } from '../hosts/networkManagers.ts'
+import { shell } from '../hosts/ownSystem.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run, signal } from '../hosts/shell.ts'
-import { needs, ofHost } from '../needs.ts'
+import { needs } from '../needs.ts'
 import {
   configure,
   hasAddress,
@@ -83,30 +82,13 @@ test('with a long deadtime the address outlives a pause of the manager, but not 
   expect(await hasAddress(alpha, service)).toBe(false)
 })
 
-/** A folder with the unpacked packages of NetworkManager and its libraries, for a machine on which it must not be installed. */
-const unpacked = process.env['TANDEM_NETWORK_MANAGER']
-
-// No run installs it, because it would take over the network of the machine.
-const networkManager = ofHost(unpacked !== undefined || existsSync('/usr/sbin/NetworkManager'), 'NetworkManager')
-
 describe('with NetworkManager', needs(networkManager, 'dbus-daemon'), () => {
-  const profile = `[connection]\nid=lan\ntype=ethernet\ninterface-name=eth1\n[ipv4]\nmethod=manual\naddress1=10.78.0.1/24,10.78.0.254\n[ipv6]\nmethod=disabled\n`
   const carrier = (state: string): Promise<unknown> =>
     Promise.all(['alpha', 'beta'].map(name => atSwitch(`ip link set ${port(name, 'eth1')} ${state}`)))
   const defaultRoute = (): Promise<string> => ip(alpha, 'route show default')
 
   beforeEach(async () => {
-    await ownSystem(lab, alpha)
-    if (unpacked !== undefined) await shell(alpha, 'cp -a "$1/usr" "$1/etc" "$1/var" /', unpacked)
-    const settings =
-      '[main]\nplugins=keyfile\ndns=none\nhostname-mode=none\nno-auto-default=*\nauth-polkit=false\n[keyfile]\nunmanaged-devices=eth0\n'
-    await put(alpha, '/etc/NetworkManager/NetworkManager.conf', `${settings}[device]\nmatch-device=eth1\nmanaged=1\n`)
-    await put(alpha, '/etc/NetworkManager/system-connections/lan.nmconnection', profile, '600')
-    // With a read-only /sys, NetworkManager does not wait for udev.
-    await shell(alpha, 'mount -t sysfs -o ro sysfs /sys; mkdir /run/dbus; ip addr flush dev eth1')
-    spawnIn(alpha.host, ['dbus-daemon', '--system', '--nofork'], 'dbus.log')
-    await expect.poll(() => shell(alpha, 'ls /run/dbus'), soon).toContain('system_bus_socket')
-    spawnIn(alpha.host, ['NetworkManager', '--debug'], 'NetworkManager.log')
+    await startNetworkManager(lab, alpha, 'method=manual\naddress1=10.78.0.1/24,10.78.0.254')
     await expect.poll(defaultRoute, soon).toContain('10.78.0.254')
   })
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { spawnIn } from '../hosts/host.ts'
-import { peek, until } from '../hosts/shell.ts'
+import { processesOf, spawnIn } from '../hosts/host.ts'
+import { peek, signal, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
   calls,
@@ -17,7 +17,6 @@ import {
   untilStatus,
 } from './nodeLab.ts'
 import {
-  expectTakeover,
   limitMs,
   on,
   onBoth,
@@ -34,14 +33,25 @@ import { alpha, beta, lab } from './useNodes.ts'
 
 useRoutedPair()
 
-test('while arping does not work, both nodes and their forecasts refuse the promise', async () => {
-  await wrap(beta, 'arping', 'echo "arping: socket: Operation not permitted" >&2; exit 2')
+function signalProber(name: 'SIGKILL' | 'SIGSTOP'): void {
+  const probers = processesOf(beta.host).filter(({ command }) => /^\S*perl \S+probe ask$/.test(command))
+  expect(probers).toHaveLength(1)
+  signal(probers[0]!.pid, name)
+}
+
+/** Runs this script before each new program that sends the probes. */
+const beforeProber = (script: string) => wrap(beta, 'perl', `if [ "$2" = ask ]; then ${script}; fi`)
+const withoutArp = `sed -u '/ link /s/eth1/eth9/' | /usr/bin/perl "$@"; exit`
+
+test('while no ARP request can be sent, both nodes and their forecasts refuse the promise', async () => {
+  await beforeProber(withoutArp)
   await start(onLan)
   const [, ofBeta] = await refused()
-  expect(ofBeta!.problems.map(({ text }) => text).join()).toContain('Operation not permitted')
+  expect(ofBeta!.problems.map(({ text }) => text).join()).toContain('No such device')
   for (const node of [alpha, beta])
     expect((await type(node, 'simulate', '--kill', 'alpha')).out).toMatch(/cannot check/)
-  await on(beta, 'rm /usr/local/sbin/arping')
+  await on(beta, 'rm /usr/local/sbin/perl')
+  signalProber('SIGKILL')
   await promised(beta)
 })
 
@@ -60,10 +70,6 @@ test(
     const [{ address }] = JSON.parse(await on(alpha, 'ip -j link show eth1'))
     await on(beta, `ip neigh replace 10.78.0.1 lladdr ${address} dev eth1`) // for the heartbeats
     await writeHosts(beta, '10.78.0.1 alpha\n') // or each of the three rehearsals waits for a name server
-    // The first probes of the service address overhear its announcement, as they do by chance after a start.
-    const announced = 'echo "Broadcast reply from 10.78.0.100 [02:00:00:00:00:01]  0.5ms"; exit 1'
-    const twice = '{ mkdir /run/first || mkdir /run/second; } 2>/dev/null'
-    await wrap(beta, 'arping', `case "$*" in -D*10.78.0.100) if ${twice}; then ${announced}; fi;; esac`)
     await start(onLan)
     const seen = await onBoth('the warning', one => group(one, 'web').cutWarning !== undefined)
     for (const { problems } of seen) expect(problems.map(({ code }) => code)).toContain('SPLIT')
@@ -72,24 +78,28 @@ test(
 )
 
 test.each([
-  ['hang', 'kill -STOP $$'],
-  ['fail', 'exit 2'],
-])('a take-over goes on when the probes begin to %s', async (_, script) => {
+  ['hang', () => signalProber('SIGSTOP')],
+  ['fail', () => beforeProber(withoutArp).then(() => signalProber('SIGKILL'))],
+])('a take-over goes on when the probes begin to %s', async (_, begin) => {
   await start(onLan, 'svc::db svc::extra 10.78.0.100/24/eth1 svc::web')
   await promised(beta)
   for (const name of ['db', 'extra']) misbehave(beta, `${name}.start-slow`)
   await powerLoss(lab, alpha)
   await until('the first start', limitMs, () => calls(beta).length > 0)
-  await wrap(beta, 'arping', script)
+  await begin()
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), limitMs)
   expect(log(beta)).not.toContain('cannot check whether')
 })
 
-test('probe programs that need two seconds to start still allow the take-over', async () => {
+test('a program for probes that dies, and needs two seconds to start, still allows the take-over', async () => {
   await start(onLan)
   await promised(beta)
-  for (const program of ['arping', 'ping']) await wrap(beta, program, 'sleep 2')
-  await expectTakeover(alpha, beta)
+  await beforeProber('sleep 2')
+  await powerLoss(lab, alpha)
+  signalProber('SIGKILL')
+  await untilStatus(beta, 'the take-over', runs('web', 'beta'), limitMs)
+  expect(serves(beta, 'web')).toBe(true)
+  expect(log(beta)).not.toMatch(/may be alive|cannot check whether/)
 })
 
 test(

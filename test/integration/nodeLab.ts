@@ -375,7 +375,7 @@ export async function untilStatus(
   }
   await wait().catch((error: Error) => {
     throw new Error(
-      `${error.message}; status of ${node.name}: ${JSON.stringify(last?.nodes)} ${JSON.stringify(last?.groups)}; end of its log:\n${log(node).split('\n').slice(-30).join('\n')}`,
+      `${error.message}; status of ${node.name}: ${JSON.stringify(last?.problems)} ${JSON.stringify(last?.nodes)} ${JSON.stringify(last?.groups)}; end of its log:\n${log(node).split('\n').slice(-30).join('\n')}`,
     )
   })
   return last!

@@ -1,12 +1,6 @@
 /** The prober against the kernel of another host. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import {
-  type EchoAnswer,
-  type LinkAnswer,
-  type LinkProbe,
-  openProber,
-  type Prober,
-} from '../../src/daemon/network/prober.ts'
+import { type LinkProbe, openProber, type Prober, type Reply } from '../../src/daemon/network/prober.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { realChild } from '../../src/system/longLived.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
@@ -19,12 +13,12 @@ describe('the prober', needs('root'), () => {
   let here: Place
   let there: Place
   let prober: Prober
+  const addresses = (n: number): string =>
+    `ip addr add 10.9.0.${n}/24 dev eth0; for a in fd09 fe80; do ip addr add $a::${n}/64 dev eth0 nodad; done; ip link set eth0 up`
+  const cable = (): string => `ip link add eth0 type veth peer name eth0 address ${hardware} netns ${there.pid}`
   beforeAll(async () => {
     ;[here, there] = await Promise.all([newPlace(), newPlace()])
-    const addresses = (n: number): string =>
-      `ip addr add 10.9.0.${n}/24 dev eth0; for a in fd09 fe80; do ip addr add $a::${n}/64 dev eth0 nodad; done; ip link set eth0 up`
-    const cable = `ip link add eth0 type veth peer name eth0 address ${hardware} netns ${there.pid}`
-    await run(inNetwork(here, ['sh', '-ec', `${cable}; ${addresses(1)}`]))
+    await run(inNetwork(here, ['sh', '-ec', `${cable()}; ${addresses(1)}`]))
     const proxy =
       'cd /proc/sys/net/ipv6/conf; echo 1 | tee all/forwarding eth0/proxy_ndp; ip neigh add proxy fd09::7 dev eth0'
     await run(
@@ -41,8 +35,11 @@ describe('the prober', needs('root'), () => {
     await Promise.all([here?.close(), there?.close()])
   })
 
-  const ask = (probe: Omit<LinkProbe, 'device'>, device = 'eth0'): Promise<LinkAnswer | string> =>
-    new Promise(resolve => prober.link({ ...probe, device }, resolve, resolve))
+  const ask = (probe: Omit<LinkProbe, 'how' | 'device'>, device = 'eth0'): Promise<Reply | string> =>
+    new Promise(resolve => prober.once({ how: 'link', ...probe, device }, { answered: resolve, unsent: resolve }))
+  const echo = (address: string, device?: string): Promise<Reply | string> =>
+    new Promise(resolve => prober.once({ how: 'echo', address, device }, { answered: resolve, unsent: resolve }))
+  const shell = (place: Place, commands: string) => run(inNetwork(place, ['sh', '-ec', commands]))
 
   test.each([
     ['10.9.0.2', 64],
@@ -50,9 +47,10 @@ describe('the prober', needs('root'), () => {
     ['fe80::2%eth0', 0],
   ])('gets an echo from %s', async (address, ttl) => {
     const beforeMs = Math.floor(nowMs())
-    const echo = new Promise<EchoAnswer>(resolve => prober.echo(address, resolve))
-    const afterMs = nowMs()
-    expect(await echo).toEqual({ ttl, sentAtMs: expect.toSatisfy(ms => ms >= beforeMs && ms <= afterMs) })
+    expect(await echo(address)).toMatchObject({
+      ttl,
+      sentAtMs: expect.toSatisfy(ms => ms >= beforeMs && ms <= nowMs()),
+    })
   })
 
   test.each([
@@ -60,7 +58,6 @@ describe('the prober', needs('root'), () => {
     [{ address: '10.9.0.2', from: '10.9.0.1' }, hardware],
     [{ address: '10.9.0.2', from: '10.9.0.1', to: hardware }, hardware],
     [{ address: 'fd09::2' }, hardware],
-    [{ address: 'fd09::2', from: 'fd09::1' }, hardware],
     [{ address: 'fe80::2%eth0' }, hardware],
     [{ address: 'fd09::2', to: hardware }, ''],
   ])('gets an answer to %j', async (probe, hardware) => {
@@ -72,7 +69,7 @@ describe('the prober', needs('root'), () => {
     await run(inNetwork(there, ['sh', '-ec', addresses.map(one => `ip addr add ${one}/32 dev eth0`).join(';')]))
     const unsent = ask({ address: '10.9.0.2' }, 'eth9')
     const links = addresses.map(address => ask({ address }))
-    const echoes = addresses.map(address => new Promise(resolve => prober.echo(address, resolve)))
+    const echoes = addresses.map(address => echo(address))
     expect(await unsent).toBe('No such device')
     expect(await Promise.all(links)).toMatchObject(addresses.map(() => ({ hardware })))
     expect(await Promise.all(echoes)).toMatchObject(addresses.map(() => ({ ttl: 64 })))
@@ -85,5 +82,36 @@ describe('the prober', needs('root'), () => {
   test.each(['10.9.0.2', 'fd09::2'])('says why it cannot ask for %s, and goes on', async address => {
     expect(await ask({ address }, 'eth9')).toBe('No such device')
     expect(await ask({ address })).toMatchObject({ hardware })
+  })
+
+  test.each([
+    ['10.9.0.2', 3, undefined],
+    ['10.9.0.77', 0, undefined],
+    ['192.0.2.1', 0, 'Network is unreachable'],
+  ])('a series of three pings to %s gets %i answers before it is over', async (address, count, why) => {
+    const replies: Reply[] = []
+    const answered = (reply: Reply) => void replies.push(reply)
+    const ended = new Promise(over =>
+      prober.repeat({ how: 'echo', address }, { count: 3, everyMs: 100 }, { answered, over }),
+    )
+    expect([await ended, replies.length]).toEqual([why, count])
+  })
+
+  const everything = () =>
+    Promise.all(['10.9.0.2', 'fd09::2'].flatMap(address => [echo(address), echo(address, 'eth0'), ask({ address })]))
+  const answers = Array(6).fill({ isByOther: false })
+
+  test('gets its answers after this host was renumbered', async () => {
+    expect(await everything()).toMatchObject(answers)
+    await shell(here, 'ip addr del 10.9.0.1/24 dev eth0; ip addr add 10.9.0.11/24 dev eth0')
+    await shell(here, 'ip addr add fd09::11/64 dev eth0 nodad; ip addr del fd09::1/64 dev eth0')
+    expect(await everything()).toMatchObject(answers)
+  })
+
+  test('gets its answers after the interface was made anew', async () => {
+    await shell(here, `ip link del eth0; ${cable()}; ${addresses(1)}`)
+    await shell(there, addresses(2))
+    await shell(here, 'ping -c1 -w10 fd09::2')
+    expect(await everything()).toMatchObject(answers)
   })
 })

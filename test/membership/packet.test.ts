@@ -2,6 +2,7 @@ import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { reasons } from '../../src/common/reasons.ts'
 import {
+  addressFlags,
   type Claim,
   claimFlags,
   claimStates,
@@ -26,6 +27,7 @@ function hash(text: string): number {
   return sum >>> 0
 }
 
+const nothingFound = Object.fromEntries(addressFlags.map(flag => [flag, false]))
 const alice = 'alice' as NodeId
 const bob = 'bob' as NodeId
 const web = 'IPaddr2::10.0.0.9/24/eth0' as GroupName
@@ -66,6 +68,7 @@ const report: Report = {
         recalls: false,
         noHeir: false,
         frozen: false,
+        ...nothingFound,
         halts: 0,
       },
     ],
@@ -165,6 +168,7 @@ describe('encoding', () => {
       recalls: false,
       noHeir: false,
       frozen: false,
+      ...nothingFound,
       halts,
       contents,
     })
@@ -248,6 +252,16 @@ describe('encoding', () => {
     const bytes = encode(book, 1, { ...sample, report: { ...report, claims } })
     expect(hex(bytes)).toMatch(/228d80c0808001$/) // the bits 20 and 35
     expect(decode(book, bytes)).toEqual({ ...sample, report: { ...report, claims } })
+  })
+
+  test('leaves out the flags about addresses before all others if the heartbeat is full', () => {
+    const claim = { ...report.claims.get(web)!, marked: true, confirmed: true, strictFilter: true }
+    const written = (size: number): unknown => {
+      const to = writer(size)
+      writeClaims(to, book, new Map([[web, claim]]), new Set())
+      return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
+    }
+    expect([written(16), written(15)]).toEqual([claim, { ...claim, confirmed: false, strictFilter: false }])
   })
 
   test('does not depend on the order of names', () => {

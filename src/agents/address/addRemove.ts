@@ -1,10 +1,10 @@
 /** Adds and removes service addresses. A change counts as done only when the output of `ip addr show` confirms it. */
-import { interfaceNamed, scoped } from '../../common/hostNetwork.ts'
+import { interfaceNamed, portText, scoped } from '../../common/hostNetwork.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { done, failed, isProblem, type ResourceProblem } from '../base/results.ts'
-import { type Footing, footingOf, hostAddresses, type Surroundings } from './footing.ts'
+import { type Footing, footingOf, hostAddresses, newPlaceOf, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, freeRouteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './keeperState.ts'
 import type { Queued } from './patientIp.ts'
@@ -83,15 +83,17 @@ export function planFor(state: KeeperState, wanted: ServiceAddress, around: Surr
   // An address that has disappeared returns to its interface, with its mask. Do not choose by the routing table: while that
   // interface is being reconfigured, the route might lead through a different one, and the host's own address might be missing.
   const returns = held !== undefined && !isHere && interfaceNamed(held.placed.device, around.interfaces) !== undefined
-  const placed = returns ? held.placed : place(wanted, around)
+  const moved = returns ? newPlaceOf(held, around) : undefined
+  const placed = returns ? (moved ?? held.placed) : place(wanted, around)
   if (isProblem(placed)) return placed
   const link = interfaceNamed(placed.device, around.interfaces)!
+  if (link.portOf !== undefined && !isHere) return { problem: portText(link) }
   const isCleared = !link.carrier && hostAddresses(link, wanted.family, around.isService).length === 0
   if (isCleared && !isHere && state.isManaged(link))
     return {
       problem: `${link.device} has no carrier, and NetworkManager would give it up if ${wanted.address} were added now; check its cable and the port of the switch`,
     }
-  return { placed, footing: held?.footing ?? footingOf(placed, around) }
+  return { placed, footing: (moved ? undefined : held?.footing) ?? footingOf(placed, around) }
 }
 
 interface Request {

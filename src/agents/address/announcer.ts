@@ -7,22 +7,6 @@ import { type Clock, pause } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type LongLived, longerAnswerMs, usualAnswerMs } from '../../system/longLived.ts'
 
-/**
- * The program that sends frames. Input: lines `INTERFACE-INDEX FRAME-IN-HEX`, then a line with only ".". It prints "." when it has
- * sent them. Written in Perl, because Node has no packet sockets, and perl-base is essential on Debian.
- */
-export const frameSender = `
-$| = 1;
-socket(S, 17, 3, 0) or die "no packet socket: $!\\n";
-while (<STDIN>) {
-  if (/^\\./) { print ".\\n"; next }
-  my ($index, $hex) = split;
-  my $frame = pack("H*", $hex);
-  send(S, $frame, 0, pack("S n i S C C a8", 17, 0, $index, 1, 0, 6, substr($frame, 0, 6)))
-    or print "interface $index: $!\\n";
-}
-`
-
 type Place = AnnouncedAddress & { readonly key: string }
 
 export interface AnnouncedAddress {
@@ -47,11 +31,10 @@ export interface Announcer {
 
 export interface AnnouncerOptions {
   readonly clock: Clock
+  /** `bin/probe announce` */
   readonly sender: LongLived
   /** Returns the interface that has the address now; undefined if no Ethernet interface of this host has it. */
   locate(address: string): AnnouncedAddress | undefined
-  /** Sends one gratuitous ARP, for a host without perl. */
-  arping(address: string, device: string): void
   note(text: string): void
 }
 
@@ -115,7 +98,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
     if (closed) return
     const places = placesOf(addresses)
     if (places.length === 0) return
-    if (options.sender.missing) return withoutPerl(places)
+    if (options.sender.missing) return withoutPerl()
     // An IPv4 address is announced with two frames. Send the first frames of all addresses first, so that each is reachable early.
     const first = places.filter(({ key }) => !announcedBefore.has(key)).map(place => lineOf(place, framesOf(place)[0]!))
     const second = places.flatMap(place => framesOf(place).flatMap((frame, i) => (i > 0 ? lineOf(place, frame) : [])))
@@ -125,7 +108,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
     const frames = `${[...first, ...second].join('')}.\n`
     const answer = await options.sender.ask(frames, isFullStop, { withinMs, cancel: attempt.signal })
     underWay.delete(attempt)
-    if (options.sender.missing) return withoutPerl(places)
+    if (options.sender.missing) return withoutPerl()
     if ('noAnswer' in answer) {
       const isLate = answer.ended !== undefined && !attempt.signal.aborted
       if (isLate) withinMs = longerAnswerMs(withinMs)
@@ -142,13 +125,9 @@ export function announcer(options: AnnouncerOptions): Announcer {
       options.note(`a service address was not announced to the network (${line}); Tandem tries again`)
   }
 
-  function withoutPerl(places: readonly AnnouncedAddress[]): void {
-    if (!saidMissing)
-      options.note(
-        `Tandem announces IPv4 addresses with arping, and cannot announce IPv6 addresses: ${notInstalled('perl')}`,
-      )
+  function withoutPerl(): void {
+    if (!saidMissing) options.note(`Tandem cannot announce service addresses: ${notInstalled('perl')}`)
     saidMissing = true
-    for (const { family, address, device } of places) if (family === 4) options.arping(address, device)
   }
 
   function plan(): void {

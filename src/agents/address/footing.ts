@@ -17,7 +17,9 @@ import {
   subnetContains,
   subnetOf,
 } from '../../common/hostNetwork.ts'
-import type { PlacedAddress } from './serviceAddress.ts'
+import type { ServiceAddress } from '../base/addresses.ts'
+import { isProblem } from '../base/results.ts'
+import { type PlacedAddress, place } from './serviceAddress.ts'
 
 /** The network around a service address at its start. What was missing even then is how the host is meant to be. */
 export interface Footing {
@@ -95,6 +97,31 @@ export function handicapOf(
   if (isHosted && hostAddresses(link, family, isService).length === 0)
     return { why: `${device} has lost the IPv${family} address of this host`, isUnreachable: false }
   return undefined
+}
+
+/**
+ * Where an address belongs now, if haresources names no interface and the host has taken its own address to another one, such as a
+ * new bridge. A route alone counts only if it uses that bridge: while an interface is configured anew, routes may lead anywhere.
+ */
+export function newPlaceOf(
+  {
+    wanted,
+    placed,
+    footing,
+  }: { readonly wanted: ServiceAddress; readonly placed: PlacedAddress; readonly footing: Footing },
+  around: Surroundings,
+): PlacedAddress | undefined {
+  const link = wanted.device === undefined ? interfaceNamed(placed.device, around.interfaces) : undefined
+  const isHosting = (at: Interface): boolean => hostAddresses(at, placed.family, around.isService).length > 0
+  if (link === undefined || (link.portOf === undefined && (!footing.isHosted || isHosting(link)))) return undefined
+  const others = {
+    ...around,
+    interfaces: around.interfaces.filter(one => one !== link),
+    routes: around.routes.filter(one => one.device !== link.device),
+  }
+  const next = place(wanted, others)
+  if (isProblem(next) || !interfaceNamed(next.device, others.interfaces)?.carrier) return undefined
+  return next.device === link.portOf || subnetOf(wanted, others, around.isService) ? next : undefined
 }
 
 /** A route to the network of a service address. It vanishes with its source address. */

@@ -126,6 +126,30 @@ function blockOf(address: string): string {
 
 export type Ip = Pick<LongLived, 'ask'>
 
+/**
+ * A running `ip` goes on using the former name of a renamed interface, in its routes and for its commands (iproute2 6.1). Only its list
+ * of interfaces is right. So when that shows a new name, the process is replaced, and its answer does not count.
+ */
+export function withPresentNames(ip: LongLived, onRenamed: (why: string) => void): LongLived {
+  const names = new Map<string, string>()
+  function isRenamed(line: string): boolean {
+    const shown = [...line.matchAll(/\{"ifindex":(\d+),[^{]*?"ifname":"([^"]+)"/g)]
+    const is = shown.some(([, index, name]) => (names.get(index!) ?? name) !== name)
+    names.clear()
+    for (const [, index, name] of shown) names.set(index!, name!)
+    return is
+  }
+  const ask: LongLived['ask'] = async (text, isLast, patience) => {
+    const answer = await ip.ask(text, isLast, patience)
+    if ('noAnswer' in answer || !isRenamed(answer.lines.at(-1) ?? '')) return answer
+    const why = 'was ended, because an interface has a new name'
+    ip.replace(why)
+    onRenamed(why)
+    return /^\S+ (?!show)/m.test(text) ? { noAnswer: `ip ${why}` } : ask(text, isLast, patience)
+  }
+  return Object.assign(Object.create(ip), { ask })
+}
+
 export interface ShownInterfaces {
   readonly interfaces: readonly Interface[]
   readonly complaints: readonly string[]

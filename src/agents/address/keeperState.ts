@@ -18,12 +18,17 @@ import type { Footing } from './footing.ts'
 import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
 import type { Lease } from './lease.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
-import { find, type PlacedAddress } from './serviceAddress.ts'
+import { find, onDevice, type PlacedAddress } from './serviceAddress.ts'
 
 export type AddressReport =
   /** taken-away: another program removed the address. lost: Tandem could not add it again. */
   | { readonly type: AddressChange; readonly address: string; readonly device: string; readonly text: string }
-  | { readonly type: 'note'; readonly text: string }
+  /** `repair`: Tandem has undone what another program `does` to an address. */
+  | {
+      readonly type: 'note'
+      readonly text: string
+      readonly repair?: { readonly address: string; readonly does: string }
+    }
 export type AddressChange = 'expired' | 'taken-away' | 'restored' | 'lost'
 
 export interface KeeperOptions {
@@ -178,6 +183,10 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     }),
     note: text => report({ type: 'note', text }),
     remember(shown) {
+      // After a rename, the former name may live on as an alternative one. Routes and events use only the real name.
+      for (const { device, altNames } of shown.filter(one => one.altNames !== undefined))
+        for (const [key, one] of held)
+          if (altNames!.includes(one.placed.device)) held.set(key, { ...one, placed: onDevice(one.placed, device) })
       for (const one of shown) {
         const before = interfaces.get(one.device)
         interfaces.set(one.device, one)
@@ -188,8 +197,9 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       }
       return shown
     },
-    hold(wanted, placed, { validSeconds }, footing) {
-      const { key, address, device } = placed
+    hold(wanted, planned, { validSeconds, device }, footing) {
+      const placed = onDevice(planned, device)
+      const { key, address } = placed
       const sinceMs = held.get(key)?.goneSinceMs
       held.set(key, { wanted, placed, footing, hasLifetime: validSeconds !== undefined, gone: undefined })
       if (sinceMs === undefined) return

@@ -3,7 +3,7 @@ import { spanText } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
-import { hostAddresses } from './footing.ts'
+import { hostAddresses, newPlaceOf } from './footing.ts'
 import { changeAndShow, deleteLine } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, unguard, whereItIs, write } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
@@ -77,10 +77,12 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
 const hostFirstMs = 2_000
 
 /** Whether it is too early to add a missing address again. See networkManager.ts for the harm that it could do. */
-function waits(state: KeeperState, { placed, footing }: Held, interfaces: readonly Interface[]): boolean {
+function waits(state: KeeperState, one: Held, interfaces: readonly Interface[]): boolean {
+  const { placed, footing } = one
   const { key, address, family, device } = placed
   const link = interfaceNamed(device, interfaces)
-  if (link === undefined) return false
+  if (link === undefined || link.portOf !== undefined) return false
+  if (newPlaceOf(one, { interfaces, routes: [], isService: state.isService(interfaces) })) return false
   if (!link.carrier) {
     state.waitingSinceMs.delete(key)
     reportLost(state, placed, `${address} is added again when ${device} has carrier`)

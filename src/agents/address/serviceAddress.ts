@@ -109,8 +109,7 @@ export function place(
   }
   const full = wanted.family === 4 ? 32 : 128
   const { family, address, broadcast, lasts } = wanted
-  // A label must begin with the real name of its interface.
-  const label = wanted.label?.replace(/^[^:]*/, () => device).slice(0, 15)
+  const label = wanted.label && labelOn(device, wanted.label)
   return {
     key: scoped(wanted),
     family,
@@ -124,6 +123,15 @@ export function place(
     ...(lasts ? { lasts } : {}),
   }
 }
+
+/** A label must begin with the real name of its interface. */
+const labelOn = (device: string, label: string): string => label.replace(/^[^:]*/, () => device).slice(0, 15)
+
+/** The same place under the present name of its interface. */
+export const onDevice = (placed: PlacedAddress, device: string): PlacedAddress =>
+  placed.device === device
+    ? placed
+    : { ...placed, device, ...(placed.label && { label: labelOn(device, placed.label) }) }
 
 /**
  * Finds the address on the interface that haresources names, or on any interface if it names none. The loopback interface is

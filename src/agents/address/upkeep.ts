@@ -3,7 +3,7 @@
  * reports what it cannot, so that the group moves to a node that can serve it.
  */
 import { fullPrefix, subnetOf } from '../../common/hostNetwork.ts'
-import { displaced, handicapOf, missingRoute, type Surroundings } from './footing.ts'
+import { displaced, footingOf, handicapOf, missingRoute, newPlaceOf, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, freeRouteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, reasonOf, whereItIs, write } from './keeperState.ts'
 import { find } from './serviceAddress.ts'
@@ -13,7 +13,7 @@ export async function upkeepNow(state: KeeperState): Promise<boolean> {
   const first = await lookAround(state)
   if (first === undefined) return false
   await removeCopies(state, first)
-  const moved = await stepBehindHost(state, first)
+  const moved = (await followHost(state, first)) || (await stepBehindHost(state, first))
   const around = moved ? await lookAround(state) : first
   if (around === undefined) return false
   const failures = await addRoutes(state, around)
@@ -22,7 +22,8 @@ export async function upkeepNow(state: KeeperState): Promise<boolean> {
     const why = failures.get(one.placed.key)
     const handicap =
       handicapOf(one.placed, one.footing, around(one)) ?? (why === undefined ? undefined : { why, isUnreachable: true })
-    state.setHandicap(one, handicap)
+    const hasLeft = !state.held.has(one.placed.key) && newPlaceOf(one, around(one)) !== undefined
+    state.setHandicap(one, hasLeft ? undefined : handicap)
   }
   return true
 }
@@ -55,14 +56,42 @@ async function removeCopies(state: KeeperState, around: Around): Promise<void> {
   const copies = repairable(state).flatMap(one => {
     const all = find(one.placed, around(one).interfaces)
     const others = all.filter(({ prefix }) => prefix !== one.placed.prefix)
-    return others.length < all.length ? others.filter(({ own }) => !own) : []
+    return others.length < all.length
+      ? others.filter(({ own }) => !own).map(copy => ({ ...copy, key: one.placed.key }))
+      : []
   })
   if (copies.length === 0) return
   for (const one of copies) {
     keepSecondaries(state, one)
-    state.note(`another program has added ${one.address}/${one.prefix} to ${one.device}; Tandem removes this copy`)
+    const text = `another program has added ${one.address}/${one.prefix} to ${one.device}; Tandem removes this copy`
+    state.report({ type: 'note', text, repair: { address: one.key, does: `adds ${one.address}/${one.prefix}` } })
   }
   await changeAndShow(state.ip, copies.map(deleteLine).join(''))
+}
+
+/** Takes addresses to the interface that has taken the place of theirs. Resolves to true if there were any. */
+async function followHost(state: KeeperState, around: Around): Promise<boolean> {
+  const moves = repairable(state).flatMap(one => {
+    const placed = newPlaceOf(one, around(one))
+    return placed === undefined ? [] : { one, placed }
+  })
+  if (moves.length === 0) return false
+  for (const { one } of moves) keepSecondaries(state, one.placed)
+  const after = await write(
+    state,
+    moves.map(({ placed }) => placed),
+    state.isLeased(moves[0]!.one),
+    seconds => moves.map(({ one, placed }) => replaceLine(placed, seconds) + deleteLine(one.placed)).join(''),
+  )
+  if (!('interfaces' in after)) return false
+  for (const { one, placed } of moves) {
+    const shown = whereItIs({ placed }, state.remember(after.interfaces))
+    if (shown === undefined) continue
+    state.hold(one.wanted, placed, shown, footingOf(placed, around(one)))
+    state.note(`${placed.address} has followed the address of this host from ${one.placed.device} to ${placed.device}`)
+  }
+  state.announcer.announce(moves.map(({ placed }) => placed.key))
+  return true
 }
 
 /** Adds those addresses anew that stand in the place of the host's own, which came later. Resolves to true if there were any. */
@@ -125,8 +154,10 @@ async function addRoutes(state: KeeperState, around: Around): Promise<ReadonlyMa
   const left = missing.filter(({ one }) => missingRoute(one.placed, one.footing, now(one)) !== undefined)
   const reason = left.length === 0 ? '' : await reasonOf(state, answer.complaints)
   for (const [name, { network }] of routes) {
-    if (left.every(({ route }) => route.network !== network))
-      state.note(`the route to ${name} was missing; Tandem has added one, so that clients reach the service addresses`)
+    if (left.some(({ route }) => route.network === network)) continue
+    const text = `the route to ${name} was missing; Tandem has added one, so that clients reach the service addresses`
+    const address = missing.find(({ route }) => route.network === network)!.one.placed.key
+    state.report({ type: 'note', text, repair: { address, does: `removes the route to ${name}` } })
   }
   return new Map(
     left.map(({ one, route }) => [

@@ -127,7 +127,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
       // A stop of a thousand addresses says nothing new to the followers. But a route might have left with an address.
       if (isOwnRemoval) return upkeepIn(upkeepSettleMs)
     } else {
-      suspect(heldOn(event.device).filter(address => !isHere(held.get(address))))
+      suspect([...held.keys()].filter(address => !isHere(held.get(address))))
       if (held.has(scoped(event))) return upkeepIn(upkeepSettleMs) // a copy: those of Tandem are not reported
       // DHCP and router advertisements renew the addresses of the host again and again.
       if (find(event, interfaces.values()).length > 0) return

@@ -36,7 +36,10 @@ failed. If "tandem status" names a next attempt, the command only skips the paus
 
 If a node could not stop a group and then stopped sending heartbeats, the group might still run
 there, so no other node starts it. Make sure that the group is stopped there, or that the node
-is switched off. Then type "tandem clear GROUP" on the node that is to start the group.`
+is switched off. Then type "tandem clear GROUP" on the node that is to start the group.
+
+If "tandem status" warns that an address of the group has never answered, and clients reach
+it all the same, this command ends that warning for good.`
 
 const aboutStop = `
 The group stops, and no node starts it again until you type "tandem start GROUP", not even

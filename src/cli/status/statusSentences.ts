@@ -220,6 +220,7 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
   const bad = isBad(group) ? 'bad' : tone === 'good' ? 'warn' : tone
   const resources = resourceWords(status, group, level)
   const facts = [
+    ...addressWords(group),
     ...(group.healthyOn?.length ? [`health checks pass on ${listed(group.healthyOn)}`] : []),
     ...(group.dataNone ? [dataNoneWords[group.dataNone]] : []),
   ]
@@ -234,6 +235,22 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
     group.data && level !== 'none' ? { text: group.data.join('; '), tone: 'dim' } : undefined,
   ]
   return sentences.filter(sentence => sentence !== undefined)
+}
+
+/** Addresses with the same answer share a sentence. */
+function addressWords({ addresses = [] }: GroupStatus): string[] {
+  const same = new Map<string, string[]>()
+  for (const { address, answer, by = [], why } of addresses) {
+    const key =
+      answer === 'confirmed'
+        ? `confirmed by ${listed(by)}`
+        : `${answer === 'wrong' ? 'WRONG' : 'not confirmed'}: ${why}`
+    same.set(key, [...(same.get(key) ?? []), address])
+  }
+  return [...same].map(
+    ([key, all]) =>
+      `${all.length > 3 ? `${all.length} addresses` : listed(all)} ${all.length === 1 ? 'is' : 'are'} ${key}`,
+  )
 }
 
 const dataNoneWords: Readonly<Record<NonNullable<GroupStatus['dataNone']>, string>> = {

@@ -9,6 +9,7 @@ import {
   toWire,
 } from '../../beat/lines.ts'
 import { readFromBeat } from '../../beat/readLine.ts'
+import type { Interface } from '../../common/hostNetwork.ts'
 import { bridgeMs, hasAddresses } from '../../common/lease.ts'
 import type { NodeId, Report } from '../../common/types.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
@@ -79,6 +80,8 @@ export interface HeartbeatClient {
   hearing(): Hearing | undefined
   /** Requests fresh statistics from the heartbeat process. Resolves when they have arrived, or after a short time limit. */
   refresh(): Promise<void>
+  /** The interfaces have changed, so an alternative name in ha.cf may stand for another one. */
+  placeLinks(interfaces: readonly Interface[]): void
   /**
    * Switches the heartbeat process to the keys, links and cluster name of these settings, as a trial. Resolves with the time at
    * which they took effect. With `pause`, the core gets each read mark late. It then renews its leases as usual, but neither
@@ -361,6 +364,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     troubles: troubles.problems,
     hearing: () => (heard !== undefined && nowMs() - heard.atMs < hearingLastsMs ? heard.hearing : undefined),
     refresh,
+    placeLinks: interfaces => inForce && linkWatch.place(inForce.links, interfaces),
     async tryOut(next, pause) {
       trial = { pause }
       if (ready) tellAlive(false)

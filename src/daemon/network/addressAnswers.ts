@@ -57,12 +57,24 @@ export interface Case {
   readonly owner: string
   /** The owner got answers when it was the one that asked, so the network lets these questions pass. */
   readonly ownerGotAnswers: boolean
+  /** The address gets pings, but no address of the owner is known there that could show a filter for all pings. */
+  readonly lacksHost?: boolean
 }
 
 const expectsLink = ({ memory, ownerGotAnswers }: Case): boolean =>
   memory.link === 'yes' || (ownerGotAnswers && memory.link === undefined)
 
 const expectsPacket = ({ memory, owner }: Case): boolean => memory.pingsOn.includes(owner)
+
+/** An address that has answered no packet yet is asked as if it had just fallen silent, but only for a while. */
+const isNew = (x: Case): boolean => !expectsPacket(x) && x.misses.packet > 0 && x.misses.packet <= mostMisses
+
+/** The address should answer, but never has on this owner: not on the link, or with no packet although the owner's own address does. */
+export function hasNeverAnswered(x: Case): boolean {
+  const { link, packet, hostAnswers } = x.misses
+  if (expectsPacket(x) || packet < mostMisses || silenceOf(x) !== undefined) return false
+  return link >= mostMisses || hostAnswers >= mostMisses / 3 || x.lacksHost === true
+}
 
 /** The way in which the address is silent; undefined: it answers, or has never done so. */
 export function silenceOf(x: Case): 'link' | 'packet' | undefined {
@@ -75,5 +87,5 @@ export function silenceOf(x: Case): 'link' | 'packet' | undefined {
 export function isUnclear(x: Case): boolean {
   const { link, packet, hostAnswers } = x.misses
   const mayBeFiltered = packet >= mostMisses && hostAnswers === 0
-  return (expectsLink(x) && link > 0) || (expectsPacket(x) && packet > 0 && !mayBeFiltered)
+  return isNew(x) || (expectsLink(x) && link > 0) || (expectsPacket(x) && packet > 0 && !mayBeFiltered)
 }

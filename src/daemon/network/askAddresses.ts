@@ -4,36 +4,41 @@ import { type HostNetwork, interfaceOf, isMine, scoped } from '../../common/host
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { holdersChanged } from '../../core/claims.ts'
 import type { Answers, Event } from '../../core/events.ts'
+import { neverAnsweredOn } from '../../core/silentAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
 import { holds } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { TryConnect } from '../../system/probe.ts'
+import type { AskedAddress, Finding } from '../../views/addresses.ts'
 import {
   type Case,
   calmEveryMs,
   counted,
+  hasNeverAnswered,
   isUnclear,
   type Memory,
   type Misses,
+  mostMisses,
   noMemory,
   noMisses,
+  type Returns,
   remembered,
   silenceOf,
   unclearEveryMs,
 } from './addressAnswers.ts'
 import { isRunning, serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
-import type { Prober } from './prober.ts'
-import { type OnForeignHost, wayTo } from './questions.ts'
+import type { Prober, Reply } from './prober.ts'
+import { wayTo } from './questions.ts'
 
 export interface AskOptions {
   readonly groups: readonly Group[]
   readonly clock: Clock
-  readonly prober: Pick<Prober, 'link' | 'echo'>
+  readonly prober: Prober
   readonly tryConnect: TryConnect
   readonly state: () => Cluster
-  readonly post: (event: Extract<Event, { type: 'answers' }>) => void
+  readonly post: (event: Extract<Event, { type: 'answers' | 'found' }>) => void
   readonly say: (text: string) => void
   /** Returns the same object while nothing changes. */
   readonly network: () => HostNetwork
@@ -42,17 +47,20 @@ export interface AskOptions {
   /** The hardware addresses of that node on that interface; undefined: not known, so every answer but a router's counts. */
   readonly hardwareOf: (node: NodeId, device: string) => readonly string[] | undefined
   readonly routers: () => readonly string[]
-  readonly onForeignHost: OnForeignHost
+  /** Called when a hardware address answers that the owner is not known to have. */
+  readonly onNewHardware: (owner: NodeId, device: string, hardware: string) => void
   /** They survive a restart of tandemd, so that a restart hides no silence. */
   readonly notes: Pick<TextFiles, 'read' | 'write'>
+  /** These also survive a reboot. */
+  readonly lasting: Pick<TextFiles, 'read' | 'write'>
 }
 
 export interface AddressClient {
   /** Called each time the core has processed all waiting events. */
   look(c: Cluster): void
-  /** The addresses of the group that are silent now. */
-  silent(group: GroupName): readonly string[]
-  /** An operator has said that the silence is the work of a filter. */
+  /** What this node has found for those addresses of the group that it asks now. */
+  asked(group: GroupName): readonly AskedAddress[]
+  /** An operator has said that a silence is the work of a filter, or that an address need not answer. */
   excuse(groups: readonly GroupName[]): void
   close(): void
 }
@@ -67,7 +75,13 @@ interface Target {
   readonly owner: NodeId
   misses: Misses
   /** What has come back since the last question; undefined: no question is open. */
-  returns: { link: boolean; packet: boolean; host: boolean } | undefined
+  returns: (Returns & { readonly isPinged: boolean; readonly others: readonly string[] }) | undefined
+  isCounted: boolean
+  /** Whether an address of the owner itself was known, when one was last needed. */
+  hasHost?: boolean
+  /** From the last question: whether a ping could be sent, and the hosts that have answered and may not be the owner. */
+  isPinged: boolean
+  others: readonly string[]
   isSilent: boolean
   hangUp(): void
 }
@@ -81,6 +95,8 @@ const mostAskers = 2
 /** Hardly any host serves this port, so a connection is refused without a line in a log. */
 const discardPort = 9
 const page = 'answers'
+/** One address in each line. */
+const acknowledgedPage = 'acknowledged-addresses'
 
 export function askAddresses(options: AskOptions): AddressClient {
   const { clock, prober, notes } = options
@@ -88,6 +104,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   const services = new Map(groups.map(group => [group.name, serviceAddresses(group)]))
   const isService = serviceTest(groups)
   const memories = readMemories(notes.read(page))
+  const acknowledged = new Set(options.lasting.read(acknowledgedPage)?.split('\n').filter(Boolean))
   const targets = new Map<GroupName, readonly Target[]>()
   /** All addresses of the group that were last asked, also while it runs here. */
   const keys = new Map<GroupName, readonly string[]>()
@@ -155,6 +172,9 @@ export function askAddresses(options: AskOptions): AddressClient {
           owner,
           misses: noMisses,
           returns: undefined,
+          isCounted: false,
+          isPinged: false,
+          others: [],
           isSilent: false,
           hangUp() {},
         }
@@ -162,38 +182,43 @@ export function askAddresses(options: AskOptions): AddressClient {
     })
   }
 
-  function caseOf(c: Cluster, { group, key, misses, owner }: Target): Case {
+  function caseOf(c: Cluster, { group, key, misses, owner, isPinged, hasHost }: Target): Case {
     const ownerGotAnswers = c.members.peers.get(owner)?.report?.claims.get(group)?.answered === true
-    return { memory: memoryOf(key), misses, owner, ownerGotAnswers }
+    return { memory: memoryOf(key), misses, owner, ownerGotAnswers, lacksHost: isPinged && hasHost === false }
   }
 
   function ask(target: Target, isUrgent: boolean, network: HostNetwork): void {
     const { key, address, device, from, owner } = target
-    const returns = { link: false, packet: false, host: false }
+    const returns = { link: false, packet: false, host: false, isPinged: false, others: [] as string[] }
     target.returns = returns
     const unsent = (): void => {
       if (target.returns === returns) target.returns = undefined
     }
-    prober.link(
-      { address, device, from },
-      ({ hardware, isByOther }) => {
-        if (isByOther || options.routers().includes(hardware)) return
-        const isOwner = address.includes(':') || (options.hardwareOf(owner, device)?.includes(hardware) ?? true)
-        if (isOwner) returns.link = true
-        else options.onForeignHost(address, device, hardware)
-      },
-      unsent,
-    )
+    const answered = ({ hardware, isByOther }: Reply): void => {
+      if (isByOther || options.routers().includes(hardware)) return
+      const known = options.hardwareOf(owner, device)
+      if (!returns.others.includes(hardware) && !known?.includes(hardware)) returns.others.push(hardware)
+      const isOwner = address.includes(':') || (known?.includes(hardware) ?? true)
+      if (isOwner) returns.link = true
+      else options.onNewHardware(owner, device, hardware)
+    }
+    prober.once({ how: 'link', address, device, from }, { answered, unsent })
     if (pinged.size < mostAtOnce) pinged.add(key)
     if (!pinged.has(key)) return
     const to = address.includes(':') ? scoped({ address, device }) : address
     const onPacket = (): void => {
       returns.packet = true
     }
-    prober.echo(to, onPacket)
-    if (!isUrgent || target.misses.packet === 0) return
+    returns.isPinged = true
+    const noRoute = (): void => {
+      returns.isPinged = false
+    }
+    prober.once({ how: 'echo', address: to }, { answered: onPacket, unsent: noRoute })
+    if (target.misses.packet === 0 || !(isUrgent || hasNeverAnswered(caseOf(options.state(), target)))) return
     target.hangUp = options.tryConnect(to, onPacket, discardPort)
-    hosts.push({ address: hostAddress(target, network), returns })
+    const host = hostAddress(target, network)
+    target.hasHost = host !== undefined
+    hosts.push({ address: host, returns })
   }
   let hosts: { readonly address: string | undefined; readonly returns: { host: boolean } }[] = []
 
@@ -206,10 +231,12 @@ export function askAddresses(options: AskOptions): AddressClient {
   function askHosts(): void {
     const asked = hosts
     hosts = []
-    for (const host of new Set(asked.flatMap(({ address }) => address ?? [])))
-      prober.echo(host, () => {
+    for (const host of new Set(asked.flatMap(({ address }) => address ?? []))) {
+      const answered = (): void => {
         for (const { address, returns } of asked) if (address === host) returns.host = true
-      })
+      }
+      prober.once({ how: 'echo', address: host }, { answered })
+    }
   }
 
   /** Returns false if the address answers as it did before. */
@@ -220,8 +247,11 @@ export function askAddresses(options: AskOptions): AddressClient {
     if (returns === undefined) return misses !== noMisses
     const memory = memoryOf(key)
     remember(key, remembered(memory, owner, returns))
-    target.misses = returns.link && returns.packet ? noMisses : counted(misses, returns)
-    return misses !== noMisses || target.misses !== noMisses || memory !== memoryOf(key)
+    const isFirst = !target.isCounted
+    Object.assign(target, { isCounted: true, isPinged: returns.isPinged, others: returns.others })
+    const host = returns.host && returns.isPinged
+    target.misses = returns.link && returns.packet ? noMisses : counted(misses, { ...returns, host })
+    return isFirst || misses !== noMisses || target.misses !== noMisses || memory !== memoryOf(key)
   }
 
   function tell(c: Cluster, { name }: Group): void {
@@ -245,6 +275,26 @@ export function askAddresses(options: AskOptions): AddressClient {
     const silentIn = asked.some(one => one.isSilent) ? c.groups.get(name)!.assignment.epoch : undefined
     if (!isSame(c.answers.get(name), { answered, silentIn }))
       options.post({ type: 'answers', group: name, answered, silentIn })
+    const findings = asked.map(one => findingOf(c, one))
+    const isComplete = asked.length === services.get(name)!.filter(({ device }) => device !== 'lo').length
+    const flags = {
+      confirmed: isComplete && asked.length > 0 && findings.every(one => one === 'answers'),
+      neverAnswered: findings.includes('never'),
+      acknowledged: services.get(name)!.every(one => acknowledged.has(scoped(one))),
+    }
+    for (const flag of ['confirmed', 'neverAnswered', 'acknowledged'] as const)
+      if (flags[flag] !== (c.found.get(name)?.[flag] ?? false))
+        options.post({ type: 'found', group: name, flag, is: flags[flag] })
+  }
+
+  function findingOf(c: Cluster, target: Target): Finding {
+    const known = caseOf(c, target)
+    if (target.isSilent) return 'silent'
+    if (hasNeverAnswered(known)) return 'never'
+    if (!target.isCounted) return 'new'
+    const { packet } = target.misses
+    if (known.memory.pingsOn.includes(target.owner) && packet < mostMisses) return 'answers'
+    return packet < mostMisses ? 'new' : target.isPinged ? 'no-pings' : 'not-pinged'
   }
 
   /** A round counts the answers to the last one, and asks again: all unclear addresses, and at the calm pace the others too. */
@@ -271,7 +321,7 @@ export function askAddresses(options: AskOptions): AddressClient {
     for (const { one, isUrgent } of [...urgent, ...calm]) ask(one, isUrgent, network())
     askHosts()
     // The first answer of an address is counted soon.
-    const isNew = calm.some(({ one }) => memoryOf(one.key).link === undefined && one.misses.link === 0)
+    const isNew = calm.some(({ one }) => !one.isCounted && one.returns !== undefined)
     roundAtMs = clock.nowMs()
     cancel = clock.after(urgent.length > 0 || isNew ? unclearEveryMs : calmEveryMs, round)
   }
@@ -292,8 +342,25 @@ export function askAddresses(options: AskOptions): AddressClient {
       cancel()
       cancel = clock.after(Math.max(0, roundAtMs + unclearEveryMs - clock.nowMs()), round)
     },
-    silent: group => (targets.get(group) ?? []).filter(one => one.isSilent).map(({ address }) => address),
+    asked: group =>
+      (targets.get(group) ?? []).map(one => ({
+        address: scoped(one),
+        finding: findingOf(options.state(), one),
+        others: one.others,
+      })),
     excuse(names) {
+      const c = options.state()
+      const isMeant = (group: Group): boolean =>
+        neverAnsweredOn(c, group).length > 0 || targets.get(group.name)?.some(({ isSilent }) => isSilent) === true
+      const meant = groups.filter(group => names.includes(group.name) && isMeant(group))
+      for (const { name } of meant) for (const one of services.get(name)!) acknowledged.add(scoped(one))
+      if (meant.length > 0)
+        options.lasting
+          .write(acknowledgedPage, [...acknowledged].map(one => `${one}\n`).join(''))
+          .catch((error: Error) => {
+            options.say(`the warning about an address will come again after a restart: ${error.message}`)
+          })
+      placedIn = undefined // the next round tells the core
       for (const one of names.flatMap(name => targets.get(name) ?? [])) {
         if (one.isSilent) remember(one.key, { link: one.misses.link > 0 ? 'filtered' : 'yes', pingsOn: [] })
         one.isSilent = false

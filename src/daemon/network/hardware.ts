@@ -3,20 +3,20 @@
  * address answers ARP, this node can then tell whether the answer is from the peer or from another host. Otherwise another host
  * with that address would make a dead peer look alive, and this node would not take over.
  *
- * A hardware address is learnt only from a request without a source address (`arping -D`). The host that has the address answers it;
+ * A hardware address is learnt only from a request without a source address. The host that has the address answers it;
  * the proxy ARP of a router does not.
  *
  * In doubt, an answer counts as an answer of the peer. So if no MAC address of the peer has been learnt on an interface since the
  * peer last started, every answer on that interface counts.
  */
 import { type HostNetwork, interfaceOf, isMine } from '../../common/hostNetwork.ts'
-import type { Group, NodeId } from '../../common/types.ts'
+import type { Claim, Group, NodeId } from '../../common/types.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
-import type { Probe, StartProbe } from '../../system/probe.ts'
 import { serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
-import { arpOptions, hardwareIn, wayTo } from './questions.ts'
+import type { Prober } from './prober.ts'
+import { wayTo } from './questions.ts'
 
 export interface PeerHardwareAddresses {
   /**
@@ -28,9 +28,11 @@ export interface PeerHardwareAddresses {
   of(node: NodeId, device: string): readonly string[] | undefined
   /**
    * Called when an unknown hardware address has answered for a service address. If it also answers for the peer's own IP address,
-   * it is stored as a hardware address of the peer. Calls back with the result.
+   * it is stored as a hardware address of the peer.
    */
-  check(node: NodeId, device: string, hardware: string, then?: (isPeer: boolean) => void): void
+  check(node: NodeId, device: string, hardware: string): void
+  /** The interfaces of this host have changed. */
+  changed(): void
   close(): void
 }
 
@@ -44,7 +46,7 @@ export interface HardwareOptions {
   readonly notes: Pick<TextFiles, 'read' | 'write'>
   readonly tools: {
     readonly clock: Clock
-    readonly startProbe: StartProbe
+    readonly prober: Prober
     readonly network: () => HostNetwork
   }
 }
@@ -62,15 +64,17 @@ const everyMs = 60_000
 /** The first pause while no hardware address of a peer is known. It doubles, because some networks never show one. */
 const againMs = 1_000
 
+/** All answers are awaited: a host with two cards on one switch answers twice. */
+const pace = { count: 2, everyMs: 250 }
+
 export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAddresses {
   const { groups, addressesOf, routers = () => [], notes, tools } = options
-  const { clock, startProbe } = tools
+  const { clock, prober } = tools
   const isService = serviceTest(groups)
   let pauseMs = againMs
   const known = new Map<NodeId, Known>()
-  const probes = new Set<Probe>()
-  /** Who waits for each `check` that is under way: all addresses of an interface show a new hardware address at once. */
-  const checks = new Map<string, ((isPeer: boolean) => void)[]>()
+  /** The checks that are under way: all addresses of an interface show a new hardware address at once. */
+  const checks = new Set<string>()
   let peers: Peers = new Map()
   /** The boot IDs of the peers that were up during the last round of ARP requests. */
   let asked: ReadonlySet<string> = new Set()
@@ -99,15 +103,14 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
     then: (answers: readonly string[]) => void,
     soon: (answers: readonly string[]) => void = () => {},
   ): void {
-    const args = [...arpOptions(from), '-c', '2', '-w', '2', '-I', device, address]
-    const probe = startProbe('arping', args, {
-      printed: output => closed || soon(hardwareIn(output)),
-      ended(output) {
-        probes.delete(probe)
-        if (!closed) then(hardwareIn(output))
+    const answers: string[] = []
+    prober.repeat({ how: 'link', address, device, from }, pace, {
+      answered({ hardware }) {
+        if (!answers.includes(hardware)) answers.push(hardware)
+        soon(answers)
       },
+      over: () => closed || then(answers),
     })
-    probes.add(probe)
   }
 
   function lookAt(peer: Peer, device: string, network: HostNetwork): void {
@@ -115,18 +118,13 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
     if (from === undefined) return
     const own = addressesOf(peer.node).find(address => isOn(address, device, network))
     const service = groups
-      .filter(({ name }) => peer.report?.claims.get(name)?.state === 'running')
+      .filter(({ name }) => isAloneWith(peer.report?.claims.get(name)))
       .flatMap(serviceAddresses)
       .filter(one => one.family === 4 && !isMine(one.address, network.interfaces))
       .find(one => interfaceOf(one, network, isService)?.device === device)?.address
     const askOwn = (then: (answers: readonly string[]) => void): void => {
       if (own === undefined) return then([])
-      const learnt = (answers: readonly string[]): void => learn(peer, device, answers)
-      const ended = (answers: readonly string[]): void => {
-        learnt(answers)
-        then(answers)
-      }
-      ask({ address: own, device }, ended, learnt)
+      ask({ address: own, device }, then, answers => learn(peer, device, answers))
     }
     askOwn(() => {
       if (service !== undefined) ask({ address: service, device, from }, judge)
@@ -178,38 +176,37 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
       const found = peer && knownOf(peer).devices[device]?.filter(one => !routers().includes(one))
       return found?.length ? found : undefined
     },
-    check(node, device, hardware, then = () => {}) {
+    check(node, device, hardware) {
       const key = `${node} ${device} ${hardware}`
-      if (checks.has(key)) return void checks.get(key)!.push(then)
+      if (checks.has(key)) return
       const peer = peers.get(node)
       const network = tools.network()
       const all = addressesOf(node).filter(address => !address.includes(':'))
       // Linux answers for its addresses on other networks too, unless arp_ignore is set.
       const own = all.find(address => isOn(address, device, network)) ?? all[0]
-      if (peer === undefined || own === undefined) return then(false)
-      checks.set(key, [then])
+      if (peer === undefined || own === undefined) return
+      checks.add(key)
       ask({ address: own, device }, answers => {
-        const isPeer = answers.includes(hardware)
-        const waiting = checks.get(key)!
         checks.delete(key)
-        if (isPeer) learn(peer, device, [hardware])
-        for (const one of waiting) one(isPeer)
+        if (answers.includes(hardware)) learn(peer, device, [hardware])
       })
     },
+    changed: round,
     close() {
       closed = true
       cancel()
-      for (const probe of probes) probe.kill()
     },
   }
 }
+
+const isAloneWith = (claim: Claim | undefined): boolean => claim?.state === 'running' && !claim.stranger
 
 const isUp = ({ health }: Peer): boolean => health === 'up'
 
 interface Asked {
   readonly address: string
   readonly device: string
-  /** The source address, if all answers are wanted; see `arpOptions`. */
+  /** With a source address, the proxy ARP of a router answers too. */
   readonly from?: string
 }
 

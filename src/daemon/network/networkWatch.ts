@@ -1,15 +1,16 @@
 /** What the network tells this node besides heartbeats: ping nodes, answers of silent peers, duplicate addresses, carrier. */
 import { join } from 'node:path'
 import { addressesOn, type Interface, interfaceOf, isMine, scoped } from '../../common/hostNetwork.ts'
-import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isFreeOfData } from '../../resources/safetyClass.ts'
-import { type Clock, monotonicClock } from '../../system/clock.ts'
-import { textFiles } from '../../system/durableFiles.ts'
-import { realProbe, type StartProbe, tryConnect } from '../../system/probe.ts'
+import { monotonicClock } from '../../system/clock.ts'
+import { type TextFiles, textFiles } from '../../system/durableFiles.ts'
+import { realProbe, tryConnect } from '../../system/probe.ts'
 import { type AddressClient, askAddresses } from './askAddresses.ts'
+import { watchCarrier } from './carrier.ts'
 import { learnHardwareAddresses } from './hardware.ts'
 import {
   activeInterfaces,
@@ -18,30 +19,25 @@ import {
   serviceAddresses,
   serviceTest,
   sourceAddress,
-  watchCarrier,
 } from './interfaces.ts'
 import { lookAtOwnAddresses } from './ownLook.ts'
-import { isOwnAnswer } from './peerQuestions.ts'
+import { type QuestionTools, startQuestion } from './peerQuestions.ts'
 import { openPingNodes } from './pingNodes.ts'
 import { openProber } from './prober.ts'
-import {
-  type ArpQuestion,
-  answerIn,
-  arpOptions,
-  findingIn,
-  type OnForeignHost,
-  type ProbeResult,
-  wayTo,
-} from './questions.ts'
+import { type ArpQuestion, type OnForeignHost, wayTo } from './questions.ts'
 import { type Rehearsals, startRehearsals } from './rehearsals.ts'
 import { mustBeSeen, rehearse, type Verdict } from './rehearse.ts'
+import { defaultDevices, filterOn } from './returnPath.ts'
 import { type Knowledge, nothingKnown, openPeerCheck, type PeerCheck } from './silentPeer.ts'
+import { type StrangerWatch, watchStrangers } from './strangers.ts'
 
 export interface NetworkWatch {
   /** Called each time the core has processed all waiting events. */
   look(c: Cluster): void
   /** What this node finds as a client of the groups that run elsewhere. */
-  readonly client: Pick<AddressClient, 'silent' | 'excuse'>
+  readonly client: Pick<AddressClient, 'asked' | 'excuse'>
+  /** The other hosts that answer for addresses of a group that runs here. */
+  readonly strangers: StrangerWatch['of']
   /** Checks whether that silent node is alive, or another host has addresses of these groups. Posts the result. */
   ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[]): void
   /** Checks whether another host also uses the addresses of these groups, which run here. */
@@ -62,6 +58,8 @@ export interface NetworkWatch {
 export interface NetworkWatchOptions {
   readonly settings: Settings
   readonly runDir: string
+  /** Files that survive a reboot. */
+  readonly lasting: Pick<TextFiles, 'read' | 'write'>
   readonly post: (event: Event) => void
   /** Writes a warning to the log. */
   readonly say: (text: string) => void
@@ -72,28 +70,26 @@ export interface NetworkWatchOptions {
   readonly announce: (group: GroupName) => void
   /** Called when `verdict` has changed. */
   readonly onVerdict: () => void
+  readonly onInterfaces: (interfaces: readonly Interface[]) => void
 }
 
 const needsNothing: Verdict = {}
+const [firstLookMs, lookEveryMs] = [2_500, 15_000]
 
 export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
   const { settings, runDir, post, say } = options
   const { groups } = settings
   let listed = noNetwork
+  const prober = openProber()
+  const tools = { clock: monotonicClock, prober, startProbe: realProbe, tryConnect, activeInterfaces }
   // With `split_policy ask` and two nodes, this node probes a silent peer to see whether it is alive. With another policy it probes
   // only if the configuration files of the nodes differ, because then the more careful policy of the two applies. With fence lines
   // the power switch decides.
   const needsProbes = settings.splitPolicy === 'ask' && settings.nodes.length === 2 && settings.fences.size === 0
   const peer = settings.nodes.find(node => node !== settings.self)
   const notes = textFiles(join(runDir, 'peers'))
-  const foreignHosts = newForeignHosts(monotonicClock, say)
-  const onForeignHost: OnForeignHost = (address, device, found) => {
-    if (peer === undefined || hardware === undefined || found === undefined)
-      return foreignHosts.seen(address, device, found)
-    // The peer may have a new hardware address, as a bond has after a change of its port. One that is heard will soon say so.
-    if (members?.peers.get(peer)?.health !== 'up') foreignHosts.seen(address, device, found)
-    hardware.check(peer, device, found, isPeer => foreignHosts.seen(address, device, isPeer ? undefined : found))
-  }
+  // The peer may have a new hardware address, as a bond has after a change of its port.
+  const onForeignHost: OnForeignHost = (_, device, found) => found && hardware?.check(peer!, device, found)
   const knowledge = () => rehearsals?.knowledge() ?? nothingKnown
   const routers = (): readonly string[] => knowledge().routers
   const openCheck = (): PeerCheck =>
@@ -106,6 +102,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       hardwareOf: (...where) => hardware?.of(...where),
       knowledge,
       onForeignHost,
+      tools,
     })
   const check = needsProbes ? openCheck() : undefined
   let peerCheck = check
@@ -116,11 +113,11 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       notes,
       say,
       onVerdict: options.onVerdict,
-      lacksCarrier: () => withoutCarrier.size > 0,
+      lacksCarrier: () => carrier.troubles().length > 0,
       mustBeSeen: (name, known) => groups.some(group => group.name === name && mustBeSeen(group, known)),
       rehearse: async (onPeer, before, cancel) => {
         const sources = await options.sources(peer!)
-        return rehearse({ settings, peer: peer!, check, onPeer, sources, before, cancel })
+        return rehearse({ settings, peer: peer!, check, onPeer, sources, before, cancel, tools })
       },
     })
   const hardware =
@@ -130,15 +127,16 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       addressesOf: check.addressesOf,
       routers,
       notes,
-      tools: { clock: monotonicClock, startProbe: realProbe, network: () => check.surroundings().network },
+      tools: { clock: monotonicClock, prober, network: () => check.surroundings().network },
     })
   const hardwareOn = (device: string) => peer && hardware?.of(peer, device)
-  const duplicates = watchDuplicates({ groups, post, hardwareOn, routers, onForeignHost })
+  const duplicates = watchDuplicates({ groups, post, hardwareOn, routers, onForeignHost, tools })
   const isService = serviceTest(groups)
   let members: Cluster['members'] | undefined
   const update = networkUpdater()
   const network = () => update(listed)
-  const prober = openProber()
+  /** Without carrier, only the next list of the interfaces shows whether this host still has such an address. */
+  const ownPingNodes = new Set<string>()
   const pings = openPingNodes({
     prober,
     pings: settings.pings,
@@ -147,7 +145,10 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     notes,
     trouble: say,
     onVerdict: options.onVerdict,
-    isMine: address => isMine(address, network().interfaces),
+    isMine(address) {
+      if (isMine(address, network().interfaces)) ownPingNodes.add(address)
+      return ownPingNodes.has(address)
+    },
     linkTo(address) {
       // The peer check also knows the routes, which a host with the mask /32 needs.
       const around = check?.surroundings() ?? { network: network(), isService }
@@ -165,6 +166,10 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     },
   })
   const sources = new Map<NodeId, readonly string[]>()
+  function addressesOf(node: NodeId): readonly string[] {
+    void options.sources(node).then(found => found.length > 0 && sources.set(node, found))
+    return [...(peerCheck?.addressesOf(node) ?? []), ...(sources.get(node) ?? []).filter(one => !isService(one))]
+  }
   const client = askAddresses({
     groups,
     clock: monotonicClock,
@@ -174,14 +179,22 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     post,
     say,
     network,
-    addressesOf(node) {
-      void options.sources(node).then(found => sources.set(node, found))
-      return [...(peerCheck?.addressesOf(node) ?? []), ...(sources.get(node) ?? []).filter(one => !isService(one))]
-    },
+    addressesOf,
     hardwareOf: (node, device) => hardware?.of(node, device),
     routers,
-    onForeignHost,
+    onNewHardware: (node, device, found) => hardware?.check(node, device, found),
     notes,
+    lasting: options.lasting,
+  })
+  const strangers = watchStrangers({
+    ...tools,
+    groups,
+    state: options.state,
+    network,
+    routers,
+    ofNodes: () => settings.nodes.filter(node => node !== settings.self).flatMap(addressesOf),
+    post,
+    say,
   })
   const ownLook = lookAtOwnAddresses({
     groups,
@@ -191,26 +204,49 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     post,
     announce: options.announce,
   })
-  const withoutCarrier = new Set<string>()
   let outline: string | undefined
   const carrier = watchCarrier({
     groups,
-    post(event) {
-      const { device, up } = event
-      if (up) withoutCarrier.delete(device)
-      else withoutCarrier.add(device)
-      post(event)
-      say(up ? `${device} has carrier again` : noCarrierText(device))
-    },
+    post,
+    say,
     onListed(network) {
       listed = network
+      ownPingNodes.clear()
+      options.onInterfaces(network.interfaces)
       const { interfaces, routes } = network
       const own = interfaces.flatMap(({ addresses }) => addresses).filter(({ address }) => !isService(address))
       const now = JSON.stringify([own.map(({ device, carrier, address }) => [device, carrier, address]), routes])
-      if (outline !== undefined && now !== outline) rehearsals?.changed()
+      if (outline !== undefined && now !== outline) changed()
       outline = now
     },
   })
+
+  function changed(): void {
+    rehearsals?.changed()
+    hardware?.changed()
+  }
+
+  /** No event tells of these changes. */
+  function lookAround(): void {
+    cancelLook = monotonicClock.after(lookEveryMs, lookAround)
+    const defaults = defaultDevices()
+    for (const group of groups) {
+      const filters = defaults.length === 0 ? [] : devicesOf(group).map(device => filterOn(device, defaults))
+      for (const flag of ['looseFilter', 'strictFilter'] as const)
+        if (filters.includes(flag) !== (options.state().found.get(group.name)?.[flag] ?? false))
+          post({ type: 'found', group: group.name, flag, is: filters.includes(flag) })
+    }
+    if (rehearsals !== undefined && members?.peers.get(peer!)?.health === 'up')
+      void options
+        .sources(peer!)
+        .then(now => now.some(one => !knowledge().sources.includes(one)) && rehearsals.changed())
+  }
+  let cancelLook = monotonicClock.after(firstLookMs, lookAround)
+
+  function devicesOf(group: Group): readonly string[] {
+    const ipv4 = serviceAddresses(group).filter(({ family, device }) => family === 4 && device !== 'lo')
+    return [...new Set(ipv4.flatMap(one => interfaceOf(one, listed, isService)?.device ?? []))]
+  }
 
   function monitorLine(line: string | undefined): void {
     carrier.line(line)
@@ -229,13 +265,14 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
       ownLook.look(c)
     },
     client,
+    strangers: strangers.of,
     ask(node, groups, released) {
       peerCheck ??= openCheck()
       peerCheck.ask(node, groups, released)
     },
     watch: groups => duplicates.watch(groups),
     monitorLine,
-    troubles: () => [...pings.troubles(), ...[...withoutCarrier].map(noCarrierText), ...foreignHosts.troubles()],
+    troubles: () => [...pings.troubles(), ...carrier.troubles()],
     verdict() {
       if (rehearsals !== undefined && pings.isOnTrial()) return undefined
       const rehearsed = rehearsals === undefined ? needsNothing : rehearsals.verdict()
@@ -245,6 +282,8 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     pingAddresses: pings.addresses,
     pingGaps: () => ({ gapMs: pings.gapMs(), isTooPoor: pings.whyTooPoor() !== undefined }),
     close() {
+      cancelLook()
+      strangers.close()
       carrier.close()
       pings.close()
       client.close()
@@ -280,35 +319,7 @@ export function mayCountLink(
 /** A line of `ip monitor` about an address that was added, renewed or removed. */
 const addressLine = /^(?:Deleted )?\d+: (\S+)\s+inet6? ([0-9a-f.:]+)/
 
-const noCarrierText = (device: string): string =>
-  `${device} has no carrier, so clients cannot reach the service addresses on it: check its cable and its switch port`
-
-/** Hosts outside the cluster that use a service address. */
-export interface ForeignHosts {
-  readonly seen: OnForeignHost
-  troubles(): readonly string[]
-}
-
-/**
- * How long `tandem status` warns of a host outside the cluster that has answered for a service address. The warning expires,
- * because this node does not probe regularly, and so would not notice that the host is gone.
- */
-const forgetMs = 60_000
-
-export function newForeignHosts(clock: Pick<Clock, 'nowMs'>, say: (text: string) => void): ForeignHosts {
-  const found = new Map<string, { readonly text: string; readonly atMs: number }>()
-  return {
-    seen(address, device, hardware) {
-      if (hardware === undefined) return void found.delete(address)
-      const text = `${address} is also used by a host that is not a node of this cluster (hardware address ${hardware}, on ${device}): remove the address there`
-      if (found.get(address)?.text !== text) say(text)
-      found.set(address, { text, atMs: clock.nowMs() })
-    },
-    troubles: () => [...found.values()].filter(({ atMs }) => clock.nowMs() - atMs < forgetMs).map(({ text }) => text),
-  }
-}
-
-/** Checks whether another host also uses a service address that this host has. IPv4 only: no program can ask that for IPv6. */
+/** Checks whether another host also uses a service address that this host has. Only for IPv4. */
 export interface DuplicateWatchOptions {
   readonly groups: Settings['groups']
   readonly post: (event: {
@@ -322,7 +333,7 @@ export interface DuplicateWatchOptions {
   readonly hardwareOn?: (device: string) => readonly string[] | undefined
   readonly routers?: () => readonly string[]
   readonly onForeignHost?: OnForeignHost
-  readonly tools?: { readonly startProbe: StartProbe; readonly activeInterfaces: () => readonly Interface[] }
+  readonly tools: Pick<QuestionTools, 'prober' | 'activeInterfaces'>
 }
 
 export interface DuplicateWatch {
@@ -335,7 +346,7 @@ export interface DuplicateWatch {
 }
 
 export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch {
-  const { groups, post, hardwareOn = () => undefined, routers = () => [], onForeignHost, tools = real } = options
+  const { groups, post, hardwareOn = () => undefined, routers = () => [], onForeignHost, tools } = options
   const isService = serviceTest(groups)
   const addresses = new Map(groups.map(group => [group.name, serviceAddresses(group)]))
   /** For each group that is being checked, a function that cancels the check. */
@@ -344,27 +355,15 @@ export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch 
   function check(group: GroupName): void {
     const question = questionFor(group)
     if (question === undefined || underWay.has(group)) return
-    const end = (held: boolean | undefined): void => {
-      if (!underWay.delete(group)) return
-      probe.kill()
-      if (held !== undefined) post({ type: 'duplicate-address', group, held })
-    }
     const { address, device, peer } = question
-    // This host has the address itself, so an answer is from another host, or from another interface of this one.
-    const isOwn = (finding: ProbeResult): boolean => isOwnAnswer(question, finding, tools.activeInterfaces, undefined)
-    const probe = tools.startProbe('arping', [...arpOptions(peer?.from), '-c', '2', '-w', '1', '-I', device, address], {
-      printed: output => {
-        const answer = answerIn(question, output)
-        if (answer !== undefined && !isOwn(answer)) end(true)
-      },
-      ended: (output, missing) => {
-        const finding = findingIn(question, output, missing)
-        if (isOwn(finding)) return end(false)
-        if (peer && finding.is === 'silent') onForeignHost?.(address, device, finding.foreignHost)
-        end(finding.is === 'unable' ? undefined : finding.is === 'answered')
-      },
+    // This host has the address itself, and another of its interfaces may answer.
+    const own = tools.activeInterfaces().flatMap(at => (at.device === device ? [] : (at.mac ?? [])))
+    const cancel = startQuestion({ ...question, routers: [...routers(), ...own] }, 1_000, tools.prober, finding => {
+      underWay.delete(group)
+      if (peer && finding.is === 'silent') onForeignHost?.(address, device, finding.foreignHost)
+      if (finding.is !== 'unable') post({ type: 'duplicate-address', group, held: finding.is === 'answered' })
     })
-    underWay.set(group, () => probe.kill())
+    underWay.set(group, cancel)
   }
 
   function questionFor(group: GroupName): ArpQuestion | undefined {
@@ -376,7 +375,7 @@ export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch 
       const hardware = hardwareOn(device)
       const from = sourceAddress(device, interfaces, isService)
       const peer = hardware && from ? { hardware, from } : undefined
-      return { how: 'arp', of: 'service', address, device, peer, routers: routers() }
+      return { how: 'arp', of: 'service', address, device, peer }
     }
     return undefined
   }
@@ -390,5 +389,3 @@ export function watchDuplicates(options: DuplicateWatchOptions): DuplicateWatch 
     },
   }
 }
-
-const real = { startProbe: realProbe, activeInterfaces }

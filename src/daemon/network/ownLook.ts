@@ -9,32 +9,10 @@ import { unansweredOn } from '../../core/silentAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { Probe, StartProbe } from '../../system/probe.ts'
+import { ownProgram } from '../../system/program.ts'
 import { serviceAddresses } from './interfaces.ts'
 
 type Found = Extract<Event, { type: 'looked' }>['found']
-
-/**
- * Prints the ARP and ICMP packets of an interface for 1.5 s, as `KIND PROTOCOL HEX`, and then `end DROPPED`. The kernel filters, so
- * that the traffic of a busy proxy costs nothing here.
- */
-const program = String.raw`
-use strict; use Socket; $| = 1; alarm 5;
-socket my $wire, 17, SOCK_DGRAM, 0 or die "$!\n";
-my $index = pack 'Z16 x24', $ARGV[0];
-ioctl $wire, 0x8933, $index or die "$!\n";
-my $filter = pack '(S C C L)*', 0x28, 0, 0, 0xfffff000, 0x15, 6, 0, 0x806, 0x15, 0, 2, 0x800, 0x30, 0, 0, 9, 0x15, 3, 4, 1,
-  0x15, 0, 3, 0x86dd, 0x30, 0, 0, 6, 0x15, 0, 1, 58, 6, 0, 0, 80, 6, 0, 0, 0;
-setsockopt $wire, SOL_SOCKET, 26, pack 'S x![P] P', 10, $filter or die "$!\n";
-bind $wire, pack 'S n i x12', 17, 3, unpack 'x16 i', $index or die "$!\n";
-my ($left, $count) = (1.5, 0);
-while ($left > 0 && $count++ < 5000) {
-  vec(my $ready = '', fileno $wire, 1) = 1;
-  (my $found, $left) = select $ready, undef, undef, $left;
-  $found > 0 or next;
-  my $sender = recv $wire, my $packet, 80, 0 or die "$!\n";
-  printf "%d %x %s\n", unpack('x10 C', $sender), unpack('x2 n', $sender), unpack 'H*', $packet;
-}
-printf "end %d\n", unpack 'x4 L', getsockopt $wire, 263, 6;`
 
 /** A request that has arrived for an address, or an answer that has left from it. `address` is in hex. */
 interface Seen {
@@ -73,7 +51,7 @@ const hexOf = (address: string): string =>
 /** The other node asks five times while this one looks. */
 const leastRequests = 3
 
-/** What the output of the program shows of these addresses; undefined: it is not complete. Pure. */
+/** What the output of `bin/probe listen` shows of these addresses; undefined: it is not complete. Pure. */
 export function foundIn(output: string, addresses: readonly string[]): Found | undefined {
   const lines = output.trimEnd().split('\n')
   if (lines.pop() !== 'end 0') return undefined
@@ -118,8 +96,7 @@ export function lookAtOwnAddresses({ groups, clock, startProbe, deviceOf, post, 
 
   const listen = (device: string): Promise<string> =>
     new Promise(resolve => {
-      const probe = startProbe('perl', ['-e', program, '--', device], {
-        printed() {},
+      const probe = startProbe('perl', [ownProgram('probe'), 'listen', device], {
         ended(output) {
           if (probes.delete(probe)) resolve(output)
         },

@@ -7,96 +7,68 @@ import { hostUnchecked, listenMs, longestRoundMs } from '../../core/silence.ts'
 import { atDeadline, type Clock, ownTime } from '../../system/clock.ts'
 import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
 import { isRunning, listNetwork } from './interfaces.ts'
-import {
-  type Asked,
-  answerIn,
-  arpOptions,
-  decisive,
-  deviceOf,
-  findingIn,
-  type OnForeignHost,
-  type PeerQuestion,
-  type ProbeResult,
-} from './questions.ts'
+import type { EchoProbe, LinkProbe, Prober, Reply } from './prober.ts'
+import { type Asked, decisive, deviceOf, type OnForeignHost, type PeerQuestion, type ProbeResult } from './questions.ts'
 
 export interface QuestionTools {
   readonly clock: Clock
+  readonly prober: Prober
   readonly startProbe: StartProbe
   readonly tryConnect: TryConnect
   /** The interfaces of this host that have an address. Fast, because it starts no program. */
   readonly activeInterfaces: () => readonly Interface[]
 }
 
-/** A program that has given no result after this many times the limit, or after `lastTryMs`, gets a second one beside it. */
-const lateFactor = 1.5
-const lastTryMs = 3_500
 /** A round fails this long before the core would discard its result. */
 const reserveMs = 200
-const longestBlockMs = 20
+const requests = 3
+
+const nameOf = (question: Asked): string =>
+  question.how === 'arp' ? `ARP for ${question.address} on ${question.device}` : `ping ${question.address}`
+
+function probeOf(question: Asked): EchoProbe | LinkProbe {
+  const { address } = question
+  if (question.how === 'arp') return { how: 'link', address, device: question.device, from: question.peer?.from }
+  const { device, isRouted, isForNeighbour } = question
+  return { how: 'echo', address, device: isRouted ? undefined : device, hops: isForNeighbour && 1 }
+}
 
 /**
- * Runs one probe, and calls `then` once with its result. The first program is interrupted after most of `limitMs`. If it fails or is
- * late, the probe is repeated. The repetition is not interrupted: it listens for a second, however late it starts on a busy host.
- * Returns a function that cancels the probe.
+ * Runs one probe, and calls `then` once with its result: at the first answer that counts, or after most of `limitMs`. That time
+ * begins with the first request, however late a busy host sends it. Returns a function that cancels the probe.
  */
 export function startQuestion(
   question: Asked,
   limitMs: number,
-  { clock, startProbe }: Pick<QuestionTools, 'clock' | 'startProbe'>,
+  prober: Prober,
   then: (finding: ProbeResult) => void,
 ): () => void {
-  const cleaners: (() => void)[] = []
-  let tries = 0
-  let isInterrupted = false
-  let hasFailed = false
-  let from = question.how === 'arp' ? question.peer?.from : undefined
-  let over = false
+  const name = nameOf(question)
+  let silence: ProbeResult = { is: 'silent', by: name }
 
-  function cancel(): void {
-    over = true
-    for (const clean of cleaners) clean()
-  }
-
-  function finish(finding: ProbeResult | undefined): void {
-    if (over || finding === undefined) return
+  function finish(finding: ProbeResult): void {
     cancel()
     then(finding)
   }
 
-  function start(): { interrupt(): void } {
-    const isFirst = tries === 0
-    tries += 1
-    const [file, args] = commandFor(question, from, limitMs, isFirst ? 2 : 1)
-    const probe = startProbe(file, args, {
-      printed: output => finish(answerIn(question, output)),
-      ended(output, missing) {
-        const finding = findingIn(question, output, missing)
-        // The answer of a router has ended `arping -D`, and may have hidden that of the peer.
-        if (finding.is === 'silent' && finding.byRouter && question.how === 'arp' && !from && question.from) {
-          from = question.from
-          return void (over || start())
-        }
-        if (finding.is !== 'unable' || missing || finding.noRoute || !isFirst) return finish(finding)
-        hasFailed = true
-        if (isInterrupted) repeat()
-      },
-    })
-    cleaners.push(() => probe.kill())
-    return probe
+  function answered({ hardware }: Reply): void {
+    const { address } = question
+    if (question.how === 'ping') return finish({ is: 'answered', by: `${address} answered ping` })
+    const { device, peer, routers = [] } = question
+    if (routers.includes(hardware)) {
+      if (!('foreignHost' in silence)) silence = { is: 'silent', by: `${name} (only a router answered)` }
+    } else if (peer === undefined || peer.hardware.includes(hardware))
+      finish({ is: 'answered', by: `${address} answered ARP on ${device} (${hardware})`, hardware })
+    else silence = { is: 'silent', by: `${name} (another host has it, ${hardware})`, foreignHost: hardware }
   }
 
-  const repeat = (): void => void (over || tries > 1 || start())
-  const first = start()
-  const interrupt = (): void => {
-    isInterrupted = true
-    if (hasFailed) repeat()
-    else first.interrupt()
+  function over(why: string | undefined): void {
+    if (why === undefined) return then(silence)
+    then({ is: 'unable', why: `${name}: ${why}`, ...(why === 'Network is unreachable' && { noRoute: true }) })
   }
-  cleaners.push(
-    clock.after(listenMs(limitMs), interrupt),
-    clock.after(lateFactor * limitMs, repeat),
-    clock.after(lastTryMs, start),
-  )
+
+  const pace = { count: requests, everyMs: listenMs(limitMs) / requests }
+  const cancel = prober.repeat(probeOf(question), pace, { answered, over })
   return cancel
 }
 
@@ -104,8 +76,6 @@ export interface RoundOptions {
   readonly onForeignHost?: OnForeignHost | undefined
   /** Whether this host has had the address at some moment of the round, although it may not be listed now. */
   readonly wasMine?: (address: string) => boolean
-  /** Told how long the start of each program has blocked this process. */
-  readonly onBlocked?: (ms: number) => void
 }
 
 /**
@@ -120,9 +90,9 @@ export function askAll(
   limitMs: number,
   tools: QuestionTools,
   then: (finding: ProbeResult) => void,
-  { onForeignHost, wasMine, onBlocked }: RoundOptions = {},
+  { onForeignHost, wasMine }: RoundOptions = {},
 ): () => void {
-  const { clock, startProbe, tryConnect, activeInterfaces } = tools
+  const { clock, prober, startProbe, tryConnect, activeInterfaces } = tools
   let questions = all
   const findings = new Map<PeerQuestion, ProbeResult>()
   const cleaners: (() => void)[] = []
@@ -186,38 +156,26 @@ export function askAll(
     }
   }
 
-  /** Starting a program blocks this process. If that takes long, heartbeats and leases get their turn before the next one. */
-  function begin(waiting: readonly PeerQuestion[]): void {
-    const fromMs = clock.nowMs()
-    for (const [at, question] of waiting.entries()) {
-      if (stage === 'over') return
-      if (clock.nowMs() - fromMs > longestBlockMs)
-        return void cleaners.push(clock.after(1, () => begin(waiting.slice(at))))
-      if (question.how === 'not') found(question, { is: 'unable', why: question.why })
-      else if (question.how !== 'connect') {
-        const startMs = clock.nowMs()
-        cleaners.push(startQuestion(question, limitMs, tools, finding => found(question, finding)))
-        onBlocked?.(clock.nowMs() - startMs)
-      }
-    }
-    // After a delay of this process, real time would end the round just as its connections begin.
-    cleaners.push(
-      ownTime(clock).after(limitMs / 4, connect),
-      ownTime(clock).after(listenMs(limitMs), () => {
-        stage = 'waiting'
-        conclude()
-      }),
-    )
-  }
-
   function giveUp(): void {
     const found = verdict(activeInterfaces())
     const isCutShort = stage === 'listening' && found.is !== 'answered'
     finish(isCutShort ? unable('tandemd did not run during the check') : found)
   }
 
-  cleaners.push(atDeadline(clock, longestRoundMs - reserveMs, giveUp))
-  begin(all)
+  for (const question of all) {
+    if (question.how === 'not') found(question, { is: 'unable', why: question.why })
+    else if (question.how !== 'connect')
+      cleaners.push(startQuestion(question, limitMs, prober, finding => found(question, finding)))
+  }
+  cleaners.push(
+    atDeadline(clock, longestRoundMs - reserveMs, giveUp),
+    // After a delay of this process, real time would end the round just as its connections begin.
+    ownTime(clock).after(limitMs / 4, connect),
+    ownTime(clock).after(listenMs(limitMs), () => {
+      stage = 'waiting'
+      conclude()
+    }),
+  )
   return cancel
 }
 
@@ -259,22 +217,6 @@ function withoutForeignHosts(findings: ReadonlyMap<PeerQuestion, ProbeResult>): 
       return [question, one.is === 'answered' ? { is: 'silent', by: `${how} ${address} (another host answered)` } : one]
     }),
   )
-}
-
-/** The ping or arping command for a probe. The program ends by itself after `seconds`, also if tandemd has died meanwhile. */
-function commandFor(
-  question: Asked,
-  from: string | undefined,
-  limitMs: number,
-  seconds: number,
-): readonly [string, readonly string[]] {
-  const { address, device } = question
-  const limits = ['-c', '5', '-w', String(seconds)]
-  if (question.how === 'arp') return ['arping', [...arpOptions(from), ...limits, '-I', question.device, address]]
-  const interval = Math.max(0.01, limitMs / 4_000).toFixed(3)
-  const through = device === undefined || question.isRouted ? [] : ['-I', device]
-  const hops = question.isForNeighbour ? ['-t', '1'] : []
-  return ['ping', ['-n', ...limits, '-i', interval, ...through, ...hops, '--', address]]
 }
 
 /** Combines the results of all probes of a silent node into one, when the time for the check is over. */
@@ -334,5 +276,5 @@ function isCoveredByHost(
 
 const unable = (why: string): ProbeResult => ({ is: 'unable', why })
 
-const unfinished = ({ address, how }: PeerQuestion): ProbeResult =>
-  unable(`${how === 'arp' ? 'arping' : 'ping'} ${address} did not end in time`)
+export const unfinished = ({ address }: PeerQuestion): ProbeResult =>
+  unable(`the probe of ${address} did not end in time`)

@@ -1,5 +1,5 @@
 /**
- * Which answers of one address of a ping node count, and when it needs a probe besides those of `ping`. Pure.
+ * Which answers of one address of a ping node count, and when it needs a probe besides the steady pings. Pure.
  *
  * An echo always counts. A router that limits its echoes still answers ARP and neighbour discovery: the *link answers*. But so
  * does the router of a node whose firewall drops all IP packets, and that node must stop. So link answers only fill the gaps
@@ -107,13 +107,13 @@ export function withLinkAnswer(before: Answers, lastSentMs: number, situation: S
 
 export interface NextProbe {
   readonly atMs: number
-  /** A router that skips echoes gets no more requests for them than `ping` sends, while its link answers come in time. */
+  /** A router that skips echoes gets no more requests for them than the steady ones, while its link answers come in time. */
   readonly needsEcho: boolean
 }
 
 /**
- * When to send the next probe of the prober. While `ping` gets its answers in time, that time never comes.
- * @param sentAtMs when the prober last sent one, or when the pings began.
+ * When to send a further probe. While the steady pings get their answers in time, that time never comes.
+ * @param sentAtMs when the last further probe was sent, or when the pings began.
  */
 export function nextProbe(answers: Answers, sentAtMs: number, timing: Timing, isPeerSilent: boolean): NextProbe {
   const { atMs, echoAtMs, linkAtMs, tripMs } = answers

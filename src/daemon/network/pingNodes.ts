@@ -1,6 +1,6 @@
 /**
- * The ping nodes of ha.cf. `ping` asks each address steadily (`pings.ts`), and the prober helps when an answer is overdue
- * (`prober.ts`). This file tells the core the answers that count (`pingAnswers.ts`), and judges their gaps (`pingGaps.ts`).
+ * The ping nodes of ha.cf. Each address gets steady pings (`pings.ts`), and more probes when an answer is overdue.
+ * This file tells the core the answers that count (`pingAnswers.ts`), and judges their gaps (`pingGaps.ts`).
  */
 import { isIP } from 'node:net'
 import * as v from 'valibot'
@@ -12,16 +12,14 @@ import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import { type Answers, graceMs, nextProbe, noAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
 import { isPoor, noGaps, type PingGaps, usualGapMs, withGap } from './pingGaps.ts'
-import { openPings, type PingEvent, type PingReply, type PingsOptions } from './pings.ts'
-import type { LinkAnswer, LinkProbe, Prober } from './prober.ts'
+import { openPings, type PingEvent, type PingsOptions } from './pings.ts'
+import type { LinkProbe, Reply } from './prober.ts'
 
 type OnLink = Pick<LinkProbe, 'device' | 'from'>
 
-export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'post' | 'isMine'> {
+export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'onEcho'> {
   readonly timing: Timing
-  readonly prober: Prober
   readonly post: (event: PingEvent) => void
-  readonly isMine: (address: string) => boolean
   /** Where the address can be asked by ARP or neighbour discovery; undefined: it is behind a router. */
   readonly linkTo: (address: string) => OnLink | undefined
   /** Whether such answers may count for this address; see `Situation`. */
@@ -47,7 +45,7 @@ export interface PingNodes {
   close(): void
 }
 
-/** The prober sends at most this many rounds at once, and then one for each `refillMs`. */
+/** Besides the steady pings, at most this many rounds are sent at once, and then one for each `refillMs`. */
 const burst = 40
 const refillMs = 80
 /** How long the way to a ping node is remembered. That to a neighbour is missing only for a while, as without carrier. */
@@ -142,7 +140,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
 
   function openAddress(name: string, given: string) {
     const before = noted.skipping?.[given]
-    /** A name is looked up by `ping`. */
+    /** That of a name is known from its first echo. */
     let address = isIP(given) === 0 ? before : given
     let answers: Answers = before === undefined ? noAnswers : { ...noAnswers, skippedAtMs: beganMs, isNeighbour: true }
     const trustedUntilMs = before === undefined ? Number.NEGATIVE_INFINITY : beganMs + graceMs
@@ -153,7 +151,6 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     let sentAtMs = beganMs
     let refilledAtMs = Number.NEGATIVE_INFINITY
     let dueAtMs = Number.POSITIVE_INFINITY
-    let lateAtMs = Number.NEGATIVE_INFINITY
     let echoArrivedAtMs = Number.NEGATIVE_INFINITY
     let cancel = (): void => {}
     let isSkipping = before !== undefined
@@ -170,13 +167,14 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       plan()
     }
 
-    function echoed(sentAtMs: number, tookMs: number, ttl: number): void {
+    function echoed({ sentAtMs, tookMs, ttl }: Reply): void {
+      if (isClosed) return
       echoArrivedAtMs = sentAtMs + tookMs
       const isNeighbour = address!.includes(':') || hasPassedNoRouter(ttl)
       take(withEcho(answers, { sentAtMs, tookMs, isNeighbour }, timing), sentAtMs + tookMs)
     }
 
-    function answered({ sentAtMs, hardware, isByOther }: LinkAnswer): void {
+    function answered({ sentAtMs, hardware, isByOther }: Reply): void {
       const nowMs = clock.nowMs()
       if (isByOther || isClosed) return
       known ??= { hardware, sinceMs: nowMs, missed: 0 }
@@ -213,33 +211,27 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       refilledAtMs = Math.max(refilledAtMs, nowMs) + refillMs
       const lastsMs = wayLastsMs[answers.isNeighbour && way?.link === undefined ? 'missing' : 'usual']
       if (address !== undefined && (way === undefined || nowMs - way.atMs >= lastsMs)) {
-        isOwn ||= options.isMine(address)
+        isOwn = options.isMine(address)
         way = { atMs: nowMs, link: options.linkTo(address) }
       }
       if (address !== undefined && !isOwn) send(address, way?.link, needsEcho)
       plan()
     }
 
-    /** An answer that has waited for this process says nothing about the round trip, by which all link answers are dated back. */
-    function tripSince(sentAtMs: number): number {
-      noteLateness()
-      return lateAtMs >= sentAtMs ? answers.tripMs : clock.nowMs() - sentAtMs
-    }
-
     function noteLateness(): void {
-      if (clock.nowMs() - dueAtMs > 2 * retryMs) disturbedAtMs = lateAtMs = clock.nowMs()
+      if (clock.nowMs() - dueAtMs > 2 * retryMs) disturbedAtMs = clock.nowMs()
     }
 
     function send(address: string, link: OnLink | undefined, needsEcho: boolean): void {
-      if (needsEcho || link === undefined)
-        prober.echo(address, ({ sentAtMs, ttl }) => isClosed || echoed(sentAtMs, tripSince(sentAtMs), ttl))
+      if (needsEcho || link === undefined) prober.once({ how: 'echo', address }, { answered: echoed })
       // A ping node that is only slow sends a stream of echoes, which has no gap to fill.
       if (needsEcho && clock.nowMs() - echoArrivedAtMs < refillMs) return
       if (known !== undefined && ++known.missed > mostMissed) known = undefined
-      if (link !== undefined) prober.link({ ...link, address, to: known && (known.hardware || 'one') }, answered)
+      if (link !== undefined)
+        prober.once({ how: 'link', ...link, address, to: known && (known.hardware || 'one') }, { answered })
     }
 
-    // `ping` needs a moment to start. But it may get no answer for a second from a router that skips echoes.
+    // The steady pings need a moment to start. But they may get no answer for a second from a router that skips echoes.
     const firstMs = beganMs + (isSkipping ? -limitMs : pingEveryMs(timing.keepaliveMs))
     plan()
     return {
@@ -247,12 +239,12 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
       given,
       address: (): string[] => (address === undefined || isOwn ? [] : [address]),
       skipping: (): [string, string][] => (isSkipping && address !== undefined ? [[given, address]] : []),
-      replied({ from, atMs, tookMs, ttl }: PingReply): void {
+      replied(from: string, reply: Reply): void {
         if (isIP(given) === 0 && from !== address) {
           address = from
           way = undefined
         }
-        echoed(atMs, tookMs, ttl)
+        echoed(reply)
       },
       close(): void {
         cancel()
@@ -264,7 +256,8 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
   const pings = openPings({
     ...options,
     keepaliveMs: timing.keepaliveMs,
-    post: ({ name }, reply) => addresses.find(one => one.name === name && one.given === reply.address)!.replied(reply),
+    onEcho: ({ name, given, address }, reply) =>
+      addresses.find(one => one.name === name && one.given === given)!.replied(address, reply),
   })
   if (isPoor(gaps, beganMs)) {
     why = poorText()

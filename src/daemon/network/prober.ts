@@ -1,236 +1,242 @@
-/**
- * Sends single probes without a process for each: echo requests, ARP requests and neighbour solicitations. `ping` cannot change its
- * pace, `arping` asks only once a second, and Node.js has no raw sockets. So one small Perl program runs while probes are needed.
- */
+/** Sends all probes, through `bin/probe`: pings, ARP requests and neighbour solicitations. Replaces that program if it ends or hangs. */
 import { canonical } from '../../common/hostNetwork.ts'
-import { type Clock, monotonicClock } from '../../system/clock.ts'
-import { type Child, realChild, type SpawnChild } from '../../system/longLived.ts'
+import { type Clock, monotonicClock, ownTime } from '../../system/clock.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
+import { type Child, longerAnswerMs, realChild, type SpawnChild } from '../../system/longLived.ts'
+import { ownProgram } from '../../system/program.ts'
+
+export interface EchoProbe {
+  readonly how: 'echo'
+  readonly address: string
+  /** By default the routing table chooses the interface. */
+  readonly device?: string | undefined
+  readonly hops?: number | undefined
+}
 
 /** ARP for IPv4, neighbour discovery for IPv6. */
 export interface LinkProbe {
+  readonly how: 'link'
   readonly address: string
   readonly device: string
-  /** The source address. For IPv6 the kernel chooses one if it is missing; for IPv4 it is 0.0.0.0. */
+  /** The source address for ARP. By default 0.0.0.0, which the proxy ARP of Linux does not answer. */
   readonly from?: string | undefined
   /** Asks only one host: for IPv4 the one with this hardware address, for IPv6 the one that the kernel knows. By default all. */
   readonly to?: string | undefined
 }
 
-export interface LinkAnswer {
-  /** An answer does not say which request it belongs to. This is the last one that was sent before it arrived. */
+export interface Reply {
+  /** A link answer does not say which request it belongs to. This is the last one that was sent before it arrived. */
   readonly sentAtMs: number
-  /** Empty if a neighbour advertisement names none. */
+  /** Of an echo. The hop limit is 0 for IPv6. */
+  readonly tookMs: number
+  readonly ttl: number
+  /** Of a link answer. Empty if a neighbour advertisement names none. */
   readonly hardware: string
   /** The advertisement has another source than the address that was asked for, as that of a proxy has. */
   readonly isByOther: boolean
 }
 
-export interface EchoAnswer {
-  readonly sentAtMs: number
-  /** 0 for IPv6. */
-  readonly ttl: number
+export interface ProbeListener {
+  answered(reply: Reply): void
+  unsent?(why: string): void
+  /** After the last pause of a series, when all answers are read. `why`: most of its requests could not be sent. */
+  over?(why: string | undefined): void
 }
 
-/** The listeners of a probe get all answers until the same probe is sent again with other listeners. */
+export interface Pace {
+  /** By default the series has no end. */
+  readonly count?: number
+  readonly everyMs: number
+}
+
 export interface Prober {
-  echo(address: string, answered: (answer: EchoAnswer) => void): void
-  /** `unsent` is called if the probe could not be sent. */
-  link(probe: LinkProbe, answered: (answer: LinkAnswer) => void, unsent?: (why: string) => void): void
+  /** Sends one request. The listener gets all answers until the same probe is sent again with another listener. */
+  once(probe: EchoProbe | LinkProbe, listener: ProbeListener): void
+  /** Sends a series of requests, which goes on while this process is delayed. Returns a function that ends it. */
+  repeat(probe: EchoProbe | LinkProbe, pace: Pace, listener: ProbeListener): () => void
   close(): void
 }
 
-/**
- * Reads `KEY TIME echo ADDRESS` and `KEY TIME link ADDRESS DEVICE FROM TO`. Prints `KEY TIME echo TTL`, `KEY TIME link HARDWARE
- * OTHER` and `KEY TIME unsent WHY`. It reads all answers before it sends, so one that has waited does not count for a later request.
- * An echo carries its own time. Answers that are there together are written together, because each write wakes the manager.
- * A socket filter keeps the ARP requests of other hosts from waking the program.
- * It loads only the compiled part of the module Socket: the rest would double its memory, and it runs on every waiting node.
- */
-const program = String.raw`
-use strict; package Socket; BEGIN { require XSLoader; XSLoader::load('Socket') }
-my $mark = pack 'N2', rand 2**32, rand 2**32;
-my $onlyReplies = pack '(S C2 L)*', 0x28, 0, 0, 6, 0x15, 0, 1, 2, 6, 0, 0, 200, 6, 0, 0, 0;
-my (%places, %interfaces, $count, $input);
-sub must { $_[0] or die "$!\n" }
-sub echo {
-  my ($place, $asked, $address) = @_;
-  my $six = $address =~ /:/;
-  if (!$place->{socket}) {
-    my ($error, $node) = getaddrinfo($address, '', { flags => AI_NUMERICHOST, socktype => SOCK_RAW });
-    die "$error\n" if $error;
-    must socket $place->{socket}, $node->{family}, SOCK_RAW, $six ? 58 : 1;
-    must connect $place->{socket}, $node->{addr};
-    $place->{read} = sub {
-      my ($packet) = @_;
-      my $ttl = $six ? 0 : unpack 'x8 C', $packet;
-      substr $packet, 0, 4 * (ord($packet) & 15), '' if !$six;
-      print "$1 echo $ttl\n" if ord $packet == ($six ? 129 : 0) && $packet =~ /^.{8}\Q$mark\E(\d+ \d+)/s;
-    };
-  }
-  my $packet = pack 'C2 n3 a8 A24', $six ? 128 : 8, 0, 0, unpack('n', $mark), ++$count % 65536, $mark, $asked;
-  my $sum = unpack '%32n*', $packet;
-  $sum = ($sum >> 16) + ($sum & 65535) while $sum >> 16;
-  substr $packet, 2, 2, pack 'n', 65535 - $sum;
-  must send $place->{socket}, $packet, MSG_DONTWAIT;
-}
-sub interface {
-  my ($place, $device) = @_;
-  my ($index, $own) = map { my $answer = pack 'Z16 x24', $device; must ioctl $place->{socket}, $_, $answer; $answer } 0x8933, 0x8927;
-  (unpack('x16 i', $index), unpack 'x18 a6', $own);
-}
-sub found {
-  my ($place, $target, $hardware, $other) = @_;
-  my $asked = $place->{asked}{$target} or return;
-  printf "%s link %s %d\n", $asked, join(':', unpack '(H2)*', $hardware), $other;
-}
-sub arp {
-  my ($place, $asked, $address, $device, $from, $to) = @_;
-  my ($target, $source, $isNew) = (inet_aton($address), inet_aton($from || '0.0.0.0'), !$place->{socket});
-  if ($isNew) {
-    must socket $place->{socket}, 17, SOCK_DGRAM, 0;
-    setsockopt $place->{socket}, SOL_SOCKET, 26, pack 'S x![P] P', 4, $onlyReplies;
-  }
-  my $isBound = !$isNew && $interfaces{$place};
-  my ($index, $own) = @{ $interfaces{$place} = $isBound || [interface($place, $device)] };
-  must bind $place->{socket}, pack 'S n i x12', 17, 0x806, $index if !$isBound;
-  $place->{read} //= sub {
-    my ($operation, $hardware, $sender, $receiver) = unpack 'x6 n a6 a4 x6 a4', $_[0];
-    found($place, $sender, $hardware, 0) if $operation == 2 && $receiver eq $source && unpack('x10 C', $_[1]) < 2;
-  };
-  $place->{asked}{$target} = $asked;
-  my $where = pack 'S n i x3 C H12 x2', 17, 0x806, $index, 6, ($to || 'f' x 12) =~ tr/://dr;
-  must send $place->{socket}, pack('n2 C2 n a6 a4 x6 a4', 1, 0x800, 6, 4, 1, $own, $source, $target), MSG_DONTWAIT, $where;
-}
-sub solicit {
-  my ($place, $asked, $address, $device, $from, $to) = @_;
-  my ($target, $isNew) = (inet_pton(AF_INET6, $address =~ s/%.*//r), !$place->{socket});
-  must socket $place->{socket}, AF_INET6, SOCK_RAW, 58 if $isNew;
-  my ($socket, $index, $own) = ($place->{socket}, interface($place, $device));
-  if ($isNew) {
-    must setsockopt $socket, SOL_SOCKET, 25, pack 'Z*', $device;
-    must setsockopt $socket, 58, 1, pack 'L8', map { $_ == 4 ? 0xfffffeff : 0xffffffff } 0 .. 7;
-    must setsockopt $socket, 41, $_->[0], pack 'i', $_->[1] for [16, 255], [18, 255], [19, 0];
-    must bind $socket, pack_sockaddr_in6(0, inet_pton(AF_INET6, $from), $index) if $from;
-    $place->{read} = sub {
-      my ($type, $flags, $about, $options) = unpack 'C x3 C x3 a16 a*', $_[0];
-      my $other = (unpack_sockaddr_in6 $_[1])[1] ne $about;
-      found($place, $about, $options =~ /^\x02\x01(.{6})/s ? $1 : '', $other) if $type == 136 && $flags & 64;
-    };
-  }
-  $place->{asked}{$target} = $asked;
-  my $receiver = $to ? $target : inet_pton(AF_INET6, 'ff02::1:ff00:0') | "\0" x 13 . substr $target, 13;
-  must send $socket, pack('C x7 a16 C2 a6', 135, $target, 1, 1, $own), MSG_DONTWAIT, pack_sockaddr_in6(0, $receiver, $index);
-}
-sub answers {
-  for my $place (@_) {
-    while ($place->{read} && defined(my $sender = recv $place->{socket}, my $packet, 200, MSG_DONTWAIT)) {
-      $place->{read}($packet . "\0" x 28, $sender);
-      last if !$place->{asked};
-    }
-  }
-}
-my ($watched, $hasSent) = "\1";
-while (1) {
-  my $found = select my $ready = $watched, undef, undef, $hasSent ? 0 : undef;
-  answers(grep { vec $ready, fileno $_->{socket}, 1 } values %places) if $found > 0;
-  $| = 1; $| = 0;
-  $hasSent = $found > 0 && vec $ready, 0, 1 or next;
-  sysread STDIN, $input, 65536, length($input // '') or exit;
-  my %newest = substr($input, 0, rindex($input, "\n") + 1, '') =~ /^(\d+) (.*)/mg;
-  my %sent;
-  %interfaces = ();
-  for my $key (keys %newest) {
-    my ($time, $how, $address, $device, $from, $to) = split / /, $newest{$key}, -1;
-    my $send = $how eq 'echo' ? \&echo : $address =~ /:/ ? \&solicit : \&arp;
-    my $name = $how eq 'echo' ? $address : "$send $device $from";
-    my $place = $places{$name} //= {};
-    answers($place) if $how ne 'echo' && $sent{$name}++ % 8 == 0;
-    next if eval { $send->($place, "$key $time", $address, $device, $from, $to) };
-    print "$key $time unsent $@";
-    delete $places{$name};
-  }
-  $watched = "\1";
-  vec($watched, fileno $_->{socket}, 1) = 1 for values %places;
-}`
-
 /** The program ends after so long without a probe. */
 const idleMs = 60_000
-/** After it has failed, it is started again this much later. */
+/** If it fails again and again, it is started this often. */
 const restartMs = 1_000
+/** After so long without a line, it is asked whether it still works. */
+const quietMs = 500
+/** The time for its answer, which doubles each time that it is missed. A busy host may need seconds more to start the program. */
+const firstPatienceMs = 600
+const startMs = 2_000
 
-type Listener = (how: string, sentAtMs: number, rest: string) => void
+interface Order {
+  readonly line: string
+  readonly listener: ProbeListener
+  readonly pace?: Pace
+  why?: string
+  /** It has been given to a program that has failed. */
+  isRepeated?: boolean
+  cancelCheck?(): void
+}
+
+const wordsOf = (probe: EchoProbe | LinkProbe): string =>
+  [probe.how, canonical(probe.address), probe.device, probe.how === 'echo' ? probe.hops : probe.from].join(' ')
+
+const never = Number.NEGATIVE_INFINITY
 
 export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild = realChild): Prober {
   const keys = new Map<string, number>()
-  const listeners: Listener[] = []
+  const singles = new Map<number, Order>()
+  const series = new Map<number, Order>()
+  let lastKey = 0
   let child: Child | undefined
-  let failure = { atMs: Number.NEGATIVE_INFINITY, why: '' }
-  let cancelEnd = (): void => {}
-  let isClosed = false
+  let failure = { atMs: never, restartAtMs: never, why: '' }
+  /** Since when the program has had orders, and has printed nothing. */
+  let unheardSinceMs: number | undefined
+  let hasStarted = false
+  let isDue = false
+  let patienceMs = firstPatienceMs
+  let cancelPatience: (() => void) | undefined
+  let cancelNext = (): void => {}
   let unwritten = ''
-  /** When the first of the latest probes was asked for. */
-  let time = 0
+  let isClosed = false
+
+  function take(text: string): void {
+    unheardSinceMs = undefined
+    hasStarted = true
+    stopWaiting()
+    const [, key, time, what, rest = ''] = /^(\d+) (\d+) (\w+) (.*)$/.exec(text) ?? []
+    const order = series.get(Number(key)) ?? singles.get(Number(key))
+    if (order === undefined) return
+    const [first = '', second] = rest.split(' ')
+    const reply = { sentAtMs: Number(time), tookMs: 0, ttl: 0, hardware: '', isByOther: false }
+    if (what === 'echo') order.listener.answered({ ...reply, ttl: Number(first), tookMs: Number(second) })
+    else if (what === 'link') order.listener.answered({ ...reply, hardware: first, isByOther: second === '1' })
+    else if (what === 'over') end(Number(key), 2 * Number(first) > order.pace!.count! ? undefined : order.why)
+    else if (what === 'unsent') {
+      order.why = rest
+      order.listener.unsent?.(rest)
+    }
+  }
+
+  function end(key: number, why: string | undefined): void {
+    const order = series.get(key)
+    series.delete(key)
+    order?.cancelCheck?.()
+    order?.listener.over?.(why)
+  }
 
   function start(): Child {
-    const mine = spawnChild('perl', ['-e', program], {
-      line(text) {
-        const words = /^(\d+) (\d+) (\w+) (.*)$/.exec(text)
-        if (words === null || child !== mine) return
-        const sentAtMs = Number(words[2])
-        if (sentAtMs <= time) listeners[Number(words[1])]?.(words[3]!, sentAtMs, words[4]!)
+    hasStarted = false
+    let complaint: string | undefined
+    const mine = spawnChild('perl', [ownProgram('probe'), 'ask'], {
+      line: text => void (child === mine && take(text)),
+      complaint(text) {
+        complaint ??= text
       },
-      complaint() {},
-      ended(why) {
-        if (child !== mine) return
-        child = undefined
-        failure = { atMs: clock.nowMs(), why: `perl ${why}` }
-        for (const listener of listeners) listener('unsent', failure.atMs, failure.why)
+      ended(why, isMissing) {
+        if (child === mine) fail(isMissing ? notInstalled('perl') : (complaint ?? `the program for probes ${why}`))
       },
     })
     return mine
   }
 
-  function end(): void {
-    cancelEnd()
+  function stopWaiting(): void {
+    cancelPatience?.()
+    cancelPatience = undefined
+  }
+
+  function stop(): void {
+    stopWaiting()
+    cancelNext()
     const last = child
     child = undefined
+    unheardSinceMs = undefined
     last?.kill()
   }
 
-  function send(probe: string, more: string, listener: Listener): void {
-    if (isClosed) return
-    // The time is taken before the probe leaves, so it is never too late.
-    if (unwritten === '') time = Math.floor(clock.nowMs())
-    if (time - failure.atMs < restartMs) return listener('unsent', time, failure.why)
-    const key = keys.get(probe) ?? keys.size
-    keys.set(probe, key)
-    listeners[key] = listener
-    if (unwritten === '') queueMicrotask(write)
-    unwritten += `${key} ${time} ${probe} ${more}\n`
+  /** A series that has an end is given to one more program. */
+  function fail(why: string): void {
+    stop()
+    const atMs = clock.nowMs()
+    failure = { atMs, restartAtMs: atMs - failure.atMs < 2 * restartMs ? atMs + restartMs : atMs, why }
+    for (const { listener } of [...singles.values(), ...series.values()]) listener.unsent?.(why)
+    for (const [key, order] of [...series]) {
+      if (order.isRepeated && order.pace!.count !== undefined) end(key, why)
+      order.isRepeated = true
+    }
+    unwritten = ''
+    if (series.size > 0) writeSoon('')
+  }
+
+  function check(): void {
+    if (cancelPatience !== undefined || child === undefined) return
+    child.write('hello\n')
+    cancelPatience = ownTime(clock).after(patienceMs + (hasStarted ? 0 : startMs), () => {
+      patienceMs = longerAnswerMs(patienceMs / 2)
+      fail('the program for probes does not answer')
+    })
+  }
+
+  function writeSoon(line: string): void {
+    unwritten += line
+    if (!isDue) queueMicrotask(write)
+    isDue = true
   }
 
   /** A round has up to 128 probes. One write for all wakes the program once. */
   function write(): void {
-    const text = unwritten
-    unwritten = ''
+    isDue = false
+    cancelNext()
     if (isClosed) return
+    const waitMs = failure.restartAtMs - clock.nowMs()
+    if (waitMs > 0) {
+      cancelNext = clock.after(waitMs, write)
+      return
+    }
+    const all = child === undefined ? [...series.values()].map(({ line }) => line).join('') : ''
     child ??= start()
-    child.write(text)
-    cancelEnd()
-    cancelEnd = clock.after(idleMs, end)
+    child.write(all + unwritten)
+    unwritten = ''
+    unheardSinceMs ??= clock.nowMs()
+    if (clock.nowMs() - unheardSinceMs >= quietMs) check()
+    cancelNext = clock.after(idleMs, () => series.size === 0 && stop())
   }
 
   return {
-    echo: (address, answered) =>
-      send(`echo ${address}`, '', (how, sentAtMs, ttl) => how === 'echo' && answered({ sentAtMs, ttl: Number(ttl) })),
-    link: ({ address, device, from = '', to = '' }, answered, unsent) =>
-      send(`link ${canonical(address)} ${device} ${from}`, to, (how, sentAtMs, rest) => {
-        if (how === 'unsent') return unsent?.(rest)
-        answered({ sentAtMs, hardware: rest.slice(0, -2), isByOther: rest.endsWith('1') })
-      }),
+    once(probe, listener) {
+      if (isClosed) return
+      if (clock.nowMs() < failure.restartAtMs) return listener.unsent?.(failure.why)
+      const words = wordsOf(probe)
+      const key = keys.get(words) ?? ++lastKey
+      const line = `${key} 1 0 ${words} ${(probe.how === 'link' && probe.to) || ''}\n`
+      keys.set(words, key)
+      singles.set(key, { line, listener })
+      writeSoon(line)
+    },
+    repeat(probe, pace, listener) {
+      if (isClosed) return () => {}
+      const { count, everyMs } = pace
+      const key = ++lastKey
+      const order: Order = { line: `${key} ${count ?? 0} ${Math.ceil(everyMs)} ${wordsOf(probe)} \n`, listener, pace }
+      const checkLater = (): void => {
+        order.cancelCheck = clock.after((count! + 1) * everyMs, () => {
+          check()
+          checkLater()
+        })
+      }
+      if (count !== undefined) checkLater()
+      series.set(key, order)
+      writeSoon(child === undefined ? '' : order.line) // a new program gets all series
+      return () => {
+        order.cancelCheck?.()
+        if (series.delete(key) && child !== undefined) writeSoon(`${key}\n`)
+      }
+    },
     close() {
       isClosed = true
-      end()
+      stop()
+      for (const { cancelCheck } of series.values()) cancelCheck?.()
+      series.clear()
+      singles.clear()
     },
   }
 }

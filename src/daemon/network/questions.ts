@@ -1,6 +1,6 @@
 /**
  * Chooses the probes ("questions": ARP, ping or a TCP connection) that show whether a silent node is alive, or whether another host
- * has the addresses of a group. Reads the answers from the output of ping and arping (iputils). Pure.
+ * has the addresses of a group. Pure.
  */
 import type { ServiceAddress } from '../../agents/base/addresses.ts'
 import {
@@ -16,7 +16,6 @@ import {
   scoped,
   subnetOf,
 } from '../../common/hostNetwork.ts'
-import { toInstall } from '../../system/installAdvice.ts'
 import { isRunning } from './interfaces.ts'
 
 export interface ArpQuestion {
@@ -28,8 +27,6 @@ export interface ArpQuestion {
   readonly peer?: PeerHardware | undefined
   /** Answers from these hardware addresses never count. */
   readonly routers?: readonly string[]
-  /** The source address for a request that goes on after the answer of a router. */
-  readonly from?: string | undefined
 }
 
 export interface PingQuestion {
@@ -57,7 +54,7 @@ export type AddressOwner = 'node' | 'service'
 export interface PeerHardware {
   /** The hardware addresses with which the peer answers ARP on that interface. */
   readonly hardware: readonly string[]
-  /** The source IP address for the ARP request. Without one, arping must run with `-D`, and then stops at the first answer. */
+  /** The source IP address for the ARP request. */
   readonly from: string
 }
 
@@ -73,8 +70,7 @@ export function decisive(questions: readonly PeerQuestion[]): readonly PeerQuest
 }
 
 /**
- * At most this many service addresses, and addresses of the silent node itself, are probed. Each probe needs a process, and one
- * answer is enough.
+ * At most this many service addresses, and addresses of the silent node itself, are probed. One answer is enough.
  */
 const mostService = 4
 const mostNode = 2
@@ -227,8 +223,6 @@ export type ProbeResult =
       readonly by: string
       /** With ARP: the hardware address that has answered. */
       readonly hardware?: string
-      /** It was sent to all hosts, so it may be an announcement of the address and no answer to this probe. */
-      readonly isOverheard?: true
     }
   /** A combined result: no service address answered, but the node's own address did, or could not be probed. */
   | { readonly is: 'alive'; readonly by: string }
@@ -238,68 +232,11 @@ export type ProbeResult =
       readonly by: string
       /** The hardware address of another host that has answered instead. */
       readonly foreignHost?: string
-      /** A router has answered instead. */
-      readonly byRouter?: true
     }
   /** The probe could not be sent. `noRoute`: because this host has no route to the address. */
   | { readonly is: 'unable'; readonly why: string; readonly noRoute?: true }
 
 export type Asked = ArpQuestion | PingQuestion
-
-/** The hardware addresses that have answered ARP, from the output of arping. */
-export const hardwareIn = (output: string): readonly string[] => {
-  const answers = output.matchAll(/^(?:Unicast|Broadcast) reply from \S+ \[([0-9A-F:]+)\]/gim)
-  return [...new Set([...answers].map(([, hardware = '']) => hardware.toLowerCase()))]
-}
-
-const hostsIn = ({ routers = [] }: ArpQuestion, output: string): readonly string[] =>
-  hardwareIn(output).filter(one => !routers.includes(one))
-
-/** Looks for an answer in the output that ping or arping has printed so far; undefined: no answer yet. */
-export function answerIn(question: Asked, output: string): ProbeResult | undefined {
-  if (question.how === 'arp') {
-    const { address, device, peer } = question
-    const answer = hostsIn(question, output).find(one => peer === undefined || peer.hardware.includes(one))
-    if (answer === undefined) return undefined
-    const by = `${address} answered ARP on ${device} (${answer})`
-    return { is: 'answered', by, hardware: answer, ...(!/^Unicast reply/m.test(output) && { isOverheard: true }) }
-  }
-  if (!/^\d+ bytes from \S+: icmp_seq=/m.test(output)) return undefined
-  return { is: 'answered', by: `${question.address} answered ping` }
-}
-
-/**
- * Finds the result of a probe in the complete output of ping or arping. The exit code is useless: arping exits with 1 both for an
- * address in use and for a wrong argument, and with 0 on an interface without ARP.
- */
-export function findingIn(question: Asked, output: string, missing: boolean): ProbeResult {
-  const program = question.how === 'arp' ? 'arping' : 'ping'
-  if (missing) return { is: 'unable', why: `${program} is not installed; type: ${toInstall(`iputils-${program}`)}` }
-  const answer = answerIn(question, output)
-  if (answer !== undefined) return answer
-  const sent = question.how === 'arp' ? /^Sent (\d+) probes/m : /^(\d+) packets transmitted/m
-  if (Number(sent.exec(output)?.[1] ?? 0) > 0) {
-    const [foreignHost] = question.how === 'arp' ? hostsIn(question, output) : []
-    if (foreignHost === undefined && hardwareIn(output).length > 0)
-      return { is: 'silent', by: `${silence(question)} (only a router answered)`, byRouter: true }
-    if (foreignHost === undefined) return { is: 'silent', by: silence(question) }
-    return { is: 'silent', by: `${silence(question)} (another host has it, ${foreignHost})`, foreignHost }
-  }
-  const first = output.split('\n').find(line => line.startsWith(`${program}: `) || line.startsWith('Interface '))
-  const words = first?.replace(`${program}: `, '') ?? 'it ended without sending a request'
-  const noRoute = words.includes('Network is unreachable')
-  return { is: 'unable', why: `${program} ${question.address}: ${words}`, ...(noRoute && { noRoute }) }
-}
-
-const silence = (question: Asked): string =>
-  question.how === 'arp' ? `ARP for ${question.address} on ${question.device}` : `ping ${question.address}`
-
-/**
- * With `-D`, the request has no source address. The proxy ARP of Linux does not answer it, but arping stops at the first answer,
- * from any host. So `-D` is not used if only an answer of the peer counts.
- */
-export const arpOptions = (from: string | undefined): readonly string[] =>
-  from === undefined ? ['-D'] : ['-b', '-s', from]
 
 /**
  * Called after an ARP request for a service address that the peer has not answered. `hardware`: the hardware address of another

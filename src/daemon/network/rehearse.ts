@@ -12,9 +12,9 @@ import { safetyClass } from '../../resources/safetyClass.ts'
 import { ownTime } from '../../system/clock.ts'
 import { comesBack } from '../../system/probe.ts'
 import { isRunning, serviceAddresses, sourceAddress } from './interfaces.ts'
-import { isOwnAnswer, judge, type QuestionTools, startQuestion } from './peerQuestions.ts'
+import { isOwnAnswer, judge, type QuestionTools, startQuestion, unfinished } from './peerQuestions.ts'
 import { type Asked, askedAs, deviceOf, type PeerQuestion, type ProbeResult, wayTo } from './questions.ts'
-import { type Knowledge, type PeerCheck, realTools } from './silentPeer.ts'
+import type { Knowledge, PeerCheck } from './silentPeer.ts'
 
 /** Each field says what is wrong, and what to write. Without any, this node would take over, and only from a dead peer. */
 export interface Verdict {
@@ -43,6 +43,7 @@ export interface RehearseOptions {
   readonly sources: readonly string[]
   readonly before: Knowledge
   readonly cancel: AbortSignal
+  readonly tools: QuestionTools
 }
 
 type Findings = ReadonlyMap<PeerQuestion, ProbeResult>
@@ -52,8 +53,6 @@ const briefMs = 500
 const patientMs = 1_500
 /** At most this many addresses of the peer, and of ping nodes, are looked at. */
 const most = 6
-/** As many as there are announcements after the start of an address. Beyond that, the host sends its answers to all. */
-const mostRepeats = 4
 
 export async function rehearse(options: RehearseOptions): Promise<Rehearsal> {
   const { settings, peer, check, onPeer, before } = options
@@ -72,7 +71,7 @@ export async function rehearse(options: RehearseOptions): Promise<Rehearsal> {
   const questions = all.filter(
     one =>
       (!isAcross(scene, one) || across.includes(one)) &&
-      !isOwnAnswer(one, findings.get(one)!, realTools.activeInterfaces, undefined),
+      !isOwnAnswer(one, findings.get(one)!, options.tools.activeInterfaces, undefined),
   )
   const isSharedArp = (one: PeerQuestion): boolean => one.how === 'arp' && scene.around.shared.includes(one.device)
   const answersArp = questions.some(one => isSharedArp(one) && findings.get(one)?.is === 'answered')
@@ -103,8 +102,8 @@ interface Scene extends RehearseOptions {
   gatewayTo(address: string): Promise<string | undefined>
 }
 
-function newScene(options: RehearseOptions, addresses: readonly string[], tools: QuestionTools = realTools): Scene {
-  const { settings, check, cancel } = options
+function newScene(options: RehearseOptions, addresses: readonly string[]): Scene {
+  const { settings, check, cancel, tools } = options
 
   /** Runs something that may hang. It ends with `late` at the time limit of a round, and when the rehearsal is cancelled. */
   function limited<Result>(late: Result, start: (end: (result: Result) => void) => () => void): Promise<Result> {
@@ -121,16 +120,9 @@ function newScene(options: RehearseOptions, addresses: readonly string[], tools:
     })
   }
 
-  /** An overheard announcement shows that the peer lives now, but not that it would answer a probe. So the probe is repeated. */
-  async function ask(question: PeerQuestion, limitMs: number, repeats = mostRepeats): Promise<ProbeResult> {
+  async function ask(question: PeerQuestion, limitMs: number): Promise<ProbeResult> {
     if (question.how === 'not') return { is: 'unable', why: question.why }
-    const why = `${question.how === 'arp' ? 'arping' : 'ping'} ${question.address} did not end in time`
-    const finding = await limited<ProbeResult>({ is: 'unable', why }, end =>
-      startQuestion(question as Asked, limitMs, tools, end),
-    )
-    return finding.is === 'answered' && finding.isOverheard && repeats > 0
-      ? ask(question, limitMs, repeats - 1)
-      : finding
+    return limited(unfinished(question), end => startQuestion(question as Asked, limitMs, tools.prober, end))
   }
 
   return {
@@ -146,7 +138,7 @@ function newScene(options: RehearseOptions, addresses: readonly string[], tools:
     gatewayTo: address =>
       limited<string | undefined>(undefined, end => {
         const ended = (output: string): void => end(/"gateway":"([^"]+)"/.exec(output)?.[1])
-        return tools.startProbe('ip', ['-j', 'route', 'get', address], { printed() {}, ended }).kill
+        return tools.startProbe('ip', ['-j', 'route', 'get', address], { ended }).kill
       }),
   }
 }

@@ -9,17 +9,9 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { AskOutcome } from '../../core/events.ts'
 import { longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
-import { type Clock, monotonicClock, ownMs } from '../../system/clock.ts'
-import { type Probe, realProbe, type StartProbe, sparingly, tryConnect } from '../../system/probe.ts'
-import {
-  activeInterfaces,
-  listNetwork,
-  noNetwork,
-  serviceAddresses,
-  serviceTest,
-  sourceAddress,
-  updated,
-} from './interfaces.ts'
+import { type Clock, ownMs } from '../../system/clock.ts'
+import { type Probe, type StartProbe, sparingly } from '../../system/probe.ts'
+import { listNetwork, noNetwork, serviceAddresses, serviceTest, sourceAddress, updated } from './interfaces.ts'
 import { askAll, type QuestionTools } from './peerQuestions.ts'
 import {
   decisive,
@@ -72,7 +64,7 @@ export interface PeerCheckOptions {
   readonly hardwareOf?: (node: NodeId, device: string) => readonly string[] | undefined
   readonly knowledge?: () => Knowledge
   readonly onForeignHost?: OnForeignHost
-  readonly tools?: QuestionTools
+  readonly tools: QuestionTools
 }
 
 export interface PeerCheck {
@@ -102,7 +94,7 @@ const listEveryMs = 5_000
 
 export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const { settings, post, hardwareOf, knowledge = () => nothingKnown, onForeignHost } = options
-  const given = options.tools ?? realTools
+  const given = options.tools
   const { clock, startProbe, activeInterfaces } = given
   const tools = { ...given, tryConnect: sparingly(given.tryConnect, clock) }
   const limitMs = Math.min(Math.max(settings.timing.keepaliveMs, shortestRoundMs), longestMs)
@@ -119,7 +111,6 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const listings = new Set<() => void>()
   let listed = noNetwork
   let listedAtMs = Number.NEGATIVE_INFINITY
-  let restsUntilMs = Number.NEGATIVE_INFINITY
   let closed = false
 
   const network = (): HostNetwork => updated(listed, activeInterfaces())
@@ -171,7 +162,7 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
       const from = sourceAddress(one.device, around.network.interfaces, isService)
       // Only answers for service addresses are compared with the hardware addresses of the peer: it may have a new network card.
       const hardware = one.of === 'service' ? hardwareOf?.(node, one.device) : undefined
-      return { ...one, routers: known.routers, from, ...(hardware && from && { peer: { hardware, from } }) }
+      return { ...one, routers: known.routers, ...(hardware && from && { peer: { hardware, from } }) }
     })
   }
 
@@ -206,17 +197,14 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
   const delaysMs = (): number => Math.abs(ownMs(clock) - clock.nowMs())
 
   function ask(node: NodeId, groups: readonly GroupName[], released: readonly GroupName[] = []): void {
-    if (closed || underWay.has(node) || clock.nowMs() < restsUntilMs) return
-    let blockedMs = 0
-    /** All delays of this process until the start of the last probe. */
+    if (closed || underWay.has(node)) return
+    /** All delays of this process until the start of the probes. */
     let earlierDelaysMs = delaysMs()
     const check = { cancel(): void {}, mine: new Set<string>() }
     underWay.set(node, check)
 
     function end(atMs: number, finding: ProbeResult): void {
       underWay.delete(node)
-      // On a busy host, rounds without a pause would leave tandemd no time to read heartbeats, or to start the groups.
-      if (blockedMs > limitMs / 4) restsUntilMs = clock.nowMs() + Math.min(blockedMs, longestMs)
       const lateMs = Math.round(delaysMs() - earlierDelaysMs)
       const by = finding.is === 'unable' ? finding.why : finding.by
       post({
@@ -232,11 +220,8 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
     function begin(asked: readonly PeerQuestion[]): void {
       const atMs = clock.nowMs()
       const wasMine = (address: string): boolean => check.mine.has(address) || isMine(address, network().interfaces)
-      const onBlocked = (ms: number): void => {
-        blockedMs += ms
-        earlierDelaysMs = delaysMs()
-      }
-      check.cancel = askAll(asked, limitMs, tools, finding => end(atMs, finding), { onForeignHost, wasMine, onBlocked })
+      earlierDelaysMs = delaysMs()
+      check.cancel = askAll(asked, limitMs, tools, finding => end(atMs, finding), { onForeignHost, wasMine })
     }
 
     const atMs = clock.nowMs()
@@ -272,13 +257,6 @@ export function openPeerCheck(options: PeerCheckOptions): PeerCheck {
       underWay.clear()
     },
   }
-}
-
-export const realTools: QuestionTools = {
-  clock: monotonicClock,
-  startProbe: realProbe,
-  tryConnect,
-  activeInterfaces,
 }
 
 /**
@@ -323,7 +301,6 @@ function nodeAddresses(names: readonly string[], clock: Clock, startProbe: Start
       return
     }
     const mine = startProbe('getent', ['ahosts', '--', name], {
-      printed: () => {},
       ended(output) {
         cancel()
         const found = addressesIn(output)

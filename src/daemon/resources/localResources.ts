@@ -23,6 +23,7 @@ import { keepAdvice } from './failureAdvice.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import type { CopyEvidence } from './monitors.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
+import { countRepairs, type Repairs } from './repairs.ts'
 
 export interface LocalResources {
   /** For the checks of agents.ini. */
@@ -49,6 +50,7 @@ export interface LocalResources {
   /** See `AddressKeeper`. */
   expect(groups: readonly GroupName[]): Promise<unknown>
   announce(group: GroupName): void
+  readonly repairs: Pick<Repairs, 'count' | 'of'>
   /** Seconds until the lease of this service address ends unless it is renewed; undefined: it is not here, or does not expire. */
   leaseS(resource: string): number | undefined
   lowestLeaseS(): number | undefined
@@ -105,7 +107,9 @@ export function openLocalResources(
     /** Called when this node cannot serve the network of an address of the group (`is` true), and when it can again. */
     onHandicapped?(group: GroupName, is: boolean): void
     /** Another program has added an address of this group, which Tandem has not started here. */
-    onCopy?(group: GroupName): void
+    onCopy?(group: GroupName, address: string): void
+    /** See `Repairs`. */
+    onRepairs?(group: GroupName, is: boolean): void
     /** An address of this group has disappeared without being stopped, or is back. */
     onAddress?(group: GroupName, change: AddressReport): void
   } = {},
@@ -127,6 +131,7 @@ export function openLocalResources(
       returns.monitorLine(line)
     },
   })
+  const repairs = countRepairs(host.clock, (group, is) => more.onRepairs?.(group, is))
   const isHome = ({ homes }: Group): boolean => homes.includes(settings.self)
   const bind = (group: Group, resource: Resource): Bound =>
     bindHere(resource, bindContext(resource, group, settings, dirs.configDir), host, isHome(group))
@@ -140,6 +145,9 @@ export function openLocalResources(
 
   function passOn(told: AddressReport): void {
     report(told)
+    const repair =
+      told.type === 'note' ? told.repair : told.type === 'taken-away' && { ...told, does: `removes ${told.address}` }
+    if (repair && groupOf.has(repair.address)) repairs.count(groupOf.get(repair.address)!, repair.does)
     if (told.type === 'note') return
     if (told.type === 'restored') returns.restored(told.address)
     for (const [group, own] of bounds) {
@@ -164,7 +172,7 @@ export function openLocalResources(
       .get(group)!
       .flatMap(({ address }) => (address && scoped(address) === scoped(event) ? address : []))
     const [seen] = await host.addresses.look(wanted)
-    if (seen?.status === 'running') more.onCopy?.(group)
+    if (seen?.status === 'running') more.onCopy?.(group, event.address)
   }
 
   function onHandicap(address: string): void {
@@ -298,6 +306,7 @@ export function openLocalResources(
       const left = host.addresses.held().flatMap(({ remainingSeconds }) => remainingSeconds ?? [])
       return left.length === 0 ? undefined : Math.min(...left)
     },
+    repairs,
     lastStops,
     copies,
     shortages: () => shortagesHere(host.read, dirs.stateDir ?? dirs.runDir, dirs.runDir),
@@ -341,6 +350,7 @@ export function openLocalResources(
     },
     close() {
       for (const end of ends) end()
+      repairs.close()
       host.close()
     },
   }

@@ -133,8 +133,11 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       const problems = found.get(group.name) ?? []
       const hasFailed = startOf !== undefined && failedAtMs !== checkedFailure.get(group.name)
       const ageMs = clock.nowMs() - (checkedAtMs.get(group.name) ?? Number.NEGATIVE_INFINITY)
-      if ((!hasFailed && problems.length === 0) || ageMs < 0 || !isIdle(group)) continue
-      if (hasFailed) void look(group)
+      // The interface may be one that no start could use. Then moves must be refused at once.
+      const isUnplugged =
+        state().connectivity.noCarrier.has(group.name) && problems.length === 0 && ageMs >= errorAgainMs
+      if ((!hasFailed && !isUnplugged && problems.length === 0) || ageMs < 0 || !isIdle(group)) continue
+      if (hasFailed || isUnplugged) void look(group)
       else if (ageMs >= (hasError(problems) ? errorAgainMs : warningAgainMs)) void look(group, problems)
     }
     return watchMs

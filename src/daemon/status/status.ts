@@ -28,6 +28,7 @@ import type {
   Status,
   StatusProblem,
 } from '../../protocol/status.ts'
+import { type AddressFacts, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
 import { groupsSickOn, sicknessOf, sickProblems } from '../../views/sickness.ts'
 import { silenceProblems } from '../../views/silentAddresses.ts'
@@ -54,10 +55,10 @@ export interface Surroundings extends GroupSurroundings {
   readonly ears: Listening
   /** Reports of heartbeats that arrive, but that this node refuses because of a mistake in a configuration file. */
   readonly troubles: readonly StatusProblem[]
-  /** Problems of the network that clients use, for example a `ping` program that fails, or an interface without carrier. */
+  /** Problems of the network that clients use, for example a ping that cannot be sent, or an interface without carrier. */
   readonly outside: readonly string[]
-  /** The addresses of a group from which this node gets no answer. */
-  readonly silentAddresses?: (group: GroupName) => readonly string[]
+  /** What this node knows of the addresses of a group. */
+  readonly addressesOf?: (group: Group) => AddressFacts
   /** What the last rehearsal of a take-over has found on this node. */
   readonly rehearsed?: Verdict | undefined
   readonly lowestLeaseS: number | undefined
@@ -83,15 +84,20 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     node.name === c.config.witness ? { ...node, witness: true as const } : withSickness(c, node),
   )
   nodes.sort((a, b) => (a.name < b.name ? -1 : 1))
-  const groups = c.config.groups.map(group =>
-    withNames(withCutWarning(c, group, withData(groupStatus(c, group, around), around)), around),
-  )
+  const facts = new Map(c.config.groups.map(group => [group.name, around.addressesOf?.(group) ?? noFacts]))
+  const groups = c.config.groups.map(group => ({
+    ...withNames(withCutWarning(c, group, withData(groupStatus(c, group, around), around)), around),
+    ...addressStatus(c, group, facts.get(group.name)!),
+  }))
+  const silent = (group: GroupName): readonly string[] =>
+    facts.get(group)!.asked.flatMap(({ address, finding }) => (finding === 'silent' ? address : []))
   const hearing = around.hearing && heard(c, around, around.hearing)
   const problems = [
     ...(around.notInForce ? [around.notInForce] : []),
     ...suspensionProblems(c),
     ...standingProblems(c, around.nowMs),
-    ...silenceProblems(c, around.silentAddresses),
+    ...silenceProblems(c, silent),
+    ...c.config.groups.flatMap(group => addressProblems(c, group, facts.get(group.name)!)),
     ...liveProblems(c, around),
     ...sickProblems(c),
     ...restlessProblems(c, around.nowMs),

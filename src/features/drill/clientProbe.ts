@@ -1,9 +1,7 @@
 /** Acts as a client during a drill: asks a service address 20 times a second, and notes when answers arrive. */
 import { connect } from 'node:net'
-import { createInterface } from 'node:readline'
-import { drillMs } from '../../protocol/drill.ts'
+import { openProber } from '../../daemon/network/prober.ts'
 import { nowMs } from '../../system/clock.ts'
-import { fixedEnvironment, startProcess } from '../../system/program.ts'
 
 export interface ClientProbe {
   /** Such as `ping 10.0.0.100`. */
@@ -26,15 +24,9 @@ export function startClientProbe(address: string, port: number | undefined): Cli
 }
 
 function keepPinging(address: string, answered: (atMs: number) => void): () => void {
-  // ping ends by SIGPIPE if tandemd dies. With `-w` it would also end at the first ICMP error, so `-c` is the limit.
-  const args = ['-n', '-O', '-i', `${intervalMs / 1000}`, '-c', `${drillMs / intervalMs}`, '--', address]
-  const child = startProcess('ping', args, { stdio: ['ignore', 'pipe', 'ignore'], env: fixedEnvironment() })
-  child.on('error', () => undefined) // without ping there are no answers, and the drill says so
-  if (child.stdout)
-    createInterface({ input: child.stdout }).on('line', line => {
-      if (/^\d+ bytes from /.test(line)) answered(nowMs())
-    })
-  return () => void child.kill('SIGKILL')
+  const prober = openProber()
+  prober.repeat({ how: 'echo', address }, { everyMs: intervalMs }, { answered: () => answered(nowMs()) })
+  return prober.close
 }
 
 function keepConnecting(host: string, port: number, answered: (atMs: number) => void): () => void {

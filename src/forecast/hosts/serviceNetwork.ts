@@ -18,7 +18,7 @@ export class ServiceNetwork {
   readonly cuts = new Set<string>()
   /** Nodes without carrier on their service interface. */
   private readonly withoutCarrier = new Set<NodeId>()
-  /** Nodes on which the programs that check a silent peer, such as arping, are `missing`, are `slow` to start, or `hang`. */
+  /** Nodes on which the probes of a silent peer cannot be sent (`missing`), are `slow` to start, or `hang`. */
   readonly faultyTools = new Map<NodeId, string>()
   /** Groups whose address a host outside the cluster uses too. A manager mistakes the ARP answers of that host for its peer's. */
   readonly foreign = new Set<GroupName>()
@@ -190,8 +190,8 @@ export class ServiceNetwork {
           else answer('alive', `${node} answered ICMP`)
         })
     }
-    if (fault === 'missing') world.after(1, () => answer('unable', 'arping is missing'))
-    else if (fault === 'hang') world.after(longestRoundMs, () => answer('unable', 'arping did not end in time'))
+    if (fault === 'missing') world.after(1, () => answer('unable', 'perl is missing'))
+    else if (fault === 'hang') world.after(longestRoundMs, () => answer('unable', 'the probe did not end in time'))
     else if (fault === 'slow') world.after(between(random, 2_500, 3_500), probe)
     else probe()
   }

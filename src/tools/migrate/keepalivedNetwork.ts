@@ -9,7 +9,7 @@ import { type Network, type Pair, sharedNetworks } from '../setup/networks.ts'
 import { choosePace } from '../setup/pace.ts'
 import { pingGapMs } from '../setup/pingNode.ts'
 import { whyNoHeartbeats, whyNoPing } from '../setup/probes.ts'
-import { programsOn } from '../setup/programs.ts'
+import { hasProgram } from '../setup/programs.ts'
 import { type Pace, timingOf } from '../setup/times.ts'
 import { asShown } from './addressForms.ts'
 import type { KeepalivedReport } from './keepalivedNode.ts'
@@ -137,9 +137,7 @@ async function tryPingNode(pair: Pair, address: string, ofService: readonly stri
   if (ofService.includes(asShown(address)) || pair.some(({ interfaces }) => isMine(address, interfaces)))
     return `${address} belongs to the pair itself; write a host outside it, or none`
   for (const machine of pair) {
-    const programs = await programsOn(machine)
-    const lacking = (['ping', 'arping'] as const).find(one => !programs.includes(one))
-    if (lacking !== undefined) return `${machine.name} lacks the program ${lacking}; install it, or write none`
+    if (!(await hasProgram(machine, 'ping'))) return `${machine.name} lacks the program ping; install it, or write none`
   }
   const problem = await whyNoPing(pair, address)
   if (problem !== undefined) return problem

@@ -2,7 +2,6 @@
 import { subnetOf } from '../../common/hostNetwork.ts'
 import { hasPassedNoRouter, pingRetryMs } from '../../common/pingRule.ts'
 import { graceMs } from '../../daemon/network/pingAnswers.ts'
-import { readPingLine } from '../../daemon/network/pings.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { timingOf } from './times.ts'
@@ -19,12 +18,16 @@ interface Trial {
   readonly hasPassedNoRouter: boolean
 }
 
+/** A reply in the output of `ping -n -D -U`. Other words after `ms` mark a duplicate, a damaged reply or a wrong sender. */
+const replyLine = /^\[([\d.]+)\] \d+ bytes from \S+: icmp_seq=\d+ (?:ident=\d+ )?ttl=(\d+) time=([\d.]+) ms$/gm
+
 /** Reads the output of ping for so many probes; undefined: it has no answer. */
 export function readTrial(output: string, count: number): Trial | undefined {
-  const replies = output
-    .split('\n')
-    .map(readPingLine)
-    .filter(line => line.type === 'reply')
+  const replies = [...output.matchAll(replyLine)].map(([, printed, ttl, took]) => ({
+    printedAtMs: Number(printed) * 1_000,
+    ttl: Number(ttl),
+    tookMs: Number(took),
+  }))
   const sent = replies.map(({ printedAtMs, tookMs }) => printedAtMs - tookMs)
   if (replies.length === 0) return undefined
   const gaps = replies.slice(1).map(({ printedAtMs }, at) => printedAtMs - sent[at]!)

@@ -11,7 +11,6 @@ import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
 import { choosePace, planLease, wantsExactLease } from './pace.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
-import { programsFor } from './programs.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
 import { filesStep, type NewFile, type Problem, type Step } from './steps.ts'
@@ -134,7 +133,7 @@ async function usualSteps(pair: Pair, answers: Answers, flags: PlanFlags, filesN
   const { address, services, fencing } = answers
   const mistakes = mistakesIn(filesNow(), here.name)
   if (mistakes !== undefined) return mistakes
-  const programs = [...programsFor(answers), ...(data?.programs ?? [])]
+  const programs = data?.programs ?? []
   const installs = await Promise.all(
     pair.map(async (machine, at) => {
       const ofServices = [...services.packages[at]!, ...(machine === here ? [] : (data?.packages ?? []))]

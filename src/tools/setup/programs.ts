@@ -1,9 +1,8 @@
 /** The programs that the package of Tandem does not depend on. Small systems install no recommended packages. */
 import { packageName } from '../../common/packages.ts'
-import type { Answers } from './answers.ts'
 import type { Machine } from './machine.ts'
 
-const recommended = { ping: 'iputils-ping', arping: 'iputils-arping', nft: 'nftables' } as const
+const recommended = { ping: 'iputils-ping', nft: 'nftables' } as const
 
 /** The others are for a replicated disk. */
 const packages = { ...recommended, drbdadm: 'drbd-utils', rsync: 'rsync', 'mkfs.ext4': 'e2fsprogs' } as const
@@ -12,10 +11,6 @@ export type Program = keyof typeof packages
 
 export const hasProgram = async ({ remote }: Machine, program: Program): Promise<boolean> =>
   (await remote.run(['sh', '-c', `command -v ${program}`])).code === 0
-
-/** Without fencing, a node that has a ping node probes its silent peer before it takes over. `planLease` sees to nft. */
-export const programsFor = ({ ping, fencing }: Pick<Answers, 'ping' | 'fencing'>): Program[] =>
-  ping === undefined ? [] : fencing.devices.length > 0 ? ['ping'] : ['ping', 'arping']
 
 export async function programsOn(machine: Machine): Promise<Program[]> {
   const found: Program[] = []

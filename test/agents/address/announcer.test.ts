@@ -7,7 +7,6 @@ import { type FakeChildren, type FakeClock, fakeChildren, fakeClock } from '../f
 let clock: FakeClock
 let perl: FakeChildren
 let notes: string[]
-let arpings: string[]
 let place: { mac: string; index: number } | undefined
 let missing: boolean
 
@@ -17,7 +16,6 @@ const open = () =>
     sender: longLived({ file: 'perl', args: [], clock, spawnChild: perl.spawn }),
     locate: address =>
       place && { ...place, family: address.includes(':') ? 6 : 4, address, device: 'eth0', isRouter: false },
-    arping: (address, device) => void arpings.push(`${address} ${device}`),
     note: text => void notes.push(text),
   })
 
@@ -29,7 +27,6 @@ beforeEach(() => {
     if (text.includes('.\n')) events.line('.')
   })
   notes = []
-  arpings = []
   place = { mac: '02:00:00:00:00:01', index: 7 }
 })
 
@@ -151,15 +148,12 @@ test('each frame is sent on the current interface of the address, as the interfa
   expect(sent()).toBe(2)
 })
 
-test('without perl, arping sends the announcements, and the log reports that once', async () => {
+test('without perl, the log says once that nothing is announced', async () => {
   missing = true
   const sender = open()
   sender.announce(['10.0.0.9', '2001:db8::9'])
   await clock.advance(1_100)
-  expect(arpings).toEqual(['10.0.0.9 eth0', '10.0.0.9 eth0'])
-  expect(notes).toEqual([
-    'Tandem announces IPv4 addresses with arping, and cannot announce IPv6 addresses: perl is not installed; apt-get install perl',
-  ])
+  expect(notes).toEqual(['Tandem cannot announce service addresses: perl is not installed; apt-get install perl'])
 })
 
 describe('gratuitous ARP', () => {

@@ -4,7 +4,7 @@ import type { Installer } from '../../../src/common/packages.ts'
 import type { Remote } from '../../../src/remote/remote.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
 import { planInstall } from '../../../src/tools/setup/prepare.ts'
-import { programsFor, programsOn } from '../../../src/tools/setup/programs.ts'
+import { programsOn } from '../../../src/tools/setup/programs.ts'
 import type { Step } from '../../../src/tools/setup/steps.ts'
 
 /** It has Tandem and these programs, and can install everything. */
@@ -17,26 +17,20 @@ function machine(programs: readonly string[], installer: Installer = 'apt'): Mac
 }
 
 const said = (steps: Step[] | string): string => (steps as Step[]).map(({ says }) => says).join()
-const router = '10.0.0.254'
 
 test.each([
-  [[], 'apt', router, [], 'install nginx, iputils-ping and iputils-arping with apt'],
-  [['ping'], 'apt', router, [], 'install nginx and iputils-arping with apt'],
-  [['ping', 'arping'], 'apt', router, [], 'install nginx with apt'],
-  [[], 'dnf', router, [], 'install nginx and iputils with dnf'],
-  [[], 'apt', router, ['fence_redfish ip=a', 'fence_redfish ip=b'], 'install nginx and iputils-ping with apt'],
-  [[], 'apt', undefined, [], 'install nginx with apt'],
-] as const)(
-  'setup on a machine with %j and %s, ping node %s, fencing %j',
-  async (has, installer, ping, devices, says) => {
-    const one = machine(has, installer)
-    expect(said(await planInstall(one, one, {}, programsFor({ ping, fencing: { devices } }), ['nginx']))).toBe(says)
-  },
-)
+  [[], 'apt', 'install nginx, iputils-ping and nftables with apt'],
+  [['ping'], 'apt', 'install nginx and nftables with apt'],
+  [['ping', 'nft'], 'apt', 'install nginx with apt'],
+  [[], 'dnf', 'install nginx, iputils and nftables with dnf'],
+] as const)('setup on a machine with %j and %s', async (has, installer, says) => {
+  const one = machine(has, installer)
+  expect(said(await planInstall(one, one, {}, ['ping', 'nft'], ['nginx']))).toBe(says)
+})
 
 test('a new node gets the programs that this node has', async () => {
-  const here = machine(['arping', 'nft'])
+  const here = machine(['ping', 'nft'])
   expect(said(await planInstall(here, machine([]), {}, await programsOn(here)))).toBe(
-    'install iputils-arping and nftables with apt',
+    'install iputils-ping and nftables with apt',
   )
 })

@@ -7,14 +7,16 @@ import { fakeChildren, fakeClock } from '../../agents/fakes.ts'
 import { db, groups, wellCore } from '../cores.ts'
 import { ownHardware } from './fakeProbes.ts'
 
+const answersTo = (text: string): string[] =>
+  [...text.matchAll(/^(\d+) 1 0 (\w+)/gm)].map(
+    ([, key, how]) => `${key} 0 ${how} ${how === 'echo' ? 64 : '02:00:00:00:00:02'} 0`,
+  )
+
 /** beta runs db, whose address has answered for some rounds. */
 async function asking() {
   const [core, clock] = [wellCore(), fakeClock()]
   const world = { answers: true, own: '10.0.0.1' }
-  const perl = fakeChildren((text, events) => {
-    for (const [head, how] of world.answers ? text.matchAll(/^\d+ \d+ (\w+)/gm) : [])
-      events.line(`${head} ${how === 'echo' ? 64 : '02:00:00:00:00:02 0'}`)
-  })
+  const perl = fakeChildren((text, events) => (world.answers ? answersTo(text) : ['hello']).forEach(events.line))
   const update = networkUpdater(() => ({
     eth0: [
       { address: world.own, cidr: `${world.own}/24`, mac: ownHardware, family: 'IPv4', netmask: '', internal: false },
@@ -32,7 +34,8 @@ async function asking() {
     addressesOf: () => [],
     hardwareOf: () => undefined,
     routers: () => [],
-    onForeignHost() {},
+    onNewHardware() {},
+    lasting: { read: () => undefined, write: async () => {} },
     notes: { read: () => undefined, write: async () => {} },
   })
   client.look(core.cluster())
@@ -44,7 +47,7 @@ async function asking() {
 test('the probes of a round are one write', async () => {
   const { clock, perl } = await asking()
   await clock.advance(2_000)
-  expect(perl.written).toEqual([expect.stringMatching(/ link 10.0.0.9 eth0 10.0.0.1 \n.* echo 10.0.0.9 \n$/)])
+  expect(perl.written).toEqual([expect.stringMatching(/ link 10.0.0.9 eth0 10.0.0.1 \n.* echo 10.0.0.9 +\n$/)])
 })
 
 test('the core learns of the first answer, of a silence, and of its end', async () => {
@@ -65,8 +68,7 @@ test('an address is not silent because each round begins before the last answers
     const waiting = perl.written.splice(0).join('')
     clock.stall(3_000)
     await clock.advance(0)
-    for (const [head, how] of waiting.matchAll(/^\d+ \d+ (\w+)/gm))
-      perl.events!.line(`${head} ${how === 'echo' ? 64 : '02:00:00:00:00:02 0'}`)
+    answersTo(waiting).forEach(perl.events!.line)
     expect(told()).toEqual({ answered: true })
   }
 })

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Group, GroupName } from '../../../src/common/types.ts'
-import { type CarrierEvent, type CarrierWatch, watchCarrier } from '../../../src/daemon/network/interfaces.ts'
+import { type CarrierEvent, type CarrierWatch, watchCarrier } from '../../../src/daemon/network/carrier.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
 import { type FakeProbes, fakeProbes } from './fakeProbes.ts'
 
@@ -105,8 +105,32 @@ test('each event lists the groups with an address on the interface', () => {
   watchCarrier({ groups, post: event => void posted.push(event), clock, startProbe: probes.start })
   probes.all[0]!.end(shown({ eth0: noCarrier, eth1: noCarrier }))
   expect(posted.map(event => [event.device, event.groups])).toEqual([
-    ['eth1', ['web', 'db']],
     ['eth0', ['web']],
+    ['eth1', ['web', 'db']],
+  ])
+})
+
+test('an interface that is renamed is watched under its new name within a moment', async () => {
+  const watch = open('10.0.0.100')
+  probes.all[0]!.end(shown({ eth0: up }))
+  watch.line(link('eth0', 'BROADCAST'))
+  watch.line(link('ens18', up))
+  await clock.advance(100)
+  probes.all[1]!.end(shown({ ens18: up }))
+  watch.line(link('ens18', noCarrier))
+  expect(told()).toEqual(['eth0 down', 'eth0 up', 'ens18 down'])
+})
+
+test.each([
+  ['a bridge', up, ['eth0 down']],
+  ['a bond', `MASTER,${up}`, ['eth0 down']],
+  ['a VRF', 'NOARP,MASTER,UP,LOWER_UP', []],
+])('an interface whose master is %s', (_, flags, events) => {
+  const watch = open('10.0.0.100/24/eth0')
+  probes.all[0]!.end(shown({ eth0: up, m0: flags }).replace('"ifindex"', '"master":"m0","ifindex"'))
+  expect([told(), watch.troubles()]).toEqual([
+    events,
+    events.map(() => expect.stringContaining('eth0 is a port of m0')),
   ])
 })
 

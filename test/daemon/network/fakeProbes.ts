@@ -1,14 +1,14 @@
-/** Programs that ask, made of functions, and what they print. */
+/** Programs that look at the network, and a prober, made of functions. */
 
 import { fromActiveInterfaces, type Interface } from '../../../src/common/hostNetwork.ts'
-import type { ProbeEvents, StartProbe } from '../../../src/system/probe.ts'
+import type { Pace, ProbeListener, Prober } from '../../../src/daemon/network/prober.ts'
+import type { Clock } from '../../../src/system/clock.ts'
+import type { StartProbe } from '../../../src/system/probe.ts'
 
 export interface FakeProbe {
   readonly command: string
-  readonly events: ProbeEvents
-  interrupted: boolean
   killed: boolean
-  /** Prints the last words and ends. */
+  /** Prints this and ends. */
   end(output: string): void
 }
 
@@ -19,32 +19,20 @@ export interface FakeProbes {
   of(words: string): readonly FakeProbe[]
 }
 
-/** What each does when it is interrupted, by its command line; undefined = it goes on. */
-export function fakeProbes(onInterrupt: (command: string) => string | undefined = lastWords): FakeProbes {
+export function fakeProbes(): FakeProbes {
   const all: FakeProbe[] = []
-  const start: StartProbe = (file, args, real) => {
+  const start: StartProbe = (file, args, events) => {
     let over = false
-    const events: ProbeEvents = {
-      printed: output => over || real.printed(output),
-      ended(output, missing) {
-        if (!over) real.ended(output, missing)
+    const probe: FakeProbe = {
+      command: [file, ...args].join(' '),
+      killed: false,
+      end(output) {
+        if (!over) events.ended(output, false)
         over = true
       },
     }
-    const probe: FakeProbe = {
-      command: [file, ...args].join(' '),
-      events,
-      interrupted: false,
-      killed: false,
-      end: output => events.ended(output, false),
-    }
     all.push(probe)
     return {
-      interrupt() {
-        probe.interrupted = true
-        const said = onInterrupt(probe.command)
-        if (said !== undefined) queueMicrotask(() => events.ended(said, false))
-      },
       kill() {
         probe.killed = true
       },
@@ -53,18 +41,67 @@ export function fakeProbes(onInterrupt: (command: string) => string | undefined 
   return { start, all, of: words => all.filter(({ command }) => command.includes(words)) }
 }
 
-export const nothingByArp =
-  'ARPING 10.0.0.100 from 0.0.0.0 eth0\nSent 1 probes (1 broadcast(s))\nReceived 0 response(s)\n'
-export const nothingByPing =
-  'PING 10.0.0.2 (10.0.0.2) 56(84) bytes of data.\n\n--- 10.0.0.2 ping statistics ---\n4 packets transmitted, 0 received, 100% packet loss, time 103ms\n\n'
-export const answerByArp =
-  'ARPING 10.0.0.100 from 0.0.0.0 eth0\nUnicast reply from 10.0.0.100 [BA:13:00:16:A2:A4]  0.532ms\n'
-export const answerByPing =
-  'PING 10.0.0.2 (10.0.0.2) 56(84) bytes of data.\n64 bytes from 10.0.0.2: icmp_seq=1 ttl=64 time=0.048 ms\n'
+export interface FakeRequest {
+  /** Such as `link 10.0.0.9 eth0 10.0.0.1` or `echo 10.0.0.2`. */
+  readonly name: string
+  readonly pace: Pace | undefined
+  readonly listener: ProbeListener
+  isEnded: boolean
+  /** Answers from these hardware addresses arrive; without any, an echo. */
+  answer(...hardware: readonly string[]): void
+  /** Its last pause is over. */
+  end(why?: string): void
+}
 
-/** No host answers. */
-export const lastWords = (command: string): string | undefined =>
-  command.startsWith('arping ') ? nothingByArp : command.startsWith('ping ') ? nothingByPing : undefined
+export interface FakeProber extends Prober {
+  readonly all: FakeRequest[]
+  of(words: string): readonly FakeRequest[]
+  /** Called for each request when it is sent. */
+  onSent(request: FakeRequest): void
+  /** Whether the series never ends by itself. */
+  hangs(name: string): boolean
+}
+
+/** With a clock, each series that has a count ends at its time. */
+export function fakeProber(clock?: Clock): FakeProber {
+  function send(probe: Parameters<Prober['once']>[0], pace: Pace | undefined, listener: ProbeListener): FakeRequest {
+    const reply = { sentAtMs: clock?.nowMs() ?? 0, tookMs: 0, ttl: 64, isByOther: false }
+    const request: FakeRequest = {
+      name: [probe.how, probe.address, probe.device, 'from' in probe && probe.from].filter(Boolean).join(' '),
+      pace,
+      listener,
+      isEnded: false,
+      answer(...all) {
+        for (const hardware of all.length > 0 ? all : [''])
+          if (!request.isEnded) listener.answered({ ...reply, hardware })
+      },
+      end(why) {
+        if (request.isEnded) return
+        request.isEnded = true
+        listener.over?.(why)
+      },
+    }
+    prober.all.push(request)
+    queueMicrotask(() => prober.onSent(request))
+    if (pace?.count && !prober.hangs(request.name)) clock?.after(pace.count * pace.everyMs, () => request.end())
+    return request
+  }
+  const prober: FakeProber = {
+    all: [],
+    of: words => prober.all.filter(({ name }) => name.includes(words)),
+    onSent() {},
+    hangs: () => false,
+    once: (probe, listener) => void send(probe, undefined, listener),
+    repeat(probe, pace, listener) {
+      const request = send(probe, pace, listener)
+      return () => {
+        request.isEnded = true
+      }
+    },
+    close() {},
+  }
+  return prober
+}
 
 export const ownHardware = '02:00:00:00:00:01'
 

@@ -3,7 +3,7 @@ import type { Group, GroupName, NodeId } from '../../../src/common/types.ts'
 import { learnHardwareAddresses, type PeerHardwareAddresses } from '../../../src/daemon/network/hardware.ts'
 import type { Peer } from '../../../src/membership/membership.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
-import { ethernet, type FakeProbes, fakeProbes } from './fakeProbes.ts'
+import { ethernet, type FakeProber, fakeProber } from './fakeProbes.ts'
 
 const beta = 'beta' as NodeId
 const web = 'web' as GroupName
@@ -11,26 +11,29 @@ const groups: readonly Group[] = [
   { name: web, homes: [], resources: [{ name: 'x', agent: 'IPaddr2', args: ['10.0.0.9/24/eth0'], address: true }] },
 ]
 const eth0 = ethernet('eth0', '10.0.0.1/24')
-const replies = (...hardware: readonly string[]): string =>
-  hardware.map(one => `Unicast reply from 10.0.0.2 [${one.toUpperCase()}]  0.5ms\n`).join('')
+/** These hosts answer, and then the probe is over. */
+function replies(request: FakeProber['all'][number], ...hardware: readonly string[]): void {
+  for (const one of hardware) request.answer(one)
+  request.end()
+}
 const [first, second, other] = ['02:00:00:00:00:0a', '02:00:00:00:00:0b', '02:00:00:00:00:0c'] as const
 
 const router = '02:00:00:00:00:fe'
 
 let clock: FakeClock
-let probes: FakeProbes
+let probes: FakeProber
 let pages: Map<string, string>
 let own: readonly string[]
 let hardware: PeerHardwareAddresses
 
 function open(): void {
-  probes = fakeProbes()
+  probes = fakeProber()
   hardware = learnHardwareAddresses({
     groups,
     addressesOf: () => own,
     routers: () => [router],
     notes: { read: name => pages.get(name), write: async (name, text) => void pages.set(name, text) },
-    tools: { clock, startProbe: probes.start, network: () => ({ interfaces: [eth0], routes: [] }) },
+    tools: { clock, prober: probes, network: () => ({ interfaces: [eth0], routes: [] }) },
   })
 }
 beforeEach(() => {
@@ -51,15 +54,15 @@ describe('the hardware addresses of a peer', () => {
   test('are learnt as soon as it is up, all of them', () => {
     expect(known()).toBeUndefined()
     see('up', 'a')
-    expect(probes.all.map(({ command }) => command)).toEqual(['arping -D -c 2 -w 2 -I eth0 10.0.0.2'])
-    probes.all[0]!.events.printed(replies(first, second))
+    expect(probes.all.map(({ name }) => name)).toEqual(['link 10.0.0.2 eth0'])
+    probes.all[0]!.answer(first, second)
     expect(known()).toEqual([first, second])
     expect(hardware.of(beta, 'eth1')).toBeUndefined()
   })
 
   test('are known after a restart of the manager, while the peer is silent', () => {
     see('up', 'a')
-    probes.all[0]!.end(replies(first))
+    replies(probes.all[0]!, first)
     open()
     see('dead', '')
     expect(known()).toEqual([first])
@@ -69,10 +72,10 @@ describe('the hardware addresses of a peer', () => {
 
   test('are learnt again after a restart of the peer', () => {
     see('up', 'a')
-    probes.all[0]!.end(replies(first))
+    replies(probes.all[0]!, first)
     see('up', 'b')
     expect(known()).toBeUndefined()
-    probes.all.at(-1)!.end(replies(second))
+    replies(probes.all.at(-1)!, second)
     expect(known()).toEqual([second])
   })
 
@@ -80,7 +83,7 @@ describe('the hardware addresses of a peer', () => {
     see('up', 'a')
     await clock.advance(1_000)
     expect(probes.all).toHaveLength(2)
-    probes.all[1]!.events.printed(replies(first))
+    probes.all[1]!.answer(first)
     await clock.advance(10_000)
     expect(probes.all).toHaveLength(3) // the one that was due already
   })
@@ -88,59 +91,59 @@ describe('the hardware addresses of a peer', () => {
 
 describe('from answers for a service address', () => {
   /** Asked for itself, it has answered; what answers for the service address comes next. */
-  function answerFor(service: string): void {
+  function answerFor(...service: readonly string[]): void {
     see('up', 'a')
-    probes.all[0]!.end(replies(first))
-    probes.of('10.0.0.9')[0]!.end(service)
+    replies(probes.all[0]!, first)
+    replies(probes.of('10.0.0.9')[0]!, ...service)
   }
 
   test('another network card of the peer is learnt if the peer is still alive afterwards', () => {
-    answerFor(replies(second))
-    probes.of('arping -D').at(-1)!.end(replies(second))
+    answerFor(second)
+    replies(probes.all.at(-1)!, second)
     expect(known()).toEqual([first])
-    probes.all.at(-1)!.end(replies(first))
+    replies(probes.all.at(-1)!, first)
     expect(known()).toEqual([first, second])
   })
   test('an answer after the death of the peer is from another host', () => {
-    answerFor(replies(other))
-    probes.of('arping -D').at(-1)!.end(replies(other))
-    probes.all.at(-1)!.end('Sent 2 probes (2 broadcast(s))\n')
+    answerFor(other)
+    replies(probes.all.at(-1)!, other)
+    probes.all.at(-1)!.end()
     expect(known()).toEqual([first])
   })
   test('an additional answer is from another host', () => {
-    answerFor(replies(other, first))
+    answerFor(other, first)
     expect([known(), probes.all.length]).toEqual([[first], 2])
   })
   test('the peer is learnt even if no address of its own is known', () => {
     own = []
     see('up', 'a')
-    probes.all[0]!.end(replies(second))
-    probes.all[1]!.end(replies(second))
+    replies(probes.all[0]!, second)
+    replies(probes.all[1]!, second)
     expect(known()).toEqual([second])
   })
   test('proxy ARP is not learnt: it does not answer a request without a source address', () => {
-    answerFor(replies(other))
-    expect(probes.all.at(-1)!.command).toBe('arping -D -c 2 -w 2 -I eth0 10.0.0.9')
-    probes.all.at(-1)!.end('Sent 2 probes (2 broadcast(s))\n')
+    answerFor(other)
+    expect(probes.all.at(-1)!.name).toBe('link 10.0.0.9 eth0')
+    probes.all.at(-1)!.end()
     expect([known(), probes.all.length]).toEqual([[first], 3])
   })
 })
 
 test('a router is never the peer, even if it answers for it', () => {
   see('up', 'a')
-  probes.all[0]!.end(replies(router))
+  replies(probes.all[0]!, router)
   expect(known()).toBeUndefined()
 })
 
 test('an unknown hardware address belongs to the peer if it also answers for the peer itself', () => {
   see('up', 'a')
-  probes.all[0]!.end(replies(first))
+  replies(probes.all[0]!, first)
   for (const [answer, then] of [
     [other, [first]],
     [second, [first, second]],
   ] as const) {
     hardware.check(beta, 'eth0', second)
-    probes.all.at(-1)!.end(replies(answer))
+    replies(probes.all.at(-1)!, answer)
     expect(known()).toEqual(then)
   }
 })

@@ -19,7 +19,7 @@ const usual = {
   ttl: 64,
   isOnLink: true,
   passesIp: true,
-  /** False: only the requests of the prober get an echo. */
+  /** False: the steady pings get no echo, but further ones get an echo. */
   answersPing: true,
   answersUnicast: true,
   mayFill: true,
@@ -65,18 +65,32 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
   const linksMs: number[] = []
   /** The prober reads an answer when it arrives, even if this process stands still. */
   const lastLinkMs = (sentAtMs: number): number => linksMs.findLast(atMs => atMs <= sentAtMs + world.tripMs)!
+  const echoOf = (sentAtMs: number, tookMs: number) => ({
+    sentAtMs,
+    tookMs,
+    ttl: world.ttl,
+    hardware: '',
+    isByOther: false,
+  })
   const prober: Prober = {
-    echo(_, answered) {
+    once(probe, { answered }) {
       probes += 1
-      const before = echoedMs
-      reply(true, sentAtMs => answered({ sentAtMs, ttl: world.ttl }))
+      const [before, { tripMs }] = [echoedMs, world]
+      if (probe.how === 'echo') reply(true, sentAtMs => answered(echoOf(sentAtMs, tripMs)))
+      else linksMs.push(clock.nowMs())
       if (echoedMs !== before) echoes += 1
+      if (probe.how === 'link' && (probe.to === undefined || world.answersUnicast))
+        reply(false, atMs => answered({ ...echoOf(lastLinkMs(atMs), 0), hardware: '02:00:00:00:00:fe' }))
     },
-    link({ to }, answered) {
-      probes += 1
-      linksMs.push(clock.nowMs())
-      if (to === undefined || world.answersUnicast)
-        reply(false, atMs => answered({ sentAtMs: lastLinkMs(atMs), hardware: '02:00:00:00:00:fe', isByOther: false }))
+    repeat(_, { everyMs }, { answered }) {
+      let cancel = (): void => {}
+      const ping = (): void => {
+        cancel = clock.after(everyMs + 4, ping)
+        const { tripMs } = world
+        if (world.answersPing) reply(true, sentAtMs => answered(echoOf(sentAtMs, tripMs)))
+      }
+      cancel = clock.after(5, ping)
+      return () => cancel()
     },
     close() {},
   }
@@ -85,19 +99,6 @@ function open(changes: Partial<typeof usual> = {}, timing: Timing = fast): void 
     timing,
     prober,
     clock,
-    dateMs: clock.nowMs,
-    spawnChild(_, args, events) {
-      let cancel = (): void => {}
-      const ping = (): void => {
-        cancel = clock.after(1_000 * Number(args[args.indexOf('-i') + 1]) + 4, ping)
-        const { tripMs } = world
-        const line = (sentAtMs: number): string =>
-          `[${((sentAtMs + tripMs) / 1_000).toFixed(6)}] 64 bytes from ${address}: icmp_seq=1 ttl=${world.ttl} time=${tripMs} ms`
-        if (world.answersPing) reply(true, sentAtMs => events.line(line(sentAtMs)))
-      }
-      cancel = clock.after(5, ping)
-      return { write() {}, kill: () => cancel() }
-    },
     post({ atMs }) {
       expect(atMs).toBeLessThanOrEqual(truthMs)
       toldMs = Math.max(toldMs, atMs)
@@ -154,7 +155,7 @@ test.each([
 test.each([
   ['good', {}],
   ['limited', { limitMs: 1_000 }],
-  ['limited, and answers only the prober,', { limitMs: 1_000, answersPing: false }],
+  ['limited, and answers only further pings,', { limitMs: 1_000, answersPing: false }],
   ['slow', { tripMs: 300 }],
 ])('a router that is %s is neither poor nor lost after this process has stood still', async (_, changes) => {
   open(changes)

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { parseServiceAddress } from '../../../src/agents/address/serviceAddress.ts'
 import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import type { Interface, Route } from '../../../src/common/hostNetwork.ts'
-import { answerIn, questionsFor as choose, decisive, findingIn } from '../../../src/daemon/network/questions.ts'
-import { answerByArp, answerByPing, ethernet, nothingByArp, nothingByPing } from './fakeProbes.ts'
+import { questionsFor as choose, decisive } from '../../../src/daemon/network/questions.ts'
+import { ethernet } from './fakeProbes.ts'
 
 const wanted = (text: string): ServiceAddress => parseServiceAddress(text) as ServiceAddress
 const at = ethernet
@@ -126,57 +126,4 @@ test('the addresses of the groups decide; those of the node only if there are no
     ['ping', '192.0.2.1'],
     ['ping', 'fd00::2'],
   ])
-})
-
-const arp = { how: 'arp', of: 'service', address: '10.0.0.100', device: 'eth0' } as const
-const ping = { how: 'ping', of: 'node', address: '10.0.0.2', device: undefined } as const
-
-test('an answer is found while the program runs', () => {
-  expect(answerIn(arp, answerByArp)).toEqual({
-    is: 'answered',
-    by: '10.0.0.100 answered ARP on eth0 (ba:13:00:16:a2:a4)',
-    hardware: 'ba:13:00:16:a2:a4',
-  })
-  expect(answerIn(ping, answerByPing)).toEqual({ is: 'answered', by: '10.0.0.2 answered ping' })
-  expect(answerIn(arp, nothingByArp)).toBeUndefined()
-  expect(answerIn(ping, nothingByPing)).toBeUndefined()
-  expect(answerIn(ping, 'From 10.0.0.1 icmp_seq=1 Destination Host Unreachable\n')).toBeUndefined()
-})
-
-test('silence means that a request was sent and not answered', () => {
-  expect(findingIn(arp, nothingByArp, false)).toEqual({ is: 'silent', by: 'ARP for 10.0.0.100 on eth0' })
-  expect(findingIn(ping, nothingByPing, false)).toEqual({ is: 'silent', by: 'ping 10.0.0.2' })
-  const errors = '6 packets transmitted, 0 received, +6 errors, 100% packet loss, time 4627ms\n'
-  expect(findingIn(ping, errors, false)).toEqual({ is: 'silent', by: 'ping 10.0.0.2' })
-})
-
-test.each([
-  ["arping: invalid argument: '0.5'\n", "arping 10.0.0.100: invalid argument: '0.5'"], // exit code 1, as for an answer
-  ['Interface "lo" is not ARPable\n', 'arping 10.0.0.100: Interface "lo" is not ARPable'], // exit code 0, as for none
-  ['arping: Device eth7 not available.\n', 'arping 10.0.0.100: Device eth7 not available.'],
-  [nothingByArp.replace('Sent 1', 'Sent 0'), 'arping 10.0.0.100: it ended without sending a request'],
-  ['', 'arping 10.0.0.100: it ended without sending a request'],
-  [
-    'Timeout\n--- 10.0.0.100 statistics ---\n2 packets transmitted, 0 packets received\n',
-    'arping 10.0.0.100: it ended without sending a request',
-  ],
-])('arping with the output %j could not ask', (output, why) => {
-  expect(findingIn(arp, output, false)).toEqual({ is: 'unable', why })
-})
-
-test('ping could not ask if it cannot send or is not installed', () => {
-  expect(findingIn(ping, 'ping: connect: Network is unreachable\n', false)).toEqual({
-    is: 'unable',
-    why: 'ping 10.0.0.2: connect: Network is unreachable',
-    noRoute: true,
-  })
-  expect(findingIn(ping, nothingByPing.replace('4 packets', '0 packets'), false).is).toBe('unable')
-  expect(findingIn(ping, 'ping: spawn ping ENOENT\n', true)).toEqual({
-    is: 'unable',
-    why: 'ping is not installed; type: apt-get install iputils-ping',
-  })
-  expect(findingIn(arp, '', true)).toEqual({
-    is: 'unable',
-    why: 'arping is not installed; type: apt-get install iputils-arping',
-  })
 })

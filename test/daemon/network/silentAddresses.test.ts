@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import {
   type Case,
   counted,
+  hasNeverAnswered,
   isUnclear,
   mostMisses,
   noMemory,
@@ -45,6 +46,19 @@ describe('the asking node', () => {
     expect(silenceOf(asked(known, { ...all, packet: false }, mostMisses))).toBe('packet')
     const filtered = asked(known, { ...nothing, link: true }, mostMisses)
     expect([silenceOf(filtered), isUnclear(filtered)]).toEqual([undefined, false])
+  })
+
+  test.each([
+    ['nothing answers', nothing, {}, true],
+    ['only ARP and the own address of the owner answer', { ...all, packet: false }, {}, true],
+    ['only ARP answers, and the owner answers no pings at all', { ...nothing, link: true }, {}, false],
+    ['only ARP answers, and no address of the owner is known', { ...nothing, link: true }, { lacksHost: true }, true],
+    ['only packets pass, through a router', { ...all, link: false }, {}, false],
+  ])('says after twelve quick questions whether an address has never answered: %s', (_, returns, more, is) => {
+    const nearly = asked({ ...fresh, ...more }, returns, mostMisses - 1)
+    expect([hasNeverAnswered(nearly), isUnclear(nearly)]).toEqual([false, !returns.packet])
+    const later = asked(nearly, returns, 2)
+    expect([hasNeverAnswered(later), isUnclear(later)]).toEqual([is, false])
   })
 
   test('expects pings only from a node that has answered them', () => {

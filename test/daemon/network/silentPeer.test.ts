@@ -4,16 +4,7 @@ import type { Group, GroupName, LinkName, NodeId } from '../../../src/common/typ
 import type { Link } from '../../../src/config/settings.ts'
 import { type AskedEvent, nothingKnown, openPeerCheck, type PeerCheck } from '../../../src/daemon/network/silentPeer.ts'
 import { type FakeClock, fakeClock } from '../../agents/fakes.ts'
-import {
-  answerByArp,
-  answerByPing,
-  ethernet,
-  type FakeProbes,
-  fakeProbes,
-  lastWords,
-  nothingByArp,
-  shownByIp,
-} from './fakeProbes.ts'
+import { ethernet, type FakeProber, type FakeProbes, fakeProber, fakeProbes, shownByIp } from './fakeProbes.ts'
 
 const [alpha, beta, gamma] = ['alpha', 'beta', 'gamma'] as [string, string, string] as [NodeId, NodeId, NodeId]
 const [web, disk, mail] = ['web', 'disk', 'mail'] as [string, string, string] as [GroupName, GroupName, GroupName]
@@ -44,6 +35,7 @@ const ucast = (peer: string): Link => ({ kind: 'ucast', name: peer as LinkName, 
 
 let clock: FakeClock
 let probes: FakeProbes
+let prober: FakeProber
 let posted: AskedEvent[]
 let nearby: Interface[]
 /** False: `ip` hangs. */
@@ -54,6 +46,7 @@ let knocks: { address: string; answered: (what: string) => void; over: boolean }
 beforeEach(() => {
   clock = fakeClock()
   probes = fakeProbes()
+  prober = fakeProber(clock)
   posted = []
   strangers = []
   knocks = []
@@ -85,6 +78,7 @@ async function open(
     onForeignHost: (...words) => strangers.push(words),
     tools: {
       clock,
+      prober,
       startProbe(file, args, events) {
         const probe = probes.start(file, args, events)
         const { end } = probes.all.at(-1)!
@@ -109,12 +103,13 @@ async function open(
 
 const outcomes = (): string[] => posted.map(({ outcome }) => outcome)
 
-/** The program fails, and so does its repetition. */
-async function failTwice(words: string, output: string, missing = false): Promise<void> {
-  probes.of(words)[0]!.events.ended(output, missing)
-  await clock.advance(750)
-  probes.of(words)[1]?.events.ended(output, missing)
-  await clock.advance(250)
+const card = 'ba:13:00:16:a2:a4'
+const pinged = (): unknown[] => prober.of('echo').map(({ name }) => name.split(' ')[1])
+
+/** Its requests cannot be sent. */
+async function fail(words: string, why: string): Promise<void> {
+  prober.of(words)[0]!.end(why)
+  await clock.advance(1_000)
 }
 
 describe('silence', () => {
@@ -122,7 +117,7 @@ describe('silence', () => {
     const asking = await open({})
     asking.ask(beta, [web])
     await clock.advance(10)
-    for (const probe of probes.of('ping')) probe.end(lastWords(probe.command)!)
+    for (const one of prober.all) one.end()
     clock.stall(stallMs)
     await clock.advance(300)
     for (const { answered } of knocks) answered('refused')
@@ -186,12 +181,12 @@ describe('an answer', () => {
   test('to ARP is reported at once, and the other questions are cancelled', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    probes.of('arping')[0]!.events.printed(answerByArp)
+    prober.of('link')[0]!.answer(card)
     expect(posted[0]).toMatchObject({
       outcome: 'answered',
       by: '10.0.0.100 answered ARP on eth0 (ba:13:00:16:a2:a4)',
     })
-    expect(probes.of('ping ').every(({ killed }) => killed)).toBe(true)
+    expect(prober.all.every(({ isEnded }) => isEnded)).toBe(true)
     await clock.advance(5_000)
     expect(posted).toHaveLength(1)
   })
@@ -199,7 +194,7 @@ describe('an answer', () => {
   test('of the host alone is reported at the end, if no address of its groups has answered', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    probes.of('ping -n')[0]!.events.printed(answerByPing)
+    prober.of('echo')[0]!.answer()
     expect(posted).toEqual([])
     await clock.advance(1_000)
     asking.ask(beta, [web])
@@ -220,37 +215,33 @@ describe('an answer', () => {
   })
 
   test('is missing, but nothing is known if the host could not be asked in time', async () => {
-    probes = fakeProbes(command => (command.endsWith(' 10.0.0.2') ? undefined : lastWords(command)))
+    prober.hangs = name => name.includes(' 10.0.0.2 ')
     const asking = await open({})
     asking.ask(beta, [web])
     await clock.advance(6_000)
-    expect(posted).toMatchObject([{ outcome: 'unable', by: 'arping 10.0.0.2 did not end in time' }])
+    expect(posted).toMatchObject([{ outcome: 'unable', by: 'the probe of 10.0.0.2 did not end in time' }])
   })
 
   test('of the host does not hide that an address could not be asked', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    probes.of('ping -n')[0]!.events.printed(answerByPing)
-    await failTwice('10.0.0.100', 'arping: Operation not permitted\n')
+    prober.of('echo')[0]!.answer()
+    await fail('10.0.0.100', 'Operation not permitted')
     expect(posted).toMatchObject([{ outcome: 'answered', by: '10.0.0.2 answered ping' }])
   })
 })
 
 describe('an answer of another host', () => {
-  const stranger = 'ba:13:00:16:a2:a4' // as answerByArp has it
-  const answers = `${answerByArp}Sent 1 probes (1 broadcast(s))\nReceived 1 response(s)\n`
+  const stranger = card
   /** That host answers ARP for these addresses. */
-  const strangerAt = (...addresses: readonly string[]) =>
-    fakeProbes(command => {
-      const isAsked = command.startsWith('arping') && addresses.some(address => command.endsWith(` ${address}`))
-      return isAsked ? answers : lastWords(command)
-    })
+  function strangerAt(...addresses: readonly string[]): void {
+    prober.onSent = ({ name, answer }) => addresses.some(one => name.startsWith(`link ${one} `)) && answer(stranger)
+  }
 
   test('counts as silence, even if that host accepts connections, and is reported', async () => {
-    probes = strangerAt('10.0.0.100')
+    strangerAt('10.0.0.100')
     const asking = await open({ hardware: ['02:00:00:00:00:02'] })
     asking.ask(beta, [web])
-    probes.of('10.0.0.100')[0]!.events.printed(answerByArp)
     await clock.advance(250)
     expect(knocks.map(({ address }) => address)).toContain('10.0.0.100')
     for (const one of knocks) if (one.address === '10.0.0.100') one.answered('refused')
@@ -262,7 +253,7 @@ describe('an answer of another host', () => {
   })
 
   test('counts as one of the peer if that host also answers for the peer itself', async () => {
-    probes = strangerAt('10.0.0.100', '10.0.0.2')
+    strangerAt('10.0.0.100', '10.0.0.2')
     const asking = await open({ hardware: ['02:00:00:00:00:02'] })
     asking.ask(beta, [web])
     await clock.advance(1_000)
@@ -272,39 +263,30 @@ describe('an answer of another host', () => {
   test('counts as one of the peer if the hardware address of the peer is not known', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    probes.of('arping')[0]!.events.printed(answerByArp)
+    prober.of('link')[0]!.answer(card)
     expect(outcomes()).toEqual(['answered'])
   })
 })
 
 describe('unable', () => {
-  test.each([
-    ['arping is missing', '10.0.0.100', '', true, 'arping is not installed; type: apt-get install iputils-arping'],
-    [
-      'arping fails',
-      '10.0.0.100',
-      'arping: Operation not permitted\n',
-      false,
-      'arping 10.0.0.100: Operation not permitted',
-    ],
-  ])('when %s, even if the ping got no answer', async (_, words, output, missing, by) => {
+  test('when ARP cannot be sent, even if the ping got no answer', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    await failTwice(words, output, missing)
-    expect(posted).toMatchObject([{ outcome: 'unable', by }])
+    await fail('10.0.0.100', 'Operation not permitted')
+    expect(posted).toMatchObject([{ outcome: 'unable', by: 'ARP for 10.0.0.100 on eth0: Operation not permitted' }])
   })
 
   test('when one of two groups cannot be asked', async () => {
     const asking = await open({})
     asking.ask(beta, [web, mail])
-    await failTwice('10.1.0.100', 'arping: Device eth1 not available.\n')
-    expect(posted).toMatchObject([{ outcome: 'unable', by: 'arping 10.1.0.100: Device eth1 not available.' }])
+    await fail('10.1.0.100', 'No such device')
+    expect(posted).toMatchObject([{ outcome: 'unable', by: 'ARP for 10.1.0.100 on eth1: No such device' }])
   })
 
   test('is reported only at the end of the limit, so that the core does not ask without a pause', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    for (const one of probes.all) one.events.ended('', true)
+    for (const one of prober.all) one.end('perl is not installed')
     await clock.advance(740)
     expect(posted).toEqual([])
     await clock.advance(260)
@@ -312,24 +294,22 @@ describe('unable', () => {
   })
 
   test.each([
-    ['10.0.0.2', 'arping'],
-    ['192.0.2.2', 'ping'],
-  ])('when no group has an address and for the node, %s, %s is missing', async (address, program) => {
+    ['10.0.0.2', 'link', 'ARP for 10.0.0.2 on eth0'],
+    ['192.0.2.2', 'echo', 'ping 192.0.2.2'],
+  ])('when no group has an address, and the probe of the node %s cannot be sent', async (address, how, name) => {
     const asking = await open({ links: [ucast(address)] }, false)
     asking.ask(beta, [disk])
-    probes.of(`${program} -`)[0]!.events.ended('', true)
-    await clock.advance(1_000)
-    const by = `${program} is not installed; type: apt-get install iputils-${program}`
-    expect(posted).toMatchObject([{ outcome: 'unable', by }])
+    await fail(how, 'Operation not permitted')
+    expect(posted).toMatchObject([{ outcome: 'unable', by: `${name}: Operation not permitted` }])
   })
 
-  test('when a program does not end', async () => {
-    probes = fakeProbes(command => (command.startsWith('arping') ? undefined : lastWords(command)))
+  test('when a probe does not end', async () => {
+    prober.hangs = name => name.startsWith('link')
     const asking = await open({})
     asking.ask(beta, [web])
     await clock.advance(6_000)
-    expect(posted).toMatchObject([{ outcome: 'unable', by: 'arping 10.0.0.100 did not end in time' }])
-    expect(probes.of('10.0.0.100').map(({ killed }) => killed)).toEqual([true, true, true])
+    expect(posted).toMatchObject([{ outcome: 'unable', by: 'the probe of 10.0.0.100 did not end in time' }])
+    expect(prober.of('10.0.0.100').map(({ isEnded }) => isEnded)).toEqual([true])
   })
 
   test('when no address is known, neither of the node nor of its group', async () => {
@@ -372,31 +352,21 @@ test('an interface without an address is used too, and its carrier is checked at
   const asking = await open({})
   ipAnswers = false
   asking.ask(beta, [web])
-  expect(probes.of('arping')).toHaveLength(2)
+  expect(prober.of('link')).toHaveLength(2)
   await clock.advance(950)
   expect(posted).toEqual([])
   probes.of('ip -j').at(-1)!.end(shownByIp(nearby))
   expect(outcomes()).toEqual(['silent'])
 })
 
-describe('a probe is repeated, and the round is complete,', () => {
-  test.each([
-    ['if its program hangs', undefined],
-    ['if its program is interrupted before it has sent anything', ''],
-  ])('%s', async (_, output) => {
-    probes = fakeProbes(command => (command.endsWith(' 10.0.0.100') ? output : lastWords(command)))
-    const asking = await open({})
-    asking.ask(beta, [web])
-    await clock.advance(3_000)
-    const [, second] = probes.of('10.0.0.100')
-    expect([posted, second?.command, second?.interrupted]).toEqual([
-      [],
-      'arping -D -c 5 -w 1 -I eth0 10.0.0.100',
-      false,
-    ])
-    second!.end(nothingByArp)
-    expect(outcomes()).toEqual(['silent'])
-  })
+test('a round waits for a probe that a busy host sends late', async () => {
+  prober.hangs = name => name.includes('10.0.0.100')
+  const asking = await open({})
+  asking.ask(beta, [web])
+  await clock.advance(3_000)
+  expect(posted).toEqual([])
+  prober.of('10.0.0.100')[0]!.end()
+  expect(outcomes()).toEqual(['silent'])
 })
 
 describe('an answer is not the peer’s', () => {
@@ -434,15 +404,15 @@ describe('an answer is not the peer’s', () => {
     expect([knocks[0]!.address, outcomes()]).toEqual(['fe80::1%eth0', [outcome]])
   })
 
-  test('if it is from a router; then the peer is asked again, because arping has stopped at that answer', async () => {
-    const asking = await open({ routers: ['ba:13:00:16:a2:a4'] })
+  test.each([
+    [[card], 'silent'],
+    [[card, '02:00:00:00:00:02'], 'answered'],
+  ])('if it is from a router, which hides no other answer: %j is %s', async (answers, outcome) => {
+    const asking = await open({ routers: [card] })
     asking.ask(beta, [web])
-    probes.of('10.0.0.100')[0]!.end(`${answerByArp}Sent 1 probes (1 broadcast(s))\n`)
-    const [, second] = probes.of('10.0.0.100')
-    expect(second!.command).toContain('arping -b -s 10.0.0.1 ')
-    second!.end(`${answerByArp}Sent 1 probes (1 broadcast(s))\n`)
+    prober.of('10.0.0.100')[0]!.answer(...answers)
     await clock.advance(1_000)
-    expect([outcomes(), strangers]).toEqual([['silent'], []])
+    expect([outcomes(), strangers]).toEqual([[outcome], []])
   })
 })
 
@@ -450,7 +420,7 @@ describe('the port of ssh', () => {
   test('is not tried if ARP has answered', async () => {
     const asking = await open({})
     asking.ask(beta, [web])
-    probes.of('arping')[0]!.events.printed(answerByArp)
+    prober.of('link')[0]!.answer(card)
     await clock.advance(1_000)
     expect(knocks).toEqual([])
   })
@@ -473,11 +443,11 @@ test('there is one check per node at a time', async () => {
   probes.of('getent')[1]!.end('')
   await clock.advance(0)
   asking.ask(beta, [web])
-  const { length } = probes.all
+  const { length } = prober.all
   asking.ask(beta, [web])
-  expect(probes.all).toHaveLength(length)
+  expect(prober.all).toHaveLength(length)
   asking.ask(gamma, [web])
-  expect(probes.all.length).toBeGreaterThan(length)
+  expect(prober.all.length).toBeGreaterThan(length)
   await clock.advance(1_000)
   expect(posted.map(({ node }) => node)).toEqual([beta, gamma])
   asking.ask(beta, [web])
@@ -495,7 +465,7 @@ describe('addresses of the node', () => {
   test('come from its name and, with only one peer, from ucast lines', async () => {
     const asking = await open({ links: [ucast('10.1.0.2'), ucast('10.1.0.1')] })
     asking.ask(beta, [web])
-    expect(probes.of('ping -n').map(({ command }) => command.split(' ').at(-1))).toEqual(['10.0.0.2', '10.1.0.2'])
+    expect(pinged()).toEqual(['10.0.0.2', '10.1.0.2'])
   })
 
   test('come only from its name if there are more peers', async () => {
@@ -503,7 +473,7 @@ describe('addresses of the node', () => {
     probes.of('getent')[1]!.end('')
     await clock.advance(0)
     asking.ask(beta, [web])
-    expect(probes.of('ping -n').map(({ command }) => command.split(' ').at(-1))).toEqual(['10.0.0.2'])
+    expect(pinged()).toEqual(['10.0.0.2'])
   })
 
   test('are kept, and looked up again each minute while they are unknown', async () => {
@@ -514,7 +484,7 @@ describe('addresses of the node', () => {
     await clock.advance(600_000)
     expect(probes.of('getent')).toHaveLength(2)
     asking.ask(beta, [disk])
-    expect(probes.of('ping -n').map(({ command }) => command.split(' ').at(-1))).toEqual(['10.0.0.7'])
+    expect(pinged()).toEqual(['10.0.0.7'])
   })
 
   test('are looked up one after the other, and a name server that hangs is given up', async () => {
@@ -532,8 +502,8 @@ test('nothing is posted after close', async () => {
   const asking = await open({})
   asking.ask(beta, [web])
   asking.close()
-  expect(probes.of('arping')[0]!.killed).toBe(true)
-  probes.of('arping')[0]!.events.printed(answerByArp)
+  expect(prober.of('link')[0]!.isEnded).toBe(true)
+  prober.of('link')[0]!.answer(card)
   asking.ask(beta, [web])
   await clock.advance(2_000)
   expect(posted).toEqual([])

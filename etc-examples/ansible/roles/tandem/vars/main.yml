@@ -19,7 +19,7 @@ _tandem_systems:
   apt:
     repository: /etc/apt/sources.list.d/tandem.sources
     file: /var/cache/tandem-ansible.deb
-    tools: [iputils-arping, iputils-ping, nftables, openssh-client]
+    tools: [iputils-ping, nftables, openssh-client]
   dnf:
     repository: /etc/yum.repos.d/tandem.repo
     file: /var/cache/tandem-ansible.rpm
