@@ -78,7 +78,14 @@ export const features: Readonly<Record<string, Feature>> = {
     ({ hasSlowNameServer, hosts }) => hasSlowNameServer && hosts === 'none',
   ),
   'the longer times': ({ isFast }) => !isFast,
+  ...Object.fromEntries(
+    ['rename', 'bridge', 'anew', 'renumber'].map(act => [
+      `the change: ${act}`,
+      ({ change }: Network) => change?.act === act,
+    ]),
+  ),
+  'a flaw from the start': ({ flaw }) => flaw !== undefined,
   'two groups': ({ groups }) => groups.length === 2,
 }
 
-export const shortSeeds: readonly number[] = [3, 33, 46, 81, 365, 1094, 1425, 2327]
+export const shortSeeds: readonly number[] = [3, 4, 5, 33, 46, 81, 365, 1094, 1425, 2327]

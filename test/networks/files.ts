@@ -2,7 +2,7 @@
 import { randomFor } from '../../src/forecast/hosts/random.ts'
 import { shuffled } from '../simulator/shuffled.ts'
 import { type Link, type Network, type NodeName, nodeNames, peerOf, type ServiceAddress } from './generate.ts'
-import { addressesOf, altnames, bracketed, heartbeatPort, routerAddress } from './wiring.ts'
+import { addressesOf, altnames, bracketed, heartbeatPort, presentAddresses, routerAddress } from './wiring.ts'
 
 export const deadtimeS = ({ isFast }: Network): number => (isFast ? 1 : 6)
 
@@ -68,10 +68,11 @@ function addressWord(network: Network, node: NodeName, { kind, address, mask, na
   return [bracketed(address), mask, named].filter(part => part !== undefined).join('/')
 }
 
-function hostLines({ hosts, families, isOwnNameLocal }: Network, node: NodeName, named: NodeName): readonly string[] {
+function hostLines(network: Network, node: NodeName, named: NodeName): readonly string[] {
+  const { hosts, families, isOwnNameLocal } = network
   if (isOwnNameLocal && named === node) return [`127.0.1.1 ${named}`]
   if (hosts === 'none') return []
-  const addresses = addressesOf(named)
+  const addresses = presentAddresses(network, named)
   const ipv4 = families === 'ipv6' ? [] : [addresses[hosts]]
   const ipv6 = families !== 'ipv4' && (hosts === 'lan' || hosts === 'cable') ? [addresses[`${hosts}6`]] : []
   return [...ipv4, ...ipv6].map(address => `${address} ${named}`)

@@ -85,6 +85,24 @@ export interface Network {
   /** What a firewall rule drops on the owner of an address: ARP and neighbour discovery for it, or those and all its packets. */
   readonly silence: 'arp' | 'all' | undefined
   readonly pause: { readonly of: 'manager' | 'both daemons'; readonly deadtimes: number }
+  /** What an administrator does to the interface at the switch before the first fault. */
+  readonly change: Change | undefined
+  /** What has been wrong with an address since before the start. Such a network gets no other faults. */
+  readonly flaw: Flaw | undefined
+  /** The nodes whose own addresses at the switch have been changed. */
+  readonly renumbered: readonly NodeName[]
+}
+
+export interface Change {
+  readonly act: 'rename' | 'bridge' | 'anew' | 'renumber'
+  readonly on: readonly ('active' | 'waiting')[]
+}
+
+export interface Flaw {
+  /** dropped: the switch drops its packets. unheard: a firewall drops all for it. port: the interface is the port of a bridge. */
+  readonly kind: 'dropped' | 'unheard' | 'stranger' | 'port'
+  readonly address: string
+  readonly on: readonly NodeName[]
 }
 
 /** The direct cable is pulled at n1. */
@@ -156,7 +174,8 @@ export function generate(seed: number, hasVlans = true): Network {
     groups
       .flatMap(({ addresses }) => addresses)
       .some(({ kind, names }) => kind === 'outside' || (kind === 'foreign' && names === 'nothing'))
-  return {
+  const unchanged: Omit<Network, 'change' | 'flaw'> = {
+    renumbered: [],
     seed,
     families,
     stack: stack === 'vlan' && !hasVlans ? 'macvlan' : stack,
@@ -190,6 +209,38 @@ export function generate(seed: number, hasVlans = true): Network {
         : one('silence', 'arp', 'all'),
     pause: { of: one('paused', 'manager', 'both daemons'), deadtimes: one('pause', 0.5, 0.8, 1.1, isFast ? 3 : 1.5) },
   }
+  // Of four seeds in a row, two are changed and one is flawed. The pattern shifts, so that each comes with both times.
+  const part = (seed + Math.floor(seed / 4)) % 4
+  const change = part < 2 ? changeOf(randomFor(seed, 'change'), unchanged, stack) : undefined
+  return { ...unchanged, change, flaw: part === 2 ? flawOf(randomFor(seed, 'flaw'), unchanged, stack) : undefined }
+}
+
+type Unchanged = Omit<Network, 'change' | 'flaw'>
+
+function changeOf(random: Random, network: Unchanged, stack: Network['stack']): Change {
+  const { links, hosts, router, isFast } = network
+  const isOwnAddressWritten =
+    links.some(({ over, kind }) => over === 'lan' && kind.startsWith('ucast')) || hosts === 'lo' || router === 'nat'
+  const acts: Change['act'][] = ['rename', 'anew']
+  if (stack === 'plain') acts.push('bridge', 'bridge')
+  if (!isOwnAddressWritten) acts.push('renumber', 'renumber', 'renumber')
+  // At `deadtime 1` a group rightly leaves an interface that is away for half a second, as it may be on a busy machine.
+  const on = isFast
+    ? ['waiting' as const]
+    : pick<Change['on']>(random, [['active'], ['waiting'], ['waiting', 'active']])
+  return { act: pick(random, acts), on }
+}
+
+function flawOf(random: Random, { groups, links }: Unchanged, stack: Network['stack']): Flaw | undefined {
+  // No node can ask for an address that it has on `lo`.
+  const addresses = groups
+    .flatMap(group => group.addresses)
+    .filter(({ kind }) => !['lo', 'balanced', 'wan'].includes(kind))
+  if (addresses.length === 0) return undefined
+  const { address, names } = pick(random, addresses)
+  const mayBePort = stack === 'plain' && names !== 'nothing' && links.some(({ over }) => over !== 'lan')
+  const kind = mayBePort ? 'port' : pick<Flaw['kind']>(random, ['dropped', 'dropped', 'unheard', 'stranger'])
+  return { kind, address, on: pick<Flaw['on']>(random, [['n1'], ['n2'], nodeNames]) }
 }
 
 function interfacesOf(random: Random, stack: Network['stack']): Network['interfaces'] {
@@ -294,6 +345,8 @@ export function summaryOf(network: Network): string {
     network.hasSlowNameServer && 'slow name server',
     `hosts ${network.hosts}`,
     `groups ${groups.map(groupText).join(' and ')}`,
+    network.change && `change: ${network.change.act} on ${network.change.on.join(' and ')}`,
+    network.flaw && `flaw: ${network.flaw.kind} on ${network.flaw.on.join(' and ')}`,
   ]
   return parts.filter(Boolean).join(', ')
 }

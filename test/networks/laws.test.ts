@@ -102,3 +102,28 @@ test('"all well" beside a silent address is allowed only for the time of detecti
   ])
   expect([judgeCalm(calms.slice(0, 1), 1), judgeCalm(calms, 6)]).toEqual([[], []])
 })
+
+describe('what status says about an address', () => {
+  const warned = said(
+    'n1',
+    {},
+    { problems: [{ level: 'warning', code: 'UNCONFIRMED', text: 'it has never answered' }] },
+  )
+
+  test.each<[string, readonly Said[], readonly string[], number]>([
+    ['not reached, and both warn', [warned, warned], ['web'], 0],
+    ['not reached, and one node is quiet', [warned, said('n2')], ['web'], 1],
+    ['reached', [said('n1'), said('n2')], [], 0],
+  ])('with a flaw: %s', (_, statuses, down, count) => {
+    expect(kinds(judge({ kind: 'flaw', said: statuses, down }, true))).toEqual(Array(count).fill('law 4'))
+  })
+
+  test.each<[string, Said, readonly string[], readonly string[], number]>([
+    ['nothing happens', said('n1'), [], [], 0],
+    ['a warning', warned, [], [], 1],
+    ['a move', said('n1'), ['web'], [], 1],
+    ['an outage', said('n1'), [], ['web'], 1],
+  ])('after a change: %s', (_, status, moved, down, count) => {
+    expect(kinds(judge({ kind: 'change', said: [status], moved, down }, false))).toEqual(Array(count).fill('law 5'))
+  })
+})

@@ -42,7 +42,53 @@ export interface Mishap {
   readonly down: readonly string[]
 }
 
-export type Scene = PowerLoss | Cut | Mishap
+/** The network of a host was changed, and still works. `said` is from when `status` has had the time to notice. */
+export interface Changed {
+  readonly kind: 'change'
+  readonly said: readonly Said[]
+  readonly moved: readonly string[]
+  readonly down: readonly string[]
+}
+
+/** An address has had a flaw since before the start, and `status` has had the time to notice. */
+export interface Flawed {
+  readonly kind: 'flaw'
+  readonly said: readonly Said[]
+  /** The groups that the client does not reach, or whose address a stranger has. */
+  readonly down: readonly string[]
+}
+
+export type Scene = PowerLoss | Cut | Mishap | Changed | Flawed
+
+const addressCodes = [
+  'UNANSWERED',
+  'UNCONFIRMED',
+  'STRANGER',
+  'REPAIRS',
+  'RP-FILTER',
+  'ADDRESS',
+  'CARRIER',
+  'NETWORK',
+  'READY',
+]
+export const aboutAddresses = ({ problems }: Said): readonly string[] =>
+  problems.filter(({ code }) => addressCodes.includes(code)).map(({ text }) => text)
+
+const needlessWarnings = (said: readonly Said[]): readonly string[] =>
+  said.flatMap(one => aboutAddresses(one).map(text => `law 5: the client is served, but ${one.node} says "${text}"`))
+
+function judgeFlaw({ said, down }: Flawed): readonly string[] {
+  const quiet = down.length === 0 ? [] : said.filter(one => aboutAddresses(one).length === 0)
+  return quiet.map(
+    ({ node }) => `law 4: the client does not reach ${down.join(' and ')}, and ${node} has no word about the address`,
+  )
+}
+
+const judgeChange = ({ said, moved, down }: Changed): readonly string[] => [
+  ...moved.map(group => `law 5: ${group} was moved`),
+  ...down.map(group => `law 5: ${group} is not served after the change`),
+  ...needlessWarnings(said),
+]
 
 /** The time in which `status` notices an address that does not answer, by docs/reference/addresses.md. */
 export const detectionS = (deadtimeS: number): number => 3 * deadtimeS + 5
@@ -83,9 +129,11 @@ const namesCable = ({ problems }: Said, group: string): boolean =>
 
 /** Returns a sentence for each violation. `isOrdinary`: the network has neither proxy ARP nor NAT, and its ping node is good enough. */
 export function judge(scene: Scene, isOrdinary: boolean): readonly string[] {
+  if (scene.kind === 'flaw') return judgeFlaw(scene)
   const alarms = scene.said
     .filter(({ state }) => isOrdinary && state !== 'ok')
     .map(({ node, headline }) => `false alarm: before the ${scene.kind}, ${node} said "${headline}"`)
+  if (scene.kind === 'change') return [...judgeChange(scene), ...alarms]
   if (scene.kind === 'power loss') return [...judgePowerLoss(scene, isOrdinary), ...alarms]
   return [...judgeCut(scene), ...(scene.kind === 'lost cable' && isOrdinary ? judgeCable(scene) : []), ...alarms]
 }

@@ -62,6 +62,8 @@ for (const seed of chosenSeeds) {
 
 function sceneText(scene: Scene): string {
   if (scene.kind === 'cut') return `cut: ${scene.onBoth.length === 0 ? 'held' : `${scene.onBoth.join(', ')} on both`}`
+  if (scene.kind === 'change') return `change: ${scene.moved.length + scene.down.length === 0 ? 'served' : 'disturbed'}`
+  if (scene.kind === 'flaw') return `flaw: ${scene.down.length === 0 ? 'served' : 'not served'}`
   if (scene.kind !== 'power loss') {
     const faults = [...scene.down.map(name => `${name} down`), ...scene.onBoth.map(name => `${name} on both`)]
     return `${scene.kind} (${scene.what}): ${faults.join(', ') || 'served'}`

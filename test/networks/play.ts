@@ -42,10 +42,12 @@ export interface Played {
 
 /** Ends at the first scene with a violation, so that the caller can still look at the nodes. */
 export async function play(network: Network, site: Site): Promise<Played> {
+  if (network.flaw !== undefined) return playFlaw(network, site)
   const first = network.firstVictim
   const steps = [first, peerOf(first)].map(victim => (): Promise<Staged> => losePower(network, site, victim))
   steps.splice(network.cutAfter, 0, () => cutHeartbeats(network, site))
   steps.unshift(
+    ...(network.change === undefined ? [] : [() => change(network, site)]),
     ...network.lostCables.map(cable => () => loseCable(network, site, cable)),
     ...(network.silence === undefined ? [] : [() => silence(network, site, network.silence!)]),
     () => pause(network, site),
@@ -160,16 +162,19 @@ async function forecast(network: Network, site: Site): Promise<readonly Status[]
   }
 }
 
+const takeover = { verb: 'order', order: { verb: 'takeover', scope: 'all' }, wait: false, timeoutMs: 0 }
+
+async function takeAll(network: Network, site: Site, node: NodeName): Promise<void> {
+  await forecast(network, site) // an order is refused while the node has not checked that it could start the groups
+  const reply = await ask<{ text?: string }>(site.hosts[node], takeover)
+  const hasMoved = (): boolean => network.groups.every(group => serverOf(site, group) === node)
+  await until(`the move to ${node} (${reply?.text ?? 'no reply'})`, 30_000, hasMoved, lookEveryMs)
+  await waitUntilSteady(network, site)
+}
+
 async function losePower(network: Network, site: Site, victim: NodeName): Promise<Staged> {
   const heldGroups = (): readonly Group[] => network.groups.filter(group => hasPart(site, victim, group))
-  if (heldGroups().length === 0) {
-    await forecast(network, site) // an order is refused while the node has not checked that it could start the groups
-    const order = { verb: 'order', order: { verb: 'takeover', scope: 'all' }, wait: false, timeoutMs: 0 }
-    const reply = await ask<{ text?: string }>(site.hosts[victim], order)
-    const hasMoved = (): boolean => network.groups.every(group => serverOf(site, group) === victim)
-    await until(`the move to ${victim} (${reply?.text ?? 'no reply'})`, 30_000, hasMoved, lookEveryMs)
-    await waitUntilSteady(network, site)
-  }
+  if (heldGroups().length === 0) await takeAll(network, site, victim)
   const said = await forecast(network, site)
   const held = heldGroups()
   if (held.length === 0) throw new Error(`${victim} has lost its groups without a fault`)
@@ -291,6 +296,61 @@ async function pause(network: Network, site: Site): Promise<Staged> {
   return {
     scene: { kind: 'pause', what, said, onBoth: [...new Set([...during, ...after])], down: downIn(network, site) },
   }
+}
+
+async function change(network: Network, site: Site): Promise<Staged> {
+  const before = await forecast(network, site)
+  const active = ownerOf(site, network.groups[0]!)
+  const nodes = network.change!.on.map(which => (which === 'active' ? active : peerOf(active)))
+  // At `deadtime 1`, a node that serves a second group must keep its interface too.
+  const serves = (node: NodeName): boolean => network.groups.some(group => hasPart(site, node, group))
+  if (network.isFast && nodes.some(serves)) {
+    await takeAll(network, site, active)
+    return change(network, site)
+  }
+  for (const node of nodes) await site.change(node)
+  await sleep(1000 * detectionS(Math.min(2, deadtimeS(network))))
+  const said = await forecast(network, site)
+  const epochs = (all: readonly Status[], at: number): string =>
+    JSON.stringify(all.map(({ groups }) => groups[at]!.epoch))
+  const moved = network.groups.filter((_, at) => epochs(before, at) !== epochs(said, at)).map(({ name }) => name)
+  return { scene: { kind: 'change', said, moved, down: (await outcome(network, site, 0)).down } }
+}
+
+/** Looks at the groups where they start, and again after each node was told to take them all. */
+async function playFlaw(network: Network, site: Site): Promise<Played> {
+  const { kind, address } = network.flaw!
+  const group = network.groups.find(({ addresses }) => addresses.some(one => one.address === address))!
+  const scenes: Scene[] = []
+  await site.boot(nodeNames)
+  const isUp = (status: Status): boolean => status.nodes.every(({ state }) => state === 'up')
+  await until(
+    'two nodes that hear each other',
+    60_000,
+    async () => (await statuses(site)).filter(isUp).length === 2,
+    askEveryMs,
+  )
+  for (const node of [undefined, ...nodeNames]) {
+    if (node !== undefined) await ask(site.hosts[node], takeover)
+    const look = async (): Promise<Scene> => {
+      const said = await statuses(site)
+      const isDown = kind === 'stranger' || !nodeNames.some(one => serves(site, one, group))
+      return { kind: 'flaw', said, down: isDown ? [group.name] : [] }
+    }
+    await sleep(3000)
+    let scene = await look()
+    // A group may be on its way to a better node. A lasting outage must be named within the time of detection.
+    for (
+      const endMs = nowMs() + 1000 * detectionS(deadtimeS(network));
+      judge(scene, false).length > 0 && nowMs() < endMs;
+    ) {
+      await sleep(askEveryMs)
+      scene = await look()
+    }
+    scenes.push(scene)
+    if (judge(scene, false).length > 0) break
+  }
+  return { scenes, violations: judge(scenes.at(-1)!, false) }
 }
 
 function ownerOf(site: Site, group: Group): NodeName {

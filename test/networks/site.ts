@@ -9,7 +9,7 @@ import { tandem, writeFiles } from '../hosts/product.ts'
 import { nowMs, peek, run, signal, wake } from '../hosts/shell.ts'
 import { filesOf, script } from './files.ts'
 import { type Group, isIpv6, type Network, type NodeName, nodeNames, type ServiceAddress } from './generate.ts'
-import { bootCommands, type PlaceName, powerLossCommands, wiringOf } from './wiring.ts'
+import { bootCommands, changeOf, flawCommands, type PlaceName, powerLossCommands, wiringOf } from './wiring.ts'
 
 export interface Site {
   readonly hosts: Readonly<Record<NodeName, Host>>
@@ -19,6 +19,8 @@ export interface Site {
   readonly answers: ReadonlyMap<string, { readonly node: string; readonly atMs: number }>
   shell(place: PlaceName, commands: readonly string[]): Promise<void>
   boot(nodes: readonly NodeName[]): Promise<void>
+  /** Carries out the change of the network on that node. */
+  change(node: NodeName): Promise<void>
   /** Returns the time of the power loss. */
   kill(node: NodeName): Promise<number>
   /** Stops the manager, or both daemons. Returns the function that lets them go on. */
@@ -82,22 +84,30 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
     })
 
     const product = tandem(folders.product, asUnit)
+    let present = network
+    async function change(node: NodeName): Promise<void> {
+      const [all, next] = changeOf({ ...present, stack: network.stack }, node)
+      present = next
+      for (const one of nodeNames) writeFileSync(`${hosts[one].dir}/hosts`, filesOf(present, one).hosts)
+      for (const [place, commands] of all) await shell(place, commands)
+    }
     async function boot(nodes: readonly NodeName[]): Promise<void> {
       for (const node of nodes) {
-        await shell(node, bootCommands(network, node))
+        await shell(node, bootCommands(present, node))
         await powerOn(hosts[node])
         // The name server of this machine is not in the network.
         const ownNames =
           'for name in hosts resolv.conf; do [ ! -e /etc/$name ] || mount --bind "$0/$name" /etc/$name; done'
         await runIn(hosts[node], ['sh', '-ec', ownNames, hosts[node].dir])
       }
+      for (const [place, commands] of network.flaw ? flawCommands(network) : []) await shell(place, commands)
       for (const node of nodes) product.start(hosts[node])
     }
     async function kill(node: NodeName): Promise<number> {
       const host = hosts[node]
       const init = host.power?.init ?? 0
       // The kernel of the node answers ARP until its links are down. On a busy machine, a new shell would need a second for that.
-      const commands = ['echo ready', 'read -r _ || :', ...powerLossCommands(network, node)].join('\n')
+      const commands = ['echo ready', 'read -r _ || :', ...powerLossCommands(present, node)].join('\n')
       const plug = await startReady(inNetwork(places[node], ['nice', '-n', '-15', 'sh', '-ec', commands]))
       const atMs = nowMs()
       product.release(host)
@@ -120,6 +130,7 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
       answers,
       shell,
       boot,
+      change,
       kill,
       pause,
       resourcesOn: (node, group) => resourcesOn(hosts[node], group),

@@ -22,6 +22,11 @@ export function addressesOf(
   }
 }
 
+export const presentAddresses = ({ renumbered }: Network, node: NodeName): ReturnType<typeof addressesOf> => ({
+  ...addressesOf(node),
+  ...(renumbered.includes(node) && { lan: `10.0.0.3${numberOf(node)}`, lan6: `fd00::3${numberOf(node)}` }),
+})
+
 export const routerAddress = {
   ipv4: '10.0.0.254',
   ipv6: 'fd00::fe',
@@ -63,17 +68,19 @@ export function wiringOf(network: Network): readonly (readonly [PlaceName, reado
   ]
 }
 
+function portCommands({ interfaces, stack, router }: Network, node: NodeName): readonly string[] {
+  const port = stack === 'vlan' ? `v-${node}` : `p-${node}`
+  return [
+    `ip link add p-${node} up type veth peer name ${interfaces[node].card} netns $${node}`,
+    ...only(stack === 'vlan', `ip link add link p-${node} name ${port} type vlan id 7`),
+    `ip link set ${port} master br0 up`,
+    ...only(router === 'isolating', `ip link set ${port} type bridge_slave isolated on`),
+  ]
+}
+
 function switchCommands(network: Network): readonly string[] {
-  const { interfaces, stack, router, client } = network
-  const ports = nodeNames.flatMap(node => {
-    const port = stack === 'vlan' ? `v-${node}` : `p-${node}`
-    return [
-      `ip link add p-${node} up type veth peer name ${interfaces[node].card} netns $${node}`,
-      ...only(stack === 'vlan', `ip link add link p-${node} name ${port} type vlan id 7`),
-      `ip link set ${port} master br0 up`,
-      ...only(router === 'isolating', `ip link set ${port} type bridge_slave isolated on`),
-    ]
-  })
+  const { interfaces, client } = network
+  const ports = nodeNames.flatMap(node => portCommands(network, node))
   return [
     'ip link add br0 up type bridge stp_state 0 forward_delay 0 mcast_snooping 0',
     ...ports,
@@ -158,8 +165,9 @@ function clientCommands(network: Network): readonly string[] {
   ]
 }
 
-function nodeCommands(network: Network, node: NodeName): readonly string[] {
-  const { card, lan, cable } = network.interfaces[node]
+/** Makes the interface with the addresses, on the card. */
+function stackCommands(network: Network, node: NodeName): readonly string[] {
+  const { card, lan } = network.interfaces[node]
   const stacks: Record<Network['stack'], readonly string[]> = {
     plain: [],
     bridge: [`ip link add ${lan} type bridge stp_state 0 forward_delay 0`, `ip link set ${card} master ${lan}`],
@@ -168,10 +176,17 @@ function nodeCommands(network: Network, node: NodeName): readonly string[] {
     macvlan: [`ip link add link ${card} name ${lan} type macvlan mode bridge`, `ip link set ${card} arp off`],
   }
   return [
-    ...defaults,
     ...stacks[network.stack],
-    ...only(network.hasLargeRuleSet, largeRuleSet),
     ...only(network.usesAltnames, `ip link property add dev ${lan} altname ${altnames.lan}`),
+  ]
+}
+
+function nodeCommands(network: Network, node: NodeName): readonly string[] {
+  const { cable } = network.interfaces[node]
+  return [
+    ...defaults,
+    ...stackCommands(network, node),
+    ...only(network.hasLargeRuleSet, largeRuleSet),
     ...only(network.usesAltnames && hasCable(network), `ip link property add dev ${cable} altname ${altnames.cable}`),
     ...only(
       hasKind(network, 'balanced'),
@@ -190,7 +205,7 @@ function devicesOf(network: Network, node: NodeName): readonly string[] {
 export function bootCommands(network: Network, node: NodeName): readonly string[] {
   const { families, own, hosts, hasDefaultRoute, groups } = network
   const { lan, cable, wan } = network.interfaces[node]
-  const mine = addressesOf(node)
+  const mine = presentAddresses(network, node)
   const peer = addressesOf(peerOf(node))
   const balanced = groups.flatMap(({ addresses }) => addresses).filter(({ kind }) => kind === 'balanced')
   const ipv4 = [
@@ -215,6 +230,98 @@ export function bootCommands(network: Network, node: NodeName): readonly string[
     ...devicesOf(network, node).map(device => `ip link set ${device} up`),
     ...only(families !== 'ipv6', ...ipv4),
     ...only(families !== 'ipv4', ...ipv6),
+  ]
+}
+
+export type Commands = readonly (readonly [PlaceName, readonly string[]])[]
+
+/** Returns the commands of the change, and the network after it. The files stay as they are, so a name that they use stays valid. */
+export function changeOf(network: Network, node: NodeName): readonly [Commands, Network] {
+  const names = network.interfaces[node]
+  const { card, lan } = names
+  const withNames = (now: Partial<typeof names>): Network => ({
+    ...network,
+    interfaces: { ...network.interfaces, [node]: { ...names, ...now } },
+  })
+  /** The boot commands for that interface. What has outlived the change is no error. */
+  const configure = (next: Network): readonly string[] => {
+    const { card, lan } = next.interfaces[node]
+    const isOfLan = (line: string): boolean =>
+      line.includes(' route ') || line.split(' ').some(word => word === card || word === lan)
+    return bootCommands(next, node)
+      .filter(isOfLan)
+      .map(line => line.replace(/(addr|route) add/, '$1 replace'))
+  }
+  const isNamed =
+    !network.usesAltnames &&
+    (network.links.some(({ over }) => over === 'lan') ||
+      network.groups.some(({ addresses }) =>
+        addresses.some(one => one.names !== 'nothing' && !['lo', 'wan'].includes(one.kind)),
+      ))
+  switch (network.change!.act) {
+    case 'rename': {
+      const next = withNames({ lan: 'new0', card: card === lan ? 'new0' : card })
+      const rename = [`ip link set ${lan} down`, `ip link set ${lan} name new0`]
+      const alias = only(isNamed, `ip link property add dev new0 altname ${lan}`)
+      return [[[node, [...rename, ...alias, ...configure(next)]]], next]
+    }
+    case 'bridge': {
+      const next = { ...withNames(isNamed ? { card: 'port0' } : { lan: 'br9' }), stack: 'bridge' as const }
+      const free = [
+        ...only(network.usesAltnames, `ip link property del dev ${lan} altname ${altnames.lan}`),
+        `ip addr flush dev ${lan}`,
+        ...only(isNamed, `ip link set ${lan} down`, `ip link set ${lan} name port0`),
+      ]
+      return [[[node, [...free, ...stackCommands(next, node), ...configure(next)]]], next]
+    }
+    case 'anew':
+      return [
+        [
+          [node, [...new Set([lan, card])].map(device => `ip link del ${device}`)],
+          ['switch', portCommands(network, node)],
+          [node, [...stackCommands(network, node), ...configure(network)]],
+        ],
+        network,
+      ]
+    case 'renumber': {
+      const next = { ...network, renumbered: [...network.renumbered, node] }
+      const own = addressesOf(node)
+      const removals = [own.lan, own.lan6].map(address => `ip addr flush dev ${lan} to ${address}`)
+      return [[[node, [...removals, ...configure(next)]]], next]
+    }
+  }
+}
+
+/** Run once, after the nodes have their addresses and before their daemons start. */
+export function flawCommands(network: Network): Commands {
+  const { kind, address, on } = network.flaw!
+  const family = isIpv6(address) ? 'ip6' : 'ip'
+  if (kind === 'unheard') return on.map(node => [node, silenceCommands(address, 'all')])
+  if (kind === 'dropped') {
+    const rules = on.map(node => `iifname { p-${node}, v-${node} } ${family} saddr ${address} drop; `).join('')
+    return [['switch', [`nft 'table bridge cloud { chain in { type filter hook prerouting priority 0; ${rules}}; }'`]]]
+  }
+  if (kind === 'port')
+    return on.map(node => {
+      const { lan } = network.interfaces[node]
+      const names = { ...network.interfaces, [node]: { ...network.interfaces[node], lan: 'br9' } }
+      const bridged = { ...network, interfaces: names, stack: 'bridge', usesAltnames: false } as const
+      const addresses = bootCommands(bridged, node).filter(line => / br9| route /.test(line))
+      return [
+        node,
+        [
+          `ip addr flush dev ${lan}`,
+          ...stackCommands(bridged, node),
+          ...addresses.map(line => line.replace('route add', 'route replace')),
+        ],
+      ]
+    })
+  // The switch plays the stranger.
+  return [
+    [
+      'switch',
+      ['ip addr add 10.0.0.66/24 dev br0', `ip addr add ${address} dev br0${isIpv6(address) ? ' nodad' : ''}`],
+    ],
   ]
 }
 
