@@ -40,6 +40,7 @@ describe('addresses', () => {
 })
 
 describe('home and return', () => {
+  const withAh = 'nopreempt\nstate MASTER\nauthentication {\nauth_type AH\nauth_pass x\n}'
   const unset = (lines: string): string => instance(lines).replace('priority 150\n', '')
   test.each([
     ['a higher priority', instance(), instance('', low), 'alpha', 'on'],
@@ -52,6 +53,23 @@ describe('home and return', () => {
     ['nopreempt with MASTER', instance('nopreempt\nstate MASTER'), instance('', low), 'alpha', 'on'],
     ['nopreempt at 255', instance('nopreempt\nstate BACKUP', { priority: 255 }), instance(), 'alpha', 'on'],
     ['strict mode clears MASTER', instance('nopreempt\nstate MASTER\nstrict_mode'), instance('', low), 'alpha', 'off'],
+    [
+      'so does vrrp_strict off',
+      `global_defs { vrrp_strict off }\n${instance('nopreempt\nstate MASTER')}`,
+      instance('', low),
+      'alpha',
+      'off',
+    ],
+    ['so does AH', instance(withAh), instance('', low), 'alpha', 'off'],
+    ['but not with version 3', instance(`${withAh}\nversion 3`), instance('', low), 'alpha', 'on'],
+    [
+      'nor with vrrp_version 3',
+      `global_defs { vrrp_version 3 }\n${instance(withAh)}`,
+      instance('', low),
+      'alpha',
+      'on',
+    ],
+    ['nor without a password', instance(withAh.replace('auth_pass x', '')), instance('', low), 'alpha', 'on'],
   ])('%s', async (_, a, b, home, failback) => {
     const result = await imported(a, b)
     expect(result.groups[0]!.home).toBe(home)
@@ -122,6 +140,7 @@ describe('links', () => {
     [peers('', two), peers('', one)],
     [peers(one, one, two), peers(two, one, two)],
     [peers(one, two), ''],
+    [peers(`${one}/24`, `${two}/24`), peers(`${two}-9`, `${one}-9`)],
   ])('each ucast line has the interface of its sender: %#', async (a, b) => {
     const result = await imported(instance(a), instance(b, low).replace('eth0', 'ens3'))
     expect(directives(result).filter(line => line.includes('cast'))).toEqual([`ucast ens3 ${one}`, `ucast eth0 ${two}`])
@@ -224,6 +243,11 @@ describe('checks', () => {
     expect(found(await imported(text), 'task')).toContain('default-user a:2 vrrp_script')
     const reader = { isOnNode: true, hasUser: async () => false }
     expect(found(await imported(text, undefined, { reader }), 'refusal')).toContain('default-user a:2 vrrp_script')
+  })
+
+  test('a program without its path is named if another user runs it', async () => {
+    const result = await imported(script('user nobody', '"test -e /x"') + instance(`${track}\nnotify logger nobody`))
+    expect(found(result, 'fault')).toEqual(expect.arrayContaining(['path a:2 script', 'path a:7 notify']))
   })
 
   test('reverse is refused', async () => {

@@ -31,6 +31,35 @@ describe('the spelling changes nothing', () => {
   })
 })
 
+describe('a backslash', () => {
+  const withPriority = (line: string) =>
+    imported(instance().replace('priority 150', line), instance('', { priority: 105 }))
+
+  test.each(['priority 110 # see C:\\', 'priority 110 \\', 'priority 110 ! \\\r'])(
+    'at the end of %j joins the number',
+    async line => {
+      const result = await withPriority(line)
+      expect(result.groups[0]!.home).toBe('beta')
+      expect(found(result, 'task')).toEqual(['backslash a:5 priority'])
+    },
+  )
+
+  test.each(['# C:\\\npriority 110', 'priority 110 # C:\\\\', 'priority 110 # C:\\ ', 'priority " 110"'])(
+    'changes nothing in %j',
+    async line => {
+      const result = await withPriority(line)
+      expect(result.groups[0]!.home).toBe('alpha')
+      expect([...found(result, 'task'), ...found(result, 'fault')]).toEqual([])
+    },
+  )
+
+  test('does not keep # from beginning a comment', async () => {
+    const result = await imported(instance(String.raw`notify_master /m\#1 nobody`))
+    expect(textsOf(result).agentsIni).toBe('[notify::VI_1]\non_active = command /m\n')
+    expect(found(result, 'fault')).toContain('backslash a:2 notify_master')
+  })
+})
+
 describe('what keepalived ignores is ignored, and named', () => {
   test.each([
     ['priorty 200', 'unknown a:2 priorty'],

@@ -10,12 +10,16 @@ export type WrittenAddress = Omit<Address, 'device' | 'isExcluded' | 'listAt'> &
 export const familyOf = (address: string): 4 | 6 => (address.includes(':') ? 6 : 4)
 
 /** As the kernel prints it. Undefined after a refusal. */
-export function addressIn(word: string, at: Place, findings: Findings): string | undefined {
+function addressIn(word: string, at: Place, findings: Findings): string | undefined {
   const address = isIpv4(word) ? word : canonicalIpv6(word)
   if (address === undefined)
     findings.refusal('address', at, `"${shown(word)}" is not an IP address`, 'write the address')
   return address
 }
+
+/** The address of a node: keepalived ignores a mask or a range behind it. */
+export const hostIn = (word: string, at: Place, findings: Findings): string | undefined =>
+  addressIn(word.replace(/^([\da-f.:]{2,})[/-]\d.*/is, '$1'), at, findings)
 
 export function deviceIn(word: string, at: Place, findings: Findings): string {
   if (!isInterfaceName(word) || !/^\w[\w.@+-]*$/.test(word))

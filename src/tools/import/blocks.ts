@@ -137,9 +137,10 @@ export function numberIn(
   how: 'whole' | 'exact' | 'decimal' = 'whole',
   nth = 1,
 ): Required<Setting<number>> | undefined {
-  const word = words[nth] ?? ''
+  const word = (words[nth] ?? '').replace(/^[ \t]+/, '')
   const [digits = ''] = (how === 'decimal' ? /^\+?(\d+\.?\d*|\.\d+)/ : /^[+-]?\d+/).exec(word) ?? []
-  const number = Number(digits)
+  // Before other characters, keepalived takes seconds for microseconds.
+  const number = how === 'decimal' && digits !== word ? Math.floor(Number(digits) / 1e6) : Number(digits)
   const isTaken = digits !== '' && least <= number && number <= most && (digits === word || how !== 'exact')
   if (!isTaken || digits !== word) {
     const text = `"${shown(word)}" is not a number from ${least} to ${most}, so keepalived takes ${isTaken ? number : 'the default'}`

@@ -3,7 +3,7 @@ import { isPrintable } from '../../common/untrustedText.ts'
 import { readUser } from '../../config/check.ts'
 import type { Entry } from './blocks.ts'
 import { type Findings, shown } from './findings.ts'
-import type { Notify, Place } from './model.ts'
+import type { Command, Notify, Place } from './model.ts'
 import type { Scope } from './scope.ts'
 import { quotedWords } from './words.ts'
 
@@ -47,6 +47,12 @@ export function reportDefaultUser(at: Place, { isSecure, isOnNode, findings }: S
   }
 }
 
+export function reportPathSearch({ at, words: [program = ''], user }: Command, findings: Findings): void {
+  if (user === undefined || program.includes('/')) return
+  const text = `keepalived 2.2.7 does not find ${shown(program)} in the PATH for another user than root, and ignores the line. Tandem runs it`
+  findings.fault('path', at, text, 'write the whole path of the program, and see that keepalived works with that')
+}
+
 /** Undefined for root. */
 export function userIn([user = 'root', group]: readonly string[], at: Place, findings: Findings): string | undefined {
   if ('bad' in readUser(user)) findings.refusal('user', at, `"${shown(user)}" is not the name of a user`, 'correct it')
@@ -76,5 +82,7 @@ export function notifyIn(entry: Entry, scope: Scope): Notify | undefined {
   }
   if (rest.length === 0 && !scope.isUserKnown) reportDefaultUser(at, scope)
   const on = (at.keyword.split('_')[1] ?? 'any') as Notify['on']
-  return { at, on, words, user: rest.length > 0 ? userIn(rest, at, findings) : scope.user }
+  const notify = { at, on, words, user: rest.length > 0 ? userIn(rest, at, findings) : scope.user }
+  reportPathSearch(notify, findings)
+  return notify
 }

@@ -1,5 +1,5 @@
 /** Reads a vrrp_instance, and clears what keepalived clears because it does not go together. */
-import { addressIn, deviceIn, familyOf, readAddress, type WrittenAddress } from './addresses.ts'
+import { deviceIn, familyOf, hostIn, readAddress, type WrittenAddress } from './addresses.ts'
 import { block, type Entry, flag, inMs, list, numberIn, type Rules, readBlock, truthIn, value } from './blocks.ts'
 import { type Findings, shown } from './findings.ts'
 import { otherKeywords } from './keywords.ts'
@@ -27,6 +27,8 @@ export interface Draft extends Tracking {
   advertMs?: Setting<number> | undefined
   source?: Instance['source']
   strict?: Setting<boolean>
+  family?: 4 | 6
+  version?: number | undefined
   authenticationAt?: Place
   authType?: string | undefined
   /** Only to compare it with that of the other node. */
@@ -36,12 +38,11 @@ export interface Draft extends Tracking {
 export function readInstance({ at, words: [, name = ''], block: entries = [] }: Entry, scope: Scope): Draft {
   const { findings } = scope
   const draft: Draft = { at, name, addresses: [], peers: [], tracked: [], notifies: [] }
-  let family: 4 | 6 | undefined
   /** The first address in the block decides whether the instance is for IPv4 or IPv6. */
   const fitsFamily = (address: string, place: Place): boolean => {
-    family ??= familyOf(address)
-    if (family === familyOf(address)) return true
-    const text = `the instance is for IPv${family}, so keepalived ignores this address, as the import does`
+    draft.family ??= familyOf(address)
+    if (draft.family === familyOf(address)) return true
+    const text = `the instance is for IPv${draft.family}, so keepalived ignores this address, as the import does`
     findings.fault('family', place, text, 'write a service address of the other kind in virtual_ipaddress_excluded')
     return false
   }
@@ -52,7 +53,7 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
         draft.addresses.push({ ...found, isExcluded, listAt })
     })
   const source = value((word, entry) => {
-    const address = addressIn(word, entry.at, findings)
+    const address = hostIn(word, entry.at, findings)
     if (address && fitsFamily(address, entry.at)) draft.source = { value: address, at: entry.at }
   })
   const rules: Rules = {
@@ -78,7 +79,13 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
     priority: value(
       (_, entry) => (draft.priority = numberIn(entry, [1, owner], findings, 'exact') ?? { value: 100, at: entry.at }),
     ),
-    advert_int: value((_, entry) => (draft.advertMs = inMs(numberIn(entry, [0.01, 255], findings, 'decimal')))),
+    advert_int: value(
+      (_, entry) => (draft.advertMs = inMs(numberIn(entry, [0.01, 255], findings, 'decimal')) ?? draft.advertMs),
+    ),
+    version: value((_, entry) => {
+      const version = versionIn(entry, findings)
+      if (version === 3 || draft.family !== 6) draft.version ??= version
+    }),
     nopreempt: flag(entry => (draft.nopreempt = entry.at)),
     preempt: flag(() => (draft.nopreempt = undefined)),
     preempt_delay: value((_, entry) => (draft.preemptDelayMs = inMs(numberIn(entry, [0, 1_000], findings, 'decimal')))),
@@ -88,8 +95,7 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
     mcast_src_ip: source,
     unicast_peer: list(findings, (item, { at: listAt }) => {
       const [first = '', ...options] = item.words
-      // keepalived ignores a mask here.
-      const address = addressIn(first.replace(/\/\d+$/, ''), item.at, findings)
+      const address = hostIn(first, item.at, findings)
       if (!/^(m(in|ax)_ttl \d+ ?)*$/.test(options.join(' ')))
         findings.refusal(
           'peers',
@@ -104,13 +110,21 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
     }),
     strict_mode: {
       takes: [0, 1],
-      read: entry => (draft.strict = { value: truthIn(entry, findings) ?? false, at: entry.at }),
+      read(entry) {
+        const isOn = truthIn(entry, findings)
+        if (isOn !== undefined) draft.strict = { value: isOn, at: entry.at }
+      },
     },
     authentication: { ...block(entry => readAuthentication(entry, draft, findings)), takes: undefined },
     lvs_sync_daemon_interface: { read: entry => noteLvs(entry, scope) },
   }
   readBlock(entries, rules, 'in vrrp_instance', findings)
   return draft
+}
+
+export function versionIn(entry: Entry, findings: Findings): number | undefined {
+  findings.idle('vrrp', entry.at, 'Tandem speaks no VRRP')
+  return numberIn(entry, [2, 3], findings)?.value
 }
 
 export function noteLvs({ at }: Entry, { lvsObstacles, findings }: Scope): void {
@@ -132,7 +146,7 @@ function readAuthentication({ at, block: entries = [] }: Entry, draft: Draft, fi
         'no block can begin inside authentication',
         'close that with "}" before this line',
       )
-    else if (keyword === 'auth_type') draft.authType = word
+    else if (keyword === 'auth_type' && (word === 'AH' || word === 'PASS')) draft.authType = word
     else if (keyword === 'auth_pass') draft.password = word?.slice(0, 8)
     else
       findings.fault(
@@ -144,15 +158,37 @@ function readAuthentication({ at, block: entries = [] }: Entry, draft: Draft, fi
   }
 }
 
-/** @param strict the line vrrp_strict of global_defs. */
-export function completeInstance(
-  draft: Draft,
-  strict: Setting<boolean> | undefined,
-  findings: Findings,
-): Omit<Instance, 'mails'> {
+/** What global_defs says for all instances. */
+export interface Defaults {
+  strict?: Setting<boolean>
+  version?: number | undefined
+}
+
+const isStrictOf = (draft: Draft, { strict }: Defaults): boolean => (draft.strict ?? strict)?.value === true
+
+function versionOf(draft: Draft, defaults: Defaults): number {
+  if (draft.family !== 6) return draft.version ?? defaults.version ?? 2
+  return isStrictOf(draft, defaults) ? 3 : (draft.version ?? 3)
+}
+
+/** Undefined where keepalived ignores the block `authentication`. */
+export function passwordOf(draft: Draft, defaults: Defaults): string | undefined {
+  const { authType, password, family } = draft
+  const isAllowed = !isStrictOf(draft, defaults) && versionOf(draft, defaults) === 2
+  return isAllowed && authType && (authType !== 'AH' || family !== 6) ? password || undefined : undefined
+}
+
+/** keepalived rounds it to what its packets can say. */
+function advertOf(draft: Draft, defaults: Defaults): Setting<number> {
+  const { advertMs = { value: 1_000 } } = draft
+  const [stepMs, mostMs] = versionOf(draft, defaults) === 2 ? [1_000, 255_000] : [10, 40_950]
+  return { ...advertMs, value: Math.min(mostMs, stepMs * Math.max(1, Math.round(advertMs.value / stepMs))) }
+}
+
+export function completeInstance(draft: Draft, defaults: Defaults, findings: Findings): Omit<Instance, 'mails'> {
   const { at, name, tracked, notifies, peers, source, authenticationAt } = draft
-  const strictness = draft.strict ?? strict
-  const isStrict = strictness?.value === true
+  const strictness = draft.strict ?? defaults.strict
+  const isStrict = isStrictOf(draft, defaults)
   const priority = draft.priority ?? { ...draft.state, value: draft.state?.value === 'MASTER' ? owner : 100 }
   const isOwner = priority.value === owner
   if (isOwner && draft.priority === undefined)
@@ -163,12 +199,13 @@ export function completeInstance(
       'write the priority',
     )
   const byPriority = isOwner ? 'MASTER' : 'BACKUP'
-  const startsLate = isStrict || draft.state === undefined || (draft.authType === 'AH' && !isOwner)
+  const usesAh = draft.authType === 'AH' && passwordOf(draft, defaults) !== undefined
+  const startsLate = isStrict || draft.state === undefined || (usesAh && !isOwner)
   const state: Instance['state'] = startsLate ? { ...draft.state, value: byPriority } : draft.state!
   if (isStrict && !isOwner) {
     const text =
       'in strict mode, keepalived may drop all packets to the address, and runs no instance with unicast_peer'
-    findings.difference('accept', strictness.at!, `${text}. With Tandem the address answers`)
+    findings.difference('accept', strictness!.at!, `${text}. With Tandem the address answers`)
   } else if (strictness?.at) findings.idle('vrrp', strictness.at, 'Tandem speaks no VRRP')
   if (draft.routerId === undefined)
     findings.fault(
@@ -223,7 +260,7 @@ export function completeInstance(
     routerId: draft.routerId ?? { value: undefined },
     preempt: { value: preempts, ...(draft.nopreempt && { at: draft.nopreempt }) },
     preemptDelayMs: hasNoDelay ? { value: 0 } : delay!,
-    advertMs: draft.advertMs ?? { value: 1_000 },
+    advertMs: advertOf(draft, defaults),
     addresses: [...addresses.values()],
   }
 }

@@ -125,11 +125,11 @@ const rows: readonly Row[] = [
     kind: 'vrrp',
     text: 'Tandem speaks no VRRP',
     top: 'bfd_instance{ linkbeat_interfaces{ linkbeat_use_polling',
-    global: `${each('vrrp', 'version mcast_group4 mcast_group6 check_unicast_src skip_check_adv_addr lower_prio_no_advert')}
+    global: `${each('vrrp', 'mcast_group4 mcast_group6 check_unicast_src skip_check_adv_addr lower_prio_no_advert')}
       ${each('vrrp', 'higher_prio_send_advert owner_ignore_adverts iptables ipsets rx_bufs_policy rx_bufs_multiplier')}
       nftables ${each('nftables', 'priority ifindex counters')} v3_checksum_as_v2 disable_local_igmp log_unknown_vrids
       vmac_prefix vmac_addr_prefix`,
-    instance: `version native_ipv6 unicast_ttl unicast_fault_no_peer check_unicast_src old_unicast_checksum mcast_dst_ip
+    instance: `native_ipv6 unicast_ttl unicast_fault_no_peer check_unicast_src old_unicast_checksum mcast_dst_ip
       track_src_ip v3_checksum_as_v2 skip_check_adv_addr lower_prio_no_advert higher_prio_send_advert owner_ignore_adverts
       timer_expired_backup thread_timer_expired kernel_rx_buf_size linkbeat_use_polling vmac_xmit_base promote_secondaries
       no_virtual_ipaddress accept`,

@@ -14,7 +14,16 @@ import {
 } from './blocks.ts'
 import { defaultUser, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
-import { completeInstance, type Draft, noteLvs, owner, readInstance } from './instance.ts'
+import {
+  completeInstance,
+  type Defaults,
+  type Draft,
+  noteLvs,
+  owner,
+  passwordOf,
+  readInstance,
+  versionIn,
+} from './instance.ts'
 import { otherKeywords } from './keywords.ts'
 import type { Instance, NodeInput, NodeModel, Place, Setting, SyncGroup, Tracked } from './model.ts'
 import type { Scope } from './scope.ts'
@@ -34,13 +43,12 @@ interface GroupDraft extends Tracking {
   keepsWeights?: boolean
 }
 
-interface Globals {
+interface Globals extends Defaults {
   readonly to: string[]
   readonly mailLines: Place[]
   relay?: string
   alert?: Setting<boolean>
   vrrpAlert?: Setting<boolean>
-  strict?: Setting<boolean>
 }
 
 /** A VRRP router has a number from 1 to 255. */
@@ -117,7 +125,7 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
     alert?.value ? alert.at : undefined
   const groupOf = membership(groups, drafts, findings)
   const instances = drafts.map((draft): Instance => {
-    const instance = completeInstance(draft, globals.strict, findings)
+    const instance = completeInstance(draft, globals, findings)
     const group = groupOf.get(draft.name)
     const why =
       group && !group.keepsWeights
@@ -150,7 +158,7 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
   const { lvsObstacles } = scope
   return {
     model: { name: input.name, files, instances, syncGroups, checks, virtualServers, lvsObstacles, mail },
-    passwords: new Map(drafts.map(({ name, authType, password }) => [name, authType && password])),
+    passwords: new Map(drafts.map(draft => [draft.name, passwordOf(draft, globals)])),
   }
 }
 
@@ -165,7 +173,7 @@ function withoutWeight(tracked: Tracked, why: string | undefined): Tracked {
 
 function globalRules(globals: Globals, scope: Scope): Rules {
   const { findings } = scope
-  const truth = (key: 'alert' | 'vrrpAlert' | 'strict'): Rules[string] => ({
+  const truth = (key: 'alert' | 'vrrpAlert'): Rules[string] => ({
     takes: [0, 1],
     read(entry) {
       const isOn = truthIn(entry, findings)
@@ -200,7 +208,14 @@ function globalRules(globals: Globals, scope: Scope): Rules {
     },
     smtp_alert: truth('alert'),
     smtp_alert_vrrp: truth('vrrpAlert'),
-    vrrp_strict: truth('strict'),
+    vrrp_strict: {
+      read({ at, words: [, word = 'on'] }) {
+        globals.strict = { value: true, at }
+        const text = `keepalived 2.2 ignores "${shown(word)}" here, and switches strict mode on, as the import does`
+        if (!/^(on|true|yes)$/.test(word)) findings.fault('extra-words', at, text, 'to switch it off, remove the line')
+      },
+    },
+    vrrp_version: value((_, entry) => (globals.version = versionIn(entry, findings) ?? globals.version)),
     lvs_flush: lvs,
     lvs_sync_daemon: lvs,
   }

@@ -5,12 +5,14 @@ import { decode } from '../../config/text.ts'
 import { type Findings, shown } from './findings.ts'
 import type { NodeInput, Place } from './model.ts'
 import { alternativesOf, isWild, pathsOf } from './patterns.ts'
-import { firstStatement, plainWords, trimmed, withoutComment } from './words.ts'
+import { endsInBackslash, firstStatement, plainWords, trimmed, withoutComment } from './words.ts'
 
 /** A line without its comment, a part of a line between braces, or one brace. */
 export interface Statement {
   readonly at: Place
   readonly text: string
+  /** With what follows `\#` or `\!`, which only old releases of keepalived read. */
+  readonly written: string
   readonly words: readonly string[]
   /** It may be a password, or a part of one. Then `at.keyword` is not its first word. */
   readonly isSecret: boolean
@@ -59,26 +61,30 @@ export async function readStatements(
         giveUp(place(''), text, 'make sure that this is a keepalived.conf, and shorten the line')
       }
       let isSecret = false
-      for (let rest = withoutComment(line); rest !== ''; ) {
+      for (let rest = codeIn(line); rest !== ''; ) {
         const [, include, pattern = ''] = /^(include[rmwba]?)[ \t]+(.*)$/s.exec(rest) ?? []
         if (include !== undefined && !isSecret) {
           await follow(pattern, place(include), [...above, file])
           break
         }
-        const [text, more] = firstStatement(rest)
+        const [written, more] = firstStatement(rest)
+        // keepalived reads its own copy of the file, from which it removes comments a second time.
+        const text = withoutComment(written)
         const words = plainWords(text)
         // A password may stand alone on the line after its keyword.
         isSecret ||= password.test(text) || /^auth_pass$/.test(statements.at(-1)?.text ?? '')
         const at = place(isSecret && !/^[{}]$/.test(text) ? hiddenKeyword : (words[0] ?? '"'))
         if (!isSecret) refuseTemplate(rest, at, findings)
-        if (statements.push({ at, text, words, isSecret }) > mostStatements)
+        if (text !== written) findings.fault('backslash', at, ...escapedComment)
+        else if (more === '' && endsInBackslash(text)) findings.task('backslash', at, ...lastBackslash)
+        if (text !== '' && statements.push({ at, text, written, words, isSecret }) > mostStatements)
           giveUp(
             at,
             `the files have more than ${mostStatements} settings and braces`,
             'make sure that this is a keepalived.conf',
           )
         isSecret ||= text.includes('auth_pass')
-        rest = more
+        rest = text === written ? more : ''
       }
     }
   }
@@ -154,6 +160,23 @@ export async function readStatements(
     return { statements: [], files }
   }
   return { statements, files }
+}
+
+const escapedComment = [
+  'keepalived begins a comment at # or ! in spite of the backslash, as the import does',
+  'write the text in double quotes',
+] as const
+const lastBackslash = [
+  'the line ends in a backslash. keepalived 2.2 and 2.3 join it to the last word before the comment, as the import does',
+  'remove the backslash, and see that the line says what you mean',
+] as const
+
+/** What keepalived reads of a line. Alone or after a brace, a last backslash is only an unknown keyword. */
+function codeIn(line: string): string {
+  const code = withoutComment(line)
+  if (!endsInBackslash(line) && !endsInBackslash(code)) return code
+  const before = endsInBackslash(code) ? trimmed(code.slice(0, -1)) : code
+  return /(^|[{}])$/.test(before) ? before : `${before}\\`
 }
 
 /** An editor may have saved the copy in a form that keepalived would not read. Then the pair runs with another file. */

@@ -1,7 +1,7 @@
 /** Reads vrrp_script and vrrp_track_process, and the lines that instances and sync groups both have. */
 import { isInterfaceName } from '../../common/addresses.ts'
 import { type Entry, flag, inMs, list, numberIn, type Rules, readBlock, truthIn, value } from './blocks.ts'
-import { commandIn, notifyIn, reportDefaultUser, userIn } from './commands.ts'
+import { commandIn, notifyIn, reportDefaultUser, reportPathSearch, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
 import type { Check, Command, Notify, Place, Setting, Tracked } from './model.ts'
 import type { Defined, Scope, Weight } from './scope.ts'
@@ -10,8 +10,8 @@ const usual = { intervalMs: { value: 1_000 }, timeoutMs: { value: 1_000 }, rise:
 const mostTracked = 1_000
 const any = Number.POSITIVE_INFINITY
 
-function weightIn(entry: Entry, nth: number, findings: Findings): Weight | undefined {
-  const weight = numberIn(entry, [-254, 254], findings, 'whole', nth)
+function weightIn(entry: Entry, nth: number, findings: Findings, most = 254): Weight | undefined {
+  const weight = numberIn(entry, [-most, most], findings, 'whole', nth)
   const option = entry.words[nth + 1]
   if (option !== undefined && !/^(no)?reverse$/.test(option))
     findings.fault(
@@ -39,7 +39,7 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
   const asHere = { ...scope }
   const later: (() => void)[] = []
   const seconds = (entry: Entry): Setting<number> | undefined => {
-    const found = inMs(numberIn(entry, [0, 4_294], findings, 'decimal'))
+    const found = inMs(numberIn(entry, [0, 4_294], findings, /\.\d+$/.test(entry.words[1]!) ? 'decimal' : 'whole'))
     if (found && found.value % 1_000 !== 0)
       later.push(() =>
         findings.difference(
@@ -56,7 +56,8 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
     timeout: value((_, entry) => (times.timeoutMs = seconds(entry) ?? times.timeoutMs)),
     rise: value((_, entry) => (times.rise = numberIn(entry, [1, 2 ** 31 - 1], findings))),
     fall: value((_, entry) => (times.fall = numberIn(entry, [1, 2 ** 31 - 1], findings))),
-    weight: value((_, entry) => (weight = weightIn(entry, 1, findings) ?? weight), any),
+    // keepalived complains about a weight beyond 253, and then takes it.
+    weight: value((_, entry) => (weight = weightIn(entry, 1, findings, 2 ** 31 - 1) ?? weight), any),
     user: value((_, entry) => {
       user = userIn(entry.words.slice(1), entry.at, findings)
       isUserKnown = true
@@ -109,6 +110,7 @@ export function readScript({ at, words: [, name = ''], block = [] }: Entry, scop
     rise: times.rise ?? usual.rise,
     fall: times.fall ?? usual.fall,
   }
+  if (opened === undefined) later.push(() => reportPathSearch(check.command, findings))
   define(scope, { check, weight, report: () => later.splice(0).map(say => say()) })
 }
 

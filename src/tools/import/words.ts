@@ -12,6 +12,9 @@ export function withoutComment(line: string): string {
   return trimmed(kept)
 }
 
+/** Up to release 2.3, keepalived moves a backslash from the end of a line, even of its comment, to the last word before the comment. */
+export const endsInBackslash = (line: string): boolean => /(?<!\\)\\(\\\\)*\r*$/.test(line)
+
 /** `trim` would also remove the typographic blanks, which keepalived takes for letters. */
 export const trimmed = (text: string): string => text.replace(/^[ \t\r\f\v]+|(?<![ \t\r\f\v])[ \t\r\f\v]+$/g, '')
 

@@ -53,8 +53,14 @@ export function differencesFrom(dump: readonly Dumped[], { instances }: NodeMode
     const running = dump.find(one => one.name === name)
     if (running === undefined) return `the instance ${name} is in the file, but does not run`
     const written = addresses.map(({ address, mask }) => `${asShown(address)}/${mask}`).sort()
+    // Of an address that is written twice, the import has only the first form.
+    const isRepeated = (one: string): boolean =>
+      running.addresses.some(
+        other => other !== one && written.includes(other) && other.split('/')[0] === one.split('/')[0],
+      )
+    const once = running.addresses.filter(one => written.includes(one) || !isRepeated(one))
     const facts = [
-      ['the addresses', running.addresses.join(' '), written.join(' ')],
+      ['the addresses', [...new Set(once)].join(' '), [...new Set(written)].join(' ')],
       ['the priority', running.priority, priority.value],
       ['preemption', running.preempt ? 'on' : 'off', preempt.value ? 'on' : 'off'],
     ] as const

@@ -48,8 +48,8 @@ function instanceLines(block: readonly Entry[], claim: Claim): readonly string[]
 }
 
 /** The reader has taken the backslash from each `\#` and `\!` outside quotes. */
-const textOf = ({ text }: Entry): string =>
-  text.replace(/"(?:\\.|[^"])*"?|[#!]/g, found => (found.startsWith('"') ? found : `\\${found}`))
+const textOf = ({ written }: Entry): string =>
+  written.replace(/"(?:\\.|[^"])*"?|[#!]/g, found => (found.startsWith('"') ? found : `\\${found}`))
 
 const wrapped = (entry: Entry, lines: readonly string[]): readonly string[] => [`${textOf(entry)} {`, ...lines, '}']
 

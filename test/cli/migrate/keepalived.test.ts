@@ -145,6 +145,12 @@ describe('the change', () => {
     expect(refusalsOf(await imported(), [a, b])).toEqual([expect.stringContaining(text)]),
   )
 
+  test('an address in both lists is no difference from the dump', async () => {
+    const found = await imported('virtual_ipaddress_excluded {\n10.0.0.9\n}')
+    const twice = { addresses: ['10.0.0.9/24', '10.0.0.9/32'] }
+    expect(refusalsOf(found, [report('alpha', true, twice), report('beta', false, twice)])).toEqual([])
+  })
+
   test('a sick holder is refused, a sick waiting node only named', async () => {
     expect(planToTandem(await imported(), [alpha, beta], [sick, well])).toEqual(refused('healthy::well fails on alpha'))
     expect(planToTandem(await imported(), [alpha, beta], [well, sick])).toMatchObject({
@@ -220,7 +226,7 @@ describe('the way back', () => {
 
 test('a stand-in keeps what the other node checks, and adds and tells nothing', async () => {
   const text = `vrrp_sync_group G { group { A }\nnotify /bin/g\n}
-vrrp_instance A {\nnopreempt\npriority 7\nauthentication { auth_pass a\\#b }\nnotify_master "/bin/n #1"\nvirtual_ipaddress { 10.0.0.9/24 dev eth1 label eth1:1 }\n}
+vrrp_instance A {\nnopreempt\npriority 7\nauthentication { auth_pass a\\#b\n}\nnotify_master "/bin/n #1"\nvirtual_ipaddress { 10.0.0.9/24 dev eth1 label eth1:1 }\n}
 vrrp_instance B {\nnotify "/bin/n #2" # stays\n}`
   const findings = newFindings()
   const entries = nest((await readStatements(input('alpha', text), findings)).statements, findings)
