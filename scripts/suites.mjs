@@ -111,7 +111,7 @@ export const suites = {
     options: form,
   },
   referee: {
-    about: 'keepalived and the Tandem that is imported from its files get the same faults',
+    about: 'keepalived and the import read the same files; it and the imported Tandem get the same faults',
     needs: 'root',
     projects: ['long'],
     files: ['referee'],
