@@ -87,6 +87,7 @@ test.each<[string, (path: string) => unknown, string]>([
   ['a pipe', path => execFileSync('mkfifo', [path]), 'a pipe'],
   ['a huge file', path => [writeFileSync(path, ''), truncateSync(path, 2 ** 32)], 'the limit is 1048576'],
   ['a circle of links', path => symlinkSync(path, path), 'circle'],
+  ['a link to a file that was not copied', path => symlinkSync(at('gone'), path), 'does not exist'],
   ['a link to the including file', path => symlinkSync(at('alpha.conf'), path), 'includes itself'],
 ])('the include of %s is refused', async (_, make, why) => {
   make(at('x.inc'))

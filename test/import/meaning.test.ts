@@ -275,7 +275,7 @@ describe('checks', () => {
 describe('what a script does', () => {
   const withScript = (text: string, lines = '', path = '/etc/k/c.sh') =>
     imported(script(lines, '/etc/k/c.sh') + instance(track), undefined, {
-      files: { [path]: text, '/etc/k/d.sh': 'pkill keepalived' },
+      files: { [path]: text, '/etc/k/d.sh': 'pkill keepalived', '/etc/k/e': '#!/bin/sh\npkill keepalived' },
     })
 
   test.each([
@@ -291,6 +291,10 @@ describe('what a script does', () => {
     'S=keepalived\nsystemctl stop $S',
     'subprocess.call(["systemctl", "stop", "keepalived"])',
     'test -e /x || /etc/k/d.sh',
+    'test -e /x || /etc/k/e',
+    '. "$(dirname "$0")/d.sh"',
+    'sh "$HERE"/d.sh',
+    'cd /etc/k; ./e',
   ])('%j stops keepalived', async text => {
     expect(found(await withScript(text), 'refusal')).toContain('stops-keepalived a:2 script')
   })
@@ -303,6 +307,10 @@ describe('what a script does', () => {
     'killall nginx >>/var/log/keepalived',
     'killall -q -0 keepalived',
     'systemctl stop keepalived-exporter',
+    'logger -t keepalived stop of nginx',
+    'logger -t keepalived restart of nginx',
+    'pkill -u keepalived probe',
+    'test -x /etc/k/d.sh',
   ])('%j does not', async text => expect(found(await withScript(text), 'refusal')).toEqual([]))
 
   test('it is found in the command, in a copy beside the file, and behind a weight that moves nothing', async () => {
@@ -313,6 +321,68 @@ describe('what a script does', () => {
       withScript('pkill keepalived', 'weight 2'),
     ])
       expect(found(await result, 'refusal')).toContain('stops-keepalived a:2 script')
+  })
+
+  test.each([
+    '/bin/su root -c /x/guard',
+    "/bin/su - root --command='/x/guard -v'",
+    '/sbin/runuser -u root -- /x/guard',
+    '/usr/bin/setsid -w /x/guard',
+    'ionice -c 3 chrt -i 0 /x/guard',
+    'ip netns exec blue /x/guard',
+    "sh -c 'cd /x&&./guard;exit'",
+    '/usr/bin/unheard-of /x/guard.sh',
+  ])('a script is read behind %j, or named as unread', async command => {
+    const text = script('', `"${command}"`) + instance(track)
+    const files = { '/x/guard': 'pkill keepalived', '/x/guard.sh': 'pkill keepalived' }
+    expect(found(await imported(text, undefined, { files }), 'refusal')).toContain('stops-keepalived a:2 script')
+    expect(found(await imported(text), 'task')).toContain('unread a:2 script')
+  })
+
+  test('a script is found in the PATH, and by its first line; other files are not taken for scripts', async () => {
+    const files = { '/usr/local/bin/guard': '#!/bin/sh\npkill keepalived', '/x/notes': 'pkill keepalived' }
+    const of = (command: string) => imported(script('', `"${command}"`) + instance(track), undefined, { files })
+    for (const command of ['guard', 'unheard-of /usr/local/bin/guard'])
+      expect(found(await of(command), 'refusal')).toContain('stops-keepalived a:2 script')
+    for (const command of ['unheard-of /x/notes', "sh -c 'grep -q x /x/notes >/x/out'", 'flock /run/lock/x true'])
+      expect([...found(await of(command), 'refusal'), ...found(await of(command), 'task')]).toEqual([])
+  })
+
+  test.each([
+    'pgrep -x webd && exit 0; nohup webd & sleep 1; pgrep -x webd',
+    'pgrep -x webd || webd >/dev/null 2>&1 &',
+    'pgrep -x webd || (webd &)',
+    'webd & sleep 1; pgrep -x webd',
+  ])('%j is refused, because the service would end with the check', async text => {
+    expect(found(await withScript(text), 'refusal')).toContain('background a:2 script')
+    expect(found(await withScript(text, 'weight 2'), 'task')).toContain('restarts a:2 script')
+    const apart = await imported(script('', '"setsid -w /c"') + instance(track), undefined, { files: { '/c': text } })
+    expect(found(apart, 'refusal')).toEqual([])
+  })
+
+  test.each([
+    '/etc/init.d/webd start',
+    'pidof webd || /opt/webd/sbin/webd',
+    'if ! pgrep webd; then\nwebd -d\nsleep 2\npgrep webd\nfi',
+    '/opt/tomcat/bin/startup.sh',
+    'probe &\nwait',
+    '#!/usr/bin/python3\nsubprocess.Popen(["webd"])',
+  ])('%j may leave a service behind, and gets a note', async text => {
+    const result = await withScript(text)
+    expect([found(result, 'refusal'), found(result, 'task')]).toEqual([
+      [],
+      expect.arrayContaining(['restarts a:2 script']),
+    ])
+  })
+
+  test.each([
+    'pgrep webd || systemctl start webd',
+    'pgrep webd || setsid nohup webd &',
+    'curl "http://127.0.0.1/?a=1&b=2" &>/dev/null && probe 2>&1 |& tail',
+    '#!/usr/bin/python3\nready = (flags &\n  4)',
+  ])('%j works as before', async text => {
+    const result = await withScript(text)
+    expect([...found(result, 'refusal'), ...found(result, 'task')]).toEqual([])
   })
 
   test('other traps', async () => {

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import type { Options } from '../../src/tools/import/cluster.ts'
 import { placeText } from '../../src/tools/import/findings.ts'
-import type { Imported, ImportedTexts, Level, Reader } from '../../src/tools/import/model.ts'
+import type { Imported, ImportedTexts, Level, Pair, Reader } from '../../src/tools/import/model.ts'
 import { importKeepalived } from '../../src/tools/import/translate.ts'
 
 type Files = Readonly<Record<string, string | Uint8Array>>
@@ -11,15 +11,17 @@ interface Extras {
   readonly files?: Files
   readonly reader?: Partial<Reader>
   readonly options?: Options
+  /** Of the two main files; `a` and `b` by default. */
+  readonly paths?: Pair<string>
 }
 
 /** `priority 150` becomes 100 on beta, unless that has a text of its own. */
 export function imported(
   a: string | Uint8Array,
   b?: string,
-  { files, reader, options }: Extras = {},
+  { files, reader, options, paths: [first, second] = ['a', 'b'] }: Extras = {},
 ): Promise<Imported> {
-  const all: Files = { a, b: b ?? String(a).replaceAll('priority 150', 'priority 100'), ...files }
+  const all: Files = { [first]: a, [second]: b ?? String(a).replaceAll('priority 150', 'priority 100'), ...files }
   const inMemory: Reader = {
     isOnNode: false,
     async file(path) {
@@ -34,7 +36,7 @@ export function imported(
     ...reader,
   }
   const node = (name: string, path: string) => ({ name, path, reader: inMemory })
-  return importKeepalived([node('alpha', 'a'), node('beta', 'b')], options)
+  return importKeepalived([node('alpha', first), node('beta', second)], options)
 }
 
 /** Its first line is `vrrp_instance`, and its second the first of `lines`. */

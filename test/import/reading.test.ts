@@ -168,6 +168,30 @@ describe('include', () => {
   })
 })
 
+describe.each(['/etc/keepalived', '/usr/local/etc/keepalived'])('a copy of %s', folder => {
+  const paths = ['a/keepalived.conf', 'b/keepalived.conf'] as const
+
+  test('has the included files, whatever this machine has in that folder', async () => {
+    const files = {
+      'a/conf.d/x.conf': instance(),
+      'b/conf.d/x.conf': instance('', { priority: 100 }),
+      [`${folder}/conf.d/x.conf`]: instance('use_vmac'),
+    }
+    const result = await imported(`include ${folder}/conf.d/*.conf`, undefined, { files, paths })
+    expect(textsOf(result).haResources).toBe('alpha name=VI_1 10.0.0.100/32/eth0\n')
+    expect(found(result, 'task')).toEqual([])
+  })
+
+  test('has the scripts, and a finding in both is one finding', async () => {
+    const stops = 'pkill keepalived'
+    const files = { 'a/scripts/c.sh': stops, 'b/scripts/c.sh': stops, [`${folder}/scripts/c.sh`]: 'exit 0' }
+    const result = await imported(script('', `${folder}/scripts/c.sh`) + instance(track), undefined, { files, paths })
+    expect(result.findings.filter(({ level }) => level === 'refusal')).toMatchObject([
+      { text: expect.stringContaining(`line 1 of ${folder}/scripts/c.sh`), at: paths.map(file => ({ file })) },
+    ])
+  })
+})
+
 const doubling = [...Array(13).keys()].map(n => [n, n < 12 ? `include ${n + 1}\n`.repeat(2) : ''])
 test.each<[string, string, Record<string, string>]>([
   ['a circle', 'include x', { x: 'include a' }],

@@ -8,8 +8,8 @@ haresources and agents.ini into a folder. It needs neither a network nor keepali
 and changes nothing else. NODE is the name that "uname -n" prints on that node.
 
 Each line is carried over, or listed with its place. The list says where Tandem behaves differently,
-and what is wrong with the pair as it is. If a line is refused, nothing is written. A script is read
-from its own path, or else from the folder of the keepalived.conf.
+and what is wrong with the pair as it is. If a line is refused, nothing is written. Scripts and included
+files of /etc/keepalived are read from the folder of the keepalived.conf, or else from their own path.
 
   tandem import keepalived alpha=alpha/keepalived.conf beta=beta/keepalived.conf --to ha.d
 

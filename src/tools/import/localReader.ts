@@ -5,9 +5,11 @@ import { hostFacts } from '../../files/readFiles.ts'
 import { readBytes } from '../../system/readBytes.ts'
 import type { FileRead, Reader } from './model.ts'
 
-function readFile(path: string): FileRead {
+function readFile(path: string, isOnNode: boolean): FileRead {
   const found = readBytes(path, mostFileBytes)
   if (found.is === 'read') return { is: 'read', bytes: found.bytes, isExecutable: (found.stats.mode & 0o111) !== 0 }
+  // In a copy, a link may lead to a file that only the node has.
+  if (found.is === 'dead link' && !isOnNode) return { is: 'unreadable', why: found.why }
   if (found.is !== 'unreadable') return { is: 'missing' }
   try {
     if (statSync(path).isDirectory()) return { is: 'folder' }
@@ -31,7 +33,7 @@ export function localReader(isOnNode: boolean): Reader {
   const host = hostFacts('/', () => undefined, '')
   return {
     isOnNode,
-    file: async path => readFile(path),
+    file: async path => readFile(path, isOnNode),
     list: async folder => list(folder),
     program: async name => ({
       owned: host.programAt!(name),

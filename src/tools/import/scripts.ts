@@ -1,63 +1,84 @@
 /** Reads the scripts of a node, and reports what would go wrong under Tandem. It runs nothing. */
 import { posix } from 'node:path'
-import type { Findings } from './findings.ts'
+import { folderOf, placesOf } from './copies.ts'
+import { type Findings, shown } from './findings.ts'
 import type { Command, NodeInput, Place } from './model.ts'
 import { checkProgram, isOfSystem } from './programs.ts'
-import { codeOf, scriptsIn, signs } from './scriptText.ts'
+import { type Call, callsIn, codeOf, signs, waitForStartIn } from './scriptText.ts'
 
 /** `dropped`: a check that is not carried over. keepalived has run it, so it may have done more than check. */
 export type Role = 'check' | 'dropped' | 'notify'
 
-/** The file is undefined for the command itself. */
 interface Script {
+  /** Its path on the node; undefined for the command itself. */
   readonly file: string | undefined
   readonly lines: readonly string[]
+  /** The line `#!`, if it has one. */
+  readonly interpreter?: string | undefined
 }
 
-const mostScripts = 1_000
-const mostForOneCommand = 20
-const takesScript = /^((ba|da|k|z)?sh|python[\d.]*|perl|ruby|php|env|sudo|timeout|nice|nohup|flock)$/
+const mostFiles = 1_000
+const mostForOneCommand = 50
+/** The folders of the PATH in which an administrator keeps scripts. */
+const localFolders = ['/usr/local/sbin/', '/usr/local/bin/']
 
 /** Returns a function that looks at one command of this node. */
-export function scriptReader(
-  { path, reader }: NodeInput,
-  findings: Findings,
-): (command: Command, role: Role) => Promise<void> {
-  const known = new Map<string, Script | undefined>()
+export function scriptReader(input: NodeInput, findings: Findings): (command: Command, role: Role) => Promise<void> {
+  const { reader } = input
+  const known = new Map<string, Omit<Script, 'file'> | undefined>()
 
-  async function read(file: string): Promise<Script | undefined> {
-    if (!known.has(file) && known.size < mostScripts) {
-      const found = await reader.file(file)
+  async function read(path: string): Promise<Omit<Script, 'file'> | undefined> {
+    if (!known.has(path) && known.size < mostFiles) {
+      const found = await reader.file(path)
       const text = found.is === 'read' ? new TextDecoder().decode(found.bytes) : undefined
       // A compiled program has no lines.
-      known.set(file, text === undefined ? undefined : { file, lines: text.startsWith('\x7fELF') ? [] : codeOf(text) })
+      const lines = text === undefined || text.startsWith('\x7fELF') ? [] : codeOf(text)
+      known.set(path, text === undefined ? undefined : { lines, interpreter: /^#!.*/.exec(text)?.[0] })
     }
-    return known.get(file)
+    return known.get(path)
   }
 
-  /** A copy of /etc/keepalived has the scripts beside the configuration. */
-  const readOrCopy = async (file: string): Promise<Script | undefined> =>
-    (await read(file)) ?? (reader.isOnNode ? undefined : await read(path.replace(/[^/]*$/, '') + posix.basename(file)))
+  /** A script from another folder of the node may have been copied beside the configuration, or into a folder there. */
+  async function find(file: string): Promise<Script | undefined> {
+    const parts = file.split('/')
+    const copies = reader.isOnNode
+      ? []
+      : parts.slice(1).map((_, at) => folderOf(input.path) + parts.slice(at + 1).join('/'))
+    for (const path of [...placesOf(file, '', input).map(place => place.join('')), ...copies]) {
+      const found = await read(path)
+      if (found) return { ...found, file }
+    }
+    return undefined
+  }
 
   return async (command, role) => {
     const { at, words } = command
-    const [program = '', ...args] = words
-    const runsOthers = takesScript.test(posix.basename(program))
-    const named = [program, ...(runsOthers ? args.flatMap(arg => arg.split(/\s+/)) : [])].filter(one =>
-      one.startsWith('/'),
-    )
-    const scripts: Script[] = [{ file: undefined, lines: codeOf(words.join(' ')) }]
-    const files = new Set(named.slice(0, mostForOneCommand))
-    for (const file of files) {
-      const script = await readOrCopy(file)
-      if (script) {
+    const [program = ''] = words
+    const own: Script = { file: undefined, lines: codeOf(words.join(' ')) }
+    const inPath = program.includes('/') ? [] : localFolders.map(folder => ({ path: folder + program, isSure: false }))
+    const first = program.startsWith('/') ? [{ path: program, isSure: true }] : inPath
+    const [scripts, calls] = [[own], [...first, ...callsIn(own.lines)] as (Call & { by?: string })[]]
+    const seen = new Set<string>()
+    for (const { path, isSure, by } of calls) {
+      const file = posix.resolve(posix.dirname(by ?? '/'), path)
+      // The scripts of packages name much that they do not do here.
+      if (
+        seen.has(`${file} ${isSure}`) ||
+        (by !== undefined && (isOfSystem(file) || file.startsWith('/etc/init.d/')) && !/\.\w+$/.test(file))
+      )
+        continue
+      const script = seen.size < mostForOneCommand ? await find(file) : undefined
+      seen.add(`${file} ${isSure}`)
+      if (script && (isSure || script.interpreter) && scripts.every(one => one.file !== file)) {
         scripts.push(script)
-        for (const other of scriptsIn(script.lines)) if (files.size < mostForOneCommand) files.add(other)
-      } else if (!reader.isOnNode && !isOfSystem(file) && (file === program || /\.(sh|py|pl|rb|php)$/.test(file))) {
-        const text = 'a script of this line could not be read on this machine, so the import has not looked into it'
-        const fix =
-          'copy it beside the keepalived.conf, and import again; or see that it neither stops nor starts keepalived, and that only root can change it'
-        findings.task('unread', at, text, fix)
+        calls.push(...callsIn(script.lines).map(call => ({ ...call, by: file })))
+      }
+      const mayBeMissed = reader.isOnNode ? !path.startsWith('/') || seen.size > mostForOneCommand : !isOfSystem(file)
+      if (!script && isSure && mayBeMissed && (by === undefined || /\.\w+$/.test(file))) {
+        const fix = reader.isOnNode
+          ? 'see that it neither stops nor starts keepalived or a service'
+          : 'copy it beside the keepalived.conf, and import again'
+        findings.task('unread', at, `the import could not read ${shown(by === undefined ? file : path)}`, fix)
       }
     }
     reportSigns(scripts, at, role, findings)
@@ -65,28 +86,63 @@ export function scriptReader(
   }
 }
 
+/** 0 if there is none. */
+const lineWith = (sign: RegExp, { lines }: Script): number => lines.findIndex(one => sign.test(one)) + 1
+
+const backgroundIn = (script: Script): number =>
+  /python|perl|ruby|php|node|lua|\.(py|pl|rb)$/.test(script.interpreter ?? script.file ?? '')
+    ? 0
+    : lineWith(signs.leavesChild, script)
+
+const startIn = (script: Script): number =>
+  backgroundIn(script) || lineWith(signs.mayLeaveChild, script) || waitForStartIn(script.lines)
+
 function reportSigns(scripts: readonly Script[], at: Place, role: Role, findings: Findings): void {
   /** Reports the first line with the sign, and returns whether there is one. */
-  const report = (sign: RegExp, level: 'refusal' | 'task', kind: string, does: string, fix: string): boolean =>
-    scripts.some(({ file, lines }) => {
-      const line = lines.findIndex(one => sign.test(one)) + 1
+  const report = (
+    sign: RegExp | ((script: Script) => number),
+    level: 'refusal' | 'task',
+    kind: string,
+    does: string,
+    fix: string,
+  ): boolean =>
+    scripts.some(script => {
+      const { file } = script
+      const line = sign instanceof RegExp ? lineWith(sign, script) : sign(script)
       if (line > 0) findings[level](kind, at, `${file ? `line ${line} of ${file}` : 'the command'} ${does}`, fix)
       return line > 0
     })
   const stops = 'stops keepalived. Under Tandem that moves nothing, and all looks well'
   const exit = 'write "exit 1" in its place, and remove the weight of the check if it has one'
   const starts = 'starts keepalived, which would take the address beside Tandem'
-  const asks = 'names keepalived, which will not run any more'
+  const asks = 'asks for keepalived, which will not run any more'
+  const mentions = 'has the word keepalived, and that will not run any more'
   const isReported =
     (role !== 'notify' && report(signs.stopsKeepalived, 'refusal', 'stops-keepalived', stops, exit)) ||
     (role !== 'dropped' && report(signs.startsKeepalived, 'refusal', 'starts-keepalived', starts, 'remove that')) ||
-    report(signs.stopsKeepalived, 'task', 'notify-stops', stops, 'write a check for what the script tests')
+    report(signs.stopsKeepalived, 'task', 'notify-stops', stops, 'write a check for what the script tests') ||
+    report(signs.asksKeepalived, 'task', 'names-keepalived', asks, 'remove that from the script')
   if (!isReported)
-    report(signs.namesKeepalived, 'task', 'names-keepalived', asks, 'see that the script neither needs nor stops it')
+    report(
+      signs.mentionsKeepalived,
+      'task',
+      'mentions-keepalived',
+      mentions,
+      'see that the script neither needs nor stops it',
+    )
+  const restart = 'write Restart=always in the unit of the service'
   if (role === 'dropped') {
     const does = 'starts a service, and Tandem will not run this check'
-    report(signs.startsService, 'task', 'restarts', does, 'write Restart=always in the unit of the service')
+    report(script => lineWith(signs.startsService, script) || startIn(script), 'task', 'restarts', does, restart)
     return
+  }
+  // Tandem kills the process group of a check when that ends; keepalived only after a time-out.
+  if (role === 'check' && !scripts[0]!.lines.some(line => /\bsetsid\b/.test(line))) {
+    const ends = 'Tandem ends that with the check, which may then pass while the service is dead'
+    const fix = `${restart}, and only check here; or write script "/usr/bin/setsid -w PROGRAM"`
+    const surely = (script: Script): number => (lineWith(/\bwait\b/, script) > 0 ? 0 : backgroundIn(script))
+    if (!report(surely, 'refusal', 'background', `starts a program in the background. ${ends}`, fix))
+      report(startIn, 'task', 'restarts', `seems to start a service. Unless it is a daemon, ${ends}`, fix)
   }
   const seeks = 'looks at the addresses of the host. Tandem may show the service address with /32 or /128'
   report(signs.seeksAddress, 'task', 'seeks-address', seeks, 'see that it does not depend on the mask')

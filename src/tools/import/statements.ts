@@ -2,6 +2,7 @@
 import { posix } from 'node:path'
 import { mostFileBytes } from '../../config/limits.ts'
 import { decode } from '../../config/text.ts'
+import { folderOf, placesOf } from './copies.ts'
 import { type Findings, shown } from './findings.ts'
 import type { NodeInput, Place } from './model.ts'
 import { alternativesOf, isWild, pathsOf } from './patterns.ts'
@@ -31,9 +32,10 @@ const password = /^[^a-z]*(auth.?pa|pass|key\b)/i
 class LimitReached extends Error {}
 
 export async function readStatements(
-  { path: main, reader }: NodeInput,
+  input: NodeInput,
   findings: Findings,
 ): Promise<{ readonly statements: readonly Statement[]; readonly files: readonly string[] }> {
+  const { path: main, reader } = input
   const statements: Statement[] = []
   const files: string[] = []
   let [bytesRead, lookUps] = [0, 0]
@@ -108,8 +110,10 @@ export async function readStatements(
       alternativesOf(pattern) ?? giveUp(at, 'the pattern has too many alternatives', 'write a simpler one')
     for (const one of patterns) {
       let isFound = false
-      for (const path of await pathsOf(one, at.file.replace(/[^/]*$/, ''), list))
-        isFound = (await include(path, at, above)) || isFound
+      for (const [base, rest] of placesOf(one, folderOf(at.file), input)) {
+        if (isFound) break
+        for (const path of await pathsOf(rest, base, list)) isFound = (await include(path, at, above)) || isFound
+      }
       if (isFound) continue
       const text = `no file matches ${shown(one)}`
       const copy = 'copy them beside this file, and write a relative path here'
@@ -131,16 +135,21 @@ export async function readStatements(
     countLookUp(at)
     if (above.some(one => posix.normalize(one) === posix.normalize(path)))
       giveUp(at, `${path} includes itself`, 'remove the line, or write a pattern that does not match this file')
-    const read = await reader.file(path)
+    const [read, places] = [await reader.file(path), [at, { ...at, file: path, line: 0 }]]
     if (read.is === 'unreadable')
       findings.refusal('include', at, `${path} cannot be read: ${read.why}`, 'include only regular, readable files')
     else if (read.is === 'folder')
-      findings.fault('include', at, `${path} is a folder, so keepalived skips it`, 'for its files, write FOLDER/*.conf')
+      findings.fault(
+        'include',
+        places,
+        'it names a folder, which keepalived skips',
+        'for its files, write FOLDER/*.conf',
+      )
     else if (read.is === 'read' && read.isExecutable)
       findings.fault(
         'include',
-        at,
-        `${path} is executable, so keepalived skips it`,
+        places,
+        'the included file is executable, so keepalived skips it',
         'if it should count, type chmod -x',
       )
     else if (read.is === 'read') await readFile(path, read.bytes, at, above)

@@ -191,11 +191,25 @@ describe('the change', () => {
 test.each([
   ['stops-keepalived', '/bin/systemctl stop keepalived', ''],
   ['names-keepalived', '/bin/pidof keepalived', ''],
+  ['names-keepalived', "/bin/sh -c 'ps ax | grep -q keepalived'", ''],
+  ['names-keepalived', '/etc/init.d/keepalived status', ''],
   ['notify-stops', '/bin/well', 'notify_fault "/bin/systemctl stop keepalived"'],
 ])('the finding %s prevents the change', async (kind, script, inside) => {
   const text = (priority: number) => conf(priority, inside).replace('/bin/well', `"${script}"`)
   const found = await importKeepalived([input('alpha', text(150)), input('beta', text(100))])
   expect(blockingIn(found).map(one => one.kind)).toContain(kind)
+})
+
+test.each([
+  "mysql -u keepalived -e 'select 1'",
+  'logger -t keepalived nginx is down',
+  'psql -c select keepalived',
+  "sh -c 'ps ax | grep nginx | grep -v keepalived'",
+])('the mere word in %j is shown, and does not prevent the change', async script => {
+  const text = (priority: number) => conf(priority).replace('/bin/well', `"${script}"`)
+  const found = await importKeepalived([input('alpha', text(150)), input('beta', text(100))])
+  expect(blockingIn(found)).toEqual([])
+  expect(found.findings).toContainEqual(expect.objectContaining({ level: 'task', kind: 'mentions-keepalived' }))
 })
 
 describe('the way back', () => {
