@@ -83,6 +83,20 @@ test('a password in a command is not shown, and only root can read it', async ()
   expect(statSync(at('ha.d/agents.ini')).mode & 0o777).toBe(0o600)
 })
 
+test.each([
+  ['644', '755', 0o644],
+  ['600', '755', 0o600],
+  ['640', '755', 0o600],
+  ['644', '750', 0o600],
+])('a command in a file with the mode %s, in a folder with %s, gets no wider rights', async (file, above, mode) => {
+  mkdirSync(at('d'))
+  writeFileSync(at('d/x'), script('', '"/usr/bin/curl 127.0.0.1 6379 Geheim"'))
+  chmodSync(at('d/x'), file)
+  chmodSync(at('d'), above)
+  expect((await run(`include d/x\n${instance(track)}`)).out).not.toContain('Geheim')
+  expect(statSync(at('ha.d/agents.ini')).mode & 0o777).toBe(mode)
+})
+
 test.each<[string, (path: string) => unknown, string]>([
   ['a pipe', path => execFileSync('mkfifo', [path]), 'a pipe'],
   ['a huge file', path => [writeFileSync(path, ''), truncateSync(path, 2 ** 32)], 'the limit is 1048576'],

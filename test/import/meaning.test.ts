@@ -452,3 +452,29 @@ test('routes and virtual_server are left to the user', async () => {
   )
   expect(result.nodes[1].virtualServers).toHaveLength(1)
 })
+
+describe('virtual_server', () => {
+  const server = (line: string): string => `virtual_server 10.0.0.100 80 {\nreal_server 10.0.0.1 80 {\n${line}\n}\n}\n`
+
+  test('each group leaves a node where keepalived has ended, whatever the other checks are called', async () => {
+    const text = script().replace('chk', 'keepalived') + instance('track_script { keepalived }') + instance('', second)
+    const { haResources, agentsIni } = textsOf(await imported(text + server('')))
+    expect(haResources).toMatch(/ healthy::keepalived-2 healthy::keepalived\n.*eth0 healthy::keepalived\n$/)
+    expect(agentsIni).toContain('[healthy::keepalived]\ncheck = command pidof keepalived\n')
+  })
+
+  test.each([
+    ['notify_down', 'systemctl stop keepalived'],
+    ['notify_down', 'systemctl restart keepalived'],
+    ['quorum_down', 'ip addr del 10.0.0.100/32 dev eth0'],
+  ])('%s with %j is named', async (keyword, text) => {
+    const result = await imported(server(`${keyword} "/d now"`) + instance(), undefined, { files: { '/d': text } })
+    expect(found(result, 'task')).toContain(`balancer-script a:3 ${keyword}`)
+  })
+})
+
+test('a check that only one node tracks is not called unused on the other', async () => {
+  const result = await imported(script() + instance(track), script() + instance('', low))
+  expect(found(result, 'task')).toContain('one-sided a:6 track_script')
+  expect(found(result, 'fault')).toEqual([])
+})

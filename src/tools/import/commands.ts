@@ -86,3 +86,8 @@ export function notifyIn(entry: Entry, scope: Scope): Notify | undefined {
   reportPathSearch(notify, findings)
   return notify
 }
+
+export const balancerCommandsIn = ({ at, text, block }: Entry): readonly Command[] =>
+  /^((notify|quorum)_(up|down)|misc_path)$/.test(at.keyword)
+    ? [{ at, words: quotedWords(quotedWords(text)?.[1] ?? '') ?? [] }]
+    : (block ?? []).flatMap(balancerCommandsIn)

@@ -37,12 +37,25 @@ function namer(): (wish: string) => string {
   }
 }
 
+/** With virtual_server, an address is of no use on a node without keepalived. The check outlasts a restart of it. */
+export const balancerCheck = 'healthy::keepalived'
+const balancerLines = [
+  '# keepalived serves virtual_server',
+  `[${balancerCheck}]`,
+  'check = command pidof keepalived',
+  'monitor_interval = 2s',
+  'fall = 3',
+]
+
+/** @param balancerAt a line virtual_server, if both nodes have one */
 export function writeGroups(
   all: readonly { readonly unit: Unit; readonly order: Order }[],
+  balancerAt: Place | undefined,
   findings: Findings,
 ): Written {
   const [groupName, checkName, hookName] = [namer(), namer(), namer()]
   const agentsIni: (readonly Piece[])[] = []
+  const balancer = balancerAt ? [{ text: `healthy::${checkName('keepalived')}`, at: balancerAt }] : []
   const sections = new Map<string, string>()
   const resourceOf = (check: Check): string => {
     const lines = checkLines(check)
@@ -73,8 +86,12 @@ export function writeGroups(
       hooks: hooks.map(({ text }) => text),
     }
     const healthy = checks.map(({ resource, check }) => ({ text: resource, at: check.at }))
-    return { group, words: [{ text: home, at }, { text: `name=${name}`, at }, ...addresses, ...healthy, ...hooks] }
+    return {
+      group,
+      words: [{ text: home, at }, { text: `name=${name}`, at }, ...addresses, ...healthy, ...hooks, ...balancer],
+    }
   })
+  if (balancerAt) agentsIni.push(balancerLines.map(text => ({ text, at: balancerAt })))
   return { groups: lines.map(({ group }) => group), haResources: lines.map(({ words }) => words), agentsIni }
 }
 

@@ -25,7 +25,7 @@ export async function importFiles(
   terminal: Terminal,
 ): Promise<number> {
   const fail = failOn(terminal)
-  const reader = localReader(false)
+  const reader = localReader(false, to)
   const inputs = both(args, arg => {
     const [, name = '', path = ''] = /^([a-z\d][\w.-]*)=(.+)$/is.exec(arg) ?? []
     return { name: name.toLowerCase(), path, reader }

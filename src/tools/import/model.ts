@@ -4,7 +4,8 @@ import type { Owned, ScriptFault } from '../../config/inputs.ts'
 export type Pair<T> = readonly [T, T]
 
 export type FileRead =
-  | { readonly is: 'read'; readonly bytes: Uint8Array; readonly isExecutable: boolean }
+  /** `isPrivate`: not every user can read it. */
+  | { readonly is: 'read'; readonly bytes: Uint8Array; readonly isExecutable: boolean; readonly isPrivate?: boolean }
   | { readonly is: 'missing' | 'folder' }
   /** `why` completes the sentence "the file cannot be read:". */
   | { readonly is: 'unreadable'; readonly why: string }
@@ -128,11 +129,15 @@ export interface NodeModel {
   readonly name: string
   /** All files that were read, the main one first. */
   readonly files: readonly string[]
+  /** Those of them that not every user can read. */
+  readonly privateFiles: readonly string[]
   readonly instances: readonly Instance[]
   readonly syncGroups: readonly SyncGroup[]
   /** Each vrrp_script and vrrp_track_process, tracked or not. */
   readonly checks: readonly Check[]
   readonly virtualServers: readonly Place[]
+  /** The scripts inside virtual_server. keepalived goes on running them. */
+  readonly balancerCommands: readonly Command[]
   /** The lines `lvs_flush` and `lvs_sync_daemon`, with which keepalived cannot serve virtual_server alone. */
   readonly lvsObstacles: readonly Place[]
   readonly mail: { readonly to: readonly string[]; readonly relay: string | undefined }
@@ -175,7 +180,7 @@ export interface ImportedTexts {
   readonly haCf: string
   readonly haResources: string
   readonly agentsIni: string
-  /** A command in agents.ini seems to have a password, so only root should read that file. */
+  /** A command in agents.ini seems to have a password, or comes from a private file. So only root should read that file. */
   readonly hasSecrets: boolean
 }
 

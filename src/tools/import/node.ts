@@ -12,7 +12,7 @@ import {
   truthIn,
   value,
 } from './blocks.ts'
-import { defaultUser, userIn } from './commands.ts'
+import { balancerCommandsIn, defaultUser, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
 import {
   completeInstance,
@@ -25,7 +25,7 @@ import {
   versionIn,
 } from './instance.ts'
 import { otherKeywords } from './keywords.ts'
-import type { Instance, NodeInput, NodeModel, Place, Setting, SyncGroup, Tracked } from './model.ts'
+import type { Check, Command, Instance, NodeInput, NodeModel, Place, Setting, SyncGroup, Tracked } from './model.ts'
 import type { Scope } from './scope.ts'
 import { readStatements } from './statements.ts'
 import { readProcess, readScript, type Tracking, trackingRules } from './trackers.ts'
@@ -34,6 +34,8 @@ export interface NodeReading {
   readonly model: NodeModel
   /** By the name of the instance. They are only compared. */
   readonly passwords: ReadonlyMap<string, string | undefined>
+  /** `isNamed`: an entry names the check, but keepalived ignores that entry. */
+  readonly untracked: readonly { readonly check: Check; readonly isNamed: boolean }[]
 }
 
 interface GroupDraft extends Tracking {
@@ -55,7 +57,7 @@ interface Globals extends Defaults {
 const mostInstances = 255
 
 export async function readNode(input: NodeInput, findings: Findings): Promise<NodeReading> {
-  const { statements, files } = await readStatements(input, findings)
+  const { statements, files, privateFiles } = await readStatements(input, findings)
   const { reader, path } = input
   const user = reader.isOnNode && (await reader.hasUser?.(defaultUser)) ? defaultUser : undefined
   const scope: Scope = {
@@ -71,6 +73,7 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
   }
   const globals: Globals = { to: [], mailLines: [] }
   const [drafts, groups, virtualServers] = [[] as Draft[], [] as GroupDraft[], [] as Place[]]
+  const balancerCommands: Command[] = []
   const once =
     <T extends { readonly name: string }>(all: T[], read: (entry: Entry, scope: Scope) => T) =>
     (entry: Entry): void => {
@@ -93,7 +96,13 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
     vrrp_track_process: namedBlock(entry => readProcess(entry, scope)),
     vrrp_instance: namedBlock(once(drafts, readInstance)),
     vrrp_sync_group: namedBlock(once(groups, readGroup)),
-    virtual_server: { hasBlock: true, read: ({ at }) => virtualServers.push(at) },
+    virtual_server: {
+      hasBlock: true,
+      read(entry) {
+        virtualServers.push(entry.at)
+        balancerCommands.push(...balancerCommandsIn(entry))
+      },
+    },
   }
   readBlock(nest(statements, findings), rules, outside, findings)
 
@@ -104,22 +113,11 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
       'the file has no vrrp_instance, so no address moves',
       'name the keepalived.conf of this node',
     )
-  if (virtualServers.length > 0) {
-    const fix = 'let keepalived go on with only this, by its option --check, as tandem migrate does'
-    findings.task('virtual-server', virtualServers, 'Tandem is no load balancer, so it is not carried over', fix)
-  }
-  for (const [key, { check }] of scope.defined)
-    if (![...drafts, ...groups].some(({ tracked }) => tracked.some(one => one.check === check))) {
-      const fix = scope.named.has(key)
-        ? 'correct the entry that names it'
-        : `if it should count, name it in track_${check.source} of the instance`
-      findings.fault(
-        'untracked',
-        check.at,
-        `nothing tracks ${shown(check.name)}, so it moves nothing, and is not carried over`,
-        fix,
-      )
-    }
+  const untracked = [...scope.defined].flatMap(([key, { check }]) =>
+    [...drafts, ...groups].some(({ tracked }) => tracked.some(one => one.check === check))
+      ? []
+      : { check, isNamed: scope.named.has(key) },
+  )
 
   const mailsOf = ({ alert = globals.vrrpAlert ?? globals.alert }: Tracking): Place | undefined =>
     alert?.value ? alert.at : undefined
@@ -157,7 +155,19 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
   const mail = { to: globals.to, relay: globals.relay }
   const { lvsObstacles } = scope
   return {
-    model: { name: input.name, files, instances, syncGroups, checks, virtualServers, lvsObstacles, mail },
+    model: {
+      name: input.name,
+      files,
+      privateFiles,
+      instances,
+      syncGroups,
+      checks,
+      virtualServers,
+      balancerCommands,
+      lvsObstacles,
+      mail,
+    },
+    untracked,
     passwords: new Map(drafts.map(draft => [draft.name, passwordOf(draft, globals)])),
   }
 }

@@ -2,12 +2,16 @@
 import { posix } from 'node:path'
 import { folderOf, placesOf } from './copies.ts'
 import { type Findings, shown } from './findings.ts'
+import { balancerCheck } from './groups.ts'
 import type { Command, NodeInput, Place } from './model.ts'
 import { checkProgram, isOfSystem } from './programs.ts'
 import { type Call, callsIn, codeOf, signs, waitForStartIn } from './scriptText.ts'
 
-/** `dropped`: a check that is not carried over. keepalived has run it, so it may have done more than check. */
-export type Role = 'check' | 'dropped' | 'notify'
+/**
+ * `dropped`: a check that is not carried over. keepalived has run it, so it may have done more than check. `balancer`: a script of
+ * virtual_server, which stays with keepalived.
+ */
+export type Role = 'check' | 'dropped' | 'notify' | 'balancer'
 
 interface Script {
   /** Its path on the node; undefined for the command itself. */
@@ -82,7 +86,8 @@ export function scriptReader(input: NodeInput, findings: Findings): (command: Co
       }
     }
     reportSigns(scripts, at, role, findings)
-    if (role !== 'dropped') await checkProgram(command, reader, known.get(program) !== undefined, findings)
+    if (role === 'check' || role === 'notify')
+      await checkProgram(command, reader, known.get(program) !== undefined, findings)
   }
 }
 
@@ -112,6 +117,31 @@ function reportSigns(scripts: readonly Script[], at: Place, role: Role, findings
       if (line > 0) findings[level](kind, at, `${file ? `line ${line} of ${file}` : 'the command'} ${does}`, fix)
       return line > 0
     })
+  if (role === 'balancer') {
+    const fix = 'if it should move the address, write a vrrp_script that tests the service, and import again'
+    report(
+      signs.stopsKeepalived,
+      'task',
+      'balancer-script',
+      `stops keepalived. Only ${balancerCheck} then moves the address, after some seconds`,
+      'keep that check; or write one that tests the service',
+    )
+    report(
+      signs.reloadsKeepalived,
+      'task',
+      'balancer-script',
+      'restarts or reloads keepalived, which moves no address any more',
+      fix,
+    )
+    report(
+      signs.changesAddress,
+      'task',
+      'balancer-script',
+      'changes an address or an interface, and Tandem puts its own addresses back',
+      fix,
+    )
+    return
+  }
   const stops = 'stops keepalived. Under Tandem that moves nothing, and all looks well'
   const exit = 'write "exit 1" in its place, and remove the weight of the check if it has one'
   const starts = 'starts keepalived, which would take the address beside Tandem'

@@ -4,7 +4,7 @@ import { mostFileBytes } from '../../config/limits.ts'
 import { decode } from '../../config/text.ts'
 import { folderOf, placesOf } from './copies.ts'
 import { type Findings, shown } from './findings.ts'
-import type { NodeInput, Place } from './model.ts'
+import type { FileRead, NodeInput, NodeModel, Place } from './model.ts'
 import { alternativesOf, isWild, pathsOf } from './patterns.ts'
 import { endsInBackslash, firstStatement, plainWords, trimmed, withoutComment } from './words.ts'
 
@@ -34,10 +34,10 @@ class LimitReached extends Error {}
 export async function readStatements(
   input: NodeInput,
   findings: Findings,
-): Promise<{ readonly statements: readonly Statement[]; readonly files: readonly string[] }> {
+): Promise<{ readonly statements: readonly Statement[] } & Pick<NodeModel, 'files' | 'privateFiles'>> {
   const { path: main, reader } = input
   const statements: Statement[] = []
-  const files: string[] = []
+  const [files, privateFiles]: [string[], string[]] = [[], []]
   let [bytesRead, lookUps] = [0, 0]
 
   function giveUp(at: Place, text: string, fix: string): never {
@@ -51,11 +51,17 @@ export async function readStatements(
   }
 
   /** @param above the files that include this one. */
-  async function readFile(file: string, bytes: Uint8Array, from: Place, above: readonly string[]): Promise<void> {
+  async function readFile(
+    file: string,
+    { bytes, isPrivate }: FileRead & { is: 'read' },
+    from: Place,
+    above: readonly string[],
+  ): Promise<void> {
     bytesRead += bytes.length
     if (bytesRead > mostFileBytes)
       giveUp(from, `the files have more than ${mostFileBytes} bytes together`, 'include only configuration files')
     files.push(file)
+    if (isPrivate) privateFiles.push(file)
     for (const [index, line] of linesIn(file, bytes, findings).entries()) {
       const place = (keyword: string): Place => ({ file, line: index + 1, keyword: shown(keyword) })
       if (Buffer.byteLength(line) > mostLineBytes) {
@@ -152,23 +158,23 @@ export async function readStatements(
         'the included file is executable, so keepalived skips it',
         'if it should count, type chmod -x',
       )
-    else if (read.is === 'read') await readFile(path, read.bytes, at, above)
+    else if (read.is === 'read') await readFile(path, read, at, above)
     return read.is !== 'missing'
   }
 
   const whole: Place = { file: main, line: 0, keyword: '' }
   const read = await reader.file(main)
   try {
-    if (read.is === 'read') await readFile(main, read.bytes, whole, [])
+    if (read.is === 'read') await readFile(main, read, whole, [])
     else {
       const why = read.is === 'unreadable' ? read.why : read.is === 'folder' ? 'it is a folder' : 'it does not exist'
       findings.refusal('unreadable', whole, `the file cannot be read: ${why}`, 'name the keepalived.conf of this node')
     }
   } catch (error) {
     if (!(error instanceof LimitReached)) throw error
-    return { statements: [], files }
+    return { statements: [], files, privateFiles }
   }
-  return { statements, files }
+  return { statements, files, privateFiles }
 }
 
 const escapedComment = [

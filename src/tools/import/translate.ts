@@ -3,11 +3,11 @@ import { agentFacts } from '../../agents/builtins.ts'
 import { secretsIn } from '../../config/checkSecrets.ts'
 import { checkSettings } from '../../config/readSettings.ts'
 import { type Options, writeHaCf } from './cluster.ts'
-import { type Findings, newFindings } from './findings.ts'
-import { type Piece, type Written, writeGroups } from './groups.ts'
+import { type Findings, newFindings, shown } from './findings.ts'
+import { balancerCheck, type Piece, type Written, writeGroups } from './groups.ts'
 import type { Check, Imported, ImportedTexts, NodeInput, NodeModel, Pair, Place } from './model.ts'
 import { wordsOf } from './movers.ts'
-import { readNode } from './node.ts'
+import { type NodeReading, readNode } from './node.ts'
 import { orderOf } from './order.ts'
 import { scriptReader } from './scripts.ts'
 import { both, unitsOf } from './units.ts'
@@ -21,16 +21,22 @@ export async function importKeepalived(inputs: Pair<NodeInput>, options: Options
     return { nodes, findings: findings.list(), groups: [], autoFailback: false, texts: undefined }
   reportSharedFiles(inputs, nodes, findings)
   const all = unitsOf(readings, findings).map(unit => ({ unit, order: orderOf(unit, findings) }))
-  const written = writeGroups(all, findings)
+  const written = writeGroups(all, balancerOf(nodes, findings), findings)
   const { haCf, autoFailback } = writeHaCf(nodes, all, options, findings)
   const carried = written.groups.flatMap(({ checks }) => checks.map(({ check }) => check))
+  reportUntracked(readings, carried, findings)
   for (const nth of [0, 1] as const) await lookAtScripts(inputs[nth], nodes[nth], carried, findings)
-  const commands = [...carried.map(({ command }) => command), ...nodes.flatMap(notifiesOf)]
+  const commands = [
+    ...nodes.flatMap(({ checks }) => checks.filter(one => isAmong(carried, one))).map(({ command }) => command),
+    ...nodes.flatMap(notifiesOf),
+  ]
   const texts: ImportedTexts = {
     haCf,
     haResources: written.haResources.map(words => `${joined(words, ' ')}\n`).join(''),
     agentsIni: written.agentsIni.map(lines => `${joined(lines, '\n')}\n`).join('\n'),
-    hasSecrets: commands.some(({ words }) => secretsIn(words.slice(1)).length > 0),
+    hasSecrets: commands.some(
+      ({ words, at }) => secretsIn(words.slice(1)).length > 0 || nodes.some(one => one.privateFiles.includes(at.file)),
+    ),
   }
   if (!findings.isRefused()) verify(texts, written, nodes, findings)
   const { groups } = written
@@ -41,6 +47,34 @@ const joined = (pieces: readonly Piece[], between: string): string => pieces.map
 
 const notifiesOf = ({ instances, syncGroups }: NodeModel) =>
   [...instances, ...syncGroups].flatMap(({ notifies }) => notifies)
+
+const isAmong = (checks: readonly Check[], check: Check): boolean => checks.some(one => wordsOf(one) === wordsOf(check))
+
+/** A line virtual_server, if both nodes have one. */
+function balancerOf(nodes: Pair<NodeModel>, findings: Findings): Place | undefined {
+  const all = nodes.flatMap(({ virtualServers }) => virtualServers)
+  const isOnBoth = nodes.every(({ virtualServers }) => virtualServers.length > 0)
+  const check = isOnBoth
+    ? `With ${balancerCheck}, a group leaves a node where keepalived does not run`
+    : 'Only one node has it, so nothing moves a group when keepalived ends'
+  const fix = 'let keepalived go on with only this, by its option --check, as tandem migrate does'
+  if (all.length > 0)
+    findings.task('virtual-server', all, `Tandem is no load balancer, so it is not carried over. ${check}`, fix)
+  return isOnBoth ? all[0] : undefined
+}
+
+/** A check that the other node tracks has a finding of its own. */
+function reportUntracked(readings: Pair<NodeReading>, carried: readonly Check[], findings: Findings): void {
+  for (const { check, isNamed } of readings.flatMap(({ untracked }) => untracked)) {
+    if (isAmong(carried, check) && carried.some(({ name }) => name === check.name)) continue
+    const fix = isNamed
+      ? 'correct the entry that names it'
+      : `if it should count, name it in track_${check.source} of the instance`
+    const isTrackedElsewhere = carried.some(({ name }) => name === check.name)
+    const result = isTrackedElsewhere ? "and the import takes the other node's" : 'and is not carried over'
+    findings.fault('untracked', check.at, `nothing tracks ${shown(check.name)}, so it moves nothing, ${result}`, fix)
+  }
+}
 
 /** On one machine, an absolute `include` gives both nodes the same file, although each has its own. */
 function reportSharedFiles(inputs: Pair<NodeInput>, [first, second]: Pair<NodeModel>, findings: Findings): void {
@@ -65,6 +99,7 @@ async function lookAtScripts(
   for (const check of new Set(run.map(one => one.check)))
     if (check.tcp === undefined) await look(check.command, carriedWords.has(wordsOf(check)) ? 'check' : 'dropped')
   for (const notify of notifiesOf(node)) await look(notify, 'notify')
+  for (const command of node.balancerCommands) await look(command, 'balancer')
 }
 
 /** Reads the texts as `tandem check` does on each node, and refuses the line of keepalived behind each error. */

@@ -30,7 +30,6 @@ import {
   runsTandem,
   sayState,
   whyNotRunning,
-  withBalancerCheck,
 } from './keepalivedPlan.ts'
 import { usualFile, vrrpHere } from './keepalivedProcesses.ts'
 import { hasRecord } from './keepalivedService.ts'
@@ -272,7 +271,7 @@ async function proposeTandem(
     ...(ping !== undefined && { ping }),
     ...(links.length > 0 && { links }),
   })
-  const texts = withBalancerCheck(imported.texts!, imported)
+  const texts = imported.texts!
   const plan = planToTandem(imported, reports, await each(members, ({ ask }) => ask('tryFiles', texts)))
   if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
   const files: readonly NewFile[] = [

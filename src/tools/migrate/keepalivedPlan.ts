@@ -2,7 +2,8 @@
 import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
-import type { Finding, Imported, ImportedGroup, ImportedTexts, Pair } from '../import/model.ts'
+import { balancerCheck } from '../import/groups.ts'
+import type { Finding, Imported, ImportedGroup, Pair } from '../import/model.ts'
 import { type Form, masksOf } from './addressForms.ts'
 import { differencesFrom } from './keepalivedDump.ts'
 import type { KeepalivedReport, Trial } from './keepalivedNode.ts'
@@ -79,18 +80,7 @@ export const blockingIn = (imported: Imported): readonly Finding[] =>
       (kind === 'names-keepalived' && at.some(({ keyword }) => keyword === 'script') && !hasBalancer(imported)),
   )
 
-const balancerCheck = 'healthy::keepalived'
 const hasBalancer = ({ nodes }: Imported): boolean => nodes.some(({ virtualServers }) => virtualServers.length > 0)
-
-/** With virtual_server, an address is of no use on a node without keepalived. The check outlasts a restart of it. */
-export function withBalancerCheck(texts: ImportedTexts, imported: Imported): ImportedTexts {
-  if (!hasBalancer(imported)) return texts
-  return {
-    ...texts,
-    haResources: texts.haResources.replace(/^([^#\s][^#\n]*?)( *#.*)?$/gm, `$1 ${balancerCheck}$2`),
-    agentsIni: `${texts.agentsIni}\n# keepalived serves virtual_server\n[${balancerCheck}]\ncheck = command pidof keepalived\nmonitor_interval = 2s\nfall = 3\n`,
-  }
-}
 
 const formsOn = (group: ImportedGroup, side: Side): readonly Form[] =>
   group.instances[side].flatMap(({ addresses }) => addresses)

@@ -18,7 +18,6 @@ import {
   planToTandem,
   refusalsOf,
   whyNotRunning,
-  withBalancerCheck,
 } from '../../../src/tools/migrate/keepalivedPlan.ts'
 import { optionIn } from '../../../src/tools/migrate/keepalivedProcesses.ts'
 import { standInText } from '../../../src/tools/migrate/standIn.ts'
@@ -177,7 +176,7 @@ describe('the change', () => {
     const server = 'virtual_server 10.0.0.9 80 {\n}'
     const found = await imported('', server)
     expect(blockingIn(found)).toEqual([])
-    expect(withBalancerCheck(found.texts!, found).haResources).toMatch(/healthy::well healthy::keepalived\n$/)
+    expect(found.texts!.haResources).toMatch(/healthy::well healthy::keepalived\n$/)
     expect(planToTandem(found, [alpha, beta], [well, well])).toMatchObject({
       order: [{ part: { keepsBalancer: true } }, {}],
     })
