@@ -2,6 +2,7 @@
 import { basename } from 'node:path'
 import type { Command, Instance, NodeModel, Place, Tracker } from '../../src/tools/import/model.ts'
 import type { NodeReading } from '../../src/tools/import/node.ts'
+import { inNetwork, type Place as Namespace } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { devices } from './oddFiles.ts'
 
@@ -11,12 +12,16 @@ const links = devices.flatMap((name, nth) => [
   `addr add fe80::1/64 dev ${name} nodad`,
 ])
 
-/** Runs a shell in a folder, on a host of its own that is connected to nothing. All that it starts ends with it. */
-export const onOwnHost = (folder: string, script: string): Promise<string> =>
+/**
+ * Runs a shell in a folder, on a host of its own that is connected to nothing. All that it starts is killed when it ends.
+ * @param place a network that outlives the shell
+ */
+export const onOwnHost = (folder: string, script: string, place?: Namespace): Promise<string> =>
   run(
     [
-      ...['unshare', '--net', '--pid', '--mount-proc', '--kill-child', 'setsid', 'sh', '-c'],
-      `mount -t tmpfs none /run; ip -batch - && cd ${folder} && export TMPDIR=${folder} && ${script}`,
+      ...(place ? inNetwork(place, ['unshare']) : ['unshare', '--net']),
+      ...['--pid', '--mount-proc', '--kill-child', 'setsid', 'sh', '-c'],
+      `mount -t tmpfs none /run && ip -batch - && cd ${folder} || exit 1; export TMPDIR=$PWD; ${script}`,
     ],
     ['link set lo up', ...links, 'addr add 10.0.0.1/24 dev eth0', 'addr add fd00::1/64 dev eth0 nodad', ''].join('\n'),
     120_000,
@@ -164,6 +169,7 @@ export function factsOf(dump: string, { model, passwords }: NodeReading): readon
       setOf(dump.match(/(?<=^ VRRP (Instance|Sync Group) = )[^,\n]*/gm) ?? []),
       setOf(trackers.map(({ name }) => name)),
     ),
+    fact('table', fieldIn(dump, 'nftables table name') ?? 'keepalived', model.dropTable),
     ...instances.flatMap(one =>
       of(one.name, instanceFacts(partOf(dump, 'Instance', one.name), one, passwords.get(one.name))),
     ),

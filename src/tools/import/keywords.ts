@@ -127,7 +127,7 @@ const rows: readonly Row[] = [
     top: 'bfd_instance{ linkbeat_interfaces{ linkbeat_use_polling',
     global: `${each('vrrp', 'mcast_group4 mcast_group6 check_unicast_src skip_check_adv_addr lower_prio_no_advert')}
       ${each('vrrp', 'higher_prio_send_advert owner_ignore_adverts iptables ipsets rx_bufs_policy rx_bufs_multiplier')}
-      nftables ${each('nftables', 'priority ifindex counters')} v3_checksum_as_v2 disable_local_igmp log_unknown_vrids
+      ${each('nftables', 'priority ifindex counters')} v3_checksum_as_v2 disable_local_igmp log_unknown_vrids
       vmac_prefix vmac_addr_prefix`,
     instance: `native_ipv6 unicast_ttl unicast_fault_no_peer check_unicast_src old_unicast_checksum mcast_dst_ip
       track_src_ip v3_checksum_as_v2 skip_check_adv_addr lower_prio_no_advert higher_prio_send_advert owner_ignore_adverts
@@ -165,7 +165,7 @@ const rows: readonly Row[] = [
     global: `router_id dynamic_interfaces process_names process_name use_symlink_paths umask random_seed
       ${each('vrrp checker bfd', 'process_name priority no_swap rt_priority cpu_affinity rlimit_rttime rlimit_rtime')}
       ${each(sockets, 'rcv_bufs rcv_bufs_force')} ${each('reload', 'check_config time_file repeat file')}
-      ${each('state stats json', 'dump_file')} lvs_process_name max_auto_priority min_auto_priority_delay include_check
+      ${each('stats json', 'dump_file')} lvs_process_name max_auto_priority min_auto_priority_delay include_check
       set_supplementary_groups config_save_dir tmp_config_directory data_use_instance json_version iproute_usr_dir
       iproute_etc_dir dbus_service_name dbus_no_interface_name`,
     instance: 'debug',

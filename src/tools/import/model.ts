@@ -140,6 +140,10 @@ export interface NodeModel {
   readonly balancerCommands: readonly Command[]
   /** The lines `lvs_flush` and `lvs_sync_daemon`, with which keepalived cannot serve virtual_server alone. */
   readonly lvsObstacles: readonly Place[]
+  /** The table of nftables in which keepalived drops packets to its addresses, if it does. */
+  readonly dropTable: string
+  /** The line `state_dump_file`. */
+  readonly dumpFileAt: Place | undefined
   readonly mail: { readonly to: readonly string[]; readonly relay: string | undefined }
 }
 

@@ -49,12 +49,15 @@ interface Globals extends Defaults {
   readonly to: string[]
   readonly mailLines: Place[]
   relay?: string
+  dropTable?: string
+  dumpFileAt?: Place
   alert?: Setting<boolean>
   vrrpAlert?: Setting<boolean>
 }
 
 /** A VRRP router has a number from 1 to 255. */
 const mostInstances = 255
+const usualTable = 'keepalived'
 
 export async function readNode(input: NodeInput, findings: Findings): Promise<NodeReading> {
   const { statements, files, privateFiles } = await readStatements(input, findings)
@@ -165,6 +168,8 @@ export async function readNode(input: NodeInput, findings: Findings): Promise<No
       virtualServers,
       balancerCommands,
       lvsObstacles,
+      dropTable: globals.dropTable ?? usualTable,
+      dumpFileAt: globals.dumpFileAt,
       mail,
     },
     untracked,
@@ -226,6 +231,18 @@ function globalRules(globals: Globals, scope: Scope): Rules {
       },
     },
     vrrp_version: value((_, entry) => (globals.version = versionIn(entry, findings) ?? globals.version)),
+    nftables: {
+      read({ at, words: [, table = usualTable] }) {
+        globals.dropTable ??= table
+        findings.idle('vrrp', at, 'Tandem speaks no VRRP')
+      },
+    },
+    state_dump_file: {
+      read({ at }) {
+        globals.dumpFileAt = at
+        findings.idle('process', at, 'Only for keepalived itself')
+      },
+    },
     lvs_flush: lvs,
     lvs_sync_daemon: lvs,
   }

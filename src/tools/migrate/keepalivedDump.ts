@@ -1,5 +1,7 @@
 /** Reads the dump that keepalived writes at SIGUSR1, and compares it with its files. Does no I/O. */
 import { fullPrefix } from '../../common/hostNetwork.ts'
+import { placeText } from '../import/findings.ts'
+import { owner } from '../import/instance.ts'
 import type { NodeModel } from '../import/model.ts'
 import { asShown } from './addressForms.ts'
 
@@ -17,6 +19,8 @@ export interface Dumped {
   /** As `ADDRESS/MASK`, sorted. */
   readonly addresses: readonly string[]
   readonly isStandIn: boolean
+  /** keepalived drops the packets to the addresses: in this table of nftables, or else with iptables. */
+  readonly drops?: { readonly table?: string | undefined }
 }
 
 /** Undefined while keepalived is still writing: the interfaces follow the instances. */
@@ -26,10 +30,10 @@ export function readDump(text: string): readonly Dumped[] | undefined {
   return section
     .split(/^ VRRP Instance = /m)
     .slice(1)
-    .map(readInstance)
+    .map(one => readInstance(one, /^ nftables table name = (.*)$/m.exec(text)?.[1]))
 }
 
-function readInstance(text: string): Dumped {
+function readInstance(text: string, table: string | undefined): Dumped {
   const field = (name: string): string => new RegExp(`^ {3}${name} = (.*)$`, 'm').exec(text)?.[1] ?? ''
   const lines = [...text.matchAll(/^ {3}Virtual IP.*\n((?: {4}.*\n)*)/gm)].flatMap(([, list = '']) => [
     ...list.matchAll(/^ +([\da-f.:]+)(?:\/(\d+))? .*?\bdev (\S+)/gm),
@@ -43,11 +47,17 @@ function readInstance(text: string): Dumped {
     preempt: field('Preempt') === 'enabled',
     addresses: lines.map(([, address = '', mask]) => `${asShown(address)}/${mask ?? fullPrefix(address)}`).sort(),
     isStandIn: lines.some(([, , , device]) => device === nowhere),
+    ...(field('Accept') === 'disabled' && Number(field('Priority')) !== owner && { drops: { table } }),
   }
 }
 
+export const whyNoDump = ({ dumpFileAt }: NodeModel): string =>
+  dumpFileAt === undefined
+    ? 'keepalived writes no /tmp/keepalived.data at SIGUSR1, so its state is unknown; look at its log'
+    : `${placeText(dumpFileAt)}: with state_dump_file, keepalived writes its state where this command does not look; remove the line, and reload keepalived`
+
 /** Each text says in what the running keepalived differs from its files. */
-export function differencesFrom(dump: readonly Dumped[], { instances }: NodeModel): readonly string[] {
+export function differencesFrom(dump: readonly Dumped[], { instances, dropTable }: NodeModel): readonly string[] {
   const onlyRunning = dump.filter(({ name }) => instances.every(one => one.name !== name))
   const differing = instances.flatMap(({ name, priority, preempt, addresses }) => {
     const running = dump.find(one => one.name === name)
@@ -63,6 +73,7 @@ export function differencesFrom(dump: readonly Dumped[], { instances }: NodeMode
       ['the addresses', [...new Set(once)].join(' '), [...new Set(written)].join(' ')],
       ['the priority', running.priority, priority.value],
       ['preemption', running.preempt ? 'on' : 'off', preempt.value ? 'on' : 'off'],
+      ['the nftables table', running.drops?.table ?? dropTable, dropTable],
     ] as const
     return facts.flatMap(([what, now, inFile]) =>
       now === inFile ? [] : `${name} runs with ${what} ${now}, but the file has ${inFile}`,

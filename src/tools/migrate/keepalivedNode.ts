@@ -15,7 +15,7 @@ import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
-import { isExecutable } from '../../system/program.ts'
+import { findProgram, isExecutable } from '../../system/program.ts'
 import { type Entry, nest } from '../import/blocks.ts'
 import { newFindings } from '../import/findings.ts'
 import { localReader } from '../import/localReader.ts'
@@ -24,7 +24,7 @@ import { readStatements } from '../import/statements.ts'
 import { importKeepalived } from '../import/translate.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
 import { hasSystemd } from './initSystem.ts'
-import type { Dumped } from './keepalivedDump.ts'
+import { type Dumped, whyNoDump } from './keepalivedDump.ts'
 import { allKeepalived, dumpOf, optionIn, seesSameFile, vrrpHere } from './keepalivedProcesses.ts'
 import { asideOf, hasRecord, type Service, serviceHere } from './keepalivedService.ts'
 import { interfacesHere, statusHere } from './tandemService.ts'
@@ -35,6 +35,7 @@ export interface KeepalivedReport {
   readonly version: string
   readonly name: string
   readonly hasSystemd: boolean
+  readonly hasNft: boolean
   readonly service: Service
   /** A change has begun here, and the way back has not been completed. */
   readonly hasRecord: boolean
@@ -67,17 +68,14 @@ async function report(): Promise<KeepalivedReport> {
   const { settings } = readSettings(readFiles(configDir), factsHere())
   const answers: Answers = {}
   const input = { name: hostname(), path: file, reader: readerOf(askHere, answers) }
-  await importKeepalived([input, input])
+  const { nodes } = await importKeepalived([input, input])
   const byHand = 'see "tandem import keepalived --help" for a change by hand'
   const rules: readonly (readonly [boolean, string])[] = [
     [heartbeatPid() !== undefined, 'Heartbeat runs beside keepalived, and uses the files in /etc/ha.d'],
     [allKeepalived().length > 1, `more than one keepalived runs; ${byHand}`],
     [running !== undefined && !seesSameFile(running), `keepalived runs in a container; ${byHand}`],
     [optionIn(argv, 's', 'namespace') !== undefined, `keepalived has the option --namespace; ${byHand}`],
-    [
-      running !== undefined && dump === undefined,
-      'keepalived writes no /tmp/keepalived.data at SIGUSR1, so its state is unknown; look at its log',
-    ],
+    [running !== undefined && dump === undefined, whyNoDump(nodes[0])],
     [
       existsSync(asideOf(file)),
       `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${shellWord(asideOf(file))} ${shellWord(file)}`,
@@ -89,6 +87,7 @@ async function report(): Promise<KeepalivedReport> {
     version: about.version,
     name: hostname().toLowerCase(),
     hasSystemd: hasSystemd(),
+    hasNft: findProgram('nft') !== undefined,
     service,
     hasRecord: hasRecord(),
     dump,

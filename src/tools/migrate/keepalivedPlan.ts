@@ -2,6 +2,7 @@
 import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
+import { notInstalled } from '../../system/installAdvice.ts'
 import { balancerCheck } from '../import/groups.ts'
 import type { Finding, Imported, ImportedGroup, Pair } from '../import/model.ts'
 import { type Form, masksOf } from './addressForms.ts'
@@ -24,6 +25,8 @@ export interface KeepalivedPart {
   readonly service: Service
   /** keepalived has virtual_server, and goes on serving that beside Tandem. */
   readonly keepsBalancer: boolean
+  /** As in `NodeModel`. */
+  readonly dropTable: string
   readonly instances: readonly InstancePart[]
 }
 
@@ -99,6 +102,7 @@ function planOf(imported: Imported, reports: Reports, isBack: boolean, warnings:
       isBack,
       service: reports[side].service,
       keepsBalancer: imported.nodes[side].virtualServers.length > 0,
+      dropTable: imported.nodes[side].dropTable,
       instances: imported.groups.flatMap(group =>
         group.instances[side].map(({ name, addresses }) => ({
           name,
@@ -136,7 +140,23 @@ export function refusalsOf(imported: Imported, reports: Reports): readonly strin
         `${name}: ${file}:${line}: with ${keyword}, keepalived cannot serve virtual_server without its instances; remove the line, and reload keepalived`,
     )
   })
-  return [...balancer, ...imported.groups.flatMap(group => whyUnsettled(group, reports))]
+  return [
+    ...balancer,
+    ...reports.flatMap(whyRulesStay),
+    ...imported.groups.flatMap(group => whyUnsettled(group, reports)),
+  ]
+}
+
+/** After the kill of keepalived, nothing would remove these rules, and the addresses would never answer. */
+function whyRulesStay({ name, dump = [], hasNft }: KeepalivedReport): readonly string[] {
+  const { drops, name: instance } = dump.find(one => one.drops) ?? {}
+  if (drops === undefined || (drops.table !== undefined && hasNft)) return []
+  const what = `${name}: keepalived drops the packets to the addresses of ${instance}`
+  return drops.table === undefined
+    ? [
+        `${what} with iptables, and this command cannot remove those rules; remove no_accept and strict mode from its file, and restart keepalived`,
+      ]
+    : [`${what}, and this command needs nft to end that; ${notInstalled('nft', 'nftables')}`]
 }
 
 /** Tandem adopts a group only if one node is MASTER and has all of it, and the other one has nothing of it. */

@@ -1,12 +1,29 @@
 /** Finds the processes of keepalived on this host, gets their dump, and ends them so that they remove no address. */
-import { lstatSync, rmSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, rmSync, statSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { filesIn, readText } from '../../system/optionalFiles.ts'
+import { readBytes } from '../../system/readBytes.ts'
 import { type Dumped, readDump } from './keepalivedDump.ts'
 import { allPids, isAlive, linkOf, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export const usualFile = '/etc/keepalived/keepalived.conf'
+
+const mostProgramBytes = 20_000_000
+const compiledPaths = new Map<string, readonly string[]>()
+
+/**
+ * The file that this keepalived reads without `-f`: the one below its prefix, such as /usr/local, if that exists. The path is taken
+ * from the bytes of the program, because any user can start a process of this name.
+ */
+export function defaultFileOf(program: string): string {
+  if (!compiledPaths.has(program)) {
+    const found = readBytes(program, mostProgramBytes)
+    const texts = found.is === 'read' ? found.bytes.toString('latin1') : ''
+    compiledPaths.set(program, texts.match(/(?<=\0)\/[\w/.+-]{1,200}\/keepalived\.conf(?=\0)/g) ?? [])
+  }
+  return compiledPaths.get(program)!.find(path => path !== usualFile && existsSync(path)) ?? usualFile
+}
 
 /** How keepalived was started. */
 export interface Launch {
@@ -56,7 +73,7 @@ export function allKeepalived(): readonly Keepalived[] {
     .map(pid => {
       const argv = [programOf(pid), ...wordsIn(`/proc/${pid}/cmdline`).slice(1)]
       const folder = variableOf(pid, 'PWD') ?? '/'
-      const file = resolve(folder, optionIn(argv, 'f', 'use-file') ?? usualFile)
+      const file = resolve(folder, optionIn(argv, 'f', 'use-file') ?? defaultFileOf(argv[0]!))
       const runsVrrp = !argv.some(word => new RegExp(`^(-${flags}C${flags}|--check)$`).test(word))
       return { pid, children: childrenOf(pid), argv, folder, file, runsVrrp, tmp: variableOf(pid, 'TMPDIR') }
     })

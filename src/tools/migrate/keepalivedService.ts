@@ -6,7 +6,7 @@ import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere, readText } from '../../system/optionalFiles.ts'
 import { findProgram } from '../../system/program.ts'
 import { hasSystemd, must, startsAtBoot, succeeds, systemctl } from './initSystem.ts'
-import { allKeepalived, type Keepalived, type Launch, usualFile, vrrpHere } from './keepalivedProcesses.ts'
+import { allKeepalived, defaultFileOf, type Keepalived, type Launch, vrrpHere } from './keepalivedProcesses.ts'
 
 export interface Service extends Launch {
   /** The name of its unit without `.service`, or of its init script. */
@@ -47,7 +47,7 @@ export async function serviceHere(): Promise<Service> {
       recorded ?? {
         argv,
         folder: '/',
-        file: usualFile,
+        file: defaultFileOf(argv[0]!),
         name: 'keepalived',
         isUnit: hasSystemd(),
         startsAtBoot: canBoot,
@@ -159,6 +159,8 @@ function replaceForNow(file: string, text: string): () => void {
 }
 
 /** With `no_accept` or `vrrp_strict`, keepalived drops the packets to its addresses. After a kill these rules would stay for ever. */
-export async function removeRules(): Promise<void> {
-  for (const family of ['ip', 'ip6']) await succeeds('nft', 'flush', 'set', family, 'keepalived', 'vips')
+export async function removeRules(table: string): Promise<void> {
+  await succeeds('nft', 'flush', 'set', 'ip', table, 'vips')
+  for (const set of ['vips', 'vips_link_local', 'vips_link_local_name'])
+    await succeeds('nft', 'flush', 'set', 'ip6', table, set)
 }

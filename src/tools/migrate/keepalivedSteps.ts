@@ -156,7 +156,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   }
 
   async function startTandem(): Promise<void> {
-    await removeRules()
+    await removeRules(part.dropTable)
     await runBatches(forTandem(formsOf(instances), await interfacesHere()))
     if (keepsBalancer) await startBalancer()
     editHaCf(withCalmTimes)
@@ -228,7 +228,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
   async function endStandIn(): Promise<void> {
     const running = vrrpHere()
     if (running !== undefined && (await dumpHere())?.every(({ isStandIn }) => isStandIn)) await killKeepalived(running)
-    await removeRules()
+    await removeRules(part.dropTable)
     if (keepsBalancer && allKeepalived().length === 0) await startBalancer()
   }
 

@@ -9,7 +9,7 @@ import { readStatements } from '../../../src/tools/import/statements.ts'
 import { importKeepalived } from '../../../src/tools/import/translate.ts'
 import { forKeepalived, forTandem } from '../../../src/tools/migrate/addressForms.ts'
 import { withCalmTimes, withoutCalmTimes } from '../../../src/tools/migrate/calmTimes.ts'
-import { type Dumped, readDump } from '../../../src/tools/migrate/keepalivedDump.ts'
+import { type Dumped, readDump, whyNoDump } from '../../../src/tools/migrate/keepalivedDump.ts'
 import { loginsFor } from '../../../src/tools/migrate/keepalivedNetwork.ts'
 import type { KeepalivedReport, Trial } from '../../../src/tools/migrate/keepalivedNode.ts'
 import {
@@ -59,6 +59,7 @@ function report(
     name,
     hasSystemd: true,
     hasRecord: false,
+    hasNft: true,
     service: { argv: [], folder: '/', file: '/k.conf', name: 'keepalived', isUnit: true, startsAtBoot: true },
     dump: [
       {
@@ -120,6 +121,12 @@ test.each(['-f /a', '-f/a', '-nDf /a', '--use-file /a', '--use-file=/a', '-f /b 
   words => expect(optionIn(['keepalived', '-p/run/f.pid', ...words.split(' '), '-D'], 'f', 'use-file')).toBe('/a'),
 )
 
+test('a dump that does not come is blamed on state_dump_file, if the file has that', async () => {
+  const { nodes } = await imported('', 'global_defs {\nstate_dump_file /var/log/k\n}')
+  expect(whyNoDump(nodes[0])).toMatch(/^\/k.conf:17: .*state_dump_file.*remove the line/)
+  expect(whyNoDump((await imported()).nodes[0])).toContain('look at its log')
+})
+
 describe('the change', () => {
   test('keepalived ends first on the node without addresses', async () => {
     expect(refusalsOf(await imported(), [alpha, beta])).toEqual([])
@@ -135,6 +142,13 @@ describe('the change', () => {
     ['runs with the priority 90, but the file has 100', alpha, report('beta', false, { priority: 90 })],
     ['runs with preemption off', alpha, report('beta', false, { preempt: false })],
     ['runs with the addresses 10.0.0.9/32', alpha, report('beta', false, { addresses: ['10.0.0.9/32'] })],
+    ['with iptables', alpha, report('beta', false, { drops: {} })],
+    ['nft is not installed', alpha, report('beta', false, { drops: { table: 'keepalived' } }, { hasNft: false })],
+    [
+      'runs with the nftables table fence, but the file has keepalived',
+      alpha,
+      report('beta', false, { drops: { table: 'fence' } }),
+    ],
     ['is in the file, but does not run', alpha, report('beta', false, {}, { dump: [] })],
     ['both alpha and beta have addresses', alpha, report('beta', true)],
     ['no node has the addresses', report('alpha', false), beta],
