@@ -20,7 +20,7 @@ import { type } from '../cli/fake.ts'
 import { installed } from '../madeUpHost/host.ts'
 import { instance, script, track } from './pair.ts'
 
-installed({ '/usr/bin/curl': 'exit 0' })
+installed({ '/usr/bin/curl': 'exit 0', '/usr/bin/killall': 'exit 0' })
 
 let folder = ''
 beforeEach(() => {
@@ -52,6 +52,31 @@ test('the example of the page is what the command does, and tandem check accepts
   writeFileSync(at('ha.d/authkeys'), `auth 1\n1 sha256 ${'5a'.repeat(32)}\n`, { mode: 0o600 })
   for (const node of ['alpha', 'beta'])
     expect(await type(['tandem', 'check', '--config-dir', at('ha.d'), '--node', node])).toMatchObject({ code: 0 })
+})
+
+const usual = (command: string, lines: string): string =>
+  `global_defs {\nrouter_id lb\n}\n${script(`interval 2\n${lines}`, command)}${instance(
+    `state BACKUP\nadvert_int 1\nauthentication {\nauth_type PASS\nauth_pass x\n}\n${track}`,
+  )}`
+
+test.each([
+  ['"/usr/bin/curl -fs http://127.0.0.1/"', '', []],
+  ['"/usr/bin/curl -fs http://127.0.0.1/"', 'weight -60', ['--ping', '10.0.0.254']],
+  ['/etc/keepalived/check.sh', 'fall 2', []],
+  ['/etc/keepalived/check.sh', 'weight -60', ['--ping', '10.0.0.254']],
+  ['"/usr/bin/killall -0 haproxy"', 'weight 60', []],
+])('a plain pair with the check %s %j gets at most 20 lines, first what to do', async (command, lines, options) => {
+  const { code, out } = await run(usual(command, lines), ...options)
+  expect(code).toBe(0)
+  expect(out.trimEnd().split('\n').length, out).toBeLessThanOrEqual(20)
+  expect(out).toMatch(/^To do before the change:\n.*UDP port 694/)
+  expect(out).toContain("keepalived's environment")
+})
+
+test('--verbose names each line', async () => {
+  const { out } = await run(usual('/usr/bin/curl', ''), '--verbose')
+  for (const place of [':2: router_id', ':11: advert_int', ':12: authentication', ':16: track_script'])
+    expect(out).toContain(`beta.conf${place}`)
 })
 
 test('a refusal writes nothing', async () => {

@@ -220,6 +220,13 @@ test('a hundred groups are imported', async () => {
   expect(textsOf(result).haResources.match(/healthy::chk\n/g)).toHaveLength(100)
 })
 
+test('a long list of places is wrapped, and loses none', async () => {
+  const each = (n: number) => instance('use_vmac', { name: `VI_${n}`, id: n + 1, address: `10.0.${n}.9` })
+  const report = renderFindings((await imported([...Array(100).keys()].map(each).join(''))).findings, 80)
+  expect(Math.max(...report.split('\n').map(line => line.length))).toBeLessThanOrEqual(80)
+  expect(report.match(/\d+/g)).toHaveLength(200)
+})
+
 test.each([
   'authentication {\nauth_type PASS\nauth_pass Geheim\n}',
   'authentication { auth_type PASS auth_pass Geheim }',

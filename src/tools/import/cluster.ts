@@ -28,12 +28,14 @@ export function writeHaCf(
   const units = all.map(({ unit }) => unit)
   const found = linksOf(units, given ? { ...findings, task: () => undefined, difference: () => undefined } : findings)
   for (const { advertMs, at } of units.flat().flatMap(({ instances }) => instances)) {
-    const times = `keepalived takes over after ${sayDuration(3 * advertMs.value)} to ${sayDuration(4 * advertMs.value)} of silence, Tandem after ${sayDuration(deadtimeMs)}`
+    const span = `${sayDuration(3 * advertMs.value)} to ${sayDuration(4 * advertMs.value)}`
+    const times = `keepalived takes over after ${span} of silence, Tandem after ${sayDuration(deadtimeMs)}`
     findings.difference(
       'times',
       advertMs.at ?? at,
       `${times}. A node that boots alone waits up to initdead for the other`,
       'tandem timing says later which times suit the servers',
+      `a take-over comes after ${sayDuration(deadtimeMs)} of silence; with keepalived after ${span}`,
     )
   }
   const interfaces = units.flat().flatMap(({ instances }) => instances.map(one => one.interface.at ?? one.at))
@@ -59,6 +61,8 @@ export function writeHaCf(
       'failback-wait',
       order.delayMs.at ?? order.returns.at,
       `${text}. keepalived waits ${order.delayMs.value ? sayDuration(order.delayMs.value) : 'only for its packets'}`,
+      undefined,
+      `a group returns when its home has been up and healthy for ${sayDuration(waitMs)}`,
     )
   }
   for (const { order } of autoFailback ? [] : returning)
@@ -79,11 +83,23 @@ function reportPing(at: readonly Place[], ping: string | undefined, links: Wishe
   if (ping === undefined) {
     const text =
       'without a ping node, a node that loses its cable takes the other for dead: it holds all addresses, and calls the script for MASTER. keepalived goes to FAULT there'
-    findings.difference('no-ping', at, text, 'add --ping ADDRESS, with a host that is always on, such as the router')
+    findings.difference(
+      'no-ping',
+      at,
+      text,
+      'add --ping ADDRESS, with a host that is always on, such as the router',
+      'add --ping ROUTER, or a node that loses its cable holds all addresses',
+    )
   } else if (links.length === 0) {
     const text =
       "a node that boots alone starts the other one's groups only if it knows an address of that node, and bcast names none"
-    findings.task('hosts', at, text, 'write both nodes into /etc/hosts on each; or write ucast lines in ha.cf')
+    findings.task(
+      'hosts',
+      at,
+      text,
+      'write both nodes into /etc/hosts on each; or write ucast lines in ha.cf',
+      'write both nodes into /etc/hosts, or one that boots alone may not take over',
+    )
   }
 }
 

@@ -7,9 +7,9 @@ The command reads the keepalived.conf of both nodes, with their includes, and wr
 haresources and agents.ini into a folder. It needs neither a network nor keepalived, runs no script,
 and changes nothing else. NODE is the name that "uname -n" prints on that node.
 
-Each line is carried over, or listed with its place. The list says where Tandem behaves differently,
-and what is wrong with the pair as it is. If a line is refused, nothing is written. Scripts and included
-files of /etc/keepalived are read from the folder of the keepalived.conf, or else from their own path.
+The report says first what to do, then what is wrong with the pair as it is, and where Tandem behaves
+differently. If a line is refused, nothing is written. Scripts and included files are looked for at
+their own path, and below the folder of the keepalived.conf; for a path in /etc/keepalived, there first.
 
   tandem import keepalived alpha=alpha/keepalived.conf beta=beta/keepalived.conf --to ha.d
 
@@ -26,8 +26,13 @@ export function addImport(program: Command, terminal: Terminal, finish: (code: n
     .requiredOption('--to <dir>', 'folder for the new files')
     .option('--ping <address>', 'a host that is always on, such as the router; a node that is cut off then gives way')
     .option('--force', 'replace files that the folder has already')
+    .option('--verbose', 'list each line that is not carried over as it is, with its place and the reason')
     .addHelpText('after', about)
-    .action(async (first: string, second: string, options: { to: string; ping?: string; force?: boolean }) =>
-      finish(await (await import('./importFiles.ts')).importFiles([first, second], options, terminal)),
+    .action(
+      async (
+        first: string,
+        second: string,
+        options: { to: string; ping?: string; force?: boolean; verbose?: boolean },
+      ) => finish(await (await import('./importFiles.ts')).importFiles([first, second], options, terminal)),
     )
 }

@@ -43,6 +43,7 @@ export function reportDefaultUser(at: Place, { isSecure, isOnNode, findings }: S
       at,
       text,
       `if it has, write script_user ${defaultUser} in global_defs, and import again`,
+      `commands run as root, also if the nodes have a user ${defaultUser}`,
     )
   }
 }

@@ -2,7 +2,7 @@
 import type { Finding, Level, Place } from './model.ts'
 
 type Places = Place | readonly (Place | undefined)[]
-type Report = (kind: string, at: Places, text: string, fix?: string) => void
+type Report = (kind: string, at: Places, text: string, fix?: string, brief?: string) => void
 
 export interface Findings extends Readonly<Record<Level, Report>> {
   isRefused(): boolean
@@ -28,7 +28,7 @@ export function newFindings(): Findings {
   let overflow: Place | undefined
   const report =
     (level: Level): Report =>
-    (kind, where, text, fix) => {
+    (kind, where, text, fix, brief) => {
       const places = [where].flat().filter(one => one !== undefined)
       const key = [level, kind, text, fix].join('\n')
       if (!found.has(key)) {
@@ -37,7 +37,7 @@ export function newFindings(): Findings {
           overflow ??= places[0]
           return
         }
-        found.set(key, { level, kind, text, fix, at: new Map() })
+        found.set(key, { level, kind, text, fix, brief, at: new Map() })
       }
       const { at } = found.get(key)!
       // Other findings name all their lines: a hundred correct instances have many.

@@ -15,13 +15,14 @@ interface Options {
   readonly to: string
   readonly ping?: string
   readonly force?: boolean
+  readonly verbose?: boolean
 }
 
 const names = ['ha.cf', 'haresources', 'agents.ini'] as const
 
 export async function importFiles(
   args: Pair<string>,
-  { to, ping, force }: Options,
+  { to, ping, force, verbose }: Options,
   terminal: Terminal,
 ): Promise<number> {
   const fail = failOn(terminal)
@@ -42,18 +43,18 @@ export async function importFiles(
   const { findings, texts, autoFailback } = await importKeepalived(inputs, { ping })
   const { width } = layoutOf(terminal, false)
   if (texts === undefined) {
-    terminal.err(renderFindings(findings, width))
+    terminal.err(renderFindings(findings, width, verbose))
     return fail(exit.failed, 'nothing was written; correct what is refused, and type the command again')
   }
-  terminal.out(renderFindings(findings, width))
+  terminal.out(renderFindings(findings, width, verbose))
   const problem = write(to, texts, force === true)
   if (problem !== undefined) return fail(exit.failed, `nothing was written: ${problem}`)
   const next = [
-    'Add an authkeys (man authkeys) before you run tandem check on them.',
-    'Do not start tandemd beside keepalived. To change the running pair over, type on one node: tandem migrate',
+    `Add an authkeys (man authkeys) for tandem check.${verbose ? '' : ' --verbose explains each line.'}`,
+    'Do not start tandemd beside keepalived. To change over, type: tandem migrate',
   ]
   const groups = texts.haResources.replace(/^(?=.)/gm, '  ')
-  terminal.out(`Wrote ${listed(names)} into ${to}, with auto_failback ${autoFailback ? 'on' : 'off'}:\n${groups}\n`)
+  terminal.out(`\nWrote ${listed(names)} into ${to}, with auto_failback ${autoFailback ? 'on' : 'off'}:\n${groups}`)
   terminal.out(`${next.flatMap(line => wrap(line, width)).join('\n')}\n`)
   return exit.done
 }

@@ -29,12 +29,24 @@ export function linksOf(units: readonly Unit[], findings: Findings): Links {
           [...addresses].sort().join(),
           both(addresses, (address, side) => ({ address, device: devices[side] })),
         )
-        findings.difference('port', at, 'the heartbeats go to UDP port 694', opens)
+        findings.difference(
+          'port',
+          at,
+          'the heartbeats go to UDP port 694',
+          opens,
+          'let the firewall of both nodes pass UDP port 694',
+        )
         continue
       }
       for (const device of devices) broadcasts.add(device)
       const text = 'the heartbeats are IPv4 broadcasts to UDP port 694, and only these two nodes take part'
-      findings.difference('port', at, text, `${opens}. Where broadcasts do not pass, write ucast lines in ha.cf`)
+      findings.difference(
+        'port',
+        at,
+        text,
+        `${opens}. Where broadcasts do not pass, write ucast lines in ha.cf`,
+        'let the network and both firewalls pass broadcasts to UDP port 694',
+      )
       if (devices[0] !== devices[1]) {
         const fix = `in place of the bcast lines in ha.cf, write "ucast ${devices[1]} ADDRESS" with the address of ${unit[0].node}, and "ucast ${devices[0]} ADDRESS" with that of ${unit[1].node}`
         findings.task(

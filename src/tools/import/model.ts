@@ -162,6 +162,8 @@ export interface Finding {
   readonly text: string
   /** What to write or do. */
   readonly fix?: string | undefined
+  /** For what nearly every pair is told: the one sentence of the short report, which names no place. */
+  readonly brief?: string | undefined
 }
 
 /** A line of haresources. */

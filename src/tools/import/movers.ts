@@ -72,7 +72,7 @@ export function moversOf(unit: Unit, home: 0 | 1, isEqual: boolean, findings: Fi
       [true, `its weight does not exceed the difference of the priorities, ${Math.abs(first - second)}`],
     ]
     const [, why] = reasons.find(([is]) => is)!
-    const text = `a failure of ${shown(entries[0]!.check.name)} alone never moves the address, because ${why}. So the check is not carried over`
+    const text = `a failure of ${shown(entries[0]!.check.name)} alone never moves the address, because ${why}. So the group does not get the check`
     const fix =
       'if it should move the address, see that it passes today, remove the weight in both files, and import again'
     const at = entries.map(({ weight }) => weight.at)
@@ -89,6 +89,8 @@ export function moversOf(unit: Unit, home: 0 | 1, isEqual: boolean, findings: Fi
           'all-sick',
           at,
           'if a check fails on both nodes, keepalived withdraws the address. Tandem keeps it where it is',
+          undefined,
+          'if both nodes are sick, keepalived withdraws the address; Tandem keeps it',
         )
       if (entries.some(({ weight }) => weight.value !== 0)) {
         const text =
@@ -97,6 +99,8 @@ export function moversOf(unit: Unit, home: 0 | 1, isEqual: boolean, findings: Fi
           'no-weights',
           at,
           `${text}. keepalived compares the priorities, also if both nodes fail, and moves nothing to a node with nopreempt`,
+          undefined,
+          'there are no weights. keepalived compares them also if both nodes fail, and moves nothing to a node with nopreempt',
         )
       }
       return { check: entries[0]!.check, isWeighted: !hasNoWeight(entries) }

@@ -30,7 +30,7 @@ export async function checkProgram(
     findings.fault('shell', at, text, withShell)
   }
   if (at.keyword === 'script' && /^(killall|pidof|pgrep|pkill)$/.test(posix.basename(program))) {
-    const fix = 'if the service has a URL, write check = http://127.0.0.1/... in agents.ini'
+    const fix = 'if it has a URL, write check = http://127.0.0.1/... in agents.ini'
     findings.fault('by-name', at, 'a check by the name of a process passes even if that is frozen', fix)
   }
   if (user !== undefined && (await reader.hasUser?.(user)) === false) {

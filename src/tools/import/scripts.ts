@@ -86,8 +86,16 @@ export function scriptReader(input: NodeInput, findings: Findings): (command: Co
       }
     }
     reportSigns(scripts, at, role, findings)
-    if (role === 'check' || role === 'notify')
-      await checkProgram(command, reader, known.get(program) !== undefined, findings)
+    if (role !== 'check' && role !== 'notify') return
+    if (at.keyword === 'script' || role === 'notify')
+      findings.difference(
+        'environment',
+        at,
+        "a command gets a fixed PATH and LC_ALL=C, and no variable of keepalived's environment",
+        'if it needs one, such as from /etc/default/keepalived, set that in the script',
+        "commands get no variable of keepalived's environment",
+      )
+    await checkProgram(command, reader, known.get(program) !== undefined, findings)
   }
 }
 

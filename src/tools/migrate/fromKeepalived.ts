@@ -291,7 +291,7 @@ async function proposeTandem(
   const remarks = imported.findings.filter(({ level, kind }) => level !== 'idle' && kind !== 'virtual-server')
   const text = [
     `keepalived runs on ${reports[0].name} and ${reports[1].name}, as its files say.\n\n`,
-    renderFindings(remarks, width),
+    `${renderFindings(remarks, width)}\n`,
     ...shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`),
     `\n${item('', aboutTimes, width)}\n`,
     forwardText(
