@@ -284,6 +284,8 @@ describe('what a script does', () => {
     'service keepalived stop',
     '/etc/init.d/keepalived stop',
     'killall -9 keepalived',
+    'control keepalived stop',
+    'initctl stop keepalived',
     'kill $(cat /run/keepalived.pid)',
     'kill -9 `pidof keepalived`',
     'ps ax | grep keepalived | cut -c1-6 | xargs kill',
@@ -310,6 +312,7 @@ describe('what a script does', () => {
     'logger -t keepalived stop of nginx',
     'logger -t keepalived restart of nginx',
     'pkill -u keepalived probe',
+    'logger keepalived stop is near',
     'test -x /etc/k/d.sh',
   ])('%j does not', async text => expect(found(await withScript(text), 'refusal')).toEqual([]))
 
@@ -332,9 +335,10 @@ describe('what a script does', () => {
     'ip netns exec blue /x/guard',
     "sh -c 'cd /x&&./guard;exit'",
     '/usr/bin/unheard-of /x/guard.sh',
+    'ksh /x/guard.ksh',
   ])('a script is read behind %j, or named as unread', async command => {
     const text = script('', `"${command}"`) + instance(track)
-    const files = { '/x/guard': 'pkill keepalived', '/x/guard.sh': 'pkill keepalived' }
+    const files = Object.fromEntries(['', '.sh', '.ksh'].map(end => [`/x/guard${end}`, 'pkill keepalived']))
     expect(found(await imported(text, undefined, { files }), 'refusal')).toContain('stops-keepalived a:2 script')
     expect(found(await imported(text), 'task')).toContain('unread a:2 script')
   })
@@ -353,6 +357,7 @@ describe('what a script does', () => {
     'pgrep -x webd || webd >/dev/null 2>&1 &',
     'pgrep -x webd || (webd &)',
     'webd & sleep 1; pgrep -x webd',
+    'webd >>log 2>&1 & echo $! >pid',
   ])('%j is refused, because the service would end with the check', async text => {
     expect(found(await withScript(text), 'refusal')).toContain('background a:2 script')
     expect(found(await withScript(text, 'weight 2'), 'task')).toContain('restarts a:2 script')
@@ -366,6 +371,7 @@ describe('what a script does', () => {
     'if ! pgrep webd; then\nwebd -d\nsleep 2\npgrep webd\nfi',
     '/opt/tomcat/bin/startup.sh',
     'probe &\nwait',
+    'webd & probe',
     '#!/usr/bin/python3\nsubprocess.Popen(["webd"])',
   ])('%j may leave a service behind, and gets a note', async text => {
     const result = await withScript(text)
@@ -377,6 +383,8 @@ describe('what a script does', () => {
 
   test.each([
     'pgrep webd || systemctl start webd',
+    'test $((flags & 4)) = 4 && sed "s/a/ & /" /x',
+    '. /lib/lsb/functions.sh',
     'pgrep webd || setsid nohup webd &',
     'curl "http://127.0.0.1/?a=1&b=2" &>/dev/null && probe 2>&1 |& tail',
     '#!/usr/bin/python3\nready = (flags &\n  4)',

@@ -10,8 +10,8 @@ const isNoProbe = String.raw`(?!${near}\s-(?:s ?|-signal[ =])?0\b)`
 
 /** Both `systemctl stop keepalived` and `service keepalived stop`. */
 const orders = (verbs: string): readonly string[] => [
-  String.raw`\b(?:systemctl|supervisorctl|docker|podman|monit|sv)\b${near}\s(?:${verbs})\s${near}${name}`,
-  String.raw`(?:(?:service|rc\.d|\$\{?\w+\}?)\s+|\.d/)${name}\s+(?:${verbs})\b`,
+  String.raw`\b(?:systemctl|initctl|supervisorctl|docker|podman|monit|sv)\b${near}\s(?:${verbs})\s${near}${name}`,
+  String.raw`${name}(?<!\b(?:echo|logger)\s${near})\s+(?:${verbs})\b`,
 ]
 const anyOf = (...forms: readonly string[]): RegExp => new RegExp(forms.join('|'))
 
@@ -34,7 +34,9 @@ export const signs = {
   mentionsKeepalived: anyOf(String.raw`(?<!\w/)${word}`),
   /** Only in a shell script. */
   leavesChild:
-    /^(?!.*\bsetsid\b|.*\bsleep \S+ ?(?:;|&&) ?kill\b).*(?:\bnohup\b.*(?<![&|<>])&(?![&>])|(?<![&|<>])&\s*(?:$|[)}]|(?:sleep|disown|fi|done|exit)\b))/,
+    /^(?!.*\bsetsid\b|.*\bsleep \S+ ?(?:;|&&) ?kill\b).*(?:\bnohup\b.*(?<![&|<>])&(?![&>])|(?<![&|<>])&\s*(?:$|[)}]|.{0,40}\$!|(?:sleep|disown|fi|done|exit)\b))/,
+  /** Likewise. */
+  hasAmpersand: /(?<![&|<>])&\s(?<!(?:\(\(|\b(?:sed|awk|setsid|kill)\b)[^;|]{0,200})/,
   mayLeaveChild: anyOf(
     String.raw`\b(?:service|init\.d/\S{1,60}|\w+ctl(?<!systemctl|supervisorctl)|\S{1,60}\.sh)\s(?:[^;&|]{0,80}\s)?(?:re)?start\b`,
     String.raw`\b(?:re)?start[\w-]{0,40}\.sh\b|\b(?:nohup|Popen|fork|spawn\w*)\b(?<!setsid.{0,40})`,
@@ -85,18 +87,17 @@ export interface Call {
   readonly isSure: boolean
 }
 
-const runsOthers = new RegExp(
-  `^(?:${String.raw`(ba|da|k|z|a)?sh python[\d.]* perl ruby php node lua busybox env sudo doas su runuser sg setpriv setsid nohup timeout
-  time nice ionice chrt taskset prlimit stdbuf flock chroot unshare nsenter systemd-run systemd-cat xargs netns vrf`.replace(
-    /\s+/g,
-    '|',
-  )})$`,
+const runsOthers = anyOf(
+  String.raw`^((ba|da|k|z|a)?sh|python[\d.]*|perl|ruby|php|node|lua|busybox)$`,
+  '^(env|sudo|doas|su|runuser|sg|setpriv|setsid|nohup|timeout|time|nice|ionice|chrt|taskset|prlimit|stdbuf)$',
+  '^(flock|chroot|unshare|nsenter|systemd-run|systemd-cat|xargs|netns|vrf)$',
 )
 const onlyLooks =
   /^(?:test|\[\[?|[ef]?grep|pgrep|pkill|pidof|killall|fuser|ls|stat|cat|curl|wget|touch|rm|echo|logger)$/
 const leadsCommand = /^(?:if|then|elif|else|while|until|do|exec|source|[.!{]|\w+=.*)$/
 const scriptEnding = /\.(?:sh|bash|py|pl|rb|php)$/
-const isData = (path: string): boolean => /^\/(?:dev|proc|sys|run|var\/(?:run|lock|log))\/|\.\w+$|\/$/.test(path)
+const data =
+  /^\/(?:dev|proc|sys|run|var\/(?:run|lock|log))\/|(?:\/|\.(?:lock|pid|sock|log|co?nf|cfg|ini|json|ya?ml|xml|txt|pem|crt|key))$/
 
 /** The files that these lines may run. A folder in a variable is taken for that of the script. */
 export function callsIn(lines: readonly string[]): readonly Call[] {
@@ -118,7 +119,7 @@ export function callsIn(lines: readonly string[]): readonly Call[] {
       if (written === 'cd' || (onlyLooks.test(program) && (at === first || isRun))) break
       const isScript = scriptEnding.test(path)
       const isPath = /^\.{0,2}\/[\w/.+@-]{1,200}$/.test(path) || (isRun && isScript && /^[\w/.-]+$/.test(path))
-      if (isPath && (isScript || at === first || !isData(path)))
+      if (isPath && (isScript || at === first || !data.test(path)))
         calls.push({ path: path.startsWith('/') ? path : folder + path, isSure: isScript || at === first || isRun })
       isRun ||= runsOthers.test(program)
     }

@@ -26,6 +26,10 @@ const mostForOneCommand = 50
 /** The folders of the PATH in which an administrator keeps scripts. */
 const localFolders = ['/usr/local/sbin/', '/usr/local/bin/']
 
+/** The scripts of packages name much that they do not do here. */
+const isOfPackage = (file: string): boolean =>
+  isOfSystem(file) || /^\/(lib\/lsb\/|etc\/(profile|bashrc|(rc\.d\/)?init\.d\/))/.test(file)
+
 /** Returns a function that looks at one command of this node. */
 export function scriptReader(input: NodeInput, findings: Findings): (command: Command, role: Role) => Promise<void> {
   const { reader } = input
@@ -65,12 +69,7 @@ export function scriptReader(input: NodeInput, findings: Findings): (command: Co
     const seen = new Set<string>()
     for (const { path, isSure, by } of calls) {
       const file = posix.resolve(posix.dirname(by ?? '/'), path)
-      // The scripts of packages name much that they do not do here.
-      if (
-        seen.has(`${file} ${isSure}`) ||
-        (by !== undefined && (isOfSystem(file) || file.startsWith('/etc/init.d/')) && !/\.\w+$/.test(file))
-      )
-        continue
+      if (seen.has(`${file} ${isSure}`) || (by !== undefined && isOfPackage(file))) continue
       const script = seen.size < mostForOneCommand ? await find(file) : undefined
       seen.add(`${file} ${isSure}`)
       if (script && (isSure || script.interpreter) && scripts.every(one => one.file !== file)) {
@@ -102,13 +101,16 @@ export function scriptReader(input: NodeInput, findings: Findings): (command: Co
 /** 0 if there is none. */
 const lineWith = (sign: RegExp, { lines }: Script): number => lines.findIndex(one => sign.test(one)) + 1
 
-const backgroundIn = (script: Script): number =>
+const inShell = (sign: RegExp, script: Script): number =>
   /python|perl|ruby|php|node|lua|\.(py|pl|rb)$/.test(script.interpreter ?? script.file ?? '')
     ? 0
-    : lineWith(signs.leavesChild, script)
+    : lineWith(sign, script)
 
 const startIn = (script: Script): number =>
-  backgroundIn(script) || lineWith(signs.mayLeaveChild, script) || waitForStartIn(script.lines)
+  inShell(signs.leavesChild, script) ||
+  inShell(signs.hasAmpersand, script) ||
+  lineWith(signs.mayLeaveChild, script) ||
+  waitForStartIn(script.lines)
 
 function reportSigns(scripts: readonly Script[], at: Place, role: Role, findings: Findings): void {
   /** Reports the first line with the sign, and returns whether there is one. */
@@ -178,7 +180,8 @@ function reportSigns(scripts: readonly Script[], at: Place, role: Role, findings
   if (role === 'check' && !scripts[0]!.lines.some(line => /\bsetsid\b/.test(line))) {
     const ends = 'Tandem ends that with the check, which may then pass while the service is dead'
     const fix = `${restart}, and only check here; or write script "/usr/bin/setsid -w PROGRAM"`
-    const surely = (script: Script): number => (lineWith(/\bwait\b/, script) > 0 ? 0 : backgroundIn(script))
+    const surely = (script: Script): number =>
+      lineWith(/\bwait\b/, script) > 0 ? 0 : inShell(signs.leavesChild, script)
     if (!report(surely, 'refusal', 'background', `starts a program in the background. ${ends}`, fix))
       report(startIn, 'task', 'restarts', `seems to start a service. Unless it is a daemon, ${ends}`, fix)
   }
