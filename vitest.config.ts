@@ -8,6 +8,9 @@ const quick = ['agent-test', 'recipes', 'lab-*', 'node-{life,links,log,recovery,
 /** Its builds keep a processor busy, so it runs apart from the other long tests. */
 const npm = 'test/integration/npm-install.test.ts'
 
+/** It starts keepalived hundreds of times, so it runs apart from the referee that waits in real time. */
+const reader = 'test/integration/referee-reader.test.ts'
+
 /** It builds a Debian system, so it runs apart from the tests that count lost probes. */
 const login = 'test/changes/login.test.ts'
 
@@ -68,11 +71,12 @@ const projects = [
   {
     name: 'long',
     include: ['test/integration/**/*.test.ts'],
-    exclude: [...quick, npm],
+    exclude: [...quick, npm, reader],
     ...realTime,
     maxWorkers: 6,
   },
   { name: 'long-npm', include: [npm], ...realTime, env: {} },
+  { name: 'long-reader', include: [reader], ...realTime },
   { name: 'monitoring', include: ['test/monitoring/*.test.ts'], exclude: timed, ...realTime },
   { name: 'monitoring-timed', include: timed, ...realTime },
   { name: 'changes', include: ['test/changes/*.test.ts'], exclude: [login, pacemaker], ...realTime },

@@ -113,7 +113,7 @@ export const suites = {
   referee: {
     about: 'keepalived and the import read the same files; it and the imported Tandem get the same faults',
     needs: 'root',
-    projects: ['long'],
+    projects: ['long', 'long-reader'],
     files: ['referee'],
     options: form,
   },

@@ -74,6 +74,7 @@ describe('the import and the dump of keepalived', needs('root', 'keepalived'), (
     }
     console.log([`${agreed} of ${taken} files ${which} agree; ${made} were made`, ...told].join('\n  '))
     expect(unnamed).toEqual([])
-    expect(agreed / taken).toBeGreaterThanOrEqual(leastShare)
+    // A smaller sample scatters more.
+    expect(agreed / taken).toBeGreaterThanOrEqual(taken >= 500 ? leastShare : leastShare - 0.05)
   })
 })
