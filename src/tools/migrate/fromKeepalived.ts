@@ -21,6 +21,7 @@ import { type Ask, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf 
 import { toKeepalived, toTandem } from './keepalivedOrder.ts'
 import {
   blockingIn,
+  blockingTheWayBack,
   type KeepalivedPlan,
   obstaclesOf,
   planToKeepalived,
@@ -231,7 +232,7 @@ async function propose(context: Context): Promise<Proposal | ExitCode> {
   const machines = [members[0].machine, members[1].machine] as const
   const links = linksOf(machines, await importKeepalived(inputs))
   const imported = await importKeepalived(inputs, links.length > 0 ? { links } : {})
-  const blocking = blockingIn(imported).filter(({ level }) => !flags.back || level === 'refusal')
+  const blocking = (flags.back ? blockingTheWayBack : blockingIn)(imported)
   if (blocking.length > 0) {
     terminal.err(renderFindings(blocking, width))
     return refuse(

@@ -83,6 +83,12 @@ export const blockingIn = (imported: Imported): readonly Finding[] =>
       (kind === 'names-keepalived' && at.some(({ keyword }) => keyword === 'script') && !hasBalancer(imported)),
   )
 
+/** What a script does is no reason to stay with Tandem. */
+export const blockingTheWayBack = ({ findings }: Imported): readonly Finding[] =>
+  findings.filter(
+    ({ level, kind }) => level === 'refusal' && !/^(background|stops-keepalived|starts-keepalived)$/.test(kind),
+  )
+
 const hasBalancer = ({ nodes }: Imported): boolean => nodes.some(({ virtualServers }) => virtualServers.length > 0)
 
 const formsOn = (group: ImportedGroup, side: Side): readonly Form[] =>

@@ -14,6 +14,7 @@ import { loginsFor } from '../../../src/tools/migrate/keepalivedNetwork.ts'
 import type { KeepalivedReport, Trial } from '../../../src/tools/migrate/keepalivedNode.ts'
 import {
   blockingIn,
+  blockingTheWayBack,
   planToKeepalived,
   planToTandem,
   refusalsOf,
@@ -241,6 +242,14 @@ describe('the way back', () => {
     ['fails on alpha', under(alpha, { sickOn: ['alpha'] }), under(beta)],
     ['tandem move VI_1 --to alpha', under(away[0]), under(away[1])],
   ])('refuses: %s', async (text, a, b) => expect(planToKeepalived(await imported(), [a, b])).toEqual(refused(text)))
+
+  test('is open with a check that works only under keepalived, but not with a line that cannot be read', async () => {
+    const text = (priority: number) => conf(priority).replace('/bin/well', `"/bin/sh -c 'webd &'"`)
+    const found = await importKeepalived([input('alpha', text(150)), input('beta', text(100))])
+    expect([blockingIn(found).length, blockingTheWayBack(found)]).toEqual([1, []])
+    expect(planToKeepalived(found, [under(alpha), under(beta)])).toHaveProperty('order')
+    expect(blockingTheWayBack(await imported('use_vmac'))).toHaveLength(1)
+  })
 
   test('an address may be written in another way, and one that nobody has goes to its home', async () => {
     const pair = [under(away[0], { line: ['IPaddr2::10.0.0.9'] }), under(beta)] as const
