@@ -57,9 +57,11 @@ export function choosePace(answers: Known, whyNoLease: Problem): Choice {
 async function tryLease({ remote }: Machine): Promise<Problem> {
   const { args, input } = exactLeaseTrial()
   const result = await remote.run(['nft', ...args], { input })
-  return result.code === 0
-    ? undefined
-    : `nftables does not work on ${remote.name} (${errorIn(result.stderr) ?? failureOf(result).split('\n')[0]})`
+  if (result.code !== 0)
+    return `nftables does not work on ${remote.name} (${errorIn(result.stderr) ?? failureOf(result).split('\n')[0]})`
+  // The renewals are frames on lo.
+  const { stdout } = await remote.run(['ip', '-o', 'link', 'show', 'lo'])
+  return stdout.includes('NOARP') ? `lo has the flag NOARP on ${remote.name}` : undefined
 }
 
 /**
