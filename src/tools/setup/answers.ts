@@ -58,7 +58,10 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
   if (misplaced !== undefined) return misplaced
   const ask = asker(terminal, flags.yes === true)
   const hasDisk = wantsDisk(flags)
-  const installed = await Promise.all(pair.map(findInstalled))
+  const lists = await Promise.all(pair.map(findInstalled))
+  const unlisted = lists.find(one => typeof one === 'string')
+  if (unlisted !== undefined) return unlisted
+  const installed = lists.filter(one => typeof one !== 'string')
   const address = await ask<ServiceAddress>({
     about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
     text: 'Service address',
