@@ -5,7 +5,7 @@ import { ownNameOf, packageOfService } from '../../common/packages.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { closestWord } from '../../config/problem.ts'
-import { failureOf, notFinished } from '../../remote/remote.ts'
+import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { patient, type Step, script, undoneBy } from './steps.ts'
@@ -19,11 +19,12 @@ export interface Installed {
 
 /** Returns the problem if the list does not come. On a busy host it can take minutes. */
 export async function findInstalled({ remote, name }: Machine): Promise<Installed | string> {
-  const listing = `systemctl list-unit-files --type=service --no-legend; ls ${usualFolders.configDir}/resource.d`
+  // A busy systemd may not answer in time. The second way reads the folders itself, but lacks generated units.
+  const listing = `list() { systemctl "$@" list-unit-files --type=service --no-legend; }
+list || [ ! -d /run/systemd/system ] || list --root=/ || exit; ls ${usualFolders.configDir}/resource.d; :`
   const result = await remote.run(['sh', '-c', listing], patient)
-  const { code, stdout } = result
-  if (code === notFinished.timedOut || code === notFinished.lost)
-    return `cannot list the services of ${name}: ${failureOf(result)}`
+  if (result.code !== 0) return `cannot list the services of ${name}: ${failureOf(result)}`
+  const { stdout } = result
   const units = [...stdout.matchAll(/^(\S+)\.service +(\S+)/gm)]
   return {
     units: new Map(units.map(([, name = '', state = '']) => [name, state])),

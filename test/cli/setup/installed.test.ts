@@ -3,8 +3,11 @@ import { notFinished } from '../../../src/remote/remote.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
 import { findInstalled } from '../../../src/tools/setup/services.ts'
 
-test.each(Object.entries(notFinished))('a list of services that ends as %s is not an empty one', async (_, code) => {
-  const run = async () => ({ code, stdout: '', stderr: '' })
-  const found = await findInstalled({ name: 'beta', remote: { run } } as unknown as Machine)
-  expect(found).toMatch(/^cannot list the services of beta/)
-})
+test.each(Object.entries({ ...notFinished, failed: 1 }))(
+  'a list of services that ends as %s is not an empty one',
+  async (_, code) => {
+    const run = async () => ({ code, stdout: '', stderr: '' })
+    const found = await findInstalled({ name: 'beta', remote: { run } } as unknown as Machine)
+    expect(found).toMatch(/^cannot list the services of beta/)
+  },
+)
