@@ -2,7 +2,7 @@
  * Checks whether a node that sends no heartbeats is alive: runs all probes (ARP, ping, TCP) at once, and combines their results.
  * The code calls such a probe a question.
  */
-import { type Interface, interfaceNamed, isMine } from '../../common/hostNetwork.ts'
+import { type Interface, interfaceNamed, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
 import { hostUnchecked, listenMs, longestRoundMs } from '../../core/silence.ts'
 import { atDeadline, type Clock, ownTime } from '../../system/clock.ts'
 import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
@@ -22,6 +22,7 @@ export interface QuestionTools {
 /** A round fails this long before the core would discard its result. */
 const reserveMs = 200
 const requests = 3
+const noRoute = 'Network is unreachable'
 
 const nameOf = (question: Asked): string =>
   question.how === 'arp' ? `ARP for ${question.address} on ${question.device}` : `ping ${question.address}`
@@ -64,12 +65,19 @@ export function startQuestion(
 
   function over(why: string | undefined): void {
     if (why === undefined) return then(silence)
-    then({ is: 'unable', why: `${name}: ${why}`, ...(why === 'Network is unreachable' && { noRoute: true }) })
+    then({ is: 'unable', why: `${name}: ${why}`, ...(why === noRoute && { noRoute: true }) })
   }
 
   const pace = { count: requests, everyMs: listenMs(limitMs) / requests }
-  const cancel = prober.repeat(probeOf(question), pace, { answered, over })
-  return cancel
+  /** An interface without a link-local address of its own has no route to one. Neighbour discovery needs none. */
+  function unsent(why: string): void {
+    const { address, device } = question
+    if (why !== noRoute || !isLinkLocal(address) || device === undefined) return
+    cancel()
+    cancel = prober.repeat({ how: 'link', address, device }, pace, { answered, over })
+  }
+  let cancel = prober.repeat(probeOf(question), pace, { answered, unsent, over })
+  return () => cancel()
 }
 
 export interface RoundOptions {
