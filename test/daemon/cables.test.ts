@@ -32,6 +32,7 @@ test.each([
   ['one cable with the ping node on it', ['eth0'], '10.0.0.254', [inside, 'nginx'], {}],
   ['the same with fencing', ['eth0'], '10.0.0.254', [inside, 'nginx'], fenced],
   ['a router with only addresses', ['eth0'], '192.0.2.254', [inside, outside], {}],
+  ['an address on lo', ['eth0'], '10.0.0.254', [inside, '192.0.2.10/32/lo', 'nginx'], {}],
   ['heartbeats on both sides', ['eth0', 'eth1'], '192.0.2.254', [inside, outside, 'nginx'], {}],
   ['a cable for the heartbeats alone', ['eth1'], '10.0.0.254', [inside, 'nginx'], {}],
 ])('no cable is named: %s', (_, links, ping, line, more) => {

@@ -75,15 +75,23 @@ interface Target {
   readonly owner: NodeId
   misses: Misses
   /** What has come back since the last question; undefined: no question is open. */
-  returns: (Returns & { readonly isPinged: boolean; readonly others: readonly string[] }) | undefined
+  returns: Came | undefined
   isCounted: boolean
   /** Whether an address of the owner itself was known, when one was last needed. */
   hasHost?: boolean
   /** From the last question: whether a ping could be sent, and the hosts that have answered and may not be the owner. */
   isPinged: boolean
   others: readonly string[]
+  /** The hardware address of the last answer that counted. It may turn out to be a router's. */
+  answeredBy?: string
   isSilent: boolean
   hangUp(): void
+}
+
+interface Came extends Returns {
+  readonly isPinged: boolean
+  readonly isByRouter: boolean
+  readonly others: readonly string[]
 }
 
 /** So many addresses get pings, and so many unclear ones are asked at once. */
@@ -189,18 +197,27 @@ export function askAddresses(options: AskOptions): AddressClient {
 
   function ask(target: Target, isUrgent: boolean, network: HostNetwork): void {
     const { key, address, device, from, owner } = target
-    const returns = { link: false, packet: false, host: false, isPinged: false, others: [] as string[] }
+    const returns = {
+      link: false,
+      packet: false,
+      host: false,
+      isPinged: false,
+      isByRouter: false,
+      others: [] as string[],
+    }
     target.returns = returns
     const unsent = (): void => {
       if (target.returns === returns) target.returns = undefined
     }
     const answered = ({ hardware, isByOther }: Reply): void => {
+      returns.isByRouter ||= options.routers().includes(hardware)
       if (isByOther || options.routers().includes(hardware)) return
       const known = options.hardwareOf(owner, device)
       if (!returns.others.includes(hardware) && !known?.includes(hardware)) returns.others.push(hardware)
       const isOwner = address.includes(':') || (known?.includes(hardware) ?? true)
-      if (isOwner) returns.link = true
-      else options.onNewHardware(owner, device, hardware)
+      if (!isOwner) return options.onNewHardware(owner, device, hardware)
+      returns.link = true
+      target.answeredBy = hardware
     }
     prober.once({ how: 'link', address, device, from }, { answered, unsent })
     if (pinged.size < mostAtOnce) pinged.add(key)
@@ -241,7 +258,7 @@ export function askAddresses(options: AskOptions): AddressClient {
 
   /** Returns false if the address answers as it did before. */
   function count(target: Target): boolean {
-    const { key, owner, returns, misses } = target
+    const { key, owner, returns, misses, answeredBy } = target
     target.hangUp()
     target.returns = undefined
     if (returns === undefined) return misses !== noMisses
@@ -250,7 +267,10 @@ export function askAddresses(options: AskOptions): AddressClient {
     const isFirst = !target.isCounted
     Object.assign(target, { isCounted: true, isPinged: returns.isPinged, others: returns.others })
     const host = returns.host && returns.isPinged
-    target.misses = returns.link && returns.packet ? noMisses : counted(misses, { ...returns, host })
+    // Between isolated ports only the router answers on the link, and passes the packets on.
+    const isRouted = returns.isByRouter && (answeredBy === undefined || options.routers().includes(answeredBy))
+    const link = returns.link || (isRouted && (returns.packet || !memory.pingsOn.includes(owner)))
+    target.misses = link && returns.packet ? noMisses : counted(misses, { link, packet: returns.packet, host })
     return isFirst || misses !== noMisses || target.misses !== noMisses || memory !== memoryOf(key)
   }
 

@@ -24,7 +24,9 @@ export function cableProblems(
   if (nodes.length !== 2 || cable === undefined || second !== undefined || (!isFenced && splitPolicy !== 'ask'))
     return []
   const devicesOf = (group: Group): readonly string[] =>
-    serviceAddresses(group).flatMap(({ device, address }) => device ?? deviceOf(address) ?? [])
+    serviceAddresses(group)
+      .flatMap(({ device, address }) => device ?? deviceOf(address) ?? [])
+      .filter(device => device !== 'lo')
   const pinged = pings.flatMap(({ addresses }) => addresses).map(address => address.split('%')[1] ?? deviceOf(address))
   const isOther = (device: string | undefined): device is string => device !== undefined && device !== cable
   const isCutOff = pinged.length > 0 && pinged.every(device => device === cable)

@@ -15,7 +15,7 @@ const answersTo = (text: string): string[] =>
 /** beta runs db, whose address has answered for some rounds. */
 async function asking() {
   const [core, clock] = [wellCore(), fakeClock()]
-  const world = { answers: true, own: '10.0.0.1' }
+  const world = { answers: true, own: '10.0.0.1', routers: [] }
   const perl = fakeChildren((text, events) => (world.answers ? answersTo(text) : ['hello']).forEach(events.line))
   const update = networkUpdater(() => ({
     eth0: [
@@ -33,7 +33,7 @@ async function asking() {
     network: () => update(noNetwork),
     addressesOf: () => [],
     hardwareOf: () => undefined,
-    routers: () => [],
+    routers: () => world.routers,
     onNewHardware() {},
     lasting: { read: () => undefined, write: async () => {} },
     notes: { read: () => undefined, write: async () => {} },
@@ -59,6 +59,16 @@ test('the core learns of the first answer, of a silence, and of its end', async 
   world.answers = true
   await clock.advance(600)
   expect(told()).toEqual({ answered: true })
+})
+
+test('an address is not silent because the host that answers ARP for it turns out to be a router', async () => {
+  const { clock, world, told } = await asking()
+  world.routers = ['02:00:00:00:00:02']
+  await clock.advance(8_000)
+  expect(told()).toEqual({ answered: true })
+  world.answers = false
+  await clock.advance(8_000)
+  expect(told()?.silentIn).toBeDefined()
 })
 
 test('an address is not silent because each round begins before the last answers are read', async () => {
