@@ -7,6 +7,7 @@ import {
   type Cable,
   type Group,
   hasPoorPing,
+  isIpv6,
   isOrdinary,
   type Network,
   type NodeName,
@@ -308,13 +309,30 @@ async function change(network: Network, site: Site): Promise<Staged> {
     await takeAll(network, site, active)
     return change(network, site)
   }
+  const beganMs = nowMs()
   for (const node of nodes) await site.change(node)
+  // Without a ping node, a pair splits if its only link is away for a `deadtime`, as `status` has said.
+  const isSplit =
+    !network.hasPing &&
+    network.links.every(({ over }) => over === 'lan') &&
+    nowMs() - beganMs > 0.8 * nodes.length * deadtimeMs(network)
   await sleep(1000 * detectionS(Math.min(2, deadtimeS(network))))
+  // Between isolated ports no node reaches an IPv6 address of the other. The warning is true, and is acknowledged as it advises.
+  const hasIpv6 = ({ addresses }: Group): boolean => addresses.some(({ address }) => isIpv6(address))
+  for (const { name } of network.router === 'isolating' ? network.groups.filter(hasIpv6) : [])
+    for (const node of nodeNames)
+      await ask(site.hosts[node], { verb: 'order', order: { verb: 'clear', group: name }, wait: false, timeoutMs: 0 })
   const said = await forecast(network, site)
   const epochs = (all: readonly Status[], at: number): string =>
     JSON.stringify(all.map(({ groups }) => groups[at]!.epoch))
   const moved = network.groups.filter((_, at) => epochs(before, at) !== epochs(said, at)).map(({ name }) => name)
-  return { scene: { kind: 'change', said, moved, down: (await outcome(network, site, 0)).down } }
+  // A ping node that answers too seldom is named, with or without a change.
+  const needless = said.map(one => ({
+    ...one,
+    problems: one.problems.filter(({ text }) => !(hasPoorPing(network) && text.includes('the ping node'))),
+  }))
+  const { down } = await outcome(network, site, 0)
+  return { scene: { kind: 'change', said: needless, moved: isSplit ? [] : moved, down } }
 }
 
 /** Looks at the groups where they start, and again after each node was told to take them all. */
