@@ -322,6 +322,7 @@ async function change(network: Network, site: Site): Promise<Staged> {
   for (const { name } of network.router === 'isolating' ? network.groups.filter(hasIpv6) : [])
     for (const node of nodeNames)
       await ask(site.hosts[node], { verb: 'order', order: { verb: 'clear', group: name }, wait: false, timeoutMs: 0 })
+  if (network.router === 'isolating') await sleep(deadtimeMs(network)) // the other node learns of it by a heartbeat
   const said = await forecast(network, site)
   const epochs = (all: readonly Status[], at: number): string =>
     JSON.stringify(all.map(({ groups }) => groups[at]!.epoch))

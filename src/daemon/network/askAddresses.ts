@@ -380,7 +380,10 @@ export function askAddresses(options: AskOptions): AddressClient {
           .catch((error: Error) => {
             options.say(`the warning about an address will come again after a restart: ${error.message}`)
           })
-      placedIn = undefined // the next round tells the core
+      // The core is still busy with the order.
+      clock.after(0, () => {
+        for (const group of meant.filter(({ name }) => targets.has(name))) tell(options.state(), group)
+      })
       for (const one of names.flatMap(name => targets.get(name) ?? [])) {
         if (one.isSilent) remember(one.key, { link: one.misses.link > 0 ? 'filtered' : 'yes', pingsOn: [] })
         one.isSilent = false

@@ -61,6 +61,15 @@ test('the core learns of the first answer, of a silence, and of its end', async 
   expect(told()).toEqual({ answered: true })
 })
 
+test('the core learns at once that an operator has excused a silence', async () => {
+  const { clock, world, client, told } = await asking()
+  world.answers = false
+  await clock.advance(8_000)
+  client.excuse([db])
+  await clock.advance(0)
+  expect(told()?.silentIn).toBeUndefined()
+})
+
 test('an address is not silent because the host that answers ARP for it turns out to be a router', async () => {
   const { clock, world, told } = await asking()
   world.routers = ['02:00:00:00:00:02']
