@@ -72,6 +72,8 @@ interface Target {
   readonly address: string
   readonly device: string
   readonly from: string | undefined
+  /** Its clients are in a subnet in which this host has no address. The router may know nothing of it. */
+  readonly isForeign: boolean
   readonly owner: NodeId
   misses: Misses
   /** What has come back since the last question; undefined: no question is open. */
@@ -169,7 +171,11 @@ export function askAddresses(options: AskOptions): AddressClient {
       const { device } = at
       const key = `${address} ${device}`
       const from = wanted.family === 4 ? sourceAddress(device, interfaces, isService) : undefined
-      const known = before.find(one => one.key === key && one.owner === owner && one.from === from)
+      const hasSubnet = wanted.family === 4 && (wanted.prefix ?? 32) < 32
+      const isForeign = hasSubnet && !wayTo(address, { network: network(), isService }).isDirect
+      const known = before.find(
+        one => one.key === key && one.owner === owner && one.from === from && one.isForeign === isForeign,
+      )
       return (
         known ?? {
           group: group.name,
@@ -177,6 +183,7 @@ export function askAddresses(options: AskOptions): AddressClient {
           address,
           device,
           from,
+          isForeign,
           owner,
           misses: noMisses,
           returns: undefined,
@@ -231,6 +238,7 @@ export function askAddresses(options: AskOptions): AddressClient {
       returns.isPinged = false
     }
     prober.once({ how: 'echo', address: to }, { answered: onPacket, unsent: noRoute })
+    if (target.isForeign) prober.once({ how: 'echo', address, device, to: 'neighbour' }, { answered: onPacket })
     if (target.misses.packet === 0 || !(isUrgent || hasNeverAnswered(caseOf(options.state(), target)))) return
     target.hangUp = options.tryConnect(to, onPacket, discardPort)
     const host = hostAddress(target, network)

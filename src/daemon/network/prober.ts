@@ -11,6 +11,8 @@ export interface EchoProbe {
   /** By default the routing table chooses the interface. */
   readonly device?: string | undefined
   readonly hops?: number | undefined
+  /** For IPv4 with a device: the request goes straight to the address, whatever the routing table says. */
+  readonly to?: 'neighbour'
 }
 
 /** ARP for IPv4, neighbour discovery for IPv6. */
@@ -207,7 +209,7 @@ export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild
       if (clock.nowMs() < failure.restartAtMs) return listener.unsent?.(failure.why)
       const words = wordsOf(probe)
       const key = keys.get(words) ?? ++lastKey
-      const line = `${key} 1 0 ${words} ${(probe.how === 'link' && probe.to) || ''}\n`
+      const line = `${key} 1 0 ${words} ${probe.to ?? ''}\n`
       keys.set(words, key)
       singles.set(key, { line, listener })
       writeSoon(line)
