@@ -21,7 +21,7 @@ export interface Installed {
 export async function findInstalled({ remote, name }: Machine): Promise<Installed | string> {
   // A busy systemd may not answer in time. The second way reads the folders itself, but lacks generated units.
   const listing = `list() { systemctl "$@" list-unit-files --type=service --no-legend; }
-list || [ ! -d /run/systemd/system ] || list --root=/ || exit; ls ${usualFolders.configDir}/resource.d; :`
+list || [ ! -d /run/systemd/system ] || list --root=/; ls ${usualFolders.configDir}/resource.d; :`
   const result = await remote.run(['sh', '-c', listing], patient)
   if (result.code !== 0) return `cannot list the services of ${name}: ${failureOf(result)}`
   const { stdout } = result
