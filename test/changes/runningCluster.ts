@@ -67,7 +67,8 @@ case $* in
   : >${host.dir}/enabled
   PATH=/run/own:$PATH # has the Node.js of the test
   runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
-    sh -c 'echo $$ >/run/tandemd.pid; exec ${launcher(lab, 'tandemd')}' </dev/null >>${host.dir}/tandemd.log 2>&1 ;;
+    sh -c 'echo $$ >/run/tandemd.pid; exec ${launcher(lab, 'tandemd')}' </dev/null >>${host.dir}/tandemd.log 2>&1
+  until [ -s /run/tandemd.pid ]; do sleep 0.05; done ;;
 'disable --now tandemd')
   rm -f ${host.dir}/enabled
   if runs; then kill "$(cat /run/tandemd.pid)"; fi
