@@ -17,7 +17,9 @@ const group = '10.77.0.100/24/eth0'
 const ofHeartbeat = /^heartbeat:|ipfail/
 const ofTandem = /tandemd|tandem-beat/
 const bootLink = async (node: TestNode) => (await shell(node, 'cd /etc/rc2.d; ls *heartbeat'))[0]
-const breakTandemd = (node: TestNode) => put(node, '/usr/local/sbin/tandemd', '#!/bin/sh\nexit 1\n', '755')
+const breakTandemd = (node: TestNode, first = ':') =>
+  put(node, '/usr/local/sbin/tandemd', `#!/bin/sh\n${first}\nexit 1\n`, '755')
+const hasLease = async (node: TestNode) => (await shell(node, 'nft list ruleset')).includes('10.77.0.100')
 /** The process of sshd that serves the connection of this script. */
 const session = '$(pgrep -f "^sshd: root")'
 
@@ -40,7 +42,8 @@ async function expectAdopted(pair: Pair, layout: Layout, expect: ExpectStatic): 
 
 async function expectBack({ alpha, beta }: Pair, layout: Layout, expect: ExpectStatic): Promise<void> {
   await Promise.all([untilStable([alpha, beta], layout), sleep(lateEffectsMs)]) // Heartbeat has no clock to ask
-  for (const node of [alpha, beta]) expect([runs(node, ofTandem), await bootLink(node)]).toEqual([false, 'S'])
+  for (const node of [alpha, beta])
+    expect([runs(node, ofTandem), await hasLease(node), await bootLink(node)]).toEqual([false, false, 'S'])
 }
 
 vi.setConfig({ maxConcurrency: 3 })
@@ -65,9 +68,13 @@ describe('tandem migrate', { ...needed, timeout: 600_000 }, () => {
   for (const layout of isLong ? (['legacy', 'home'] as const) : (['legacy'] as const))
     test.concurrent(`starts Heartbeat again, without an outage, if tandemd fails on beta (${layout})`, ({ expect }) =>
       withPair(folder, layout, async pair => {
-        await breakTandemd(pair.beta)
+        // It fails when the address on alpha has its lease, which the way back must take off again.
+        await breakTandemd(pair.beta, 'until [ -e /run/fail ]; do sleep 0.1; done')
         for (const node of [pair.alpha, pair.beta]) await shell(node, 'echo split_policy ask >>/etc/ha.d/ha.cf')
-        const { code, output } = await migrateOn(pair.alpha, '--yes')
+        const migration = migrateOn(pair.alpha, '--yes')
+        await until('the lease on alpha', 60_000, () => hasLease(pair.alpha))
+        await shell(pair.beta, 'touch /run/fail')
+        const { code, output } = await migration
         expect(output).toContain('alpha: tandemd runs')
         expect(output).toMatch(/beta: FAILED.*alpha runs Heartbeat\n {2}beta runs Heartbeat/s)
         expect(code).toBe(1)
@@ -87,6 +94,18 @@ describe('tandem migrate', { ...needed, timeout: 600_000 }, () => {
         expect((await pair.tally()).servers.map(server => server.split(':')[0])).toEqual(['beta', 'alpha'])
         expect(pair.hadTwoHolders()).toBe(false)
       }),
+  )
+
+  test.concurrent('leaves Heartbeat no address that would expire', needs('long form'), ({ expect }) =>
+    withPair(folder, 'home', async pair => {
+      const { alpha, beta } = pair
+      await breakTandemd(beta)
+      await interceptEnd(alpha, 'pass; ip addr change 10.77.0.100/24 dev eth0 valid_lft 60 preferred_lft 0')
+      const { code, output } = await migrateOn(alpha, '--yes')
+      expect([code, output]).toEqual([1, expect.stringContaining(`alpha has stopped the group ${group}`)])
+      await expectBack(pair, 'home', expect)
+      expect(await shell(alpha, 'ip -o addr show to 10.77.0.100')).toContain('valid_lft forever')
+    }),
   )
 
   test.concurrent(

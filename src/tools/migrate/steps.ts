@@ -1,12 +1,21 @@
 /** The steps that replace Heartbeat on one node. orders.ts describes them. */
+import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
+import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import type { Status } from '../../protocol/status.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
 import { endHeartbeat, makeHaCfReadable, startHeartbeat } from './heartbeatService.ts'
 import { addDropIns, removeDropIns, setAtBoot, startsAtBoot } from './initSystem.ts'
 import { stopGroups } from './localGroups.ts'
 import type { Order, Role } from './orders.ts'
-import { type Manager, managerHere, setTandemAtBoot, statusHere, tandemService } from './tandemService.ts'
+import {
+  addressesHere,
+  type Manager,
+  managerHere,
+  setTandemAtBoot,
+  statusHere,
+  tandemService,
+} from './tandemService.ts'
 import { within } from './within.ts'
 
 const startLimitMs = 30_000
@@ -29,10 +38,22 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
   /** The work that is left after the kill of Heartbeat. */
   let ending: Promise<void> = Promise.resolve()
 
-  async function release(which: 'all' | 'foreign'): Promise<void> {
-    const chosen = groups.filter(({ homes }) => which === 'all' || homes[0] !== self)
+  async function stop(chosen: readonly Group[]): Promise<void> {
     for (const name of await stopGroups(chosen, settings))
       note(`${self} has stopped the group ${name}, so that it cannot run on both nodes`)
+  }
+
+  const release = (which: 'all' | 'foreign'): Promise<void> =>
+    stop(groups.filter(({ homes }) => which === 'all' || homes[0] !== self))
+
+  /** An address that tandemd has added itself still has a lifetime. Heartbeat would take it for started, and then lose it. */
+  async function endTandem(): Promise<void> {
+    await tandem.end()
+    if (heartbeatPid() !== undefined) return
+    const leased = (await addressesHere()).flatMap(({ address, validSeconds }) =>
+      validSeconds === undefined ? [] : address,
+    )
+    await stop(groups.filter(group => serviceAddresses(group).some(({ address }) => leased.includes(address))))
   }
 
   /** A tandemd that does not hear the other node starts all groups after `initdead`. So the first node gives up before that. */
@@ -43,7 +64,7 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
       const hearsAll = async () => (await statusHere())?.nodes.every(({ state }) => state === 'up')
       if (!(await within(limitMs, hearsAll, 100))) throw new Error('tandemd does not hear the other node')
     } catch (error) {
-      await tandem.end()
+      await endTandem()
       throw error
     }
   }
@@ -92,7 +113,7 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
       case 'verify':
         return verify()
       case 'end-tandem':
-        return tandem.end()
+        return endTandem()
       case 'release':
         return heartbeatPid() === undefined ? release(order.groups) : undefined
       case 'start-heartbeat':

@@ -12,7 +12,7 @@ import { readText } from '../../system/optionalFiles.ts'
 import { descendantsOf } from '../../system/processes.ts'
 import { fixedEnvironment, startProcess } from '../../system/program.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
-import { addDropIns, hasSystemd, must, succeeds, systemctl } from './initSystem.ts'
+import { addDropIns, hasSystemd, must, removeDropIns, succeeds, systemctl } from './initSystem.ts'
 import { allPids, isAlive, openedBy, signal } from './processes.ts'
 import { within } from './within.ts'
 
@@ -37,7 +37,7 @@ export async function managerHere(): Promise<Manager> {
 export interface TandemService {
   /** Resolves when tandemd answers. Throws if it has ended, or after `limitMs`. */
   start(limitMs: number): Promise<void>
-  /** Ends what `start` has started. All resources keep running. */
+  /** Ends what `start` has started, as `kill` does. The addresses that had no lease before stay for ever. */
   end(): Promise<void>
   /** Ends tandemd whoever has started it, and removes the tables of the exact lease. These addresses stay for ever. */
   kill(addresses: readonly string[]): Promise<void>
@@ -45,7 +45,7 @@ export interface TandemService {
 
 export function tandemService(): TandemService {
   /** The addresses that had no lease before the start; undefined: there was no start. */
-  let permanent: readonly ShownAddress[] | undefined
+  let permanent: readonly string[] | undefined
   /** Only without systemd. */
   let childPid = 0
 
@@ -62,7 +62,9 @@ export function tandemService(): TandemService {
   }
 
   async function start(limitMs: number): Promise<void> {
-    permanent = (await addressesHere()).filter(({ validSeconds }) => validSeconds === undefined)
+    permanent = (await addressesHere()).flatMap(({ address, validSeconds }) =>
+      validSeconds === undefined ? address : [],
+    )
     forgetEarlierCluster()
     if (hasSystemd()) {
       await succeeds('systemctl', 'reset-failed', ...units) // an old failure would look like one of this start
@@ -77,16 +79,7 @@ export function tandemService(): TandemService {
 
   async function end(): Promise<void> {
     if (permanent === undefined) return
-    const pid = hasSystemd() ? await mainPid(units[0]!) : childPid
-    // A stopped tandemd cannot react to the SIGTERM of systemd. Without the file `held`, the last-resort stop does nothing.
-    signal(pid, 'SIGSTOP')
-    rmSync(join(runDir, 'held'), { force: true })
-    if (hasSystemd()) await systemctl('stop', '--no-block', ...units)
-    for (const one of [...leasePids(), pid]) signal(one, 'SIGKILL')
-    await cleanUp(
-      pid,
-      permanent.map(({ address }) => address),
-    )
+    await kill(permanent).finally(() => removeDropIns(...daemons))
     permanent = undefined
   }
 
@@ -95,6 +88,7 @@ export function tandemService(): TandemService {
     const [pid = 0, beat = 0] = hasSystemd()
       ? await Promise.all(units.map(mainPid))
       : [listenerOn(join(runDir, 'control.sock')) ?? childPid, beatPid()]
+    // A stopped tandemd cannot react to the end of the others. Without the file `held`, the last-resort stop does nothing.
     signal(pid, 'SIGSTOP')
     rmSync(join(runDir, 'held'), { force: true })
     // A command that waits in the pipe of one of these could give an address a lease again.
@@ -102,10 +96,6 @@ export function tandemService(): TandemService {
     for (const one of [...leasePids(), ...tools, pid, beat]) signal(one, 'SIGKILL')
     childPid = 0
     await thisHost().run(['nft', '-f', '-'], { input: removalLine })
-    await cleanUp(pid, addresses)
-  }
-
-  async function cleanUp(pid: number, addresses: readonly string[]): Promise<void> {
     if (!(await within(5_000, () => pid === 0 || !isAlive(pid)))) throw new Error('tandemd does not end')
     await removeLeases(addresses)
     if (hasSystemd()) {
@@ -148,7 +138,7 @@ function forgetEarlierCluster(): void {
 export const interfacesHere = async (): Promise<readonly Interface[]> =>
   readInterfaces(await must('ip', '-j', 'addr', 'show'))
 
-const addressesHere = async (): Promise<readonly ShownAddress[]> =>
+export const addressesHere = async (): Promise<readonly ShownAddress[]> =>
   (await interfacesHere()).flatMap(({ addresses }) => addresses)
 
 /** tandemd has given the service addresses a lease. Another manager would not renew it, and the kernel would remove them. */
