@@ -44,12 +44,19 @@ export function remembered(was: Memory, owner: string, { link, packet }: Returns
   return packet && !was.pingsOn.includes(owner) ? { ...withLink, pingsOn: [...was.pingsOn, owner] } : withLink
 }
 
-export const counted = (was: Misses, { link, packet, host }: Returns): Misses => ({
-  link: link ? 0 : was.link + 1,
-  packet: packet ? 0 : was.packet + 1,
-  // A filter for all pings that is loaded later ends the answers of the host too.
-  hostAnswers: packet ? 0 : host ? Math.min(was.hostAnswers + 1, mostMisses) : Math.max(was.hostAnswers - 1, 0),
-})
+/** Between isolated ports only the router answers on the link. That counts, unless it has stopped passing the pings on. */
+export const routerCounts = (was: Memory, owner: string, { packet }: Returns): boolean =>
+  packet || !was.pingsOn.includes(owner)
+
+export function counted(was: Misses, { link, packet, host }: Returns): Misses {
+  if (link && packet) return noMisses
+  return {
+    link: link ? 0 : was.link + 1,
+    packet: packet ? 0 : was.packet + 1,
+    // A filter for all pings that is loaded later ends the answers of the host too.
+    hostAnswers: packet ? 0 : host ? Math.min(was.hostAnswers + 1, mostMisses) : Math.max(was.hostAnswers - 1, 0),
+  }
+}
 
 export interface Case {
   readonly memory: Memory

@@ -25,6 +25,7 @@ import {
   noMisses,
   type Returns,
   remembered,
+  routerCounts,
   silenceOf,
   unclearEveryMs,
 } from './addressAnswers.ts'
@@ -274,11 +275,9 @@ export function askAddresses(options: AskOptions): AddressClient {
     remember(key, remembered(memory, owner, returns))
     const isFirst = !target.isCounted
     Object.assign(target, { isCounted: true, isPinged: returns.isPinged, others: returns.others })
-    const host = returns.host && returns.isPinged
-    // Between isolated ports only the router answers on the link, and passes the packets on.
-    const isRouted = returns.isByRouter && (answeredBy === undefined || options.routers().includes(answeredBy))
-    const link = returns.link || (isRouted && (returns.packet || !memory.pingsOn.includes(owner)))
-    target.misses = link && returns.packet ? noMisses : counted(misses, { link, packet: returns.packet, host })
+    const onlyRouter = returns.isByRouter && (answeredBy === undefined || options.routers().includes(answeredBy))
+    const link = returns.link || (onlyRouter && routerCounts(memory, owner, returns))
+    target.misses = counted(misses, { link, packet: returns.packet, host: returns.host && returns.isPinged })
     return isFirst || misses !== noMisses || target.misses !== noMisses || memory !== memoryOf(key)
   }
 
