@@ -1,6 +1,6 @@
 /**
  * Bundles the programs, the web page, the MySQL driver and the ssh library into dist/, with source maps. dist/meta.json lists what each bundle contains.
- * dist/pages gets the manual pages, the shell completion and the copyright file.
+ * dist/pages gets the manual pages, the shell completion and the copyright file, and dist/manual the manual as it is installed.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -36,7 +36,7 @@ const { values } = parseArgs({
 })
 
 /** The files and folders that dpkg-buildpackage needs. */
-const parts = ['LICENSE', 'README.md', 'CHANGELOG.md', 'bin', 'debian', 'docs', 'etc-examples', 'dist']
+const parts = ['LICENSE', 'bin', 'debian', 'dist']
 
 function run(file, args, options = {}) {
   const { status, error } = spawnSync(file, args, { stdio: 'inherit', cwd: root, ...options })

@@ -66,7 +66,6 @@ function licences(node) {
 
 function writeSources(sources, node) {
   for (const name of names) layOut(name, join(sources, name))
-  cpSync(join(root, 'CHANGELOG.md'), join(sources, 'tandem/usr/share/doc/tandem/CHANGES.md'))
   cpSync(join(root, 'rpm/firewalld.xml'), join(sources, 'tandem/usr/lib/firewalld/services/tandem.xml'))
   if (node) copyNode(node, join(sources, 'tandem/usr/lib/tandem/node'))
   for (const name of names) {

@@ -47,7 +47,6 @@ export function layOut(name, tree) {
   }
   for (const words of linesOf(name, 'install')) copyInto(words.at(-1), words.slice(0, -1))
   copyInto(`usr/share/doc/${name}`, linesOf(name, 'docs').flat())
-  copyInto(`usr/share/doc/${name}/examples`, linesOf(name, 'examples').flat())
   copyInto(`usr/share/licenses/${name}`, ['LICENSE', 'dist/pages/copyright'])
   for (const file of readdirSync(join(root, 'debian')))
     if (file.startsWith(`${name}.`) && file.endsWith('.service'))

@@ -1,13 +1,14 @@
 /** Checks the documentation: every link has a target, the example files have no mistakes, and every command exists. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { agentFacts } from '../src/agents/builtins.ts'
 import { readSettings } from '../src/config/readSettings.ts'
 import { commands } from '../src/programs/commands.ts'
+import { deadLinks } from './docs/links.ts'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const read = (name: string): string => readFileSync(join(root, name), 'utf8')
@@ -64,37 +65,6 @@ test('the README is short', () => {
   expect(read('README.md').split('\n').length).toBeLessThanOrEqual(150)
 })
 
-const withoutCode = (text: string): string => text.replace(/^ {4}.*$/gm, '').replace(/`[^`\n]*`/g, '')
-
-/** The link targets that GitHub creates for the headings. For a second heading with the same text it adds -1. */
-function anchorsOf(text: string): ReadonlySet<string> {
-  const seen = new Map<string, number>()
-  const titles = [...text.matchAll(/^#+ (.*)$/gm)].map(([, title = '']) => title)
-  return new Set(
-    titles.map(title => {
-      const anchor = title
-        .toLowerCase()
-        .replace(/[^\p{L}\p{N}\s_-]/gu, '')
-        .replaceAll(' ', '-')
-      const before = seen.get(anchor) ?? 0
-      seen.set(anchor, before + 1)
-      return before === 0 ? anchor : `${anchor}-${before}`
-    }),
-  )
-}
-
-/** Relative links of this document that lead to no file, or to no heading. */
-function deadLinks(document: string, text: string): readonly string[] {
-  const targets = [...withoutCode(text).matchAll(/\]\(([^)\s]+)\)/g)].map(([, target = '']) => target)
-  return targets.filter(target => {
-    if (/^[a-z]+:/.test(target)) return false
-    const [file = '', anchor] = target.split('#')
-    const path = file === '' ? document : join(dirname(document), file)
-    if (!existsSync(join(root, path))) return true
-    return anchor !== undefined && !anchorsOf(file === '' ? text : read(path)).has(anchor)
-  })
-}
-
 const program = commands(
   {
     out: () => true,
@@ -138,7 +108,7 @@ function isCall(from: Command, text: string): boolean {
 test('the checks below detect a dead link and an unknown command', () => {
   const text =
     '# One `x`\n[a](README.md) [b](docs/gone.md) [c](#one-x) [d](#two) [e](README.md#gone) [f](https://x.org/)\n'
-  expect(deadLinks('README.md', text)).toEqual(['docs/gone.md', '#two', 'README.md#gone'])
+  expect(deadLinks(join(root, 'README.md'), text)).toEqual(['docs/gone.md', '#two', 'README.md#gone'])
   const calls =
     '`tandem status`, `tandem statsu`, `tandem move G --too beta`\n\n    tandem check && tandem reload --hard   # now\n'
   expect(unknownCalls(calls)).toEqual(['statsu', 'move G --too beta', 'reload --hard'])
@@ -147,7 +117,7 @@ test('the checks below detect a dead link and an unknown command', () => {
 describe.each(documents)('%s', name => {
   const text = read(name)
 
-  test('has no dead link', () => expect(deadLinks(name, text)).toEqual([]))
+  test('has no dead link', () => expect(deadLinks(join(root, name), text)).toEqual([]))
 
   test('names only commands that exist', () => {
     const scripts = Object.keys(JSON.parse(read('package.json')).scripts)

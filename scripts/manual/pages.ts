@@ -8,6 +8,7 @@ import { clStatusPage, movePage, tandemdPage, tandemPage } from './commandPages.
 import { bashCompletion } from './completion.ts'
 import { agentsIniPage, authKeysPage, haCfPage, haResourcesPage } from './filePages.ts'
 import { gearmanPage } from './gearmanPage.ts'
+import { writeInstalledManual } from './installed.ts'
 
 /** A dummy terminal for `commands()`. Nothing is printed to it: this file only reads the help texts, and runs no command. */
 const unusedTerminal = {
@@ -20,13 +21,14 @@ const unusedTerminal = {
   whenInterrupted: () => undefined,
 }
 
-/** Writes all files into `folder`. `root` is the source tree, in which the programs have been built. */
+/** Writes all files into `folder`, and the installed manual beside it. `root` is the source tree, in which the programs have been built. */
 export function writePages(root: string, folder: string, version?: string): void {
   const read = (file: string): string => readFileSync(join(root, file), 'utf8')
   const write = (name: string, text: string): void => writeFileSync(join(folder, name), text)
   mkdirSync(folder, { recursive: true })
   for (const [name, text] of pages(read, version)) write(name, text)
   write('copyright', copyright(JSON.parse(read('dist/meta.json')), root))
+  writeInstalledManual(root, join(folder, '../manual'))
 }
 
 /**

@@ -24,10 +24,9 @@ test('each page that a program, unit or example names is there', () => {
   expect(named.filter(path => !path.startsWith('examples/') && !existsSync(`docs/${path}`))).toEqual([])
 })
 
-test('the index leads to each page, and the packages have each folder', () => {
+test('the index leads to each page', () => {
   const inFolders = pages.flatMap(path => /^docs\/(?!runbook)(.*\/.*)/.exec(path)?.[1] ?? [])
   expect(inFolders.filter(path => !read('docs/README.md').includes(`](${path})`))).toEqual([])
-  for (const path of inFolders) expect(read('debian/tandem.docs')).toContain(`docs/${path.split('/')[0]}\n`)
 })
 
 test('the README shows commands and output of the HAProxy recipe, which a test types', () => {

@@ -20,6 +20,7 @@ import { protection } from '../../scripts/debScenes/protection.mjs'
 import { upgrading } from '../../scripts/debScenes/upgrading.mjs'
 import { diskFolder, inTree, must, run, seconds, unpackDebian } from '../../scripts/debSystem.mjs'
 import { inspectNode } from '../../scripts/privateNode.mjs'
+import { deadLinksBelow } from '../docs/links.ts'
 import { forMachines } from '../machines/forMachines.ts'
 import { chosen, has, needs, needsNow, ofHost } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
@@ -161,6 +162,11 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
     const found = readdirSync(join(tree, 'usr/lib/tandem'), { recursive: true }).map(path => basename(path))
     const lacking = wanted.filter(name => !found.includes(name))
     must(lacking.length === 0, `debian/tandem.install lacks ${lacking.join(', ')}`)
+  })
+
+  test('the installed manual has no dead link', () => {
+    const dead = deadLinksBelow(join(tree, 'usr/share/doc/tandem'))
+    must(dead.length === 0, dead.join('\n'))
   })
 
   test('the package has no file in common with heartbeat, and has all manual pages', () => {

@@ -24,6 +24,7 @@ import { diskFolder, minimalDebian, must, run } from '../../scripts/debSystem.mj
 import { pathsIn } from '../../scripts/rpmFiles.mjs'
 import { debianWithDnf, makeLikeRhel } from '../../scripts/rpmMachines.mjs'
 import { onMachines } from '../../scripts/rpmScenes.mjs'
+import { deadLinksBelow } from '../docs/links.ts'
 import { forMachines } from '../machines/forMachines.ts'
 import { chosen, needs } from '../needs.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
@@ -90,6 +91,8 @@ function compareWithDebs(work, rpms) {
     ofRpms.some(line => line.startsWith('/usr/lib/systemd/system/tandemd.service ')),
     'nothing was compared',
   )
+  const dead = deadLinksBelow(join(work, 'of-rpms/usr/share/doc/tandem'))
+  must(dead.length === 0, `dead links in the RPM: ${dead.join('\n')}`)
 }
 
 /** RHEL installs a module of Perl only if a package asks for it. */

@@ -13,6 +13,7 @@ import {
 import { dirname, join, resolve } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { deadLinksBelow } from '../docs/links.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { configure, powerLoss, runIn, runs, serves, switchOn, until, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
@@ -60,7 +61,7 @@ beforeAll(async () => {
   // A repository with the present files, without dist/: a build in the checkout would disturb other tests.
   source = join(folder, 'source')
   const files = await run('.', 'git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard')
-  const isWanted = (file: string): boolean => existsSync(file) && !/^test\/.*\//.test(file) // some tests are enough
+  const isWanted = (file: string): boolean => existsSync(file) && !/^test\/.*\/.*(?<!\.md)$/.test(file) // some tests are enough
   for (const file of files.split('\0').filter(isWanted)) cpSync(file, join(source, file), { verbatimSymlinks: true })
   await run(source, 'git', 'init', '-q')
   writeFileSync(join(source, onlyEarlier), '')
@@ -86,14 +87,16 @@ async function expectCommands(bin: string): Promise<void> {
 }
 
 async function expectFiles(home: string): Promise<void> {
-  const lists = ['install', 'manpages', 'examples'].map(name => readFileSync(`debian/tandem.${name}`, 'utf8'))
+  const lists = ['install', 'manpages'].map(name => readFileSync(`debian/tandem.${name}`, 'utf8'))
   const wanted = lists.join('\n').match(/^[^\s*]+(?=\s)/gm)!
   expect(wanted).toContain('dist/page.html')
   expect(wanted.filter(file => !existsSync(join(home, file)))).toEqual([])
   expect(await run(home, 'find', 'bin', '-type', 'f', '!', '-perm', '-555')).toBe('')
   const all = (await run(home, 'find', '.', '-name', 'node_modules', '-prune', '-o', '-print')).split('\n')
   expect(all).toEqual(expect.arrayContaining(['./docs/tasks/install.md', './LICENSE', './dist/pages/copyright']))
-  expect(all.filter(file => /^\.\/(test|src|bench|scripts)\b|\.(ts|map)$/.test(file))).toEqual([])
+  const isCode = (file: string): boolean => /^\.\/(test|src|bench|scripts)\/.*\.(?!md$)|\.(ts|map)$/.test(file)
+  expect(all.filter(isCode)).toEqual([])
+  expect(deadLinksBelow(home)).toEqual([])
 }
 
 describe.each(['tarball', 'git URL'] as const)('from a %s', way => {
@@ -196,6 +199,7 @@ describe('tandem-systemd', () => {
     const wanted = [...named, '/usr/lib/tandem/told', '/usr/local/share/man/man5/ha.cf.5tandem']
     expect(wanted.filter(path => !existsSync(join(root, path)))).toEqual([])
     expect(await run('/', join(root, 'usr/lib/tandem/bin/tandemd'), '--version')).toMatch(/^tandemd \d/)
+    expect(deadLinksBelow(join(root, 'usr/share/doc/tandem'))).toEqual([])
     expect((await systemd(root, 'remove')).exitCode).toBe(0)
     expect(await filesIn(root)).toBe('')
   })
