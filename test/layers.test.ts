@@ -251,10 +251,10 @@ function importsOf(path: string, source: string): readonly string[] {
 
 /** Returns the impure globals that the source uses. The compiler finds them: it replaces a global, but not a local variable. */
 function impureGlobals(source: string): readonly string[] {
-  const mark = (name: string): string => `IMPURE_${name.replace('.', '_')}`
-  const define = Object.fromEntries(impure.map(name => [name, mark(name)]))
+  const standIn = (name: string): string => `IMPURE_${name.replace('.', '_')}`
+  const define = Object.fromEntries(impure.map(name => [name, standIn(name)]))
   const { code } = transformSync(source, { loader: 'ts', define })
-  return impure.filter(name => new RegExp(`\\b${mark(name)}\\b`).test(code))
+  return impure.filter(name => new RegExp(`\\b${standIn(name)}\\b`).test(code))
 }
 
 function bundle(entryPoints: string[], options: { readonly packages?: 'external' } = {}) {

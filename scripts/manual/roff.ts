@@ -52,8 +52,8 @@ export const prose = (text: string): string =>
     .join('')
 
 function item(line: string): string {
-  const [, mark, text = ''] = /^(-|\d\.) (.*)$/s.exec(line) ?? []
-  if (mark !== undefined) return `.IP ${mark === '-' ? '\\(bu' : mark} 3\n${roff(text)}\n`
+  const [, bullet, text = ''] = /^(-|\d\.) (.*)$/s.exec(line) ?? []
+  if (bullet !== undefined) return `.IP ${bullet === '-' ? '\\(bu' : bullet} 3\n${roff(text)}\n`
   const [, term, meaning = ''] = /^(?!tandem )(.*?) {2,}(.*)$/s.exec(line) ?? []
   return term === undefined ? commandLine(line) : tagged(bold(term), meaning)
 }

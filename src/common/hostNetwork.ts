@@ -21,7 +21,7 @@ export interface ShownAddress {
   readonly validSeconds: number | undefined
   /** True for an address of the host itself: never treat it as a service address, even if haresources names it. */
   readonly own: boolean
-  /** Set if the address has the mark that Tandem gives its service addresses. */
+  /** Set if the address has the tag that Tandem gives its service addresses. `tandem migrate` sends this key between nodes. */
   readonly marked?: true
 }
 
@@ -314,7 +314,7 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
       const addresses = found.map(one => {
         const { family, address, prefix, validSeconds } = one
         const shown = { device, index, mac, up, carrier, family, address, prefix, validSeconds, own: isOwn(one, found) }
-        return isMarked(one) ? { ...shown, marked: true as const } : shown
+        return isTagged(one) ? { ...shown, marked: true as const } : shown
       })
       // A VRF is a master too, but has no broadcasts.
       const portOf =
@@ -376,12 +376,12 @@ function readAddress(raw: RawAddress): readonly AddressTraits[] {
   return [{ address, family, prefix, validSeconds, scope, label, secondary, deprecated }]
 }
 
-/** After an upgrade, a leased IPv4 address is not marked as deprecated until its next renewal. Such a lease has at most 8 s. */
-const unmarkedLeaseSeconds = 8
+/** After an upgrade, a leased IPv4 address is not tagged as deprecated until its next renewal. Such a lease has at most 8 s. */
+const untaggedLeaseSeconds = 8
 
-/** Tandem marks its addresses as deprecated, whatever their lease. */
-const isMarked = ({ deprecated, validSeconds }: AddressTraits): boolean =>
-  deprecated || (validSeconds !== undefined && validSeconds <= unmarkedLeaseSeconds)
+/** Tandem tags its addresses as deprecated, whatever their lease. */
+const isTagged = ({ deprecated, validSeconds }: AddressTraits): boolean =>
+  deprecated || (validSeconds !== undefined && validSeconds <= untaggedLeaseSeconds)
 
 /**
  * Whether an address belongs to the host itself. The kernel does not record which program has configured an address, so this
@@ -391,7 +391,7 @@ const isMarked = ({ deprecated, validSeconds }: AddressTraits): boolean =>
  */
 function isOwn(one: AddressTraits, all: readonly AddressTraits[]): boolean {
   const { family, validSeconds, label, secondary } = one
-  if (isMarked(one)) return false
+  if (isTagged(one)) return false
   if (validSeconds !== undefined) return true // from DHCP or a router advertisement
   // Heartbeat added its service addresses with a label such as `eth0:0`, or as secondary addresses of a subnet.
   if (secondary || label?.includes(':')) return false

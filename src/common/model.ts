@@ -106,7 +106,7 @@ export interface ModelResource {
 export function resourceIn(one: ModelResource): Resource {
   const { name, agent, ocfType, network, failureLimits, holdsData } = one
   const resource = { name, agent, args: ocfType === undefined ? [] : [ocfType], address: network !== undefined }
-  // The format tandem/model/v1 has no mark for the data of this agent.
+  // The format tandem/model/v1 has no flag for the data of this agent.
   const isData = holdsData || typeOf(resource) === 'mysqlrole'
   const isReplaced = agent === 'notify' || (agent === 'healthy' && !isCheck(one)) // a model has no hooks
   const facts: ResourceFacts | false = isData ? { holdsData: true } : isReplaced && { isReplaced }

@@ -201,11 +201,11 @@ export const claimFlags = [
   'unanswered',
   /** This node has found that it cannot keep the addresses answering, now or when it last had the group. */
   'mute',
-  /** The other node of the pair may run the group, or have run it, without a record of that; see `core/marks.ts`. */
+  /** The dirty flag: the other node of the pair may run the group, or have run it, without a record; see `core/dirtyFlags.ts`. */
   'marked',
-  /** That mark is on disk. */
+  /** That dirty flag is on disk. */
   'markSaved',
-  /** The manager of this node has seen the group run. Reported only where a mark makes that matter. */
+  /** The manager of this node has seen the group run. Reported only where a dirty flag makes that matter. */
   'recalls',
   /** By what this node sees of the copies of the data, no other copy could take over from the one in use. */
   'noHeir',
@@ -299,7 +299,7 @@ export const nodeFlags = [
   'sharesTurn',
   /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
   'poorPings',
-  /** Beside `unwritable`, which earlier releases send alone: the node may take over as the last one; see `core/marks.ts`. */
+  /** Beside `unwritable`, which earlier releases send alone: the node asks for dirty flags, to take over as the last one; see `core/dirtyFlags.ts`. */
   'asksMark',
   /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
   'longGrace',

@@ -44,14 +44,14 @@ function hostsInCommand(whole: string): readonly AskedHost[] {
   const line = whole.replace(noTargets, ' ').replace(/(\s--(?:resolve|connect-to)\s)[\w.-]*:\d*:/g, '$1tcp:')
   const find = (pattern: string, flags: string): readonly string[] =>
     [...line.matchAll(new RegExp(pattern, flags))].map(([, host]) => plainHost(host!))
-  const marked = find(`(?:${beforeHost})(${hostPattern})`, 'gi').filter(host => !/^(-|0\.)/.test(host))
+  const named = find(`(?:${beforeHost})(${hostPattern})`, 'gi').filter(host => !/^(-|0\.)/.test(host))
   const words = find(String.raw`(?<=[\s=,'"(@])(${hostPattern})(?![\w=-])`, 'gi')
   const isDiverted = /\s--(?:resolve|connect-to|unix-socket)\s/.test(line)
   // Beside a loopback address, a name is rather the site that is wanted, or the question to a name server.
-  const isLocal = [...marked, ...words].some(isLoopback)
+  const isLocal = [...named, ...words].some(isLoopback)
   const isAddress = (host: string): boolean => /^[\d.]+$|:/.test(host)
-  const isClient = clients.test(line) && !isLocal && marked.length === 0
-  const asked = isDiverted ? find(`\\stcp:(${hostPattern})`, 'gi') : marked
+  const isClient = clients.test(line) && !isLocal && named.length === 0
+  const asked = isDiverted ? find(`\\stcp:(${hostPattern})`, 'gi') : named
   return [
     ...asked
       .filter(host => !isLocal || isAddress(host) || line.toLowerCase().includes(`//${host}`))

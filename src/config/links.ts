@@ -62,7 +62,7 @@ export function readLinks(
 
 export type LinkFacts = Pick<HostFacts, 'interfaces' | 'isMine' | 'realName'>
 
-/** The link as this host sees it now: with the real name of its interface, and marked if it has an address of this host. */
+/** The link as this host sees it now: with the real name of its interface, and `own` if it has an address of this host. */
 export function placed({ own: _, ...link }: Link, host: LinkFacts): Link {
   const [, written = link.device] = link.name.split(' ')
   // Several nodes on one host can talk over addresses of the loopback network.

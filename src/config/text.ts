@@ -30,7 +30,7 @@ function encodingOf(bytes: Uint8Array): Encoding | 'UTF-32' {
     return 'UTF-32'
   if (a === 0xff && b === 0xfe) return 'UTF-16LE'
   if (a === 0xfe && b === 0xff) return 'UTF-16BE'
-  // Without a mark: the file begins with ASCII, in which every other byte is zero.
+  // Without a byte order mark: the file begins with ASCII, in which every other byte is zero.
   if (a && b === 0 && c !== 0 && endsLinesWide(bytes, 0)) return 'UTF-16LE'
   if (a === 0 && b && d !== 0 && endsLinesWide(bytes, 1)) return 'UTF-16BE'
   return 'UTF-8'

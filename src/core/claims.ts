@@ -12,8 +12,8 @@ import {
 } from '../common/types.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { claimState, holds } from '../resources/run.ts'
+import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
-import { isMarkSaved } from './marks.ts'
 import type { Cluster } from './state.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
@@ -55,9 +55,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
     mute: c.mutes.get(name)?.cause !== undefined,
-    marked: c.marks.marked.has(name),
-    markSaved: isMarkSaved(c, name),
-    recalls: c.marks.recalled.has(name),
+    marked: c.dirtyFlags.dirty.has(name),
+    markSaved: isDirtyFlagSaved(c, name),
+    recalls: c.dirtyFlags.recalled.has(name),
     noHeir: c.noHeir.has(name),
     frozen: c.frozen.has(name),
     ...nothingFound,
@@ -87,9 +87,9 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   set(was.outdated, now.outdated)
   set(was.noHeir, now.noHeir)
   set(was.frozen, now.frozen)
-  set(was.marks.marked, now.marks.marked)
-  set(was.marks.recalled, now.marks.recalled)
-  if (was.disk !== now.disk && now.marks.marked.size > 0) tests.push(group => now.marks.marked.has(group))
+  set(was.dirtyFlags.dirty, now.dirtyFlags.dirty)
+  set(was.dirtyFlags.recalled, now.dirtyFlags.recalled)
+  if (was.disk !== now.disk && now.dirtyFlags.dirty.size > 0) tests.push(group => now.dirtyFlags.dirty.has(group))
   return tests.length > 1 ? group => tests.some(test => test(group)) : tests[0]
 }
 

@@ -9,14 +9,14 @@ import type { Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { afterTrial, begin, closingGap, isHere, nextJob, type Want } from '../resources/run.ts'
 import { isOnlyHere, sameKnown } from './changedFiles.ts'
+import { dirtyFlagsToSave } from './dirtyFlags.ts'
 import type { Effect, Event, Saved } from './events.ts'
 import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
 import { fence } from './fencing.ts'
 import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { isHeardThere, leavesToOthers, successors } from './hosting.ts'
-import { updateMarks } from './lastNode.ts'
+import { updateDirtyFlags } from './lastNode.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
-import { marksToSave } from './marks.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
@@ -49,7 +49,7 @@ export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): 
     ({ node, health }) => health === 'up' && !isHeardThere(c, node),
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
-  next = updateExempt(updateMarks(updateNewest(updateNoData(next))), nowMs)
+  next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateMutes(updateYields(next, nowMs, effects), nowMs)
   const isAtRest = restTest(next)
   const notesTravels = mayNoteTravels(next)
@@ -199,14 +199,14 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { known } = c
   const exempt = exemptToSave(c)
   const noData = noDataToSave(c)
-  const marked = marksToSave(c)
+  const dirty = dirtyFlagsToSave(c)
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
     standby: c.standby,
     newestData: newestToSave(c),
     ...(noData && { noData }),
-    ...(marked && { marked }),
+    ...(dirty && { marked: dirty }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -219,7 +219,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     want.standby !== disk.saved.standby ||
     want.newestData !== disk.saved.newestData ||
     noData !== disk.saved.noData ||
-    marked !== disk.saved.marked ||
+    dirty !== disk.saved.marked ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

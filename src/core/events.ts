@@ -138,7 +138,7 @@ export interface Saved {
   readonly newestData: readonly GroupName[]
   /** Groups with the word `data=none` on all nodes, as far as this node has last heard. Missing: none. */
   readonly noData?: readonly GroupName[]
-  /** Groups that the other node of the pair may run without a record; see `marks.ts`. Missing: none. */
+  /** The dirty flags: groups that the other node of the pair may run without a record; see `dirtyFlags.ts`. Missing: none. */
   readonly marked?: readonly GroupName[]
   /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
   readonly halts: ReadonlyMap<GroupName, Halt>

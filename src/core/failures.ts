@@ -13,7 +13,7 @@ import {
   noRetry,
   type Run,
   unknown,
-  withoutMark,
+  withoutFailedFlag,
 } from '../resources/run.ts'
 import { claimOf } from './claims.ts'
 import type { GroupFailures, Saved } from './events.ts'
@@ -50,7 +50,10 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   // On a sick node, a start may wait for its check until its time is up.
   const waitsThere = repaired && there?.state === 'starting' && there.unhealthy // rule: repair-counts-beside-sick-start
   if (owner?.health !== 'up' || !(there?.state === 'running' || waitsThere)) return c
-  return withGroup(c, group.name, { ...state, run: repaired ? withoutMark(state.run) : forgetFailures(state.run) })
+  return withGroup(c, group.name, {
+    ...state,
+    run: repaired ? withoutFailedFlag(state.run) : forgetFailures(state.run),
+  })
 }
 
 /** The failures of all groups in the form in which they are saved. Returns the map that is on disk if nothing has changed. */

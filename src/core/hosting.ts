@@ -103,7 +103,7 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
 export function servedBy(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
-  const waits = c.newest.has(group.name) || (claimOf(c, group, owner)?.marked && !c.marks.seen.has(group.name))
+  const waits = c.newest.has(group.name) || (claimOf(c, group, owner)?.marked && !c.dirtyFlags.seen.has(group.name))
   const starter = owner !== self && !waits && canRun(c, group, owner) ? owner : undefined
   return holders(c, group).find(node => node !== self) ?? starter // rule: unwritable-node-takes-no-served-group
 }
@@ -114,7 +114,7 @@ export function lastHeir(c: Cluster, group: Group, dying: NodeId): NodeId | unde
   return group.homes.find(node => {
     const host = node === dying ? undefined : hostOf(c, group, node, false)
     if (!host?.flags?.asksMark || reasons.some(reason => reason.when({ ...host, isLast: true }))) return false
-    return takesUnsaved(c, group, node, dying) // rule: no-promise-without-mark
+    return takesUnsaved(c, group, node, dying) // rule: no-promise-without-dirty-flag
   })
 }
 

@@ -1,49 +1,50 @@
 /**
- * A node that cannot write its state folder asks its partner for a mark (`marks.ts`). With the mark saved, it takes over by itself
- * from nodes that are certainly off. In all other cases it needs an order.
+ * A node that cannot write its state folder asks its partner for a dirty flag (`dirtyFlags.ts`). With that flag saved, it takes over
+ * by itself from nodes that are certainly off. In all other cases it needs an order.
  */
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from './claims.ts'
 import { hasStarted, isInContact, withData } from './newestData.ts'
 import { isGone } from './silence.ts'
-import { type Cluster, isSameSet, type Marks } from './state.ts'
+import { type Cluster, type DirtyFlags, isSameSet } from './state.ts'
 import { knowsSince, partners } from './votes.ts'
 
-export function updateMarks(c: Cluster): Cluster {
+export function updateDirtyFlags(c: Cluster): Cluster {
   const [peer] = partners(c)
   if (peer === undefined) return c
-  const { marks, disk } = c
+  const { dirtyFlags, disk } = c
   const there = ({ name }: Group) => peer.report?.claims.get(name)
-  const isMarked = (group: Group): boolean => {
-    if (!isInContact(peer)) return marks.marked.has(group.name)
-    if (peer.report?.asksMark) return true // rule: partner-saves-mark
-    return marks.marked.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: mark-outlives-repair
+  const isDirty = (group: Group): boolean => {
+    if (!isInContact(peer)) return dirtyFlags.dirty.has(group.name)
+    if (peer.report?.asksMark) return true // rule: partner-saves-dirty-flag
+    return dirtyFlags.dirty.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: dirty-flag-outlives-repair
   }
   const groups = withData(c)
   // A new manager that finds a group running, and hears no peer, cannot tell whether it has run alone.
   const isSure = ({ name }: Group): boolean => isInContact(peer) || c.newest.has(name)
-  const seen = groups.filter(group => marks.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
+  const seen = groups.filter(group => dirtyFlags.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
   const recalled = seen.filter(group => !disk.writable || there(group)?.marked) // rule: node-tells-what-it-recalls
   const set = (was: ReadonlySet<GroupName>, now: readonly Group[]): ReadonlySet<GroupName> => {
     const names = now.map(({ name }) => name)
     return isSameSet(was, names) ? was : new Set(names)
   }
-  const next: Marks = {
-    marked: set(marks.marked, groups.filter(isMarked)),
-    seen: set(marks.seen, seen),
-    recalled: set(marks.recalled, recalled),
+  const next: DirtyFlags = {
+    dirty: set(dirtyFlags.dirty, groups.filter(isDirty)),
+    seen: set(dirtyFlags.seen, seen),
+    recalled: set(dirtyFlags.recalled, recalled),
   }
-  const isSame = next.marked === marks.marked && next.seen === marks.seen && next.recalled === marks.recalled
-  return isSame ? c : { ...c, marks: next }
+  const isSame =
+    next.dirty === dirtyFlags.dirty && next.seen === dirtyFlags.seen && next.recalled === dirtyFlags.recalled
+  return isSame ? c : { ...c, dirtyFlags: next }
 }
 
 /** If `to` runs the group without a record, is its partner `from` kept from starting older data later? */
 function isCovered(c: Cluster, group: Group, from: NodeId, to: NodeId): boolean {
   if (!withData(c).includes(group)) return true
-  // A report from before this fault may be of a mark that has been removed since.
-  const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: mark-must-be-current
-  return isCurrent && claimOf(c, group, from)?.markSaved === true // rule: no-unsaved-takeover-without-mark
+  // A report from before this fault may be of a dirty flag that has been removed since.
+  const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: dirty-flag-must-be-current
+  return isCurrent && claimOf(c, group, from)?.markSaved === true // rule: no-unsaved-takeover-without-dirty-flag
 }
 
 /**

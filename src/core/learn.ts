@@ -89,14 +89,14 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [withStrayCopy(c, event.group), []]
     case 'unready': {
       const isGood = !event.is && c.groups.has(event.group)
-      return [marked(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), []]
+      return [withFlag(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), []]
     }
     case 'outdated':
     case 'noHeir':
     case 'frozen':
-      return [marked(c, event), []]
+      return [withFlag(c, event), []]
     case 'lapsed': {
-      const next = marked(c, event)
+      const next = withFlag(c, event)
       return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
     }
     case 'found':
@@ -165,10 +165,10 @@ function seenCarrier(outside: Outside, { device, up, groups }: Extract<Event, { 
 }
 
 /**
- * Marks a group as `unready`, `lapsed` or with a `CopyFlag`, or removes the mark. `unready` is ignored if the group runs by now, and
+ * Sets or removes a flag of a group: `unready`, `lapsed` or a `CopyFlag`. `unready` is ignored if the group runs by now, and
  * `lapsed` if it is stopped.
  */
-function marked(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready' | 'lapsed' | CopyFlag }>): Cluster {
+function withFlag(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready' | 'lapsed' | CopyFlag }>): Cluster {
   const state = c.groups.get(group)
   if (c[type].has(group) === is || state === undefined) return c
   if (is && type === (state.run.live > 0 ? 'unready' : 'lapsed')) return c
@@ -285,7 +285,7 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   )
     told.push(note({ code: 'group-stuck', group: name, resource: group.resources[run.givenUp!]!.name }))
   if (job.op === 'start' && run.up === group.resources.length) next = forgetReadiness(next, name)
-  if (!holds(run)) next = marked(next, { type: 'lapsed', group: name, is: false })
+  if (!holds(run)) next = withFlag(next, { type: 'lapsed', group: name, is: false })
   if (job.op === 'stop' && !holds(run)) told.push(note({ code: 'group-stopped', group: name }))
   for (const { node, report } of c.members.peers.values())
     if (report !== undefined && c.runningTwice.has(`${name}/${node}`))

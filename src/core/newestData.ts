@@ -11,8 +11,8 @@
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
+import { mayHaveForgotten } from './dirtyFlags.ts'
 import type { ClusterConfig, Saved } from './events.ts'
-import { mayHaveForgotten } from './marks.ts'
 import { withSharers } from './sharedDevices.ts'
 import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster, isSameSet } from './state.ts'
@@ -173,7 +173,7 @@ function isOutlived(c: Cluster, group: Group, peer: Peer): boolean {
   const why = silence(c, peer)
   const free = peer.left || (runs ? seemsOff(why) : why === 'free')
   if (!runs && (c.standby || failed !== undefined)) return false // rule: newest-data-claim-needs-able-node
-  if (!runs && mayHaveForgotten(c, group, peer)) return false // rule: marked-data-are-not-newest
+  if (!runs && mayHaveForgotten(c, group, peer)) return false // rule: dirty-data-are-not-newest
   if (!runs && waitsUnfenced(c, group, peer)) return false // rule: newest-data-stay-with-silent-node
   if (free && peer.gen > 0) return true // rule: newest-data-claim-needs-met-peer
   return runs && (free || c.accepted.has(acceptanceOf('two-holders', name, peer))) // rule: accepted-takeover-has-newest-data

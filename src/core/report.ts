@@ -106,7 +106,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.leaving === before.leaving &&
     c.disk === before.disk &&
     c.newest === before.newest &&
-    c.marks === before.marks &&
+    c.dirtyFlags === before.dirtyFlags &&
     c.unready === before.unready &&
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&

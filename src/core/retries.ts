@@ -1,12 +1,12 @@
 /**
  * New attempts at a group that is down, without an order and with growing pauses.
  *
- * An attempt to start only withdraws the mark `failed` of this node, as `tandem clear` does. The usual rules then move the group
+ * An attempt to start only withdraws the flag `failed` of this node, as `tandem clear` does. The usual rules then move the group
  * here and start it, so no obstacle is skipped, and the other nodes need not know of attempts. A group that could not be stopped
  * stays blocked while its stop is repeated. What forbids an attempt to start is in the table `bars`.
  */
 import type { ClaimState, Group, NodeId, Resource, Retry } from '../common/types.ts'
-import { failureLimitsOf, holds, noRetry, type Run, waitsAfterKill, withoutMark } from '../resources/run.ts'
+import { failureLimitsOf, holds, noRetry, type Run, waitsAfterKill, withoutFailedFlag } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
 import { claimOf } from './claims.ts'
 import type { Effect } from './events.ts'
@@ -161,7 +161,7 @@ export function retry(c: Cluster, group: Group, nowMs: number, effects: Effect[]
   if (action !== undefined && isDue && !(action === 'start' && x.isOwner && obstacles(c, group).length > 0)) {
     const attempts = run.retry.attempts + 1
     effects.push(note({ code: 'retry', group: group.name, action, attempts }))
-    run = action === 'start' ? withoutMark(run) : stoppingAgain(run, group, attempts)
+    run = action === 'start' ? withoutFailedFlag(run) : stoppingAgain(run, group, attempts)
   }
   return run === state.run ? c : withGroup(c, group.name, { ...state, run })
 }

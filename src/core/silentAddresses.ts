@@ -3,7 +3,7 @@
  *
  * The waiting node asks them as a client does, and reports a silence. That alone moves nothing, because the fault may be its own.
  * The owner then looks at its side. If it finds the fault there, it is *mute* for the group, and gives the group to a node that can
- * do better. So it does if its lease keeps lapsing. The mark outlasts the move, so that the group does not simply come back.
+ * do better. So it does if its lease keeps lapsing. A *ban* outlasts the move, so that the group does not simply come back.
  */
 import { hasShortLease } from '../common/lease.ts'
 import type { AddressFlag, Group, GroupName, Next, NodeId } from '../common/types.ts'
@@ -20,8 +20,8 @@ import { type Cluster, type Mute, note } from './state.ts'
 /** So many lapses within this time show that the lease cannot be kept. */
 export const mostLapses = 3
 export const lapsesWithinMs = 60_000
-/** How long the mark outlasts the move. That doubles each time, up to a day, until two days have passed without a move. */
-const firstMarkMs = 600_000
+/** How long the ban outlasts the move. That doubles each time, up to a day, until two days have passed without a move. */
+const firstBanMs = 600_000
 const dayMs = 86_400_000
 
 const never = Number.NEGATIVE_INFINITY
@@ -102,7 +102,7 @@ export function learnLapse(c: Cluster, name: GroupName, nowMs: number): Next<Clu
   return recent.length + 1 >= mostLapses ? muted(next, name, 'lapses') : [next, []] // rule: lapses-are-evidence
 }
 
-/** Ends the marks whose reason is gone, and starts the time of those whose group has left. */
+/** Forgets the causes that are gone, starts the ban for each group that has left, and ends the bans that are over. */
 export function updateMutes(c: Cluster, nowMs: number): Cluster {
   let next = c
   for (const group of c.mutes.size === 0 ? [] : c.config.groups) {
@@ -117,11 +117,11 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Mute> | unde
   if (cause === undefined) return undefined
   const { assignment, run } = c.groups.get(group.name)!
   const isOwner = assignment.owner === c.config.self
-  if (untilMs !== undefined) return isOwner || nowMs >= untilMs ? { cause: undefined } : undefined // rule: mark-ends
+  if (untilMs !== undefined) return isOwner || nowMs >= untilMs ? { cause: undefined } : undefined // rule: ban-ends
   if (!isOwner) {
     const before = nowMs - leftAtMs < 2 * dayMs ? moves : 0
-    const markMs = Math.min(firstMarkMs * 2 ** before, dayMs)
-    return { untilMs: nowMs + markMs, moves: before + 1, leftAtMs: nowMs, lapsesMs: [] }
+    const banMs = Math.min(firstBanMs * 2 ** before, dayMs)
+    return { untilMs: nowMs + banMs, moves: before + 1, leftAtMs: nowMs, lapsesMs: [] }
   }
   const lasts = cause === 'lapses' ? nowMs - lapsesMs.at(-1)! < lapsesWithinMs : unansweredOn(c, group).length > 0
   return lasts && holds(run) ? undefined : { cause: undefined, untilMs: never } // rule: evidence-ends
@@ -134,11 +134,11 @@ export function nextMuteMs(c: Cluster): number {
   return atMs
 }
 
-/** `tandem clear` ends the mark, and takes a silence for a filter. Returns `c` itself if there is neither. */
+/** `tandem clear` ends the ban, and takes a silence for a filter. Returns `c` itself if there is neither. */
 export function withoutSilence(c: Cluster, name: GroupName): Cluster {
-  const unmarked = muteOf(c, name).cause === undefined ? c : withMute(c, name, noMute)
-  if (c.answers.get(name)?.silentIn === undefined) return unmarked
-  return learnAnswers(unmarked, { type: 'answers', group: name, answered: false })
+  const cleared = muteOf(c, name).cause === undefined ? c : withMute(c, name, noMute)
+  if (c.answers.get(name)?.silentIn === undefined) return cleared
+  return learnAnswers(cleared, { type: 'answers', group: name, answered: false })
 }
 
 /**

@@ -12,10 +12,10 @@ import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
+import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
-import { hasOldRecord, mayHaveForgotten } from './marks.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import { sharersOf } from './sharedDevices.ts'
 import { isGone, silenceFor, silences, type Text } from './silence.ts'
@@ -166,7 +166,7 @@ const constraints: readonly Constraint[] = [
   },
   {
     code: 'marked',
-    when: ({ c, group, peer }) => mayHaveForgotten(c, group, peer), // rule: no-start-of-marked-group
+    when: ({ c, group, peer }) => mayHaveForgotten(c, group, peer), // rule: no-start-of-dirty-group
     says: (_, node) =>
       `${node} may have newer data: it could not write its state folder, so it has no record of whether it ran the group last; to start the group there, type on ${node}: tandem takeover all`,
     override: 'stale-disk',
@@ -311,7 +311,8 @@ export function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
 }
 
 /** A node that cannot write could not remove its record of the newest data either, when its peer came back. */
-const isRecordCurrent = ({ disk, marks }: Cluster, { name }: Group): boolean => disk.writable || marks.seen.has(name) // rule: unwritable-record-may-be-old
+const isRecordCurrent = ({ disk, dirtyFlags }: Cluster, { name }: Group): boolean =>
+  disk.writable || dirtyFlags.seen.has(name) // rule: unwritable-record-may-be-old
 
 function staleRemark(c: Cluster, node: NodeId, { name, noData }: Group): string {
   if (noData) return ` ("data=none" does not count until ${node} has been heard with that word too)`

@@ -67,7 +67,7 @@ export interface Cluster {
   readonly ranLast: boolean
   /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
   readonly newest: ReadonlySet<GroupName>
-  readonly marks: Marks
+  readonly dirtyFlags: DirtyFlags
   /** Groups for which `data=none` counts, because all nodes have the word. */
   readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */
@@ -123,10 +123,10 @@ export interface Cluster {
   readonly awaitsHeartbeat: boolean
 }
 
-/** See `marks.ts`. The object is replaced only when it changes. */
-export interface Marks {
+/** See `dirtyFlags.ts`. The object is replaced only when it changes. */
+export interface DirtyFlags {
   /** Groups that the other node may run, or have run, without a record. */
-  readonly marked: ReadonlySet<GroupName>
+  readonly dirty: ReadonlySet<GroupName>
   /** Groups that this manager has seen run, on either node; and those of them that it reports. */
   readonly seen: ReadonlySet<GroupName>
   readonly recalled: ReadonlySet<GroupName>
@@ -136,7 +136,7 @@ export interface Marks {
 export interface Mute {
   /** Why it is unable; undefined: nothing says so now. */
   readonly cause: MuteCause | undefined
-  /** When the mark ends. Undefined while the group is still here. */
+  /** When the ban ends. Undefined while the group is still here. */
   readonly untilMs: number | undefined
   /** How often the group has left for such a cause, and when it last did. */
   readonly moves: number

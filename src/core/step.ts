@@ -13,11 +13,11 @@ import { assess, judge, standingAtStart } from './assess.ts'
 import { knownAtStart, takingTimes } from './changedFiles.ts'
 import { noConnectivity } from './connectivity.ts'
 import { decide, mustDecide } from './decide.ts'
+import { dirtyFlagsAtStart } from './dirtyFlags.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { runAtStart } from './failures.ts'
 import { nextDuplicateLookMs, nextHoldTickMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
-import { marksAtStart } from './marks.ts'
 import { settledAtMs } from './moves.ts'
 import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
@@ -67,7 +67,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
     newest: newestAtStart(config, saved),
-    marks: marksAtStart(saved),
+    dirtyFlags: dirtyFlagsAtStart(saved),
     noData: noDataAtStart(config, saved),
     unready: new Set(),
     outdated: new Set(),

@@ -8,12 +8,12 @@ const rawBytes = 0xdc00
 const sequence =
   /[\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|[\xe1-\xec\xee\xef][\x80-\xbf])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|\xf4[\x80-\x8f]|[\xf1-\xf3][\x80-\xbf])[\x80-\xbf]{2}|[\x80-\xff]/g
 
-function read(bytes: Buffer): { readonly mark: string; readonly text: string; readonly encoding: Encoding } {
+function read(bytes: Buffer): { readonly bom: string; readonly text: string; readonly encoding: Encoding } {
   const decoded = decode(bytes)
   const encoding = 'encoding' in decoded ? decoded.encoding : 'UTF-8'
   const all = codecs[encoding].read(bytes)
-  const mark = all.startsWith('\ufeff') ? '\ufeff' : ''
-  return { mark, text: all.slice(mark.length), encoding }
+  const bom = all.startsWith('\ufeff') ? '\ufeff' : ''
+  return { bom, text: all.slice(bom.length), encoding }
 }
 
 const codecs: Readonly<Record<Encoding, { read(bytes: Buffer): string; write(text: string): Buffer }>> = {
@@ -43,13 +43,13 @@ export const editableText = (bytes: Buffer): string => linesOf(read(bytes).text)
 
 /** The bytes for an edited `editableText(before)`. A new or changed line gets the line end that the file has. */
 export function savedLike(before: Buffer, edited: string): Buffer {
-  const { mark, text, encoding } = read(before)
+  const { bom, text, encoding } = read(before)
   const ends = endsByLine(text)
   // In a file that has LF too, a new lone CR could be doubtful.
   const usual = /\r?\n/.exec(text)?.[0] ?? (text.includes('\r') ? '\r' : '\n')
   const lines = edited.split('\n')
   const ended = lines.map((line, at) => (at === lines.length - 1 ? line : line + (ends.get(line)?.pop() ?? usual)))
-  return codecs[encoding].write(mark + ended.join(''))
+  return codecs[encoding].write(bom + ended.join(''))
 }
 
 /** The ends that the lines with each text have, the last line first. */

@@ -170,12 +170,12 @@ function readClaim(
     if (isSameMove && known.because === because && was.state === state) return { claim: was, maintained: false }
   }
   const onlyFlags = (bits % failingScale) + Math.floor(bits / laterScale) * failingScale
-  const { operator, maintained, halts, contents, ...marks } = flagsIn(onlyFlags, flags)
+  const { operator, maintained, halts, contents, ...otherFlags } = flagsIn(onlyFlags, flags)
   const failing = Math.floor(bits / failingScale) % 2 ** mostNamedChecks
   const claim: Claim = {
     assignment: { owner, epoch: { counter, minter }, by: operator ? 'operator' : 'policy', because },
     state: state ?? 'unknown',
-    ...marks,
+    ...otherFlags,
     halts: halts ? readCounter(from) : 0,
     contents: contents ? readUint(from, 4) : undefined,
     ...(failing > 0 && { failing }),

@@ -2,7 +2,7 @@
 import '../system/noDebugger.ts'
 import { fail } from '../daemon/host/fatal.ts'
 import { readOptions } from '../daemon/host/options.ts'
-import { aliveMarker, openService } from '../daemon/host/service.ts'
+import { aliveFileWriter, openService } from '../daemon/host/service.ts'
 import { openManager } from '../daemon/manager.ts'
 import { answerAsReader, isReader } from '../daemon/reload/reader.ts'
 import { startUp } from '../daemon/startup.ts'
@@ -15,7 +15,7 @@ async function main(): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined)
   const options = readOptions()
   if (process.getuid?.() !== 0) return fail('must be run as root: it configures addresses and starts services', 1)
-  const service = openService(process.env['TANDEM_NOTIFY_FD'], undefined, aliveMarker(options['run-dir']))
+  const service = openService(process.env['TANDEM_NOTIFY_FD'], undefined, aliveFileWriter(options['run-dir']))
   const startup = await startUp(options)
   const manager = await openManager(startup, service, openFeatures)
 

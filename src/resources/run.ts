@@ -290,7 +290,7 @@ export function forgetFailures(run: Run): Run {
 }
 
 /** Lets this node start the group again, as one more attempt. The failures still count, so the next one ends the attempt. */
-export const withoutMark = (run: Run): Run => ({
+export const withoutFailedFlag = (run: Run): Run => ({
   ...run,
   failed: undefined,
   givenUp: undefined,

@@ -100,7 +100,7 @@ const echoMs = 400
 export function comesBack(address: string): Promise<boolean> {
   return new Promise(resolve => {
     const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4')
-    const mark = randomBytes(16)
+    const nonce = randomBytes(16)
     // `setImmediate` lets a delayed tandemd read a datagram that has arrived.
     const timer = setTimeout(() => setImmediate(() => end(false)), echoMs)
     let over = false
@@ -112,7 +112,7 @@ export function comesBack(address: string): Promise<boolean> {
       resolve(isBack)
     }
     socket.on('error', () => end(false))
-    socket.on('message', message => message.equals(mark) && end(true))
-    socket.bind(0, () => socket.send(mark, socket.address().port, address))
+    socket.on('message', message => message.equals(nonce) && end(true))
+    socket.bind(0, () => socket.send(nonce, socket.address().port, address))
   })
 }

@@ -19,8 +19,8 @@ export function programFault(path: string): ScriptFault | undefined {
   if (/^(fffe|feff|23002100|00230021)/.test(bytes.toString('hex', 0, 4)))
     return { text: `${path} is saved as UTF-16`, fix: 'save it as UTF-8, with Unix line ends (LF)', isFatal: true }
   const whole = bytes.toString()
-  const hasMark = whole.startsWith('\ufeff')
-  const text = hasMark ? whole.slice(1) : whole
+  const hasBom = whole.startsWith('\ufeff')
+  const text = hasBom ? whole.slice(1) : whole
   const isBinary = text.includes('\0')
   if (isBinary && !text.startsWith('#!')) return undefined
   const { interpreter, name, options } = firstLineOf(text.trimStart())
@@ -28,7 +28,7 @@ export function programFault(path: string): ScriptFault | undefined {
   const edit = (script: string): string => `type: sed -i '${script}' ${shellWord(targetOf(path))}`
 
   // If `#!` is not at the very beginning, /bin/sh runs the file, whatever its language is.
-  if (hasMark) {
+  if (hasBom) {
     const hasCrlf = text.includes('\r\n')
     return {
       text: `${path} begins with a byte order mark${hasCrlf ? ', and has Windows line ends (CRLF)' : ''}`,

@@ -37,7 +37,7 @@ const subjects = {
     places: [
       ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages],
       'src/agents/ocf/needs.ts', // the names of OCF agents
-      'src/common/model.ts', // the released model has no mark for its data
+      'src/common/model.ts', // the released model has no flag for its data
       ...inSetup('dataAnswers dataPlan dataSetup database recipes setup'),
     ],
   },

@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest'
 import { toWire } from '../../src/beat/lines.ts'
 import { readFromBeat, readLine } from '../../src/beat/readLine.ts'
 import type { GroupName, Report } from '../../src/common/types.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 
 const boot = '0123456789abcdef'.repeat(2)
 const epoch = { counter: 3, minter: 'beta' }
-const claim = { ...unmarked, assignment: { owner: 'alpha', epoch, by: 'policy', because: 'home' }, state: 'running' }
+const claim = { ...plainClaim, assignment: { owner: 'alpha', epoch, by: 'policy', because: 'home' }, state: 'running' }
 const report = toWire({ ...quiet, claims: new Map([['web' as GroupName, claim]]) } as unknown as Report)
 const times = { atMs: 12.5, saidAtMs: -3, managerAgeMs: 0, deadtimeMs: 10_000, keepaliveMs: 1_000 }
 const heard = { from: 'beta', gen: 1, boot, seq: 7, ...times, link: 'bcast eth0', realtime: true }

@@ -14,7 +14,7 @@ import {
   ended,
   type Files,
   log,
-  logMark,
+  logFromNow,
   misbehave,
   openNodes,
   patienceMs,
@@ -63,7 +63,7 @@ async function expectAsBefore(): Promise<void> {
 
 /** Starts a drill without a terminal that waits for it, and returns when alpha is silent. */
 async function untilSilent(): Promise<void> {
-  const logged = logMark(alpha)
+  const logged = logFromNow(alpha)
   await ask(alpha.runDir, { verb: 'drill', step: 'run', kind: 'network' }, { timeoutMs: 200 })
   await until('the silence', patienceMs, () => logged().includes('drill: alpha: silent'))
 }
@@ -96,7 +96,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
 
   test('the other node waits for deadtime, checks and takes over; the group comes back', async () => {
     for (let round = 0; round < rounds({ short: 1, long: 20 }); round += 1) {
-      const logged = logMark(beta)
+      const logged = logFromNow(beta)
       const said = await type(alpha, 'drill', '--yes')
       expect(said, log(alpha) + logged()).toMatchObject({ code: 0, out: expect.stringContaining('drill passed') })
       const { out } = await type(beta, 'timeline', '--format', 'json', (await takeoverEvent())!)

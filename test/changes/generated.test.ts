@@ -4,7 +4,7 @@ import { generate, nodes } from '../generatedChanges/generate.ts'
 import { play } from '../generatedChanges/play.ts'
 import { realPair } from '../generatedChanges/realPair.ts'
 import { seedsOf, tally } from '../generatedChanges/tally.ts'
-import { clean, logMark, openNodes, switchOn } from '../integration/nodeLab.ts'
+import { clean, logFromNow, openNodes, switchOn } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 
@@ -24,7 +24,7 @@ test('a change runs, is taken back, or is explained; the advice always ends in "
         await switchOn(lab)
         await clean(lab)
         const [change, typed] = [generate(seed), [] as string[]]
-        const logs = nodes.map(node => logMark(lab.node(node)))
+        const logs = nodes.map(node => logFromNow(lab.node(node)))
         const pair = realPair(lab, text => typed.push(`${new Date().toISOString()} ${text}`))
         await results.add(change, play(pair, change, longestFaultMs), () => [...typed, ...logs.map(log => log())])
       }

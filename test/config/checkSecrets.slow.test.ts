@@ -10,7 +10,7 @@ import { runs } from '../size.ts'
 import { anyHost, filesOf, read } from './reading.ts'
 
 /** No message has these letters in a row. */
-const mark = /zq/i
+const trace = /zq/i
 const special = fc.constantFrom(...'/?#@:%\\&=;$*|\'"[] ', '%41', '47', '://', ' #')
 const password = fc
   .array(fc.oneof(special, fc.constant('ZQ')), { maxLength: 5 })
@@ -55,13 +55,13 @@ test('no output shows a password', () => {
       const files = filesOf(texts)
       const { problems, notes } = checkSettings(files, host)
       for (const format of ['text', 'json', 'gcc'] as const)
-        expect(renderProblems(problems, files, { format, color: false, notes })).not.toMatch(mark)
+        expect(renderProblems(problems, files, { format, color: false, notes })).not.toMatch(trace)
       // A check that a comment has cut off is refused, but shown as it is read.
       const operations = (
         / [#;]\S/.test(check) ? checkSettings(files, host) : read(texts, host)
       ).settings?.operations.get('healthy::web')
-      expect(operations ? sayOperations(operations, []).join() : '').not.toMatch(mark)
-      expect(withoutCheckSecrets(`# check = ${check.split('\n')[0]}`)).not.toMatch(mark)
+      expect(operations ? sayOperations(operations, []).join() : '').not.toMatch(trace)
+      expect(withoutCheckSecrets(`# check = ${check.split('\n')[0]}`)).not.toMatch(trace)
     }),
     { numRuns: runs(30_000) },
   )
@@ -90,7 +90,7 @@ test('the password in the URL of webui:: is hidden too', () =>
       const name = `webui::apache2::http://${user}:${secret}@127.0.0.1/`
       const files = filesOf({ haResources: `gamma ${name}\n`, agentsIni: `[${name}x]\n` })
       const shown = renderProblems(checkSettings(files, anyHost).problems, files, { format: 'text', color: false })
-      expect(withoutPasswords(name) + shown).not.toMatch(mark)
+      expect(withoutPasswords(name) + shown).not.toMatch(trace)
     }),
     { numRuns: runs(5_000) },
   ))

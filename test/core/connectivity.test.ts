@@ -5,7 +5,7 @@ import type { ClusterConfig, Effect, Event } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const web = 'web' as GroupName
@@ -51,7 +51,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
         const claim: Claim = {
           assignment,
           state: assignment.owner === beta ? 'running' : 'stopped',
-          ...unmarked,
+          ...plainClaim,
           noCarrier,
         }
         const report: Report = { ...bare, claims: new Map([[web, claim]]), ...more }
@@ -75,7 +75,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
       const claim: Claim = {
         assignment,
         state: 'stopped',
-        ...unmarked,
+        ...plainClaim,
       }
       const from = { from: beta, gen: 1, boot: 'b', seq: ++seq, atMs: nowMs, link: 'bcast eth0' as LinkName }
       const state = {

@@ -4,7 +4,7 @@ import type { ClusterConfig, Effect, Event } from '../../src/core/events.ts'
 import type { Decision, Note } from '../../src/core/note.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const gamma = 'gamma' as NodeId
@@ -44,7 +44,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
     const said: Claim = {
       assignment: ours,
       state: ours.owner === from ? 'running' : 'stopped',
-      ...unmarked,
+      ...plainClaim,
       ...claim,
     }
     const report: Report = {

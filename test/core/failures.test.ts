@@ -4,7 +4,7 @@ import type { ClusterConfig, Effect, Event } from '../../src/core/events.ts'
 import { reportOf } from '../../src/core/report.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const failureLimits = { retries: 0, failoverLimit: 3, forgetAfterMs: 3_600_000 }
@@ -44,7 +44,7 @@ function running() {
         {
           ...claim,
           state: 'stopped',
-          ...unmarked,
+          ...plainClaim,
         } as const,
       ],
     ])

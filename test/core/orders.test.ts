@@ -5,7 +5,7 @@ import type { Claim, GroupName, LinkName, NodeId, Report } from '../../src/commo
 import type { Answer, ClusterConfig, Effect, Event, Order } from '../../src/core/events.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const [gamma, delta] = ['gamma', 'delta'] as [string, string] as [NodeId, NodeId]
@@ -47,7 +47,7 @@ function newCore(self = alpha) {
           {
             assignment,
             state,
-            ...unmarked,
+            ...plainClaim,
             ...claim,
           },
         ],

@@ -4,7 +4,7 @@ import type { Effect, Event } from '../../src/core/events.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
 import type { Heard } from '../../src/membership/membership.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const web = 'web' as GroupName
@@ -16,7 +16,7 @@ const group = {
 const claim: Claim = {
   assignment: { owner: alpha, epoch: { counter: 0, minter: alpha }, by: 'policy', because: 'home' },
   state: 'stopped',
-  ...unmarked,
+  ...plainClaim,
 }
 const report: Report = { ...quiet, groupsDigest: 1, claims: new Map([[web, claim]]) }
 

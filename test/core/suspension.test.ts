@@ -14,7 +14,7 @@ import {
   unconfirmed,
 } from '../../src/core/suspension.ts'
 import { holdLimit } from '../../src/daemon/host/held.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
 
 const [web, db] = ['web', 'db'] as [string, string] as [GroupName, GroupName]
@@ -62,7 +62,7 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
         {
           assignment: cluster.groups.get(group.name)!.assignment,
           state: 'stopped',
-          ...unmarked,
+          ...plainClaim,
         },
       ]
       const report: Report = { ...quiet, claims: new Map(groups.map(stopped)), ...(suspension && { suspension }) }

@@ -5,7 +5,7 @@ import type { ClusterConfig, Effect, Event, Order, Saved } from '../../src/core/
 import { type Cluster, initialAssignment, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
 import { alpha, beta, pair } from '../core/config.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 
 export { alpha, beta }
 export const [web, db] = ['web', 'db'] as [string, string] as [GroupName, GroupName]
@@ -122,7 +122,7 @@ export function newCore(
     return {
       assignment: ours,
       state,
-      ...unmarked,
+      ...plainClaim,
     }
   }
   core.post({ type: 'tick' })

@@ -8,7 +8,7 @@ import { storedOf } from '../../src/daemon/state/savedState.ts'
 import { openStateFile } from '../../src/daemon/state/stateFile.ts'
 import { clocks } from '../../src/system/clock.ts'
 import { eventually } from '../eventually.ts'
-import { quiet, unmarked } from '../membership/beat-world.ts'
+import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { hangingFile, inVirtualTime } from '../virtualTime.ts'
 import { beta, newCore, web } from './cores.ts'
 
@@ -115,7 +115,7 @@ describe('the state file', () => {
     const report = toWire({
       ...quiet,
       suspension,
-      claims: new Map([[web, { ...unmarked, assignment, state: 'running', halts: 2 ** 47 }]]),
+      claims: new Map([[web, { ...plainClaim, assignment, state: 'running', halts: 2 ** 47 }]]),
     })
     expect(readFromBeat({ type: 'heard', heard: { ...heard, report } })).not.toHaveProperty('problem')
     const saved = core.effects.filter(effect => effect.type === 'save').at(-1)!.saved

@@ -66,9 +66,9 @@ function kindOf(key: string): Kind {
   return kind
 }
 
-const markUndefined = -0x7fffffff
-const markObject = -0x7ffffffe
-const markList = -0x7ffffffd
+const codeOfUndefined = -0x7fffffff
+const codeOfObject = -0x7ffffffe
+const codeOfList = -0x7ffffffd
 
 const words = new Map<string, number>()
 function wordOf(text: string): number {
@@ -149,7 +149,7 @@ export class StateHash {
       this.put(world.cut[at] ? 1 : 0)
     }
     this.put(textOf(world.faultsLeft))
-    this.put(world.failing === undefined ? markUndefined : textOf(world.failing))
+    this.put(world.failing === undefined ? codeOfUndefined : textOf(world.failing))
     this.put(textOf(world.activations))
   }
 
@@ -176,7 +176,7 @@ export class StateHash {
 
   /** `at` is the node that has this state, or that receives this datagram. */
   private object(value: object, at: At): void {
-    this.put(markObject)
+    this.put(codeOfObject)
     for (const key in value) {
       const kind = kindOf(key)
       if (kind === 'skip') continue
@@ -190,7 +190,7 @@ export class StateHash {
   }
 
   private field(kind: Kind, value: unknown, at: At): void {
-    if (value === undefined) return this.put(markUndefined)
+    if (value === undefined) return this.put(codeOfUndefined)
     switch (kind) {
       case 'own':
         return this.put(this.knownSeqs[at].indexOf(value as number))
@@ -214,7 +214,7 @@ export class StateHash {
       case 'number':
         return this.put(Number.isInteger(value) && Math.abs(value) < 0x7fffff00 ? value : wordOf(String(value)))
       case 'undefined':
-        return this.put(markUndefined)
+        return this.put(codeOfUndefined)
     }
     if (Array.isArray(value)) this.list(value, value.length, at)
     else if (value instanceof Map) this.list([...value.entries()].flat(), value.size, at)
@@ -223,7 +223,7 @@ export class StateHash {
   }
 
   private list(items: readonly unknown[], size: number, at: At): void {
-    this.put(markList)
+    this.put(codeOfList)
     this.put(size)
     for (const item of items) this.any(item, at)
   }
@@ -252,12 +252,12 @@ export class StateHash {
     for (const { datagram } of world.flights[at]) for (const echo of datagram.echoes) add(list, echo.seq)
     list.sort((a, b) => a - b)
     for (const seq of list) this.whenSent(beat, seq)
-    this.put(markList)
+    this.put(codeOfList)
   }
 
   private whenSent(beat: BeatState | undefined, seq: number): void {
     const atMs = beat && sentAtMs(beat.sent, seq)
-    if (beat === undefined || atMs === undefined) return this.put(markUndefined)
+    if (beat === undefined || atMs === undefined) return this.put(codeOfUndefined)
     this.instant(atMs)
     this.put(provedAtMs(beat.sent, seq) === undefined ? 0 : 1)
   }

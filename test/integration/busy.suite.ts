@@ -7,7 +7,7 @@ import { nowMs } from '../hosts/shell.ts'
 import { startWebServers } from '../hosts/web.ts'
 import { needs } from '../needs.ts'
 import { options } from '../suite.ts'
-import { logMark, sleep, type TestNode } from './nodeLab.ts'
+import { logFromNow, sleep, type TestNode } from './nodeLab.ts'
 import { proxyFiles, startProxy } from './proxies.ts'
 import { holders, nft, otherThan, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
 import { alpha, beta, lab } from './useNodes.ts'
@@ -31,7 +31,7 @@ test(
     startPair({ ...proxyFiles, haresources: proxyFiles.haresources.replace('/eth0', `/eth0 ${service.ipv6}/64/eth0`) })
     const active = await untilSettled()
     const beganMs = await holders.untilOnly(active.name)
-    const [droppedBefore, logs] = [await dropped(active), [alpha, beta].map(logMark)]
+    const [droppedBefore, logs] = [await dropped(active), [alpha, beta].map(logFromNow)]
     for (let count = 0; count < loops; count++) {
       // It ends by itself if this process is killed.
       const loop = spawn('sh', ['-c', 'while kill -0 $PPID; do :; done'], { stdio: 'ignore' })

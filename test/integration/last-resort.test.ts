@@ -18,7 +18,7 @@ import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
-import { aliveMarker } from '../../src/daemon/host/service.ts'
+import { aliveFileWriter } from '../../src/daemon/host/service.ts'
 import { startTimeOf } from '../../src/system/processes.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
 import { asUnit } from '../hosts/installed.ts'
@@ -55,7 +55,7 @@ describe('the last-resort stop', () => {
       `cd "${folder}"; echo "$@" >>asked; ${nextChange}\ncase "$*" in ${answers} esac 2>/dev/null; exit 0`,
     )
     state('activating')
-    aliveMarker(folder)()
+    aliveFileWriter(folder)()
   })
   afterEach(() => rmSync(folder, { recursive: true }))
 
@@ -232,7 +232,7 @@ describe('the last-resort stop', () => {
   test('stops everything a keepalive before 1.75 deadtimes have passed, although new daemons show signs of life', async () => {
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
     const sinceSign = hungFor(0)
-    const signs = setInterval(aliveMarker(folder), 1_000)
+    const signs = setInterval(aliveFileWriter(folder), 1_000)
     onTestFinished(() => clearInterval(signs))
     expect((await run()).text).toContain('did not come back in time')
     expect(log()).toEqual(['web stop a b%'])
@@ -279,7 +279,7 @@ describe('the last-resort stop', () => {
 
   test('does nothing if both run again, although the full run folder has the former heartbeat process', async () => {
     state('active')
-    const signs = setInterval(aliveMarker(folder), 300)
+    const signs = setInterval(aliveFileWriter(folder), 300)
     onTestFinished(() => clearInterval(signs))
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, 999_999_999))
     expect(await run()).toMatchObject({ code: 0, text: '' })

@@ -13,7 +13,7 @@ import {
   killAll,
   leased,
   log,
-  logMark,
+  logFromNow,
   misbehave,
   outlast,
   patienceMs,
@@ -74,7 +74,7 @@ test('a cut heartbeat link moves no group if the peer answers on the service net
 test('a node that was started with another key takes nothing, and names the key instead of a way to force a takeover', async () => {
   await killAll(beta)
   configure(beta, { authkeys: key('6') })
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   startDaemon(lab, beta)
   await until('beta detects that alpha is alive', patienceMs, () =>
     since().includes('sends no heartbeats and may be alive'),
@@ -100,7 +100,7 @@ test('a node that is cut off from peer and ping node stops its groups before the
   expect(serves(alpha, 'web')).toBe(false)
   expect(log(alpha)).toContain('isolated: this node reaches neither its peer nor a ping node')
 
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   await lab.heal('alpha')
   await untilStatus(alpha, 'alpha reports the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
   await until('the log message of alpha', patienceMs, () => since().includes('no longer isolated'))
@@ -108,7 +108,7 @@ test('a node that is cut off from peer and ping node stops its groups before the
 })
 
 test('the peer takes over after deadtime if the active node loses power', async () => {
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   await powerLoss(lab, alpha)
   await untilStatus(beta, 'the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
   expect(await hasAddress(beta, vip)).toBe(true)
@@ -116,7 +116,7 @@ test('the peer takes over after deadtime if the active node loses power', async 
 })
 
 test('the peer does not take over if only the daemons of the active node died, until an operator accepts the risk', async () => {
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   await killAll(alpha)
   await until('the end of the address lease', patienceMs, async () => !(await hasAddress(alpha, vip)))
   await until('beta detects that alpha is alive', patienceMs, () =>

@@ -12,7 +12,7 @@ import {
   configure,
   ip,
   leased,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   pidOf,
@@ -37,7 +37,7 @@ useNodes({ eachTest: 'clean hosts' })
 beforeAll(() => lab.gateway())
 beforeEach(async () => {
   await startNodes(lab, lab.nodes.values(), files, runs('web', 'alpha'))
-  logged = logMark(alpha)
+  logged = logFromNow(alpha)
 })
 
 const reload = () => ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 60_000 })

@@ -11,7 +11,7 @@ import {
   hasAddress,
   leased,
   log,
-  logMark,
+  logFromNow,
   outlast,
   pidOf,
   restartManager,
@@ -87,7 +87,7 @@ test('healthy:: keeps a starting group from a sick home, and follows the health'
   }
   const touch = (node: TestNode) => runIn(node.host, ['touch', '/run/well'])
   await touch(beta)
-  const logged = logMark(alpha)
+  const logged = logFromNow(alpha)
   await startNodes(lab, [alpha, beta], files, runs('g', 'beta'))
   expect(logged()).not.toContain('10.77.0.100/24/eth0 start')
   await touch(alpha)
@@ -118,7 +118,7 @@ test('pauses of tandemd fail no check and no monitor, and the status tells of th
   await until('the server', 60_000, () => existsSync(pid))
   const other = await serve(beta, 83)
   await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, runs('g', 'alpha'))
-  const [logged, manager] = [logMark(alpha), pidOf(alpha, 'tandemd')!]
+  const [logged, manager] = [logFromNow(alpha), pidOf(alpha, 'tandemd')!]
   const inHost = /^NSpid:.*\t(\d+)$/m.exec(readFileSync(`/proc/${manager}/status`, 'utf8'))![1]!
   for (const pauseMs of [700, 1_500, 4_000, 13_000]) {
     writeFileSync(`${order}.new`, inHost)

@@ -8,7 +8,7 @@ import {
   forgetCalls,
   group,
   quickPair as haCf,
-  logMark,
+  logFromNow,
   misbehave,
   outlast,
   peer,
@@ -136,7 +136,7 @@ describe('a script that hangs', () => {
     misbehave(alpha, 'db.start-hangs')
     const starting = (seen: Parameters<typeof well>[0]): boolean => group(seen, 'svc::web').state === 'starting'
     await startBoth('alpha svc::web svc::db\nalpha svc::extra\n', starting)
-    const since = logMark(beta)
+    const since = logFromNow(beta)
     const isBusy = (seen: Parameters<typeof well>[0]): boolean =>
       runs('svc::extra', 'alpha')(seen) && group(seen, 'svc::web').resources[1]!.state === 'starting'
     const seen = await untilStatus(alpha, 'svc::extra on alpha', isBusy)

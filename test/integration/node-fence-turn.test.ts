@@ -7,7 +7,7 @@ import { history, withRelease } from '../released/releases.ts'
 import { isLong } from '../size.ts'
 import {
   configure,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -98,7 +98,7 @@ test('the proof advises a turn; with it, beta takes over from a hanging alpha af
     await untilStatus(node, 'the short turn', found => found.fenceTurn?.seconds === turnS)
   await untilReady()
 
-  const log = logMark(beta)
+  const log = logFromNow(beta)
   for (const name of ['tandemd', 'beat'] as const) process.kill(pidOf(alpha, name)!, 'SIGSTOP')
   const waitS = await waitIn(log)
   expect(waitS).toBeGreaterThan(0)
@@ -125,7 +125,7 @@ test.each(isLong ? ['alpha', 'beta'] : ['alpha'])(
     )
     await outlast([alpha, beta], 2_000) // until each has acknowledged the other
 
-    const log = logMark(beta)
+    const log = logFromNow(beta)
     await lab.cut('alpha')
     await until('the order of alpha', patienceMs, () => existsSync(orderOf(beta)))
     expect(await waitIn(log)).toBeGreaterThan(2 * turnS)

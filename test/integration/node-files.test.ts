@@ -14,7 +14,7 @@ import {
   hasAddress,
   key,
   killAll,
-  logMark,
+  logFromNow,
   misbehave,
   outlast,
   patienceMs,
@@ -53,7 +53,7 @@ const misspell = (node: TestNode): void => appendFileSync(join(node.configDir, '
 
 test('after a restart with an error in ha.cf, the node uses a copy of its last valid files, and status reports that first', async () => {
   misspell(alpha)
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   await restart(alpha)
   const seen = await untilStatus(alpha, 'svc::web still on alpha', runs('svc::web', 'alpha'))
   expect(seen.headline).toBe(
@@ -106,7 +106,7 @@ test('with an error in authkeys, the heartbeat process keeps its keys; no copy o
   ])
 
   // A new heartbeat process gets the same keys from the daemon.
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   const before = pidOf(alpha, 'beat')!
   signal(before, 'SIGKILL')
   await until('a new heartbeat process', patienceMs, () => ![before, undefined].includes(pidOf(alpha, 'beat')))

@@ -11,7 +11,7 @@ import {
   ended,
   quickPair as haCf,
   key,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -86,7 +86,7 @@ const total = (refused: Readonly<Record<string, number>>): number =>
 
 describe('datagrams', () => {
   test('random, oversized, truncated and wrongly signed datagrams are counted and have no other effect', async () => {
-    const since = [logMark(alpha), logMark(beta)]
+    const since = [logFromNow(alpha), logFromNow(beta)]
     const real = await record('10.77.0.1', 1)
     const flipped = (datagram: Buffer, at: number): Buffer => {
       const copy = Buffer.from(datagram)
@@ -144,7 +144,7 @@ describe('datagrams', () => {
   test('nodes with different keys do not hear each other, and status shows the reason', async () => {
     signal(pidOf(beta, 'tandemd')!, 'SIGTERM')
     await ended(beta.daemon!)
-    const since = logMark(alpha)
+    const since = logFromNow(alpha)
     configure(beta, { authkeys: key('6') })
     startDaemon(lab, beta)
     await until('the reason in the log', patienceMs, () =>

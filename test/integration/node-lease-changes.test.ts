@@ -17,7 +17,7 @@ import {
   hasAddress,
   ip,
   log,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -135,7 +135,7 @@ for (const [deadtime, service, line, departure, form] of [
       await startNodes(lab, [alpha, beta], files)
       expect(await untilSettled()).toBe(alpha)
       const beganMs = await holders.untilOnly('alpha')
-      const [ofAlpha, ofBeta] = [logMark(alpha), logMark(beta)]
+      const [ofAlpha, ofBeta] = [logFromNow(alpha), logFromNow(beta)]
       for (const isAlone of [false, true]) {
         if (isAlone) await departures[departure]()
         for (const [name, trouble] of Object.entries(troubles)) {
@@ -193,7 +193,7 @@ test(
   async () => {
     await startPair()
     expect(log(alpha)).toContain('service addresses have an exact lease of')
-    const [lost, ofBeta] = [watchAnswers(), logMark(beta)]
+    const [lost, ofBeta] = [watchAnswers(), logFromNow(beta)]
     const usual = 'keepalive 1\ndeadtime 10\n'
     for (const times of [exact, `${usual}exact_lease off\n`, exact, `${exact}exact_lease off\n`, usual, exact]) {
       for (const node of [alpha, beta]) {

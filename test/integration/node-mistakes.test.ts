@@ -12,7 +12,7 @@ import {
   launcher,
   leased,
   log,
-  logMark,
+  logFromNow,
   patienceMs,
   pidOf,
   quick,
@@ -137,7 +137,7 @@ test.each([
   const own = 'alpha 10.77.0.1/24/eth0\n'
   await clean(lab) // also removes the copy of the last valid files, which the daemon would use
   configure(alpha, { haCf, haresources: own })
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   expect(await ended(startDaemon(lab, alpha))).toBe(6)
   expect(since()).toMatch(/error\[HA223\]: 10\.77\.0\.1 is the address of this host/)
 

@@ -9,7 +9,7 @@ import {
   configure,
   killAll,
   launcher,
-  logMark,
+  logFromNow,
   patienceMs,
   quickPair,
   runIn,
@@ -60,7 +60,7 @@ test('the metrics are in the file that ha.cf names, and a full disk causes one w
   mkdirSync(full)
   const fill = `mount -t tmpfs -o size=4k tmpfs ${full} && echo x >${full}/rest`
   await runIn(alpha.host, ['sh', '-c', fill])
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   await reload(`metrics ${full}/tandem.prom\n`)
   const { state, problems } = await untilStatus(alpha, 'the warning', seen =>
     seen.problems.some(({ code }) => code === 'METRICS'),

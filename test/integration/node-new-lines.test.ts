@@ -11,7 +11,7 @@ import {
   group,
   hasAddress,
   log,
-  logMark,
+  logFromNow,
   misbehave,
   outlast,
   patienceMs,
@@ -93,7 +93,7 @@ describe('a line that does not run', () => {
   test('is taken back; what ran goes on, the edit stays, and a restart does not try it again', async () => {
     await start()
     for (const node of [alpha, beta]) misbehave(node, 'extra.start-fails')
-    const since = logMark(alpha)
+    const since = logFromNow(alpha)
     const { code, err } = await change('svc::web svc::extra')
     expect([code, err]).toEqual([
       1,
@@ -303,7 +303,7 @@ case $1 in start) : >own.up ;; stop) rm -f own.up ;; monitor) [ -e own.up ] || e
     await start('ocf::test:own svc::web', '[svc::web]\nmonitor_interval = 500ms\n')
     await shutDown(beta, alpha)
     misbehave(beta, 'own.broken')
-    const since = logMark(beta)
+    const since = logFromNow(beta)
     startDaemon(lab, beta)
     await until('the failed stop', patienceMs, () => /ocf::test:own stop.*fail/.test(since()))
     await outlast([alpha, beta], 1_000)
@@ -327,7 +327,7 @@ test('a group that was stopped and removed does not come back with a node that w
   expect((await type(alpha, 'reload')).code).toBe(0)
   await restartManager(lab, alpha)
   forgetCalls(beta)
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   startDaemon(lab, beta)
   await untilStatus(beta, 'shop runs', runs('shop', 'alpha'))
   await outlast([alpha, beta], 2_000)

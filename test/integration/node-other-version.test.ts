@@ -10,7 +10,7 @@ import {
   configure,
   hasAddress,
   killAll,
-  logMark,
+  logFromNow,
   type NodeLab,
   outlast,
   powerLoss,
@@ -110,7 +110,7 @@ describe('beside a node of the first release', needs(history('3e9415d7')), () =>
     for (const node of [alpha, beta]) await killAll(node)
     for (const node of [alpha, beta]) configure(node, files)
     await startNodes(lab, [alpha, beta], files)
-    const logged = logMark(beta)
+    const logged = logFromNow(beta)
     writeFileSync(join(host.dir, 'replay'), '')
     await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['malformed'] ?? 0) > 20, 20_000)
     await powerLoss(lab, alpha)

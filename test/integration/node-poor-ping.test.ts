@@ -11,7 +11,7 @@ import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
 import {
   group,
-  logMark,
+  logFromNow,
   outlast,
   powerLoss,
   sleep,
@@ -86,7 +86,7 @@ describe('a ping node', needs('root', 'nftables'), () => {
         startDaemon(lab, otherThan(active))
         expect(await untilSettled()).toBe(active)
       }
-      const [aloneMs, logged, asked] = [nowMs(), logMark(active), await router.asked()]
+      const [aloneMs, logged, asked] = [nowMs(), logFromNow(active), await router.asked()]
       await outlast(active, isLong ? (isMain ? 300_000 : 60_000) : 6_000)
       const perSecond = ((await router.asked()) - asked) / ((nowMs() - aloneMs) / 1_000)
       const alone = await holders.since(aloneMs)
@@ -122,7 +122,7 @@ describe('a ping node', needs('root', 'nftables'), () => {
       const active = await untilSettled()
       const other = otherThan(active)
       await outlast([alpha, beta], 2_500)
-      const logged = logMark(active)
+      const logged = logFromNow(active)
       await lab.cut(active.name)
       await holders.untilOnly(other.name)
       expect(logged()).toMatch(/isolated/)

@@ -9,7 +9,7 @@ import {
   forgetCalls,
   group,
   quickPair as haCf,
-  logMark,
+  logFromNow,
   misbehave,
   patienceMs,
   runs,
@@ -40,7 +40,7 @@ const crash = (node: TestNode, name: string): void => rmSync(join(node.host.dir,
 describe('a resource that fails', () => {
   test('is restarted on the same node, with the resources that were started after it', async () => {
     await startBoth(frequentChecks)
-    const since = logMark(alpha)
+    const since = logFromNow(alpha)
     crash(alpha, 'web')
     await until('the restart of svc::web and svc::extra', patienceMs, () => calls(alpha).length === 4)
     expect(calls(alpha)).toEqual(['stop extra', 'stop web', 'start web', 'start extra'])

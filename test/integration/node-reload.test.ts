@@ -10,7 +10,7 @@ import {
   quickPair as haCf,
   impatient,
   key,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -51,7 +51,7 @@ describe('reload', () => {
       }
       await outlast([alpha, beta], 1_500) // each node uses the former deadtime until the other one knows the new one
       for (const node of [alpha, beta]) {
-        const since = [logMark(alpha), logMark(beta)]
+        const since = [logFromNow(alpha), logFromNow(beta)]
         configure(node, files)
         const { code, err } = await type(node, 'reload')
         expect(code).toBe(4)
@@ -123,7 +123,7 @@ describe('reload', () => {
   })
 
   test('by SIGHUP logs the errors of the files with their lines', async () => {
-    const since = logMark(alpha)
+    const since = logFromNow(alpha)
     appendFileSync(join(alpha.configDir, 'ha.cf'), 'deadtimes 5\n')
     signal(pidOf(alpha, 'tandemd')!, 'SIGHUP')
     await until('the reason in the log', patienceMs, () =>

@@ -9,7 +9,7 @@ import {
   group,
   quickPair as haCf,
   log,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -58,7 +58,7 @@ describe('a process that ends or hangs', () => {
     await startBoth()
     const before = (await status(alpha))!
     forgetCalls(alpha)
-    const since = logMark(beta)
+    const since = logFromNow(beta)
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
     await sleep(500)
@@ -74,7 +74,7 @@ describe('a process that ends or hangs', () => {
   test('a heartbeat process that is killed is started again, and no group moves', async () => {
     await startBoth()
     const old = pidOf(alpha, 'beat')!
-    const since = logMark(beta)
+    const since = logFromNow(beta)
     signal(old, 'SIGKILL')
     await until('a new heartbeat process', patienceMs, () => ![undefined, old].includes(pidOf(alpha, 'beat')))
     const after = await untilStatus(beta, 'the new generation', seen => peer(seen, 'alpha').generation === 2)
@@ -111,7 +111,7 @@ describe('a process that ends or hangs', () => {
   test('SIGTERM hands the groups over at once, tells the peer, and ends both processes', async () => {
     await startBoth()
     const daemon = alpha.daemon!
-    const since = logMark(beta)
+    const since = logFromNow(beta)
     signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')
     expect(await ended(daemon)).toBe(0)
     const seen = await untilStatus(beta, 'web on beta', runs('svc::web', 'beta'))

@@ -4,7 +4,7 @@ import {
   calls,
   configure,
   group,
-  logMark,
+  logFromNow,
   misbehave,
   runs,
   startDaemon,
@@ -37,7 +37,7 @@ test('a name on one node restarts nothing, and shows in its status and its log',
   expect((await type(alpha, 'status')).out).toMatch(/vip.*, svc::web, orders/)
   expect(calls(alpha)).toEqual(['start web', 'start db'])
 
-  const logged = logMark(alpha)
+  const logged = logFromNow(alpha)
   misbehave(alpha, 'db.stop-fails')
   await type(alpha, 'stop', 'shop')
   await untilStatus(alpha, 'the failed stop', now => group(now, 'shop').state === 'blocked', limitMs)

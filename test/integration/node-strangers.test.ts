@@ -8,7 +8,7 @@ import {
   hasAddress,
   ip,
   leased,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   pidOf,
@@ -54,7 +54,7 @@ async function untilReported(since: () => string): Promise<void> {
 }
 
 test('the remaining node keeps the service address, also during a restart of its manager', async () => {
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   await powerLoss(lab, alpha)
   await untilTakenOver()
   await ip(outsider, `addr add ${address}/24 dev eth0`)
@@ -74,7 +74,7 @@ test('the remaining node brings back an address that it loses just after a resta
   signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
   await ended(beta.daemon!)
   await ip(beta, `addr replace ${address}/32 dev eth0 valid_lft 30 preferred_lft 0`) // however long the restart takes
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   startDaemon(lab, beta)
   await until('the first check', 20_000, () => since().includes('status: done'))
   await ip(beta, `addr flush dev eth0 to ${address}`)
@@ -82,7 +82,7 @@ test('the remaining node brings back an address that it loses just after a resta
 })
 
 test('the peer takes over the service address although the other host answers for it', async () => {
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   await ip(outsider, `addr add ${address}/24 dev eth0`)
   await outlast(beta, 1_000)
   await powerLoss(lab, alpha)

@@ -16,7 +16,7 @@ import {
   killAll,
   leased,
   log,
-  logMark,
+  logFromNow,
   outlast,
   pidOf,
   powerLoss,
@@ -109,7 +109,7 @@ test('a group in maintenance is neither stopped at shutdown nor taken over after
     err: expect.stringContaining(`tandem maintenance off ${web}`),
   })
   const daemon = alpha.daemon!
-  const since = logMark(alpha)
+  const since = logFromNow(alpha)
   signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')
   await ended(daemon)
   expect(since()).toContain(`groups in maintenance keep running here: ${web}`)

@@ -8,7 +8,7 @@ import {
   key,
   leased,
   log,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   peer,
@@ -64,7 +64,7 @@ test('the home holds all addresses with a lease, and all links to other nodes ar
 })
 
 test('the loss of one of two networks moves no group, and status shows the dead links', async () => {
-  const since = logMark(beta)
+  const since = logFromNow(beta)
   await lab.cut('alpha', 'eth1')
   const lost = await untilStatus(
     beta,
@@ -81,7 +81,7 @@ test('the loss of one of two networks moves no group, and status shows the dead 
 })
 
 test('a reload with another key on the active node is refused, and the group keeps running', async () => {
-  const since = nodes.map(logMark)
+  const since = nodes.map(logFromNow)
   configure(alpha, { authkeys: key('6') })
   const { code, err } = await type(alpha, 'reload')
   expect(code).toBe(4)

@@ -7,7 +7,7 @@ import {
   key,
   killAll,
   leased,
-  logMark,
+  logFromNow,
   outlast,
   patienceMs,
   powerLoss,
@@ -29,7 +29,7 @@ beforeAll(() => lab.gateway())
 test.each([0, 600])('the peer dies %i ms before a reload with another key, and the group runs on', async delayMs => {
   await startNodes(lab, [alpha, beta], files)
   configure(alpha, { ...files, authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
-  const logged = logMark(alpha)
+  const logged = logFromNow(alpha)
   await powerLoss(lab, beta)
   await sleep(delayMs)
   expect(await ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 30_000 })).toMatchObject({ answer: { code: 0 } })
@@ -42,7 +42,7 @@ test.each([0, 600])('the peer dies %i ms before a reload with another key, and t
 async function pairBefore(haCf: string, authkeys: string) {
   await startNodes(lab, [alpha, beta], { ...files, haCf })
   configure(alpha, { ...files, haCf, authkeys })
-  return logMark(alpha)
+  return logFromNow(alpha)
 }
 
 const reload = () => ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 30_000 })

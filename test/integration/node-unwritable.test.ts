@@ -37,7 +37,7 @@ type Fault = keyof typeof faults
 const mountSmall = (): Promise<string> =>
   runIn(beta.host, ['mount', '-t', 'tmpfs', '-o', 'size=128k', 'tmpfs', beta.stateDir])
 const spoil = (fault: Fault): Promise<string> => runIn(beta.host, ['sh', '-c', faults[fault], beta.stateDir])
-const offMark = (node: TestNode): string => join(lab.dir, `${node.name}.off`)
+const offFile = (node: TestNode): string => join(lab.dir, `${node.name}.off`)
 
 function fenceLines(): string {
   const program = join(lab.dir, 'fence_lab')
@@ -59,7 +59,7 @@ async function begin(fault: Fault, more = '', programs = lab): Promise<void> {
 
 async function loseAlpha(): Promise<void> {
   await powerLoss(lab, alpha)
-  writeFileSync(offMark(alpha), '')
+  writeFileSync(offFile(alpha), '')
 }
 
 const says = (text: string) => (seen: Status) => group(seen, name).why?.includes(text) === true
@@ -68,7 +68,7 @@ const says = (text: string) => (seen: Status) => group(seen, name).why?.includes
 async function rebootBoth(fault?: Fault): Promise<void> {
   await powerLoss(lab, beta)
   await switchOn(lab)
-  rmSync(offMark(alpha))
+  rmSync(offFile(alpha))
   if (fault !== undefined) await mountSmall().then(() => spoil(fault))
   for (const node of [alpha, beta]) {
     forgetCalls(node)
@@ -113,13 +113,17 @@ test('after a confirmed "off" it needs no order, as both nodes have promised', a
   await rebootBoth()
 })
 
-test('beside a release that saves no mark it waits for an order, and warns', needs(history('ae836c3c')), async () => {
-  await begin('full', fenceLines(), withRelease(lab, 'ae836c3c'))
-  await loseAlpha()
-  expect(await takeByOrder()).toContain('alpha could start its older data')
-  await switchOn(lab)
-  forgetCalls(alpha)
-  startDaemon(withRelease(lab, 'ae836c3c'), alpha)
-  await untilStatus(alpha, 'the return', runs(name, 'beta'))
-  expect(calls(alpha)).toEqual([])
-})
+test(
+  'beside a release that saves no dirty flag it waits for an order, and warns',
+  needs(history('ae836c3c')),
+  async () => {
+    await begin('full', fenceLines(), withRelease(lab, 'ae836c3c'))
+    await loseAlpha()
+    expect(await takeByOrder()).toContain('alpha could start its older data')
+    await switchOn(lab)
+    forgetCalls(alpha)
+    startDaemon(withRelease(lab, 'ae836c3c'), alpha)
+    await untilStatus(alpha, 'the return', runs(name, 'beta'))
+    expect(calls(alpha)).toEqual([])
+  },
+)

@@ -25,13 +25,13 @@ useNodes({ names: ['alpha', 'beta', 'gamma'] })
 
 const name = 'svc::web'
 const unit = '[Service]\nExecStart=/bin/true\n'
-/** A fake systemctl with the commands that are used. The unit runs while the file `mark` exists. */
-const systemctl = (mark: string): string => `#!/bin/sh
+/** A fake systemctl with the commands that are used. The unit runs while the file `upFile` exists. */
+const systemctl = (upFile: string): string => `#!/bin/sh
 for word; do :; done
 case "$*" in
-*start*) : >${mark} ;;
-*stop*) rm -f ${mark} ;;
-*show*) [ -e ${mark} ] && state=active || state=inactive
+*start*) : >${upFile} ;;
+*stop*) rm -f ${upFile} ;;
+*show*) [ -e ${upFile} ] && state=active || state=inactive
   printf 'LoadState=loaded\\nActiveState=%s\\nSubState=x\\nResult=success\\n' $state ;;
 esac
 `

@@ -150,7 +150,7 @@ export async function powerOn(node: TestNode): Promise<void> {
   await removeGate(node)
   rmSync(node.runDir, { recursive: true, force: true })
   mkdirSync(node.runDir)
-  for (const mark of ['web', 'db', 'extra']) rmSync(join(host.dir, 'svc', `${mark}.up`), { force: true })
+  for (const service of ['web', 'db', 'extra']) rmSync(join(host.dir, 'svc', `${service}.up`), { force: true })
   const commands = [
     'addr flush dev eth1',
     `addr add 10.78.0.${number}/24 brd + dev eth1`,
@@ -285,7 +285,7 @@ export async function restartBeat(node: TestNode): Promise<void> {
 
 export const log = (node: TestNode): string => readFileSync(join(node.host.dir, 'tandemd.log'), 'utf8')
 /** Returns a function that reads what was logged after this call. */
-export function logMark(node: TestNode): () => string {
+export function logFromNow(node: TestNode): () => string {
   const from = existsSync(join(node.host.dir, 'tandemd.log')) ? log(node).length : 0
   return () => log(node).slice(from)
 }

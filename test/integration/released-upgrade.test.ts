@@ -11,7 +11,7 @@ import {
   ended,
   forgetCalls,
   group,
-  logMark,
+  logFromNow,
   type NodeLab,
   pidOf,
   powerLoss,
@@ -48,7 +48,7 @@ describe.each(releases)('after a bad day with %s', release => {
     const before = history(old)
     rmSync(join(beta.host.dir, 'svc/db.up')) // the operator has stopped it by hand, to work on it
     forgetCalls(beta)
-    const logged = logMark(beta)
+    const logged = logFromNow(beta)
     await restartManager(lab, beta)
     await restartBeat(beta)
     await until('the end of initdead', limitMs, () => /node alpha: is dead/.test(logged()))

@@ -29,7 +29,7 @@ export const quiet: Report = {
 }
 
 /** The flags of a claim without special conditions. */
-export const unmarked: Omit<Claim, 'assignment' | 'state'> = {
+export const plainClaim: Omit<Claim, 'assignment' | 'state'> = {
   failed: false,
   noCarrier: false,
   newest: false,

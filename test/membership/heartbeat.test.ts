@@ -3,7 +3,7 @@ import type { GroupName, LinkName, NodeId, Report } from '../../src/common/types
 import { newBeat } from '../../src/membership/beatState.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import { newsAtOnce } from '../../src/membership/sending.ts'
-import { eth0, eth1, newWorld, quiet, timing, unmarked, type World } from './beat-world.ts'
+import { eth0, eth1, newWorld, plainClaim, quiet, timing, type World } from './beat-world.ts'
 
 const pair = () => {
   const world = newWorld()
@@ -99,7 +99,7 @@ describe('the schedule', () => {
           {
             assignment,
             state: 'running' as const,
-            ...unmarked,
+            ...plainClaim,
           },
         ],
       ])

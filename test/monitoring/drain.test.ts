@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { processesOf } from '../hosts/host.ts'
 import { peek, signal } from '../hosts/shell.ts'
 import {
-  logMark,
+  logFromNow,
   patienceMs,
   pidOf,
   powerLoss,
@@ -106,7 +106,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   test(`a stop waits for a mail${isLong ? ' and at most 3 s longer' : ''}, and leaves the switches as the administrator has set them`, async () => {
     command('STOP_EXECUTING_HOST_CHECKS')
     const event = await beginMail(1_500)
-    const [was, since] = [active, logMark(active)]
+    const [was, since] = [active, logFromNow(active)]
     await move()
     const waitedMs = stopBeganMs(was) - (pair.events.sentAtMs(event) ?? Number.NaN)
     console.log(`the stop began ${waitedMs} ms after the end of the mail`)
@@ -120,7 +120,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
 
   test('after a power loss in a drain, the other node checks', async () => {
     await beginDrain()
-    const [was, since] = [active, logMark(pair.other(active))]
+    const [was, since] = [active, logFromNow(pair.other(active))]
     await powerLoss(pair.lab, was)
     await arrives()
     await expectChecks()
@@ -130,7 +130,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
 
   test('a node that is cut off ends its drain within deadtime', async () => {
     await beginDrain()
-    const [was, since, cutAtMs] = [active, logMark(active), Date.now()]
+    const [was, since, cutAtMs] = [active, logFromNow(active), Date.now()]
     await pair.lab.cut(was.name)
     await until('the stop', patienceMs, () => stopBeganMs(was) > cutAtMs)
     console.log(`the stop began ${stopBeganMs(was) - cutAtMs} ms after the cut`)
@@ -143,7 +143,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
 
   test('a mail that never ends delays the stop by a quarter of stop_timeout', needs('long form'), async () => {
     await beginMail(foreverMs)
-    const [was, since, orderedAtMs] = [active, logMark(active), Date.now()]
+    const [was, since, orderedAtMs] = [active, logFromNow(active), Date.now()]
     await move()
     expect(stopBeganMs(was) - orderedAtMs).toBeGreaterThan(longestDrainMs)
     expect(since()).toContain(`because checks or notifications still run after ${longestDrainMs / 1_000} s`)
@@ -155,7 +155,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
 
   test('a daemon that stands still is stopped within stop_timeout', needs('long form'), async () => {
     await runIn(active.host, ['/usr/local/sbin/systemctl', 'freeze'])
-    const [since, orderedAtMs] = [logMark(active), Date.now()]
+    const [since, orderedAtMs] = [logFromNow(active), Date.now()]
     await move()
     expect(Date.now() - orderedAtMs).toBeLessThan(stopTimeoutMs)
     expect(since()).toContain('because the daemon does not react within 5 s')
@@ -171,7 +171,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     expect(drains).toHaveLength(killsDrain ? 1 : 0)
     for (const pid of [pidOf(active, 'tandemd')!, ...drains]) signal(pid, 'SIGKILL')
     if (!killsDrain) await until('checks', patienceMs, () => /^active_service_checks_enabled=1$/m.test(saved()))
-    const since = logMark(active)
+    const since = logFromNow(active)
     startDaemon(pair.lab, active)
     if (killsDrain) await until('checks', patienceMs, () => since().includes('switched the checks on again'))
     await arrives()

@@ -6,14 +6,14 @@ import { labFolder } from '../machines/folder.mjs'
 import { needs } from '../needs.ts'
 import { seeded } from '../seed.ts'
 import { rounds } from '../size.ts'
-import { type Mark, markedServices, setMark } from './drbd/marks.ts'
 import { failOver, forPair, installRecipe, queued, untilHealthy } from './drbd/pair.ts'
 import { openRelay, type Relay } from './drbd/relay.ts'
+import { type Sample, servicesWithSample, setSample } from './drbd/samples.ts'
 import { checkEveryMs, objects, openServices, type Services, serviceCount } from './drbd/services.ts'
 
 const powerLosses = rounds({ short: 0, long: 40 })
 const relayFailures = rounds({ short: 0, long: 20 })
-/** A mark of this age must survive a power loss. */
+/** A sample of this age must survive a power loss. */
 const safeAgeMs = 120_000
 /** One further power loss without any notification comes before this many others. */
 const quietEvery = 15
@@ -89,28 +89,28 @@ describe('the recipe nagios-drbd on virtual machines', needed, () => {
       const events: number[] = []
       /** The events whose mail may come twice. */
       const interrupted: number[] = []
-      const lostMarks: string[] = []
-      let marks: readonly Mark[] = []
-      let marksSet = 0
+      const lostSamples: string[] = []
+      let samples: readonly Sample[] = []
+      let samplesSet = 0
       let mailsAfterRounds = 0
 
-      /** Sets a mark, runs `meanwhile`, and cuts the power. `meanwhile` returns the events that it caused. */
+      /** Sets a sample, runs `meanwhile`, and cuts the power. `meanwhile` returns the events that it caused. */
       async function round(name: string, meanwhile: (active: GuestName) => Promise<readonly number[]>) {
         const active = await untilHealthy(lab)
-        marks = [...marks, await setMark(lab, active, marksSet++)]
+        samples = [...samples, await setSample(lab, active, samplesSet++)]
         const caused = await meanwhile(active)
         events.push(...caused)
         const lossMs = Date.now()
         await failOver(lab, active)
-        const marked = await markedServices(lab, other(active), lossMs)
-        const due = marks.filter(({ setMs }) => lossMs - setMs >= safeAgeMs)
-        const lost = due.filter(({ service }) => !marked.has(service))
-        expect(due, 'marks that are old enough to be checked').not.toEqual([])
-        lostMarks.push(...lost.map(({ service }) => `${service} in ${name}`))
-        // A younger mark may be lost. It is then not expected in later rounds.
-        marks = marks.filter(({ service }) => marked.has(service))
+        const kept = await servicesWithSample(lab, other(active), lossMs)
+        const due = samples.filter(({ setMs }) => lossMs - setMs >= safeAgeMs)
+        const lost = due.filter(({ service }) => !kept.has(service))
+        expect(due, 'samples that are old enough to be checked').not.toEqual([])
+        lostSamples.push(...lost.map(({ service }) => `${service} in ${name}`))
+        // A younger sample may be lost. It is then not expected in later rounds.
+        samples = samples.filter(({ service }) => kept.has(service))
         await untilDelivered(other(active), caused)
-        report(`${name}, ${active}: ${counted(caused)}; ${lost.length} of ${due.length} marks lost`)
+        report(`${name}, ${active}: ${counted(caused)}; ${lost.length} of ${due.length} samples lost`)
         for (const { event } of doubledOf(caused))
           report(
             `  event ${event} arrived at ${mailsOf(event)
@@ -121,7 +121,7 @@ describe('the recipe nagios-drbd on virtual machines', needed, () => {
         return caused
       }
 
-      /** Only `retention_update_interval` can save the mark of this round. */
+      /** Only `retention_update_interval` can save the sample of this round. */
       async function stayQuiet(): Promise<readonly number[]> {
         const before = relay.mails.length
         await sleep(safeAgeMs + 100)
@@ -135,7 +135,7 @@ describe('the recipe nagios-drbd on virtual machines', needed, () => {
         else interrupted.push(...(await round(`power loss ${nth + 1}`, causeEvents)))
       }
       report(
-        `${powerLosses} power losses and ${quietLosses} quiet ones: ${counted(events)}; ${lostMarks.length} marks lost`,
+        `${powerLosses} power losses and ${quietLosses} quiet ones: ${counted(events)}; ${lostSamples.length} samples lost`,
       )
       expect.soft(missingOf(events), 'events without a mail').toEqual([])
       const told = events.filter(event => !interrupted.includes(event))
@@ -143,7 +143,7 @@ describe('the recipe nagios-drbd on virtual machines', needed, () => {
       expect
         .soft(events.flatMap(mailsOf), 'all mails, with those that a later power loss has repeated')
         .toHaveLength(mailsAfterRounds)
-      expect.soft(lostMarks, 'lost acknowledgements or downtimes').toEqual([])
+      expect.soft(lostSamples, 'lost acknowledgements or downtimes').toEqual([])
     },
     (powerLosses + quietLosses) * roundLimitMs,
   )

@@ -1,14 +1,14 @@
 /**
  * Mutants test the simulator. Each mutant removes a safety rule from the code, and then a story or a seed must fail.
  *
- * A mutant changes the line in `src` that ends with the mark `// rule: NAME`. Each mark occurs once, and several mutants may use
+ * A mutant changes the line in `src` that ends with the label `// rule: NAME`. Each label occurs once, and several mutants may use
  * it. `becomes` replaces the code of the line, or only `part` of it.
  */
 
+import { dirtyFlagMutants } from './dirtyFlags.ts'
 import { fenceTurnMutants } from './fenceTurn.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
-import { markMutants } from './marks.ts'
 import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
 import { retryMutants } from './retries.ts'
@@ -19,7 +19,7 @@ import { versionMutants } from './versions.ts'
 export interface Mutant {
   /** What the changed code does wrong. */
   readonly name: string
-  /** The name in the mark. */
+  /** The name in the label. */
   readonly rule: string
   /** Occurs once in the line. */
   readonly part?: string
@@ -28,11 +28,11 @@ export interface Mutant {
   readonly isFencer?: true | 'changingTurns'
 }
 
-export const marks = /^( *)(\S.*) \/\/ rule: (\S+)$/gm
+export const ruleLines = /^( *)(\S.*) \/\/ rule: (\S+)$/gm
 
-/** Returns the same text if it lacks the mark or the part. */
+/** Returns the same text if it lacks the label or the part. */
 export const mutate = (source: string, { rule, part, becomes }: Mutant): string =>
-  source.replaceAll(marks, (line: string, indent: string, code: string, name: string) => {
+  source.replaceAll(ruleLines, (line: string, indent: string, code: string, name: string) => {
     if (name !== rule || code.split(part ?? code).length !== 2) return line
     return indent + code.replace(part ?? code, () => becomes)
   })
@@ -44,7 +44,7 @@ export const mutants: readonly Mutant[] = [
   ...leaseMutants,
   ...fenceTurnMutants,
   ...healthMutants,
-  ...markMutants,
+  ...dirtyFlagMutants,
   ...promiseMutants,
   ...sharedDeviceMutants,
   ...silentAddressMutants,

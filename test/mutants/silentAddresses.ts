@@ -17,7 +17,7 @@ export const silentAddressMutants: readonly Mutant[] = [
   { name: 'a silent address stays on a node that knows its fault', rule: 'group-leaves-mute-node', becomes: '' },
   { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-mute-node', becomes: '' },
   { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-mute-home', becomes: '' },
-  { name: 'the mark of a silent address never ends', rule: 'mark-ends', part: 'nowMs >= untilMs', becomes: 'false' },
+  { name: 'the ban after a silent address never ends', rule: 'ban-ends', part: 'nowMs >= untilMs', becomes: 'false' },
   { name: 'a silent address moves after it answers again', rule: 'evidence-ends', part: 'lasts && ', becomes: '' },
   {
     name: 'a silent address is held against a later owner',

@@ -5,7 +5,16 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { metricsText } from '../../src/views/metrics.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { group, log, logMark, outlast, powerLoss, restartManager, status, untilStatus } from '../integration/nodeLab.ts'
+import {
+  group,
+  log,
+  logFromNow,
+  outlast,
+  powerLoss,
+  restartManager,
+  status,
+  untilStatus,
+} from '../integration/nodeLab.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer } from './member.ts'
 import { isMysql } from './products.ts'
@@ -85,7 +94,7 @@ export const scenes: readonly Scene[] = [
     name: 'a new password stops nothing, also over a restart of tandemd; by the manual it causes no problem at all',
     keys: 'monitor_interval = 500ms',
     async run(pair) {
-      const logs = pair.members.map(({ node }) => logMark(node))
+      const logs = pair.members.map(({ node }) => logFromNow(node))
       await pair.primary.server.run("ALTER USER tandem@'%' IDENTIFIED BY 'second'")
       for (const one of pair.members) assert.match((await untilProblem(one, /Access denied/)).fix!, /tandem\.cnf/)
       for (const { node } of pair.members) await restartManager(pair.lab, node)
@@ -100,7 +109,7 @@ export const scenes: readonly Scene[] = [
       }
       await untilWell(pair)
       assert.doesNotMatch(logs.map(since => since()).join(), /Running .* stop/)
-      const later = pair.members.map(({ node }) => logMark(node))
+      const later = pair.members.map(({ node }) => logFromNow(node))
       await changePassword(pair, 'second', 'third')
       await outlast(nodes, 5_000)
       assert.doesNotMatch(later.map(since => since()).join(), /Access denied/)
@@ -150,7 +159,7 @@ export const scenes: readonly Scene[] = [
   {
     name: 'a full disk of the primary is named, and a planned move gets out of it',
     async run(pair) {
-      const since = logMark(pair.primary.node)
+      const since = logFromNow(pair.primary.node)
       fillDisk(pair, pair.primary)
       await untilProblem(pair.primary, /db1: commits wait for room on the disk of .*db1-logs/)
       await untilProblem(pair.replica, /db1: commits wait for/)

@@ -7,7 +7,7 @@ import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import {
   group,
-  logMark,
+  logFromNow,
   outlast,
   port,
   powerLoss,
@@ -280,7 +280,7 @@ export const departures: readonly Departure[] = [
     name: 'commits go on waiting for a replica that cannot save that it leaves, and for one that falls silent later',
     async run(pair) {
       const { lab, replica } = pair
-      const [folder, since] = [join(replica.node.stateDir, 'agents'), logMark(replica.node)]
+      const [folder, since] = [join(replica.node.stateDir, 'agents'), logFromNow(replica.node)]
       mkdirSync(folder, { recursive: true })
       renameSync(folder, `${folder}.aside`)
       writeFileSync(folder, '') // root could write into a folder without rights
@@ -343,7 +343,7 @@ export const departures: readonly Departure[] = [
     keys: 'drain_timeout = 8s',
     async run(pair, times) {
       const outcomes: string[] = []
-      const logs = pair.members.map(({ node }) => logMark(node))
+      const logs = pair.members.map(({ node }) => logFromNow(node))
       for (let at = 0; at < Math.max(times, 3); at++) {
         const { primary, replica } = pair
         const backup = await connectAsRoot(replica.server)

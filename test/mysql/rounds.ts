@@ -1,7 +1,7 @@
 /** Seeded rounds on whole nodes: a client writes, an administrator does one or two things, and then the primary crashes or moves. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
-import { group, log, logMark, outlast, powerLoss, runs, status } from '../integration/nodeLab.ts'
+import { group, log, logFromNow, outlast, powerLoss, runs, status } from '../integration/nodeLab.ts'
 import { seeded } from '../seed.ts'
 import { acts, type Done, type Site } from './acts.ts'
 import { until } from './course.ts'
@@ -60,7 +60,7 @@ async function play(
   const { pair } = site
   const [kinds, isCrash] = [Object.keys(acts), chance(random, 0.5)]
   const chosen = [pick(random, kinds), ...(chance(random, 0.6) ? [pick(random, kinds)] : [])]
-  const logs = pair.members.map(({ node }) => logMark(node))
+  const logs = pair.members.map(({ node }) => logFromNow(node))
   const beganMs = Date.now()
   const done: Done[] = []
   // An administrator's own statement would hang behind a backup or a full disk, so those come last.
@@ -132,7 +132,7 @@ async function crashAfter(pair: WholePair, done: Done[]): Promise<string> {
 async function moveAfter(pair: WholePair, done: Done[]): Promise<string> {
   const { primary, replica } = pair
   const line = `tandem move ${name} --to ${replica.node.name}`
-  const since = logMark(primary.node)
+  const since = logFromNow(primary.node)
   const { code, out } = await typeOn(pair, primary.node.name, line)
   if (code === 0) {
     await untilSwapped(pair)

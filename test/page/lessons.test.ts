@@ -96,7 +96,7 @@ const claims: Readonly<Record<string, Readonly<Record<string, (play: Play) => vo
   },
 }
 
-describe.each(lessons)('$name', ({ id, steps, watch, learn, haCf, marked }) => {
+describe.each(lessons)('$name', ({ id, steps, watch, learn, haCf, highlighted }) => {
   const played = new Map<string, Forecast>()
   const play: Play = (wanted = '%') => {
     if (!played.has(wanted)) {
@@ -112,6 +112,6 @@ describe.each(lessons)('$name', ({ id, steps, watch, learn, haCf, marked }) => {
     check(play)
   })
 
-  test('ha.cf has the lines that the lesson marks', () =>
-    expect(haCf.split('\n').map(line => line.split(' ')[0])).toEqual(expect.arrayContaining([...marked])))
+  test('ha.cf has the lines that the lesson highlights', () =>
+    expect(haCf.split('\n').map(line => line.split(' ')[0])).toEqual(expect.arrayContaining([...highlighted])))
 })

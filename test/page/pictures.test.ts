@@ -53,8 +53,8 @@ describe('in Chromium', needs(forPages), () => {
       for (const node of lab.nodes.values()) {
         configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100/24/eth0 redis nginx\n' })
         // The scripts of the laboratory, under names that a reader knows.
-        for (const [name, mark] of Object.entries({ redis: 'db', nginx: 'web' }))
-          writeFileSync(join(node.configDir, 'resource.d', name), `#!/bin/sh\nexec "\${0%/*}/svc" ${mark} "$1"\n`, {
+        for (const [name, service] of Object.entries({ redis: 'db', nginx: 'web' }))
+          writeFileSync(join(node.configDir, 'resource.d', name), `#!/bin/sh\nexec "\${0%/*}/svc" ${service} "$1"\n`, {
             mode: 0o755,
           })
         startDaemon(lab, node)

@@ -86,17 +86,17 @@ class ColdStartRules extends StopOrderRules {
     const record = this.recordOf(host)
     const hasData = (name: GroupName): boolean =>
       host.files.groups.some(group => group.name === name && safetyClass(group) === 'at-most-one')
-    const marked = (host.disk.saved?.newestData ?? []).filter(hasData)
+    const onDisk = (host.disk.saved?.newestData ?? []).filter(hasData)
     if (!record.wasOff) {
       // The host stayed on, and only the manager was restarted. The new manager knows only what is on disk, so drop from
       // `newestData` the groups that the disk does not list. The old manager may have ended before it logged the start of a group,
       // so record every running group as started.
-      record.newestData = new Set(marked.filter(name => record.newestData.has(name)))
+      record.newestData = new Set(onDisk.filter(name => record.newestData.has(name)))
       for (const { name } of this.world.files.groups) if (this.runsAnywhere(name)) this.recordStart(name)
       return
     }
     record.wasOff = false
-    record.newestData = new Set(marked)
+    record.newestData = new Set(onDisk)
     record.newestElsewhere = new Set(
       this.world.hosts.flatMap(other => (other === host ? [] : (other.disk.saved?.newestData ?? []))),
     )

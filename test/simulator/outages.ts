@@ -59,7 +59,7 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'person',
     reason: 'One node could not write its state and has restarted since, so no node knows where the newest data are.',
-    when: x => hasObstacle(x, 'marked') || x.others.some(one => waitsAtMark(one, x.group.name)),
+    when: x => hasObstacle(x, 'marked') || x.others.some(one => waitsAtDirtyFlag(one, x.group.name)),
   },
   {
     endedBy: 'person',
@@ -255,7 +255,7 @@ const canStop = (host: SimulatedHost): boolean =>
 
 const hasObstacle = ({ c, group }: Case, code: string): boolean => obstacles(c, group).some(one => one.code === code)
 
-export function waitsAtMark(host: SimulatedHost, name: GroupName): boolean {
+export function waitsAtDirtyFlag(host: SimulatedHost, name: GroupName): boolean {
   const c = host.manager?.cluster
   if (c?.groups.get(name)?.assignment.owner !== host.node) return false
   return obstacles(c, host.groupOf(name)).some(({ code }) => code === 'marked')

@@ -17,7 +17,7 @@ import { filesFor } from '../../src/forecast/hosts/setting.ts'
 import type { Run } from '../../src/resources/run.ts'
 import { act } from './faults.ts'
 import { heal, repairPidFiles, setCondition } from './hostFaults.ts'
-import { isUnderWay, obliged, suspendedUntilMs, waitsAtMark } from './outages.ts'
+import { isUnderWay, obliged, suspendedUntilMs, waitsAtDirtyFlag } from './outages.ts'
 import { checkFollowsHealth } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
@@ -197,7 +197,7 @@ function clearByOrders(world: SimulatedWorld): void {
   }
   for (const host of world.members)
     for (const { name } of host.files.groups)
-      if (waitsAtMark(host, name)) act(world, `order ${host.node} move ${name} ${host.node} stale-disk`)
+      if (waitsAtDirtyFlag(host, name)) act(world, `order ${host.node} move ${name} ${host.node} stale-disk`)
 }
 
 const isHaltedAnywhere = (world: SimulatedWorld, { name }: Group): boolean =>

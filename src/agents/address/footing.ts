@@ -35,13 +35,13 @@ export interface Surroundings extends HostNetwork {
   readonly isService: IsService
 }
 
-/** The addresses of an interface that no cluster manager has marked. Cached, because each of a thousand service addresses asks. */
-const unmarked = new WeakMap<readonly ShownAddress[], readonly ShownAddress[]>()
+/** The addresses of an interface that no cluster manager has tagged. Cached, because each of a thousand service addresses asks. */
+const untagged = new WeakMap<readonly ShownAddress[], readonly ShownAddress[]>()
 
 /** The host's own addresses on the interface, in the order of the kernel. Labelled and secondary ones count too. */
 export function hostAddresses({ addresses }: Interface, family: 4 | 6, isService: IsService): readonly ShownAddress[] {
-  const all = unmarked.get(addresses) ?? addresses.filter(one => !one.marked && !isLinkLocal(one.address))
-  unmarked.set(addresses, all)
+  const all = untagged.get(addresses) ?? addresses.filter(one => !one.marked && !isLinkLocal(one.address))
+  untagged.set(addresses, all)
   return all.filter(
     one => one.family === family && (one.own || one.prefix < fullPrefix(one.address)) && !isService(one.address),
   )

@@ -40,13 +40,13 @@ const inherited = v.object({
 const halt = v.object({ file: v.string(), offset: v.number(), gtids: v.string(), atS: v.number() })
 
 /** For each replica: its position and that of its primary at the last check, and its halt, until it has gone on from there. */
-const marks = v.record(v.string(), v.object({ positions: v.optional(v.string()), halt: v.optional(halt) }))
+const progress = v.record(v.string(), v.object({ positions: v.optional(v.string()), halt: v.optional(halt) }))
 
 export type Risk = Readonly<v.InferOutput<typeof risks>[number]>
 export type Gap = Readonly<v.InferOutput<typeof gaps>[number]>
 export type Inherited = v.InferOutput<typeof inherited>
 export type Halt = v.InferOutput<typeof halt>
-export type Marks = v.InferOutput<typeof marks>
+export type ReplicaProgress = v.InferOutput<typeof progress>
 
 export const areRisks = (found: unknown): boolean => v.is(risks, found)
 
@@ -63,8 +63,8 @@ export interface RiskFiles {
   saveInherited(next: Inherited): Promise<void>
   /** Notes whether this is an upgrade. Must come before the first record of a role, which would look like one of an older release. */
   open(): Promise<void>
-  marks(): Marks
-  saveMarks(next: Marks): Promise<void>
+  progress(): ReplicaProgress
+  saveProgress(next: ReplicaProgress): Promise<void>
 }
 
 /** The filters that keep their fail-over without the key. @param found the risks that are seen now. */
@@ -84,7 +84,7 @@ export function riskFiles(
 ): RiskFiles {
   const gapFile = sturdyFile(lasting, sinceBoot, `mysqlrole-${name}.gaps.json`)
   const inheritedFile = sturdyFile(lasting, sinceBoot, `mysqlrole-${name}.inherited.json`)
-  const markFile = `mysqlrole-${name}.marks.json`
+  const progressFile = `mysqlrole-${name}.marks.json`
   const readInherited = (): Inherited => {
     const text = inheritedFile.read()
     if (text === undefined && hasOlderRecords()) return { filters: [], seen: [] }
@@ -106,10 +106,10 @@ export function riskFiles(
     saveGaps: async next => (next.length === 0 ? gapFile.remove() : gapFile.write(next)),
     saveInherited: inheritedFile.write,
     open: () => inheritedFile.write(readInherited()),
-    marks: () => parse(marks, sinceBoot.read(markFile)) ?? {},
-    async saveMarks(next) {
+    progress: () => parse(progress, sinceBoot.read(progressFile)) ?? {},
+    async saveProgress(next) {
       const text = `${JSON.stringify(next)}\n`
-      if (text !== sinceBoot.read(markFile)) await sinceBoot.write(markFile, text)
+      if (text !== sinceBoot.read(progressFile)) await sinceBoot.write(progressFile, text)
     },
   }
 }

@@ -5,7 +5,7 @@ import { hasReached, includesAll, parseGtids, subtract } from './gtids.ts'
 import { isPaused } from './holdUps.ts'
 import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from './pair.ts'
 import { findPrimary, type Others, type Situation } from './promotionRule.ts'
-import { type Gap, type Halt, inheritedOf, type Marks, type RiskRecords } from './riskRecords.ts'
+import { type Gap, type Halt, inheritedOf, type ReplicaProgress, type RiskRecords } from './riskRecords.ts'
 import { type FoundRisk, findRisks, isSame, leaderOf, plainRisk, risksFor, statesOf } from './risks.ts'
 import { usualForm } from './riskySettings.ts'
 import { DatabaseError, type Session } from './session.ts'
@@ -51,8 +51,8 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
   const nodes = [...pair.settings.addresses.keys()]
   const [states, leader, all] = [statesOf(situation), leaderOf(situation), findRisks(situation)]
   const primary = leader === undefined ? undefined : states.get(leader)
-  const [known, before] = [situation.records?.gaps ?? [], files.marks()]
-  const marks: Marks = {}
+  const [known, before] = [situation.records?.gaps ?? [], files.progress()]
+  const progress: ReplicaProgress = {}
   const begun: Gap[] = []
   // What a primary lacks, an operator has given up.
   const writable = [...states].flatMap(([node, { readOnly }]) => (readOnly ? [] : node))
@@ -64,7 +64,7 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
     // MariaDB does not log what it filters either.
     const isFiltered = all.some(risk => risk.node === node && risk.kind === 'filter') && state?.flavour === 'MariaDB'
     const { halt, skipped } = isFiltered ? {} : await followHalt(pair, node, state, before[node]?.halt)
-    marks[node] = { positions, halt }
+    progress[node] = { positions, halt }
     const atS = timeOf(state ?? primary ?? situation.own)
     begun.push(...now.map(risk => ({ ...plainRisk(risk), lacks: node, since: sinceOf(risk, node, before), atS })))
     if (skipped !== undefined)
@@ -85,26 +85,32 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
   const gaps = [...records.gaps.filter(gap => !isIn(ended, gap)), ...begun.filter(gap => !isIn(records.gaps, gap))]
   await recordInherited(pair, { ...records, gaps }, states, all)
   await files.saveGaps(gaps)
-  await files.saveMarks(marks)
+  await files.saveProgress(progress)
   return { ...situation, records: files.records(nodes) }
 }
 
 /** Whether a primary has forgotten transactions that its replica has. The replica will skip those that get the same GTIDs. */
-const wasReset = ({ flavour, position, readOnly }: DatabaseState, { positions }: Marks[string] = {}): boolean =>
-  !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
+const wasReset = (
+  { flavour, position, readOnly }: DatabaseState,
+  { positions }: ReplicaProgress[string] = {},
+): boolean => !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
 
 /**
  * MySQL: whether a replica no longer lists transactions of the primary that it had applied. A crash can take the last ones away,
  * but then the replica fetches them again.
  */
-function hasForgotten(state: DatabaseState, primary: DatabaseState, { positions }: Marks[string] = {}): boolean {
+function hasForgotten(
+  state: DatabaseState,
+  primary: DatabaseState,
+  { positions }: ReplicaProgress[string] = {},
+): boolean {
   if (state.flavour !== 'MySQL' || !state.replica || !positions || (state.uptimeS ?? 0) <= 10) return false
   const lost = subtract(parseGtids(state.flavour, positions.split(' ')[1] ?? ''), state.gtids)
   return !includesAll(subtract(lost, primary.gtids), lost)
 }
 
 /** What a primary keeps out of its binary log moves no position. What a replica counts as done, it will skip later. */
-const sinceOf = (risk: FoundRisk, lacks: string, before: Marks): string | undefined =>
+const sinceOf = (risk: FoundRisk, lacks: string, before: ReplicaProgress): string | undefined =>
   risk.node === lacks && !risk.setting.startsWith('gtid_purged') ? before[lacks]?.positions : undefined
 
 /** Asks the database of a node. Returns `otherwise` if that fails: the next check asks again. */
@@ -171,5 +177,5 @@ function recordInherited(
 /** After a rebuild, the database of this node has all rows. */
 export async function forgetGaps({ memory: { risks: files }, settings, node }: Pair): Promise<void> {
   await files.saveGaps(files.records([...settings.addresses.keys()]).gaps.filter(gap => gap.lacks !== node))
-  await files.saveMarks({})
+  await files.saveProgress({})
 }

@@ -18,7 +18,7 @@ const obeyWithinS = 5
 const program = String.raw`
 use strict; use Fcntl; use Socket; use IO::Handle; $| = 1;
 my ($step, $within, $state, $pipe, @sockets) = @ARGV;
-my ($marker, $manager) = ("$state.drain", getppid);
+my ($drain_file, $manager) = ("$state.drain", getppid);
 my %command = (service => 'EXECUTING_SVC_CHECKS', host => 'EXECUTING_HOST_CHECKS');
 my $checks_bit = 2; # in modified_*_attributes: the saved switch overrides the main configuration file
 $SIG{ALRM} = sub { die "the daemon does not react within $within s\n" };
@@ -29,7 +29,7 @@ sub beginning { open my $file, '<', $_[0] or return ''; sysread $file, my $text,
 sub setting { $_[0] =~ /^$_[1]=(\d+)$/m ? $1 : undef }
 sub switch { setting($_[0], "active_$_[1]_checks_enabled") }
 sub sync_folder { open my $folder, '<', $state =~ s{[^/]*$}{}r or die "$state: $!\n"; $folder->sync }
-sub paused { beginning($marker) =~ /^(service|host) checks were on, modified=(\d+)$/mg }
+sub paused { beginning($drain_file) =~ /^(service|host) checks were on, modified=(\d+)$/mg }
 
 # Sends commands and a save. Returns the beginning of the first new state file for which the condition holds.
 sub obey {
@@ -82,9 +82,9 @@ sub drain {
   my $saved = obey(sub { 1 });
   my @on = grep { switch($saved, $_) } sort keys %command;
   # Append: the file of an interrupted drain names checks that are off now.
-  sysopen my $file, $marker, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or die "$marker: $!\n";
+  sysopen my $file, $drain_file, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or die "$drain_file: $!\n";
   print $file "$_ checks were on, modified=", setting($saved, "modified_$_" . '_attributes') + 0, "\n" for @on;
-  $file->flush and $file->sync or die "$marker: $!\n";
+  $file->flush and $file->sync or die "$drain_file: $!\n";
   sync_folder();
   set_checks(0, @on);
   print "waiting\n";
@@ -96,7 +96,7 @@ sub drain {
 }
 
 sub resume_running {
-  return 'not paused' if !-e $marker;
+  return 'not paused' if !-e $drain_file;
   my %paused = paused();
   set_checks(1, keys %paused);
   sync_folder();
@@ -105,7 +105,7 @@ sub resume_running {
 
 # Changes digits in place, so this also works on a full disk.
 sub resume_stopped {
-  return 'not paused' if !-e $marker;
+  return 'not paused' if !-e $drain_file;
   return forget() if !-e $state;
   my %paused = paused();
   sysopen my $file, $state, O_RDWR | O_NOFOLLOW or die "$state: $!\n";
@@ -119,7 +119,7 @@ sub resume_stopped {
   forget();
 }
 
-sub forget { unlink $marker or !-e $marker or die "$marker: $!\n"; sync_folder(); 'resumed' }
+sub forget { unlink $drain_file or !-e $drain_file or die "$drain_file: $!\n"; sync_folder(); 'resumed' }
 
 my %steps = (drain => \&drain, 'resume-running' => \&resume_running, 'resume-stopped' => \&resume_stopped);
 print $steps{$step}->(), "\n";

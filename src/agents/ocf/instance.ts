@@ -68,7 +68,7 @@ export function instanceRecord(
   ) as [string, string, string]
   const has = (name: string): boolean => files.read(name) !== undefined
   const hasRun = (action: string): boolean => exists(files.path(logName(resource, action)))
-  const mark = (name: string): Promise<void> => files.write(name, '')
+  const touch = (name: string): Promise<void> => files.write(name, '')
 
   const mayBeLong = (isStart = false): boolean => {
     if (has(short)) return false
@@ -84,12 +84,12 @@ export function instanceRecord(
     async settle(isStart) {
       const is = mayBeLong(isStart)
       if (is && has(cleared)) files.remove(cleared)
-      else if (!is) await mark(cleared)
+      else if (!is) await touch(cleared)
       return is
     },
-    runsAsShort: () => mark(short),
+    runsAsShort: () => touch(short),
     async stopped() {
-      await mark(cleared)
+      await touch(cleared)
       files.remove(short)
     },
   }

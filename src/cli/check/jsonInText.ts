@@ -11,15 +11,15 @@ const colors = /\p{Cc}\[[\d;]*m/gu
 const token = /[{}]|"[^"\\\n]*(?:\\.[^"\\\n]*)*"?/g
 const objectStart = /\{[^\w{}"\n]*(?:\n[^\w{}"]*)?"/g
 
-/** Yields each object that has a string beginning with `mark` as its own value. Ends after the first damaged one. */
-export function* objectsWith(mark: string, copied: string): Generator<Found> {
+/** Yields each object that has a string beginning with `prefix` as its own value. Ends after the first damaged one. */
+export function* objectsWith(prefix: string, copied: string): Generator<Found> {
   const text = linesOf(copied.replace(colors, ''))
     .map(line => line.trimStart())
     .join('\n')
   /** Where the open objects begin. */
   const open: number[] = []
-  /** The length of `open` at which the mark was seen; 0: not seen. */
-  let markedDepth = 0
+  /** The length of `open` at which the prefix was seen; 0: not seen. */
+  let prefixDepth = 0
   let end = 0
   for (let at = 0; ; ) {
     // Outside of objects, quotes mean nothing.
@@ -31,17 +31,17 @@ export function* objectsWith(mark: string, copied: string): Generator<Found> {
     at = match.index + (piece.startsWith('{') ? 1 : piece.length)
     if (piece.startsWith('{')) open.push(match.index)
     else if (piece === '}') {
-      const isMarked = open.length === markedDepth
+      const hasPrefix = open.length === prefixDepth
       const from = open.pop()!
-      if (!isMarked) continue
+      if (!hasPrefix) continue
       const found = parsed(text.slice(from, at))
       yield found
       if ('damage' in found) return
-      markedDepth = 0
+      prefixDepth = 0
       end = at
-    } else if (markedDepth === 0 && piece.startsWith(`"${mark}`)) markedDepth = open.length
+    } else if (prefixDepth === 0 && piece.startsWith(`"${prefix}`)) prefixDepth = open.length
   }
-  const rest = markedDepth > 0 ? open[markedDepth - 1]! : text.indexOf(`${mark}v`, end)
+  const rest = prefixDepth > 0 ? open[prefixDepth - 1]! : text.indexOf(`${prefix}v`, end)
   if (rest >= 0) yield damageOf(text.slice(rest))
 }
 

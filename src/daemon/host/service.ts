@@ -78,7 +78,7 @@ export function openService(fd: string | undefined, write?: Write, onSign?: () =
  * Returns a function that writes the seconds since the boot into the file `alive`. The grace counts from the last sign of life, so
  * `bin/last-resort` must know for how long a tandemd had hung before it ended, whoever ended it.
  */
-export function aliveMarker(runDir: string): () => void {
+export function aliveFileWriter(runDir: string): () => void {
   let file: number | undefined
   return () => {
     try {
@@ -116,7 +116,7 @@ export interface ShutdownOrder {
 /** Writes the drop-in if it has changed, and makes systemd read it. Never rejects. */
 export async function orderAtShutdown(units: readonly string[], { folder, run, say }: ShutdownOrder): Promise<void> {
   const path = join(folder, fileName)
-  // This marker file exists until systemd has read the drop-in, so that the next start of tandemd repeats a failed attempt.
+  // This file exists until systemd has read the drop-in, so that the next start of tandemd repeats a failed attempt.
   const unread = `${path}.unread`
   const wanted = dropIn(units)
   if (wanted === readIfThere(path) && !existsSync(unread)) return

@@ -89,7 +89,7 @@ export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, 
     return code === 0 ? undefined : text
   }
 
-  const markGone = (): void => {
+  const noteGone = (): void => {
     watches = watches.map(watch => ({ ...watch, goneMs: nowMs() }))
   }
 
@@ -130,7 +130,7 @@ export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, 
       (await until(moveMs, `${target} has not stopped its groups`, isStopped)) ??
       (await beginSilence(tools.ports, maxMs + silenceReserveMs))
     if (why !== undefined) return why
-    markGone()
+    noteGone()
     tell(`${target}: silent`)
     return undefined
   }
@@ -139,7 +139,7 @@ export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, 
     tell(`${target}: switching it off`)
     const done = await tools.fencer.switchOff(target!)
     if ('why' in done) return `${target} could not be switched off: ${done.why}`
-    markGone()
+    noteGone()
     return undefined
   }
 

@@ -62,7 +62,7 @@ function batchesFor(all: readonly Wanted[], interfaces: readonly Interface[]): B
   return { before: lines.before, change: lines.adds + lines.removals, after: lines.after }
 }
 
-/** Tandem knows its addresses by the mark `deprecated`. It would itself change a mask that it cannot keep, but with a gap. */
+/** Tandem knows its addresses by the tag `deprecated`. It would itself change a mask that it cannot keep, but with a gap. */
 export function forTandem(forms: readonly Form[], interfaces: readonly Interface[]): Batches {
   const isService = (address: string): boolean => forms.some(one => one.address === address)
   const wanted = forms

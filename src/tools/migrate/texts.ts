@@ -5,10 +5,10 @@ import type { Outcome } from './changeOver.ts'
 import { helperLog } from './orders.ts'
 import type { Node, Plan } from './plan.ts'
 
-/** A paragraph that begins with `mark`. Its other lines are indented by the width of `mark`. */
-export const item = (mark: string, text: string, width: number): string =>
-  wrap(text, width - mark.length)
-    .map((line, at) => `${at === 0 ? mark : ' '.repeat(mark.length)}${line}\n`)
+/** A paragraph that begins with `bullet`. Its other lines are indented by the width of `bullet`. */
+export const item = (bullet: string, text: string, width: number): string =>
+  wrap(text, width - bullet.length)
+    .map((line, at) => `${at === 0 ? bullet : ' '.repeat(bullet.length)}${line}\n`)
     .join('')
 
 export function planText({ first, second, groups, warnings }: Plan, nodes: readonly Node[], width: number): string {

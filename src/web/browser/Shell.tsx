@@ -2,7 +2,7 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { clockOf } from '../../views/localTime.ts'
 import type { Connection } from './shared/connection.ts'
-import { type Sign, shapes } from './shared/Mark.tsx'
+import { type Sign, shapes } from './shared/Icon.tsx'
 import { bandOf } from './status/band.ts'
 import { StatusView } from './status/StatusView.tsx'
 import { WhatIf } from './whatIf/WhatIf.tsx'

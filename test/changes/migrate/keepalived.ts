@@ -217,12 +217,12 @@ export async function openPair(site: Site): Promise<KeepalivedPair> {
     return lines
       .flatMap(line => {
         const [, device, address = '', mask] = /^\d+: (\S+) +inet6? ([^/ ]+)\/(\d+)/.exec(line) ?? []
-        const marks = [
+        const traits = [
           /eth0:\w+/.exec(line)?.[0],
           /deprecated/.exec(line)?.[0],
           !line.includes('valid_lft forever') && 'expires',
         ]
-        return addresses.includes(address) ? [`${address}/${mask}`, device, ...marks.filter(Boolean)].join(' ') : []
+        return addresses.includes(address) ? [`${address}/${mask}`, device, ...traits.filter(Boolean)].join(' ') : []
       })
       .sort()
   }

@@ -6,7 +6,7 @@
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
-import { logMark, type TestNode } from '../../integration/nodeLab.ts'
+import { logFromNow, type TestNode } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import { groupsOn, type Outcome, otherNodes, recoverySince, type Scenario, slackMs } from '../scenario.ts'
@@ -48,7 +48,7 @@ function checkOldOwnersStopped(cluster: TestCluster, before: ReadonlyMap<string,
 async function splitBrain(cluster: TestCluster): Promise<Outcome> {
   const { deadtimeMs, keepaliveMs } = cluster.timing
   const before = new Map(cluster.groups.map(one => [one.service, nodesRunning(cluster, one)[0]!]))
-  const newLogText = cluster.nodes.map(logMark)
+  const newLogText = cluster.nodes.map(logFromNow)
   const cutMs = nowMs()
   const heal = await cut(cluster)
   let healMs = cutMs
@@ -121,7 +121,7 @@ export const partitions: readonly Scenario[] = [
         await sleep(1.5 * cluster.timing.deadtimeMs)
         checkNothingMoved(cluster, firstMs)
         const bothMs = nowMs()
-        const newLogText = logMark(unheard)
+        const newLogText = logFromNow(unheard)
         await faults.oneWay(unheard, other, { loss: 1 })
         const limitMs = cluster.timing.deadtimeMs + cluster.timing.keepaliveMs + resolveMs(cluster) + 4_000
         await until(`${other.name} to run all groups`, limitMs, () =>

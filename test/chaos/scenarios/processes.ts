@@ -2,7 +2,7 @@
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, peek, signal } from '../../hosts/shell.ts'
-import { logMark, renewerOf } from '../../integration/nodeLab.ts'
+import { logFromNow, renewerOf } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
 import {
@@ -88,7 +88,7 @@ export const processes: readonly Scenario[] = [
       const { deadtimeMs, keepaliveMs } = cluster.timing
       const ms = between(cluster.random, 1.3 * deadtimeMs, 2.5 * deadtimeMs)
       cluster.note(`${node.name} paused for ${Math.round(ms)} ms`)
-      const newLogText = logMark(node)
+      const newLogText = logFromNow(node)
       const { fromMs, toMs } = await pause(node, ms)
       const outcome = recoverySince(cluster, fromMs)
       if (outcome.recoveryMs === undefined) throw new Error(`${node.name} was paused, and no node took over its groups`)

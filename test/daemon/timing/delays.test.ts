@@ -32,10 +32,10 @@ function open({ longGrace = true, exactLease = true } = {}) {
   })
   const reload = () => feature.join!({ settings, heartbeat: { links: () => [] } } as never)
   let hooks = reload()
-  const mark = (atMs: number) => hooks.fromBeat!({ type: 'turn', atMs, lateMs: 0 })
+  const readMark = (atMs: number) => hooks.fromBeat!({ type: 'turn', atMs, lateMs: 0 })
   return {
     said,
-    mark,
+    readMark,
     problems: () => feature.problems!(),
     manager: () => hooks.status!({} as never).manager,
     report: () => (feature.answers!.timing as (request: object) => { timing: TimingReport })({ days: 30 }).timing,
@@ -43,7 +43,7 @@ function open({ longGrace = true, exactLease = true } = {}) {
     /** All read marks of that time arrive at its end. */
     stall(ms: number) {
       vi.advanceTimersByTime(ms)
-      for (let waitedMs = ms; waitedMs >= 0; waitedMs -= 100) mark(nowMs() - waitedMs)
+      for (let waitedMs = ms; waitedMs >= 0; waitedMs -= 100) readMark(nowMs() - waitedMs)
     },
   }
 }
@@ -74,8 +74,8 @@ test('delays below a second are only counted', () => {
 })
 
 test('a read mark from before the start of the node is no delay', () => {
-  const { mark, manager, report } = open()
-  mark(nowMs() - 5_000)
+  const { readMark, manager, report } = open()
+  readMark(nowMs() - 5_000)
   expect([manager()?.delays.count, report().manager]).toEqual([0, { graceS: 14 }])
 })
 

@@ -44,8 +44,8 @@ const checked = (_: unknown, nth: number): string =>
     flap_detection_enabled: 0,
   })
 
-const marked = (_: unknown, nth: number): string =>
-  service(`mark-${nth}`, {
+const forSample = (_: unknown, nth: number): string =>
+  service(`sample-${nth}`, {
     check_command: 'script!none',
     active_checks_enabled: 0,
     initial_state: 'c',
@@ -55,12 +55,12 @@ const marked = (_: unknown, nth: number): string =>
 /**
  * The object definitions. They use Debian's templates, and so its contact and its notification commands.
  *
- * @param marks the number of further services, which are always critical and never notify: see marks.ts
+ * @param samples the number of further services, which are always critical and never notify: see samples.ts
  */
-export const objects = (marks: number): string =>
+export const objects = (samples: number): string =>
   [
     define('command', { command_name: 'script', command_line: '/bin/sh /lab/share/services/$ARG1$' }),
     define('host', { use: 'generic-host', host_name: 'lab', max_check_attempts: 1, contact_groups: 'admins' }),
     ...Array.from({ length: serviceCount }, checked),
-    ...Array.from({ length: marks }, marked),
+    ...Array.from({ length: samples }, forSample),
   ].join('')

@@ -6,7 +6,7 @@ import type { StatusProblem } from '../../../protocol/status.ts'
 import { type Answer, answersOf, momentOf } from '../../../views/answers.ts'
 import { clockOf, dayOf } from '../../../views/localTime.ts'
 import type { Connection } from '../shared/connection.ts'
-import { Mark } from '../shared/Mark.tsx'
+import { Icon } from '../shared/Icon.tsx'
 import { nextSteps, stepsOf } from './advice.ts'
 import { Board, isLarge } from './Board.tsx'
 import type { Band } from './band.ts'
@@ -61,7 +61,7 @@ function TopBand({ band, overview }: { readonly band: Band; readonly overview: O
       <div class="wide">
         <div>
           <h1>
-            <Mark sign={sign} /> {title}
+            <Icon sign={sign} /> {title}
           </h1>
           {sign !== 'ok' && <p class="headline">{bound(capital(headline))}</p>}
           {reasons.map((reason, at) => (

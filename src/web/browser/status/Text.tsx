@@ -1,5 +1,5 @@
 /** Text with an optional sign before it. */
-import { Mark, type Sign } from '../shared/Mark.tsx'
+import { Icon, type Sign } from '../shared/Icon.tsx'
 
 /** Keeps each number on one line with its unit. */
 export const bound = (text: string): string =>
@@ -7,7 +7,7 @@ export const bound = (text: string): string =>
 
 export const Text = ({ text, sign }: { readonly text: string; readonly sign?: Sign | undefined }) => (
   <>
-    {sign && <Mark sign={sign} />} {bound(text)}
+    {sign && <Icon sign={sign} />} {bound(text)}
   </>
 )
 

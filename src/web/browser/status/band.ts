@@ -7,7 +7,7 @@ import { momentOf, someOf } from '../../../views/answers.ts'
 import { clockOf } from '../../../views/localTime.ts'
 import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
 import type { Connection } from '../shared/connection.ts'
-import type { Sign } from '../shared/Mark.tsx'
+import type { Sign } from '../shared/Icon.tsx'
 import { type Advice, type Shown, stepsOf } from './advice.ts'
 
 export interface Band {

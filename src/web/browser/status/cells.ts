@@ -3,7 +3,7 @@ import { span } from '../../../common/duration.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../../protocol/status.ts'
 import { successorOf } from '../../../views/answers.ts'
 import { isFailed, isHeard, isServing } from '../../../views/verdicts.ts'
-import type { Sign } from '../shared/Mark.tsx'
+import type { Sign } from '../shared/Icon.tsx'
 
 export interface Cell {
   readonly text: string

@@ -1,6 +1,6 @@
 /** The question and its answer above the scene, and the details of the answer below the decisions. */
 import type { Answer } from '../../../forecast/types.ts'
-import { Mark, type Sign } from '../shared/Mark.tsx'
+import { Icon, type Sign } from '../shared/Icon.tsx'
 import type { Plan } from './plan.ts'
 import { unbroken } from './time.ts'
 
@@ -41,7 +41,7 @@ export function Headline({ plan, question }: { readonly plan: Plan; readonly que
       <div role="status">
         {answers.slice(0, mostAbove).map(answer => (
           <p key={answer.group} class="answer">
-            <Mark sign={signOf(answer)} /> {unbroken(answer.sentence)}
+            <Icon sign={signOf(answer)} /> {unbroken(answer.sentence)}
           </p>
         ))}
         {others.length > 0 && (
@@ -81,7 +81,7 @@ export function Outcome({ plan: { steps, forecast } }: { readonly plan: Plan }) 
             data-outage-ms={answer.outageMs}
             data-because={answer.because}
           >
-            <Mark sign={signOf(answer)} />
+            <Icon sign={signOf(answer)} />
             <p>
               <span data-sentence>{unbroken(answer.sentence)}</span>{' '}
               {answer.becauseText && (

@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { Model } from '../../../common/model.ts'
 import type { MatrixRow } from '../../../forecast/types.ts'
-import { Mark } from '../shared/Mark.tsx'
+import { Icon } from '../shared/Icon.tsx'
 import { isAffected, needsRepair, worstFirst } from './Answers.tsx'
 import { percent } from './moment.ts'
 import type { Plan } from './plan.ts'
@@ -110,7 +110,7 @@ function Row({ row: { title, answers }, href, isCurrent, longestMs }: RowProps) 
         )}
       </td>
       <td>
-        {isBad && <Mark sign="now" />} {worst && unbroken(`${worst.group} ${worst.short}`)}
+        {isBad && <Icon sign="now" />} {worst && unbroken(`${worst.group} ${worst.short}`)}
         {others > 0 && <small> ({others + 1} groups affected)</small>}
       </td>
     </tr>

@@ -59,8 +59,8 @@ export function LessonText({ lesson }: { readonly lesson: Lesson }) {
         )}
       </div>
       <div>
-        <File name="ha.cf" text={lesson.haCf} marked={lesson.marked} />
-        <File name="haresources" text={lesson.haResources} marked={lesson.marked} />
+        <File name="ha.cf" text={lesson.haCf} highlighted={lesson.highlighted} />
+        <File name="haresources" text={lesson.haResources} highlighted={lesson.highlighted} />
       </div>
     </section>
   )
@@ -69,11 +69,11 @@ export function LessonText({ lesson }: { readonly lesson: Lesson }) {
 const File = ({
   name,
   text,
-  marked,
+  highlighted,
 }: {
   readonly name: string
   readonly text: string
-  readonly marked: readonly string[]
+  readonly highlighted: readonly string[]
 }) => (
   <figure>
     <figcaption class="soft">/etc/ha.d/{name}</figcaption>
@@ -81,7 +81,7 @@ const File = ({
       {text
         .split('\n')
         .map(line =>
-          marked.includes(line.split(' ')[0]!) ? <mark key={line}>{line}</mark> : <span key={line}>{line}</span>,
+          highlighted.includes(line.split(' ')[0]!) ? <mark key={line}>{line}</mark> : <span key={line}>{line}</span>,
         )}
     </pre>
   </figure>

@@ -10,7 +10,7 @@ export interface Lesson {
   readonly haCf: string
   readonly haResources: string
   /** The directives of ha.cf that the lesson is about. */
-  readonly marked: readonly string[]
+  readonly highlighted: readonly string[]
   /** The actions, as in an address; see route.ts. */
   readonly steps: string
   /** What to watch in the scene. */
@@ -35,7 +35,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if alpha crashes?',
     haCf: twoLinks,
     haResources,
-    marked: ['warntime', 'deadtime'],
+    highlighted: ['warntime', 'deadtime'],
     steps: 'off-alpha',
     watch: 'Watch the bar on beta: it grows while alpha is silent. When it is full, beta starts web.',
     learn: [
@@ -51,7 +51,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if a cable is cut, and there is no ping node?',
     haCf: oneLink,
     haResources,
-    marked: ['bcast'],
+    highlighted: ['bcast'],
     steps: 'cut-eth0-alpha',
     watch: 'Watch both nodes: each declares the other one dead, although both are up.',
     learn: [
@@ -66,7 +66,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if a cable is cut, and there is a ping node?',
     haCf: `${oneLink}\nping 10.0.0.254`,
     haResources,
-    marked: ['ping'],
+    highlighted: ['ping'],
     steps: 'cut-eth0-alpha',
     watch: 'Watch alpha: it finds that it is cut off, and stops web before beta starts it.',
     learn: [
@@ -81,7 +81,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if one of three nodes is cut off?',
     haCf: `node alpha beta gamma\n${times}\nbcast eth0\nspare gamma`,
     haResources: 'alpha name=web 10.0.0.100/24/eth0 nginx\nbeta name=mail 10.0.0.101/24/eth0 postfix',
-    marked: ['node', 'spare'],
+    highlighted: ['node', 'spare'],
     steps: 'cut-eth0-alpha',
     watch: 'Watch alpha stop web, because it is alone. beta and gamma are the majority, and go on.',
     learn: [
@@ -96,7 +96,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if nginx hangs, and does not stop?',
     haCf: twoLinks,
     haResources,
-    marked: [],
+    highlighted: [],
     steps: 'hang-nginx',
     watch: 'Watch beta: it is up and could run web, but it does not start it.',
     learn: [
@@ -111,7 +111,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if nginx does not stop, and there is fencing?',
     haCf: `${twoLinks}\n${fences}\nfailed_stop fence`,
     haResources,
-    marked: ['fence', 'failed_stop'],
+    highlighted: ['fence', 'failed_stop'],
     steps: 'hang-nginx',
     watch: 'Watch the power switch of alpha: beta starts web only after alpha is off.',
     learn: [
@@ -126,7 +126,7 @@ export const lessons: readonly Lesson[] = [
     question: 'What if you reboot alpha for an update?',
     haCf: twoLinks,
     haResources,
-    marked: ['auto_failback'],
+    highlighted: ['auto_failback'],
     steps: 'standby-alpha+shutdown-alpha@5+on-alpha@9+unstandby-alpha@35',
     watch: 'Watch the clients: their only outage is the stop and the start of web. No node waits for deadtime.',
     learn: [

@@ -1,8 +1,8 @@
-/** A mark is an acknowledgement and a downtime for a service of its own. Setting it sends no notification, and so saves nothing. */
+/** A sample is an acknowledgement and a downtime for a service of its own. Setting it sends no notification, and so saves nothing. */
 import type { GuestName, Laboratory } from '../../lab/laboratory.ts'
 import { until } from '../../lab/pair.ts'
 
-export interface Mark {
+export interface Sample {
   readonly service: string
   /** When the commands were written to Nagios. */
   readonly setMs: number
@@ -10,8 +10,8 @@ export interface Mark {
 
 const folder = '/var/lib/nagios4'
 
-export async function setMark(lab: Laboratory, guest: GuestName, nth: number): Promise<Mark> {
-  const service = `mark-${nth}`
+export async function setSample(lab: Laboratory, guest: GuestName, nth: number): Promise<Sample> {
+  const service = `sample-${nth}`
   const nowS = Math.floor(Date.now() / 1_000)
   const commands = [
     `ACKNOWLEDGE_SVC_PROBLEM;lab;${service};2;0;0;operator;known`,
@@ -22,8 +22,12 @@ export async function setMark(lab: Laboratory, guest: GuestName, nth: number): P
   return { service, setMs: Date.now() }
 }
 
-/** Returns the services that have both parts of a mark. Waits for the status file of a Nagios that started after `sinceMs`. */
-export async function markedServices(lab: Laboratory, guest: GuestName, sinceMs: number): Promise<ReadonlySet<string>> {
+/** Returns the services that have both parts of a sample. Waits for the status file of a Nagios that started after `sinceMs`. */
+export async function servicesWithSample(
+  lab: Laboratory,
+  guest: GuestName,
+  sinceMs: number,
+): Promise<ReadonlySet<string>> {
   const read = async () => {
     const { stdout } = await lab.exec(guest, ['cat', `${folder}/status.dat`])
     return Number(/^\tprogram_start=(\d+)$/m.exec(stdout)?.[1]) * 1_000 > sinceMs && stdout

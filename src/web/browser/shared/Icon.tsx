@@ -12,11 +12,11 @@ export const shapes: Readonly<Record<Sign, readonly [outline: string, lines: str
   pause: ['M1.5 1.5h21v21h-21z', 'M8.5 7v10m7-10v10'],
 }
 
-/** Screen readers skip a mark, so the words beside it must say the same. */
-export function Mark({ sign }: { readonly sign: Sign }) {
+/** Screen readers skip an icon, so the words beside it must say the same. */
+export function Icon({ sign }: { readonly sign: Sign }) {
   const [outline, lines] = shapes[sign]
   return (
-    <svg class={`mark ${sign}`} viewBox="0 0 24 24" aria-hidden="true">
+    <svg class={`icon ${sign}`} viewBox="0 0 24 24" aria-hidden="true">
       <path d={outline} fill="currentColor" />
       <path d={lines} fill="none" stroke="var(--paper)" stroke-width="2.6" />
     </svg>
