@@ -249,8 +249,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   }
 
   function noteManagerAlive(line: Extract<ToBeat, { type: 'alive' }>): void {
-    const { turnMs, calm, restUntilMs: untilMs, takenAtMs, supportMs } = line
-    const timing = calm ? active?.settings.timing : undefined
+    const { turnMs, calm: mayBatch, restUntilMs: untilMs, takenAtMs, supportMs } = line
+    const timing = mayBatch ? active?.settings.timing : undefined
     const rest = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
     holdLimit = { takenAtMs, supportMs }
     manager.tell(queue.allowWaiting(timing?.warntimeMs, rest))

@@ -22,6 +22,7 @@ export type ToBeat =
   | ({
       readonly type: 'alive'
       readonly turnMs: number
+      /** Allows batching. */
       readonly calm?: boolean
       readonly restUntilMs?: number | undefined
     } & HoldLimit)

@@ -1,7 +1,7 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
 import type { LockedMemory } from '../agents/base/addresses.ts'
 import type { GroupName } from '../common/types.ts'
-import { isCalm } from '../core/calm.ts'
+import { mayBatch } from '../core/batching.ts'
 import { leaseTerms } from '../core/heldAddresses.ts'
 import type { Note } from '../core/note.ts'
 import { textOf } from '../core/noteText.ts'
@@ -76,7 +76,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     fencer.look(c)
     if (c.config.fencing) flags.rehearse(c)
     if (settings.fencesFailedStop) parts.fenceFailedStops(c)
-    heartbeat.calm(isCalm(c))
+    heartbeat.allowBatching(mayBatch(c))
     heartbeat.allow(leaseTerms(c))
     options.onRound()
     tellHeldGroups(c, heartbeat.pid())

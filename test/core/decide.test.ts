@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Group } from '../../src/common/types.ts'
-import { isCalm } from '../../src/core/calm.ts'
+import { mayBatch } from '../../src/core/batching.ts'
 import type { ClusterConfig, Event } from '../../src/core/events.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
@@ -50,12 +50,12 @@ function threeNodes(config: ClusterConfig = { ...pair, nodes, groups: [] }): {
   return world
 }
 
-describe('isCalm', () => {
+describe('mayBatch', () => {
   test('is true if every node is up and accepts the heartbeats of this node', () => {
     const world = threeNodes()
-    expect(isCalm(world.cluster)).toBe(false)
+    expect(mayBatch(world.cluster)).toBe(false)
     world.pass()
-    expect(isCalm(world.cluster)).toBe(true)
+    expect(mayBatch(world.cluster)).toBe(true)
   })
 
   test('is false if a node is silent', () => {
@@ -63,26 +63,26 @@ describe('isCalm', () => {
     world.pass()
     for (let turn = 0; turn < 4; turn += 1) world.pass(false)
     expect([...world.cluster.members.peers.values()].map(({ health }) => health)).toEqual(['late', 'late'])
-    expect(isCalm(world.cluster)).toBe(false)
+    expect(mayBatch(world.cluster)).toBe(false)
   })
 
   test('is always false with two nodes whose addresses have a lifetime', () => {
     const world = threeNodes({ ...pair, nodes: nodes.slice(0, 2), groups: [] })
     world.pass()
-    expect(isCalm(world.cluster)).toBe(false)
+    expect(mayBatch(world.cluster)).toBe(false)
   })
 
   test('is always false with short leases, because they depend on every echo', () => {
     const timing = { ...pair.timing, keepaliveMs: 1_000, warntimeMs: 3_000, deadtimeMs: 6_700 }
     const world = threeNodes({ ...pair, nodes, groups: [], timing })
     world.pass()
-    expect(isCalm(world.cluster)).toBe(false)
+    expect(mayBatch(world.cluster)).toBe(false)
   })
 
   test('is false while a job is running', () => {
     const world = threeNodes({ ...pair, nodes, groups: [group] })
     world.pass()
     expect([...world.cluster.groups.values()].some(({ run }) => run.job?.op === 'probe')).toBe(true)
-    expect(isCalm(world.cluster)).toBe(false)
+    expect(mayBatch(world.cluster)).toBe(false)
   })
 })

@@ -5,7 +5,7 @@ import { pluginOutput } from '../../src/cli/status/plugin.ts'
 import { renderStatus } from '../../src/cli/status/renderStatus.ts'
 import { holders } from '../../src/core/claims.ts'
 import { statusOf } from '../../src/daemon/status/status.ts'
-import { calmMs, newWatch } from '../../src/features/alerts/incidents.ts'
+import { newWatch, overAfterMs } from '../../src/features/alerts/incidents.ts'
 import { newRecorder, newStamp } from '../../src/features/history/recorder.ts'
 import { StatusSchema } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
@@ -335,7 +335,7 @@ describe('alerts', () => {
     expect(pair.pass(28_000)).toEqual([])
     expect(pair.pass(10 * 60_000)).toEqual(['beta: beta is sick'])
     pair.there = 'healthy'
-    expect(pair.pass(calmMs + 4_000)).toEqual(['beta: beta is healthy again'])
+    expect(pair.pass(overAfterMs + 4_000)).toEqual(['beta: beta is healthy again'])
   })
 
   test('the message about the move says what the check has found', () => {
@@ -361,7 +361,7 @@ describe('alerts', () => {
       "
     `)
     pair.here(undefined)
-    expect(pair.pass(calmMs + 4_000)).toEqual(['alpha: alpha is healthy again'])
+    expect(pair.pass(overAfterMs + 4_000)).toEqual(['alpha: alpha is healthy again'])
   })
 
   test('all nodes are sick: one message, and one when that is over', () => {
@@ -369,7 +369,7 @@ describe('alerts', () => {
     expect(pair.pass(10 * 60_000)).toEqual(['alpha: web runs on a sick node'])
     pair.here(undefined)
     pair.there = 'healthy'
-    expect(pair.pass(calmMs + 4_000)).toEqual(['alpha: web works again on alpha'])
+    expect(pair.pass(overAfterMs + 4_000)).toEqual(['alpha: web works again on alpha'])
     expect(pair.bodies[1]).toMatch(/alpha is healthy again\n {2}beta is healthy again/)
   })
 
@@ -412,9 +412,9 @@ describe('alerts', () => {
     const pair = pairWith('healthy', 'sick')
     expect(pair.pass(60_000)).toEqual(['beta: beta is sick'])
     pair.report = { standby: true }
-    expect(pair.pass(2 * calmMs)).toEqual([])
+    expect(pair.pass(2 * overAfterMs)).toEqual([])
     pair.there = 'healthy'
-    expect(pair.pass(calmMs + 4_000)).toEqual(['beta: beta is healthy again'])
+    expect(pair.pass(overAfterMs + 4_000)).toEqual(['beta: beta is healthy again'])
   })
 })
 

@@ -13,7 +13,7 @@ const with_ = (change: Partial<Cluster>, pings: readonly string[] = []): Cluster
   const c = core.cluster()
   return { ...c, config: { ...c.config, splitPolicy: 'ask', pings }, ...change }
 }
-const calm = standingAtStart(core.cluster().config, core.cluster().known, nowMs)
+const atStart = standingAtStart(core.cluster().config, core.cluster().known, nowMs)
 const texts = (c: Cluster) => standingProblems(c, nowMs).map(({ code, text }) => `${code}: ${text}`)
 
 describe('ping nodes', () => {
@@ -71,7 +71,7 @@ describe('differences between the nodes', () => {
 })
 
 test('isolation of this node is shown first', () => {
-  expect(texts(with_({ standing: { ...calm, isolated: 'alone' } }))).toEqual([
+  expect(texts(with_({ standing: { ...atStart, isolated: 'alone' } }))).toEqual([
     'ISOLATED: this node reaches neither its peer nor a ping node; repair the network of this node',
   ])
 })
@@ -80,7 +80,7 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
   const inquiry = { by: '10.0.0.2 answered ping' } as Inquiry
   const silent = (silence: 'answers' | 'free') =>
     with_({
-      standing: { ...calm, silences: new Map([[beta, silence]]) },
+      standing: { ...atStart, silences: new Map([[beta, silence]]) },
       outside: { pings: new Map(), noCarrier: new Map(), inquiries: new Map([[beta, inquiry]]), wrongKey: false },
     })
   expect(texts(silent('answers'))).toEqual([
@@ -92,7 +92,7 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
 test('a peer that cannot be checked is not called alive', () => {
   const inquiry: Inquiry = { ...neverAsked, outcome: 'alive', by: hostUnchecked }
   const c = with_({
-    standing: { ...calm, silences: new Map([[beta, 'answers']]) },
+    standing: { ...atStart, silences: new Map([[beta, 'answers']]) },
     outside: { ...core.cluster().outside, inquiries: new Map([[beta, inquiry]]) },
   })
   expect(texts(c)).toEqual([expect.stringContaining('beta is silent, but its host may be alive: no service')])
@@ -115,7 +115,7 @@ test('a group that may still run on a silent peer is unknown, not stopped; a che
   const seen = (silence: 'answers' | 'free' | 'asking'): Cluster => ({
     ...c,
     config: { ...c.config, splitPolicy: 'ask', pings: [] },
-    standing: { ...calm, silences: new Map([[beta, silence]]) },
+    standing: { ...atStart, silences: new Map([[beta, silence]]) },
   })
   const around = {
     nowMs: near.nowMs(),

@@ -171,7 +171,7 @@ function watch(pair: WholePair, say: (text: string) => void): () => Promise<unkn
       if ((await isWritable(one)) && (await isWritable(other)) && (await isWritable(one)))
         say('two servers are writable')
   }
-  async function calm({ node }: Member): Promise<void> {
+  async function watchAllWell({ node }: Member): Promise<void> {
     for (let wellSinceMs = Date.now(); !isOver; await sleep(700)) {
       const askedAtMs = Date.now()
       const isWell = (await status(node))?.state === 'ok'
@@ -180,7 +180,7 @@ function watch(pair: WholePair, say: (text: string) => void): () => Promise<unkn
         say(`${node.name} says "all well", but no write has succeeded for ${statedMs / 1_000} s`)
     }
   }
-  const all = Promise.all([writers(), calm(one), calm(other)])
+  const all = Promise.all([writers(), watchAllWell(one), watchAllWell(other)])
   return () => {
     isOver = true
     return all

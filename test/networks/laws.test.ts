@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { judge, judgeCalm, type PowerLoss, type Said } from './laws.ts'
+import { judge, judgeAllWell, type PowerLoss, type Said } from './laws.ts'
 
 const promise = 'if n1 dies now: web starts on n2 about 6 s later'
 const refusal = 'if n1 dies now: web would NOT start elsewhere (a router answers for n1)'
@@ -96,11 +96,11 @@ test('a healthy pair in an ordinary network raises no alarm', () => {
 })
 
 test('"all well" beside a silent address is allowed only for the time of detection', () => {
-  const calms = [7.9, 8.5, 9.5].map(unservedS => ({ node: 'n2', address: '10.0.0.100', unservedS }))
-  expect(judgeCalm(calms, 1)).toEqual([
+  const allWells = [7.9, 8.5, 9.5].map(unservedS => ({ node: 'n2', address: '10.0.0.100', unservedS }))
+  expect(judgeAllWell(allWells, 1)).toEqual([
     'law 3: n2 said "all well" when 10.0.0.100 had not answered the client for 9.5 s',
   ])
-  expect([judgeCalm(calms.slice(0, 1), 1), judgeCalm(calms, 6)]).toEqual([[], []])
+  expect([judgeAllWell(allWells.slice(0, 1), 1), judgeAllWell(allWells, 6)]).toEqual([[], []])
 })
 
 describe('what status says about an address', () => {

@@ -7,7 +7,7 @@ export type Said = Pick<Status, 'node' | 'state' | 'headline' | 'problems'> & {
 }
 
 /** A node said "all well" while the client had got no answer from that address for so long. */
-export interface Calm {
+export interface AllWell {
   readonly node: string
   readonly address: string
   readonly unservedS: number
@@ -94,8 +94,8 @@ const judgeChange = ({ said, moved, down }: Changed): readonly string[] => [
 export const detectionS = (deadtimeS: number): number => 3 * deadtimeS + 5
 
 /** Holds at every moment, because no order stops a group in these networks. One sentence for each node and address. */
-export function judgeCalm(calms: readonly Calm[], deadtimeS: number): readonly string[] {
-  const late = calms.filter(({ unservedS }) => unservedS > detectionS(deadtimeS))
+export function judgeAllWell(allWells: readonly AllWell[], deadtimeS: number): readonly string[] {
+  const late = allWells.filter(({ unservedS }) => unservedS > detectionS(deadtimeS))
   return [...new Map(late.map(one => [`${one.node} ${one.address}`, one])).values()].map(
     ({ node, address, unservedS }) =>
       `law 3: ${node} said "all well" when ${address} had not answered the client for ${unservedS.toFixed(1)} s`,

@@ -15,7 +15,7 @@ import {
   peerOf,
   silenced,
 } from './generate.ts'
-import { aboutS, type Calm, detectionS, judge, judgeCalm, type Mishap, promiseIn, type Scene } from './laws.ts'
+import { type AllWell, aboutS, detectionS, judge, judgeAllWell, type Mishap, promiseIn, type Scene } from './laws.ts'
 import type { Site } from './site.ts'
 import {
   cableCommands,
@@ -55,7 +55,10 @@ export async function play(network: Network, site: Site): Promise<Played> {
   )
   const scenes: Scene[] = []
   const client = watchClient(network, site)
-  const violationsWith = (others: readonly string[]) => [...others, ...judgeCalm(client.calms, deadtimeS(network))]
+  const violationsWith = (others: readonly string[]) => [
+    ...others,
+    ...judgeAllWell(client.allWells, deadtimeS(network)),
+  ]
   try {
     for (const step of steps) {
       await site.boot(nodeNames.filter(node => site.hosts[node].power === undefined))
@@ -81,8 +84,8 @@ interface Staged {
 }
 
 /** Asks both nodes for their status whenever the client has missed an address for longer than a deadtime. */
-function watchClient(network: Network, site: Site): { readonly calms: readonly Calm[]; stop(): Promise<void> } {
-  const calms: Calm[] = []
+function watchClient(network: Network, site: Site): { readonly allWells: readonly AllWell[]; stop(): Promise<void> } {
+  const allWells: AllWell[] = []
   const addresses = network.groups.filter(hasCable).flatMap(group => group.addresses.map(({ address }) => address))
   const beganMs = nowMs()
   const answeredMs = (address: string): number => site.answers.get(address)?.atMs ?? beganMs
@@ -95,13 +98,14 @@ function watchClient(network: Network, site: Site): { readonly calms: readonly C
     // An address that has just been started answers the next question of the client, or after its next ARP request.
     await sleep(1200)
     for (const { node } of said.filter(({ state }) => state === 'ok'))
-      for (const address of missed()) calms.push({ node, address, unservedS: (askedMs - answeredMs(address)) / 1000 })
+      for (const address of missed())
+        allWells.push({ node, address, unservedS: (askedMs - answeredMs(address)) / 1000 })
   }
   const running = (async () => {
     for (; !isOver; await sleep(lookEveryMs)) await look()
   })()
   return {
-    calms,
+    allWells,
     stop() {
       isOver = true
       return running

@@ -99,7 +99,7 @@ test('under hostile clients each move succeeds, and no heartbeat is later than w
     return { gapMs, text: `moves: ${spread(moves)}; longest gap between heartbeats ${Math.round(gapMs)} ms` }
   }
 
-  const calm = await measure(isLong ? 20_000 : 1_000)
+  const quiet = await measure(isLong ? 20_000 : 1_000)
   // With a low priority, because a real attacker has a processor of its own.
   const attacker = spawn('nice', [process.execPath, 'test/page/hostile.mjs', `${server.port}`], {
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -112,7 +112,7 @@ test('under hostile clients each move succeeds, and no heartbeat is later than w
   attacker.stdin.end()
   const connections = Number(String(await count))
   console.log(
-    `keepalive ${keepaliveMs} ms\ncalm: ${calm.text}\nunder ${connections} hostile connections: ${attacked.text}\nthe server then: ${memory}`,
+    `keepalive ${keepaliveMs} ms\nquiet: ${quiet.text}\nunder ${connections} hostile connections: ${attacked.text}\nthe server then: ${memory}`,
   )
   expect(connections).toBeGreaterThan(500)
   expect(attacked.gapMs).toBeLessThan(warntimeMs)

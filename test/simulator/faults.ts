@@ -183,7 +183,7 @@ const actions: Readonly<Record<string, Action>> = {
     heal(world)
     return true
   },
-  calm(world) {
+  normal(world) {
     world.network.conditions = normalConditions
     return true
   },

@@ -54,14 +54,14 @@ export interface HeartbeatClientOptions {
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
   readonly onWatchdog?: (isOpen: boolean) => void
   readonly holdLimit?: () => HoldLimit
-  /** See `restUntilMs` in core/calm.ts. Asked when the core has had a read mark. */
+  /** See `restUntilMs` in core/batching.ts. Asked when the core has had a read mark. */
   readonly restUntilMs?: () => number
 }
 
 export interface HeartbeatClient {
   publish(report: Report): void
   /** Sets whether the heartbeat process may delay passing on heartbeats of peers that contain no change. */
-  calm(isCalm: boolean): void
+  allowBatching(mayBatch: boolean): void
   /** See `leaseTerms` in core/heldAddresses.ts. */
   allow(terms: LeaseTerms | undefined): void
   /** The manager needs no read mark at the moment. */
@@ -125,7 +125,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let ready = false
   /** True while a reload tries new keys or links: only the heartbeat process has the new settings. */
   let trial: { readonly pause: boolean } | undefined
-  let calm = false
+  let isBatching = false
   const rest = newRest(nowMs)
   let heardOf = newHeard()
   let readMark: ReadMark | undefined
@@ -236,7 +236,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     if (last === undefined) return
     postReadMark(last)
     // After the core, which gets its read marks in the same way.
-    setImmediate(() => tellAlive(calm && !trial))
+    setImmediate(() => tellAlive(isBatching && !trial))
   }
 
   function postReadMark(one: ReadMark): void {
@@ -244,10 +244,10 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     else post(one)
   }
 
-  function tellAlive(isCalm: boolean): void {
-    if (!isCalm) rest.stir()
+  function tellAlive(mayBatch: boolean): void {
+    if (!mayBatch) rest.stir()
     const restUntilMs = rest.begin(options.restUntilMs?.() ?? 0)
-    send({ type: 'alive', turnMs: nowMs(), calm: isCalm, restUntilMs, ...options.holdLimit?.() })
+    send({ type: 'alive', turnMs: nowMs(), calm: mayBatch, restUntilMs, ...options.holdLimit?.() })
   }
 
   function take(value: unknown): void {
@@ -342,9 +342,9 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
 
   return {
     publish,
-    calm(isCalm) {
-      if (calm && !isCalm && ready) tellAlive(false)
-      calm = isCalm
+    allowBatching(mayBatch) {
+      if (isBatching && !mayBatch && ready) tellAlive(false)
+      isBatching = mayBatch
     },
     allow(next) {
       if (sameTerms(terms, next)) return

@@ -1,4 +1,4 @@
-/** Lets a calm manager sleep through some read marks (see core/calm.ts), but not on a host that has just been slow. */
+/** Lets a manager sleep through some read marks (see core/batching.ts), but not on a host that has just been slow. */
 import type { Event } from '../../core/events.ts'
 
 /** News are often followed by more, and the peer may wait for a sign of this manager. */
@@ -7,7 +7,7 @@ const afterNewsMs = 2_000
 const afterDelayMs = 10_000
 
 export interface Rest {
-  /** A report has changed, or this node is not calm. */
+  /** A report has changed, or batching has ended. */
   stir(): void
   /** A read mark has reached the manager too late. */
   delay(): void

@@ -6,7 +6,7 @@
  */
 
 /** How often an address is asked while it answers, and after a missed answer. */
-export const calmEveryMs = 2_000
+export const slowEveryMs = 2_000
 export const unclearEveryMs = 300
 /** So many questions in a row must stay unanswered. Even a network that loses half of them rarely does that. */
 export const mostMisses = 12

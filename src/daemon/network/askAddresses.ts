@@ -14,7 +14,6 @@ import type { TryConnect } from '../../system/probe.ts'
 import type { AskedAddress, Finding } from '../../views/addresses.ts'
 import {
   type Case,
-  calmEveryMs,
   counted,
   hasNeverAnswered,
   isUnclear,
@@ -27,6 +26,7 @@ import {
   remembered,
   routerCounts,
   silenceOf,
+  slowEveryMs,
   unclearEveryMs,
 } from './addressAnswers.ts'
 import { isRunning, serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
@@ -100,7 +100,7 @@ interface Came extends Returns {
 /** So many addresses get pings, and so many unclear ones are asked at once. */
 const mostAtOnce = 64
 /** With more addresses than this, each that answers is asked less often. Each question is a broadcast. */
-const mostCalm = 32
+const mostAtSlowPace = 32
 /** In a large cluster, only the nodes that are next in line ask. */
 const mostAskers = 2
 /** Hardly any host serves this port, so a connection is refused without a line in a log. */
@@ -120,7 +120,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   /** All addresses of the group that were last asked, also while it runs here. */
   const keys = new Map<GroupName, readonly string[]>()
   const pinged = new Set<string>()
-  let calmAtMs = Number.NEGATIVE_INFINITY
+  let slowAtMs = Number.NEGATIVE_INFINITY
   let roundAtMs = clock.nowMs()
   let batchAt = 0
   let cancel = (): void => {}
@@ -324,7 +324,7 @@ export function askAddresses(options: AskOptions): AddressClient {
     return packet < mostMisses ? 'new' : target.isPinged ? 'no-pings' : 'not-pinged'
   }
 
-  /** A round counts the answers to the last one, and asks again: all unclear addresses, and at the calm pace the others too. */
+  /** A round counts the answers to the last one, and asks again: all unclear addresses, and at the slow pace the others too. */
   function round(): void {
     const c = options.state()
     let listed: HostNetwork | undefined
@@ -342,21 +342,21 @@ export function askAddresses(options: AskOptions): AddressClient {
       .flat()
       .map(one => ({ one, isUrgent: one.misses !== noMisses && isUnclear(caseOf(c, one)) }))
     const urgent = all.filter(({ isUrgent }) => isUrgent).slice(0, mostAtOnce)
-    const isDue = clock.nowMs() >= calmAtMs
-    const calm = isDue ? nextBatch(all.filter(({ isUrgent }) => !isUrgent)) : []
-    if (isDue) calmAtMs = clock.nowMs() + calmEveryMs - unclearEveryMs
-    for (const { one, isUrgent } of [...urgent, ...calm]) ask(one, isUrgent, network())
+    const isDue = clock.nowMs() >= slowAtMs
+    const slow = isDue ? nextBatch(all.filter(({ isUrgent }) => !isUrgent)) : []
+    if (isDue) slowAtMs = clock.nowMs() + slowEveryMs - unclearEveryMs
+    for (const { one, isUrgent } of [...urgent, ...slow]) ask(one, isUrgent, network())
     askHosts()
     // The first answer of an address is counted soon.
-    const isNew = calm.some(({ one }) => !one.isCounted && one.returns !== undefined)
+    const isNew = slow.some(({ one }) => !one.isCounted && one.returns !== undefined)
     roundAtMs = clock.nowMs()
-    cancel = clock.after(urgent.length > 0 || isNew ? unclearEveryMs : calmEveryMs, round)
+    cancel = clock.after(urgent.length > 0 || isNew ? unclearEveryMs : slowEveryMs, round)
   }
 
   function nextBatch<Item>(items: readonly Item[]): readonly Item[] {
     batchAt = batchAt < items.length ? batchAt : 0
     const from = batchAt
-    batchAt += mostCalm
+    batchAt += mostAtSlowPace
     return items.slice(from, batchAt)
   }
 
@@ -365,7 +365,7 @@ export function askAddresses(options: AskOptions): AddressClient {
     look(c) {
       if (!learnOwners(c)) return
       // An address that falls silent before its first answer would raise no alarm.
-      calmAtMs = Number.NEGATIVE_INFINITY
+      slowAtMs = Number.NEGATIVE_INFINITY
       cancel()
       cancel = clock.after(Math.max(0, roundAtMs + unclearEveryMs - clock.nowMs()), round)
     },

@@ -33,7 +33,7 @@ export interface IncidentChange {
 /** While groups start or stop, an alert is delayed by up to this time, so that it can say where the groups run afterwards. */
 const settleMs = 60_000
 /** An incident is over when its condition has not been there for this time. */
-export const calmMs = 5 * 60_000
+export const overAfterMs = 5 * 60_000
 
 /** Updates the incidents from the present conditions. @param isMoving a group is being started, stopped or moved. */
 export function follow(
@@ -58,8 +58,8 @@ export function follow(
 
   const absent = [...before].filter(([key, { by }]) => !present.has(key) && by !== undefined)
   const isAbsentFor = (ms: number) => (entry: (typeof absent)[number]) => nowMs - entry[1].seenMs >= ms
-  // When one problem has been gone for `calmMs`, the same message also reports the end of those gone for half that time.
-  const over = absent.some(isAbsentFor(calmMs)) ? absent.filter(isAbsentFor(calmMs / 2)) : []
+  // When one problem has been gone for `overAfterMs`, the same message also reports the end of those gone for half that time.
+  const over = absent.some(isAbsentFor(overAfterMs)) ? absent.filter(isAbsentFor(overAfterMs / 2)) : []
   const ended = over.map(([, incident]) => incident)
   const paused = [...before].filter(
     ([key, { by, seenMs, condition }]) =>

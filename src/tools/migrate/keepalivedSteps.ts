@@ -15,7 +15,7 @@ import type { Status } from '../../protocol/status.ts'
 import { thisHost } from '../../remote/remote.ts'
 import { nowMs } from '../../system/clock.ts'
 import { type Batches, type Form, forKeepalived, forTandem, masksOf } from './addressForms.ts'
-import { calmDeadtimeS, withCalmTimes, withoutCalmTimes } from './calmTimes.ts'
+import { handOverDeadtimeS, withHandOverTimes, withoutHandOverTimes } from './handOverTimes.ts'
 import { addDropIns, hasSystemd, removeDropIns, setAtBoot, startsAtBoot, succeeds, systemctl } from './initSystem.ts'
 import type { Dumped } from './keepalivedDump.ts'
 import { statementsHere } from './keepalivedNode.ts'
@@ -46,7 +46,7 @@ const preparedForMs = 25_000
 /** Without an order for this long, a node whose keepalived has ended goes on by itself. */
 const quietMs = 10_000
 /** On the way back, a tandemd that is silent for this long has been killed. */
-const silentS = calmDeadtimeS / 2.5
+const silentS = handOverDeadtimeS / 2.5
 
 /** A tandemd that is only slow must not count as gone. */
 const statusNow = (): Promise<Status | undefined> => statusHere(patienceMs)
@@ -159,7 +159,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     await removeRules(part.dropTable)
     await runBatches(forTandem(formsOf(instances), await interfacesHere()))
     if (keepsBalancer) await startBalancer()
-    editHaCf(withCalmTimes)
+    editHaCf(withHandOverTimes)
     await tandem.start(stepMs)
   }
 
@@ -183,7 +183,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
 
   async function setTimes(): Promise<void> {
     await setTandemAtBoot('enable')
-    if (!editHaCf(withoutCalmTimes)) return
+    if (!editHaCf(withoutHandOverTimes)) return
     await reloadTandem()
     // So that a drill can follow at once.
     const isReady = async () =>
@@ -206,7 +206,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
 
   /** From now on the kill of tandemd has no effect: no restart, no last-resort stop, no reset of the host, and long leases. */
   async function disarm(): Promise<void> {
-    if (editHaCf(withCalmTimes)) await reloadTandem()
+    if (editHaCf(withHandOverTimes)) await reloadTandem()
     const hasWatchdog = hasSystemd() && (await succeeds('systemctl', '-q', 'is-active', 'tandem-watchdog.service'))
     disarmed = { startsAtBoot: await startsAtBoot('tandemd'), hasWatchdog }
     if (hasWatchdog) await systemctl('stop', 'tandem-watchdog.service')
@@ -222,7 +222,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     if (disarmed?.startsAtBoot || !isBack) await setTandemAtBoot('enable')
     if (disarmed?.hasWatchdog) await systemctl('start', 'tandem-watchdog.service')
     disarmed = undefined
-    if (editHaCf(withoutCalmTimes)) await reloadTandem()
+    if (editHaCf(withoutHandOverTimes)) await reloadTandem()
   }
 
   async function endStandIn(): Promise<void> {
@@ -320,7 +320,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     } finally {
       await removeDropIns(service.name, ...daemons)
       const now = await manager()
-      if (now !== 'Tandem' && (isBack || !Number.isNaN(at.ended))) editHaCf(withoutCalmTimes)
+      if (now !== 'Tandem' && (isBack || !Number.isNaN(at.ended))) editHaCf(withoutHandOverTimes)
       if (now === 'keepalived') {
         await keepalivedAtBoot('enable')
         removeRecord()

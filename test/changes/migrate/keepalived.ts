@@ -265,16 +265,16 @@ export async function openPair(site: Site): Promise<KeepalivedPair> {
     await site.sh(first === 0 ? 1 : 0, start)
     const isPlaced = async (side: Side) =>
       (await formsOn(side)).length === addresses.filter(one => holderOf(one) === side).length
-    const isCalm = async () => {
+    const isStable = async () => {
       const { lost, strangers } = await seen()
       const hasTold = (await site.sh(first === 0 ? 1 : 0, 'cat /run/notified || :')).includes('BACKUP')
       return hasTold && (await isPlaced(0)) && (await isPlaced(1)) && Object.keys(lost).length + strangers.length === 0
     }
-    let calm = 0
+    let stableLooks = 0
     // A BACKUP that has just started has not heard its MASTER yet.
     await until('a stable keepalived', 60_000, async () => {
-      calm = (await isCalm()) ? calm + 1 : 0
-      return calm >= 3
+      stableLooks = (await isStable()) ? stableLooks + 1 : 0
+      return stableLooks >= 3
     })
     await onBoth(site, ': >/run/notified')
   }

@@ -127,11 +127,11 @@ export async function allowLogins(lab: NodeLab, node: TestNode): Promise<void> {
 
 /** Waits until Heartbeat has put the groups in this layout, runs no script, and has started ipfail. */
 export async function untilStable(nodes: readonly TestNode[], layout: Layout): Promise<void> {
-  const isCalm = (node: TestNode) =>
+  const isReady = (node: TestNode) =>
     !runs(node, /harc|ResourceManager/) && (layout === 'legacy' || runs(node, /ipfail/))
   const holds = async (node: TestNode) => (await shell(node, 'cl_status rscstatus 2>/dev/null || :')).trim()
   const isStable = async () =>
-    nodes.every(isCalm) && (await Promise.all(nodes.map(holds))).join(' ') === layouts[layout].holds
+    nodes.every(isReady) && (await Promise.all(nodes.map(holds))).join(' ') === layouts[layout].holds
   await until(`a stable Heartbeat (${layout})`, 180_000, isStable, 300)
 }
 

@@ -8,7 +8,7 @@ import type { NodeInput } from '../../../src/tools/import/model.ts'
 import { readStatements } from '../../../src/tools/import/statements.ts'
 import { importKeepalived } from '../../../src/tools/import/translate.ts'
 import { forKeepalived, forTandem } from '../../../src/tools/migrate/addressForms.ts'
-import { withCalmTimes, withoutCalmTimes } from '../../../src/tools/migrate/calmTimes.ts'
+import { withHandOverTimes, withoutHandOverTimes } from '../../../src/tools/migrate/handOverTimes.ts'
 import { type Dumped, readDump, whyNoDump } from '../../../src/tools/migrate/keepalivedDump.ts'
 import { loginsFor } from '../../../src/tools/migrate/keepalivedNetwork.ts'
 import type { KeepalivedReport, Trial } from '../../../src/tools/migrate/keepalivedNode.ts'
@@ -308,11 +308,11 @@ describe('the forms of an address', () => {
   })
 })
 
-test('the calm times leave ha.cf as it was', () => {
+test('the hand-over times leave ha.cf as it was', () => {
   const haCf = 'node a b\n Deadtime 1 # quick\nkeepalive 100ms\n'
-  const calm = withCalmTimes(haCf)
-  expect(calm.match(/^\s*deadtime \d+/gim)).toEqual(['deadtime 10'])
-  expect([withCalmTimes(calm), withoutCalmTimes(calm)]).toEqual([calm, haCf])
+  const edited = withHandOverTimes(haCf)
+  expect(edited.match(/^\s*deadtime \d+/gim)).toEqual(['deadtime 10'])
+  expect([withHandOverTimes(edited), withoutHandOverTimes(edited)]).toEqual([edited, haCf])
 })
 
 test.each<[string, KeepalivedReport, string, readonly string[]]>([

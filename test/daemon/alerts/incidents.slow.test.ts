@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { DataReport } from '../../../src/agents/base/agent.ts'
 import type { AlertWay } from '../../../src/config/settings.ts'
 import { statusOf } from '../../../src/daemon/status/status.ts'
-import { calmMs, newWatch } from '../../../src/features/alerts/incidents.ts'
+import { newWatch, overAfterMs } from '../../../src/features/alerts/incidents.ts'
 import { programFor } from '../../../src/features/alerts/send.ts'
 import { newRecorder, newStamp } from '../../../src/features/history/recorder.ts'
 import type { LinkStatus, StatusProblem } from '../../../src/protocol/status.ts'
@@ -130,7 +130,7 @@ describe('a node dies', () => {
     watched.core.silence(11_000)
     watched.core.obey()
     watched.told()
-    expect(pass(watched, calmMs - 2_000)).toEqual([])
+    expect(pass(watched, overAfterMs - 2_000)).toEqual([])
     expect(pass(watched, 10_000)).toEqual(['alpha: beta is back'])
   })
 
@@ -160,7 +160,7 @@ describe('only redundancy is lost', () => {
     const watched = watch()
     expect(pass(watched, 50_000, { [web]: { unready: true } })).toEqual([])
     expect(pass(watched, 20_000, { [web]: { unready: true } })).toEqual(['alpha: web cannot fail over to another node'])
-    expect(pass(watched, calmMs + 5_000)).toEqual(['alpha: web can fail over again'])
+    expect(pass(watched, overAfterMs + 5_000)).toEqual(['alpha: web can fail over again'])
   })
 
   test('one of two links is dead', () => {
@@ -168,7 +168,7 @@ describe('only redundancy is lost', () => {
     watched.links = [link('bcast eth0', 'up'), link('bcast eth1', 'dead')]
     expect(pass(watched, 70_000)).toEqual(['alpha: the heartbeat link bcast eth1 between alpha and beta is dead'])
     watched.links = [link('bcast eth0', 'up'), link('bcast eth1', 'up')]
-    expect(pass(watched, calmMs + 5_000)).toEqual([
+    expect(pass(watched, overAfterMs + 5_000)).toEqual([
       'alpha: the heartbeat link bcast eth1 between alpha and beta works again',
     ])
   })
@@ -197,7 +197,7 @@ describe('the power switch of beta', () => {
     expect(pass(watched, 60 * 60_000)).toEqual(['alpha: the power switch of beta is out of order'])
     expect(watched.bodies[0]).toMatch(/is out of order: it does not answer\n(.*\n)* {2}check the device/)
     watched.fence = []
-    expect(pass(watched, calmMs + 5_000)).toEqual(['alpha: the power switch of beta works again'])
+    expect(pass(watched, overAfterMs + 5_000)).toEqual(['alpha: the power switch of beta works again'])
   })
 })
 
@@ -222,7 +222,7 @@ test('commits that wait are told with their cause, and the pause of a backup is 
   expect(pass(watched, 30_000)).toEqual(['alpha: web cannot commit'])
   expect(watched.bodies[0]).toMatch(/commits wait for room on a disk[\s\S]*make room there/)
   watched.data = undefined
-  expect(pass(watched, calmMs + 5_000)).toEqual(['alpha: web commits again on alpha'])
+  expect(pass(watched, overAfterMs + 5_000)).toEqual(['alpha: web commits again on alpha'])
 })
 
 test('a group that no node can start is down', () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { type FromBeat, newHeard, newLineQueue, newLines } from '../../src/beat/lines.ts'
 import type { Group, LinkName } from '../../src/common/types.ts'
-import { isCalm, restUntilMs } from '../../src/core/calm.ts'
+import { mayBatch, restUntilMs } from '../../src/core/batching.ts'
 import type { ClusterConfig, Event } from '../../src/core/events.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import { boot, nextStepMs, step } from '../../src/core/step.ts'
@@ -47,8 +47,8 @@ function play(mayRest: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
       post(line)
       const untilMs = rest.begin(restUntilMs(c))
       const order = untilMs === undefined ? undefined : { untilMs, keepaliveMs: timing.keepaliveMs }
-      deliver(queue.allowWaiting(mayRest && isCalm(c) ? timing.warntimeMs : undefined, order))
-      if (!mayRest || !isCalm(c)) rest.stir()
+      deliver(queue.allowWaiting(mayRest && mayBatch(c) ? timing.warntimeMs : undefined, order))
+      if (!mayRest || !mayBatch(c)) rest.stir()
     }
   }
 

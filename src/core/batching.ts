@@ -1,4 +1,4 @@
-/** When the heartbeat process may spare the manager some of its lines: waking up costs more than all that an idle manager does. */
+/** When the heartbeat process may batch its lines to the manager: waking up costs more than all that an idle manager does. */
 import { leaseSeconds, renewEveryMs } from '../common/lease.ts'
 import type { Timing } from '../common/types.ts'
 import { laggingAfterMs } from '../membership/membership.ts'
@@ -6,14 +6,14 @@ import { holdsAddress, renewingReadMarkFromMs } from './heldAddresses.ts'
 import type { Cluster } from './state.ts'
 import { byMajority } from './votes.ts'
 
-/** Addresses with a lifetime are renewed up to a keepalive later in a calm cluster, so their leases must last this many. */
+/** Addresses with a lifetime are renewed up to a keepalive later with batching, so their leases must last this many. */
 const shortestLease = 5
 
 /**
  * True if nothing is going on in the cluster, so that the heartbeat process may collect unchanged heartbeats and pass them on with
  * its next read mark. An exact lease loses nothing by that, because it is renewed at a read mark.
  */
-export function isCalm(c: Cluster): boolean {
+export function mayBatch(c: Cluster): boolean {
   const { timing } = c.config
   const leaseMs = leaseSeconds(timing) * 1_000
   const isLeaseShort = timing.exactLease
@@ -33,8 +33,8 @@ const longestRestMs = (timing: Timing): number =>
   Math.min(0.6 * timing.warntimeMs, laggingAfterMs(timing) - 50, renewEveryMs(timing) + 25)
 
 /**
- * A calm pair with an exact lease needs no read mark before this time, as long as the peer is heard: none of them could renew the lease
- * or find a ping node silent.
+ * With batching, a pair with an exact lease needs no read mark before this time, as long as the peer is heard: none of them could renew
+ * the lease or find a ping node silent.
  */
 export function restUntilMs(c: Cluster): number {
   const { timing, pings, deadpingMs } = c.config

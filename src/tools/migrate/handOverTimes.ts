@@ -4,20 +4,20 @@
  */
 const commentPrefix = '#tandem-migrate# '
 const ending = ' # only while "tandem migrate" works'
-export const calmDeadtimeS = 10
-const calmLines = ['keepalive 250ms', 'warntime 2', `deadtime ${calmDeadtimeS}`, 'initdead 60']
+export const handOverDeadtimeS = 10
+const handOverLines = ['keepalive 250ms', 'warntime 2', `deadtime ${handOverDeadtimeS}`, 'initdead 60']
 
-export const withoutCalmTimes = (haCf: string): string =>
+export const withoutHandOverTimes = (haCf: string): string =>
   haCf
     .split('\n')
     .filter(line => !line.endsWith(ending))
     .map(line => (line.startsWith(commentPrefix) ? line.slice(commentPrefix.length) : line))
     .join('\n')
 
-export const withCalmTimes = (haCf: string): string =>
+export const withHandOverTimes = (haCf: string): string =>
   [
-    ...calmLines.map(line => line + ending),
-    ...withoutCalmTimes(haCf)
+    ...handOverLines.map(line => line + ending),
+    ...withoutHandOverTimes(haCf)
       .split('\n')
       .map(line => (/^\s*(keepalive|warntime|deadtime|initdead|deadping)\b/i.test(line) ? commentPrefix + line : line)),
   ].join('\n')
