@@ -251,9 +251,9 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   function noteManagerAlive(line: Extract<ToBeat, { type: 'alive' }>): void {
     const { turnMs, calm: mayBatch, restUntilMs: untilMs, takenAtMs, supportMs } = line
     const timing = mayBatch ? active?.settings.timing : undefined
-    const rest = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
+    const skip = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
     holdLimit = { takenAtMs, supportMs }
-    manager.tell(queue.allowWaiting(timing?.warntimeMs, rest))
+    manager.tell(queue.allowWaiting(timing?.warntimeMs, skip))
     post({ type: 'alive', turnMs })
     tellWatchdog() // at once: the manager might have extended the deadline just before `bin/watchdog` resets the host
   }

@@ -53,7 +53,7 @@ export function startAlarm(nowMs: () => number, ring: () => void): Alarm {
 
 /** The heartbeat process leaves the processor to other programs for at least 10 ms of every 40 ms. */
 const spanMs = 40
-const restMs = 10
+const pauseMs = 10
 
 const sleeper = new Int32Array(new SharedArrayBuffer(4))
 const sleep = (ms: number): void => void Atomics.wait(sleeper, 0, 0, ms)
@@ -68,14 +68,14 @@ type LoopTime = Pick<EventLoopUtilization, 'idle' | 'active'>
  */
 export function newLoadLimit(
   loopTime: () => LoopTime = () => performance.eventLoopUtilization(),
-  rest = sleep,
+  pause = sleep,
 ): () => void {
   let since = loopTime()
   return () => {
     const now = loopTime()
     const idleMs = now.idle - since.idle
     if (idleMs + now.active - since.active < spanMs) return
-    if (idleMs < restMs) rest(restMs - idleMs)
+    if (idleMs < pauseMs) pause(pauseMs - idleMs)
     since = loopTime()
   }
 }

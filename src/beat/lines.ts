@@ -24,6 +24,7 @@ export type ToBeat =
       readonly turnMs: number
       /** Allows batching. */
       readonly calm?: boolean
+      /** Until then, read marks may be skipped. */
       readonly restUntilMs?: number | undefined
     } & HoldLimit)
   | { readonly type: 'stats?' }
@@ -275,8 +276,8 @@ export function newHeard(): (line: WireHeard) => Heard | undefined {
  * keepalive. The manager of a large cluster then wakes up once for each keepalive, not once for each peer: waking up costs more
  * than reading the lines.
  *
- * The manager of a pair may also *rest*: it then gets no punctual read mark at which its peer was heard, and only the last heartbeat.
- * Any news ends the rest, and so does a missing heartbeat.
+ * The manager of a pair may also *skip* read marks: it then gets no punctual one at which its peer was heard, and only the last
+ * heartbeat. Any news ends the skipping, and so does a missing heartbeat.
  */
 export interface LineQueue {
   /** Returns the lines to send now, in their order: none, or all that have waited and this one. */
@@ -286,10 +287,10 @@ export interface LineQueue {
    * @param withinMs a heartbeat of a peer may wait only if the manager of that peer was active within this time. Undefined: no
    * heartbeat may wait.
    */
-  allowWaiting(withinMs: number | undefined, rest?: RestOrder): readonly FromBeat[]
+  allowWaiting(withinMs: number | undefined, skip?: SkipOrder): readonly FromBeat[]
 }
 
-export interface RestOrder {
+export interface SkipOrder {
   readonly untilMs: number
   readonly keepaliveMs: number
 }
@@ -301,10 +302,10 @@ export function newLineQueue(): LineQueue {
   const boots = new Map<NodeId, string>()
   let activeWithinMs: number | undefined
   let waiting: FromBeat[] = []
-  let rest: RestOrder | undefined
+  let skip: SkipOrder | undefined
 
   /** Notes the line in the waiting heartbeat, if that can stand for it. */
-  function absorb(line: FromBeat, { untilMs, keepaliveMs }: RestOrder): boolean {
+  function absorb(line: FromBeat, { untilMs, keepaliveMs }: SkipOrder): boolean {
     const last = waiting[0]
     if (last?.type !== 'heard' || waiting.length > 1) return false
     const { from, atMs, readMarkAtMs, earlierAtMs = [] } = last.heard
@@ -335,15 +336,15 @@ export function newLineQueue(): LineQueue {
   return {
     add(line) {
       const waits = mayWait(line)
-      if (rest && (waits || line.type === 'turn') && absorb(line, rest)) return none
+      if (skip && (waits || line.type === 'turn') && absorb(line, skip)) return none
       waiting.push(line)
       if (waits) return none
-      if (line.type !== 'stats') rest = undefined
+      if (line.type !== 'stats') skip = undefined
       return takeAll()
     },
     allowWaiting(withinMs, order) {
       activeWithinMs = withinMs
-      rest = withinMs === undefined ? undefined : order
+      skip = withinMs === undefined ? undefined : order
       return withinMs === undefined ? takeAll() : []
     },
   }

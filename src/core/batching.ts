@@ -29,18 +29,18 @@ export function mayBatch(c: Cluster): boolean {
 }
 
 /** The longest time between two read marks that a manager gets. Neither it nor its peer may take that for a delay. */
-const longestRestMs = (timing: Timing): number =>
+const longestSkipMs = (timing: Timing): number =>
   Math.min(0.6 * timing.warntimeMs, laggingAfterMs(timing) - 50, renewEveryMs(timing) + 25)
 
 /**
  * With batching, a pair with an exact lease needs no read mark before this time, as long as the peer is heard: none of them could renew
  * the lease or find a ping node silent.
  */
-export function restUntilMs(c: Cluster): number {
+export function skipUntilMs(c: Cluster): number {
   const { timing, pings, deadpingMs } = c.config
   if (byMajority(c) || !timing.exactLease) return 0
   let untilMs = Math.min(
-    c.members.readMarkAtMs + longestRestMs(timing) - 0.75 * timing.keepaliveMs,
+    c.members.readMarkAtMs + longestSkipMs(timing) - 0.75 * timing.keepaliveMs,
     renewingReadMarkFromMs(c),
   )
   const silentMs = Math.min(timing.warntimeMs, deadpingMs)

@@ -15,13 +15,13 @@ import { expireFailures, failuresToSave, successorAfterFailures } from './failur
 import { fence } from './fencing.ts'
 import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { isHeardThere, leavesToOthers, successors } from './hosting.ts'
+import { type IdleTest, idleIn } from './idleGroups.ts'
 import { updateDirtyFlags } from './lastNode.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
 import { whyOtherFiles } from './refusals.ts'
-import { atRest, type RestTest } from './rest.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
 import { updateMutes } from './silentAddresses.ts'
@@ -42,7 +42,7 @@ import { mayNoteTravels, updateTravels } from './travels.ts'
 import { exemptToSave, updateExempt } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
-export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): Next<Cluster, Effect> {
+export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): Next<Cluster, Effect> {
   const effects: Effect[] = []
   // A move may wait for nothing but an acknowledgement, which changes no report.
   const awaitsHeartbeat = [...c.members.peers.values()].some(
@@ -51,10 +51,10 @@ export function decide(c: Cluster, nowMs: number, restTest: RestTest = atRest): 
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
   next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateMutes(updateYields(next, nowMs, effects), nowMs)
-  const isAtRest = restTest(next)
+  const isIdle = idleTest(next)
   const notesTravels = mayNoteTravels(next)
   for (const group of c.config.groups) {
-    if (isAtRest(group)) {
+    if (isIdle(group)) {
       if (notesTravels) next = updateTravels(next, group, nowMs)
       continue
     }

@@ -97,9 +97,9 @@ const statesElsewhere = ({ members }: Cluster, { name }: Group): readonly ClaimS
 
 /** Has the group failed here, while no node runs all of it or is starting or stopping it? */
 function isDown({ c, group, run, isOwner }: Case): boolean {
-  const isAtRest = isOwner ? run.live <= (run.givenUp ?? 0) : !holds(run)
+  const isDownHere = isOwner ? run.live <= (run.givenUp ?? 0) : !holds(run)
   const isDownElsewhere = statesElsewhere(c, group).every(state => state === 'stopped' || state === 'stuck') // rule: attempt-only-while-down
-  return run.failed !== undefined && isAtRest && isDownElsewhere
+  return run.failed !== undefined && isDownHere && isDownElsewhere
 }
 
 type Action = 'start' | 'stop'

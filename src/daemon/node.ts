@@ -12,7 +12,7 @@ import { monotonicClock, nowMs } from '../system/clock.ts'
 import { performer } from './effects.ts'
 import type { RunningNode } from './feature.ts'
 import type { OperatorFencing } from './fencing/operatorFencing.ts'
-import { pingsWaiting } from './heartbeat/rest.ts'
+import { pingsWaiting } from './heartbeat/readMarkSkipping.ts'
 import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
@@ -50,7 +50,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   const state = (): Cluster => loop.state()
   const post = pingsWaiting(
     event => loop.post(event),
-    () => heartbeat.isResting(),
+    () => heartbeat.isSkipping(),
   )
   const lacking = (group: GroupName): string | undefined => resources.copies.lacking(group) ?? checks.lacking(group)
   const parts: NodeParts = openParts(startup, options, { state, post, noted, lacking, node: () => node })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { hasAddresses } from '../common/lease.ts'
 import type { GroupName, NodeFlag, NodeId } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
-import { restUntilMs } from '../core/batching.ts'
+import { skipUntilMs } from '../core/batching.ts'
 import type { ClusterConfig, Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
@@ -198,7 +198,7 @@ function openHeartbeat(
       post({ type: 'leave' })
     },
     holdLimit: () => (settings.watchdog === undefined ? {} : holdLimit(state())),
-    restUntilMs: () => restUntilMs(state()),
+    skipUntilMs: () => skipUntilMs(state()),
     onWatchdog(isOpen) {
       // Start or stop the service tandem-watchdog as ha.cf demands. Without systemd, that service does not exist.
       const isWanted = settings.watchdog !== undefined

@@ -25,9 +25,9 @@ export interface Heard {
   readonly deadtimeMs: number
   readonly keepaliveMs: number
   readonly report: Report
-  /** While the manager rests: when the unchanged heartbeats arrived that this one stands for. */
+  /** While read marks are skipped: when the unchanged heartbeats arrived that this one stands for. */
   readonly earlierAtMs?: readonly number[] | undefined
-  /** While the manager rests: the latest read mark that was left out. It was punctual, and this peer was heard. */
+  /** While read marks are skipped: the latest one that was left out. It was punctual, and this peer was heard. */
   readonly readMarkAtMs?: number | undefined
 }
 

@@ -53,12 +53,12 @@ test('the alarm follows the latest instant, and does not ring after a stop', asy
 
 /** The processor time used, in percent, for datagrams that take half a millisecond each and arrive `waitMs` apart. */
 function percentUsed(waitMs: number): number {
-  let [idle, active, rested] = [0, 0, 0]
+  let [idle, active, slept] = [0, 0, 0]
   const limitLoad = newLoadLimit(
     () => ({ idle, active }),
     ms => {
       active += ms // the event loop counts the sleep as work
-      rested += ms
+      slept += ms
     },
   )
   for (let datagram = 0; datagram < 10_000; datagram++) {
@@ -66,7 +66,7 @@ function percentUsed(waitMs: number): number {
     active += 0.5
     limitLoad()
   }
-  return Math.round((100 * (active - rested)) / (idle + active))
+  return Math.round((100 * (active - slept)) / (idle + active))
 }
 
 test('a flood of datagrams takes at most three quarters of a processor', () => {

@@ -153,10 +153,10 @@ describe('lines without news', () => {
   })
 })
 
-describe('a manager that rests', () => {
+describe('a manager that skips read marks', () => {
   const heardAt = (atMs: number, more = {}): FromBeat => heartbeat('n2', atMs, { atMs, ...more })
   const turnAt = (atMs: number, lateMs = 0): FromBeat => ({ type: 'turn', atMs, lateMs })
-  function resting() {
+  function skipping() {
     const queue = newLineQueue()
     queue.add(heardAt(0))
     queue.allowWaiting(warntimeMs, { untilMs: 225, keepaliveMs: 100 })
@@ -165,8 +165,8 @@ describe('a manager that rests', () => {
   }
   const collected = heardAt(130, { earlierAtMs: [30], readMarkAtMs: 100 })
 
-  test('gets two lines at once for three keepalives, and then each turn until it asks for a rest again', () => {
-    const queue = resting()
+  test('gets two lines at once for three keepalives, and then each turn until it asks to skip again', () => {
+    const queue = skipping()
     expect([turnAt(200), heardAt(230)].flatMap(queue.add)).toEqual([])
     expect(queue.add(turnAt(300))).toEqual([heardAt(230, { earlierAtMs: [30, 130], readMarkAtMs: 200 }), turnAt(300)])
     expect([heardAt(330), turnAt(400)].flatMap(queue.add)).toHaveLength(2)
@@ -185,12 +185,12 @@ describe('a manager that rests', () => {
     ['another report', heardAt(140, { sameReport: undefined })],
     ['a lost link', { type: 'link', peer: 'n2', link: 'bcast eth0', up: false } as FromBeat],
   ])('is woken by %s', (_, news) => {
-    const queue = resting()
+    const queue = skipping()
     expect(queue.add(news)).toEqual([collected, news])
     expect([heardAt(210), turnAt(220)].flatMap(queue.add)).toHaveLength(2)
   })
 
   test('learns of the turns that it has missed when it ends the rest itself', () => {
-    expect(resting().allowWaiting(undefined)).toEqual([collected])
+    expect(skipping().allowWaiting(undefined)).toEqual([collected])
   })
 })

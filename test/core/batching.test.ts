@@ -1,12 +1,12 @@
-/** The real core behind the real queue of lines, at the times of setup: a rest saves wake-ups, and costs neither lease nor time. */
+/** The real core behind the real queue of lines, at the times of setup: skipping saves wake-ups, and costs neither lease nor time. */
 import { describe, expect, test } from 'vitest'
 import { type FromBeat, newHeard, newLineQueue, newLines } from '../../src/beat/lines.ts'
 import type { Group, LinkName } from '../../src/common/types.ts'
-import { mayBatch, restUntilMs } from '../../src/core/batching.ts'
+import { mayBatch, skipUntilMs } from '../../src/core/batching.ts'
 import type { ClusterConfig, Event } from '../../src/core/events.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import { boot, nextStepMs, step } from '../../src/core/step.ts'
-import { newRest, pingsWaiting } from '../../src/daemon/heartbeat/rest.ts'
+import { newSkipping, pingsWaiting } from '../../src/daemon/heartbeat/readMarkSkipping.ts'
 import type { Heard } from '../../src/membership/membership.ts'
 import { quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
@@ -18,12 +18,12 @@ const config: ClusterConfig = { ...pair, self: alpha, timing, groups, pings: ['r
 const [faultMs, endMs] = [19_000, 22_000]
 
 /** Plays alpha, which runs the group. `fault`: what ends at about `faultMs`. Returns what has happened in the last 12 s. */
-function play(mayRest: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
+function play(maySkip: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
   let nowMs = 0
   let c = boot(config, { ...nothingSaved, epochCeiling: 16 }, nowMs)
   let heldUntilMs = 0
   const seen = { wakes: 0, leastLeftMs: Number.POSITIVE_INFINITY, changes: [] as string[] }
-  const [queue, lineOf, heardOf, rest] = [newLineQueue(), newLines(), newHeard(), newRest(() => nowMs)]
+  const [queue, lineOf, heardOf, skipping] = [newLineQueue(), newLines(), newHeard(), newSkipping(() => nowMs)]
   const view = (): string => `${c.members.peers.get(beta)!.health}, ${c.connectivity.pings} pings, ${c.lagging}`
 
   function feed(event: Event): void {
@@ -37,7 +37,7 @@ function play(mayRest: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
       if (effect.type === 'run') feed({ type: 'done', job: effect.job.id, outcome: { ok: true } } as Event)
     }
   }
-  const post = pingsWaiting(feed, () => nowMs < rest.untilMs() + timing.keepaliveMs)
+  const post = pingsWaiting(feed, () => nowMs < skipping.untilMs() + timing.keepaliveMs)
 
   function deliver(lines: readonly FromBeat[]): void {
     if (lines.length > 0 && nowMs > 10_000) seen.wakes++
@@ -45,10 +45,10 @@ function play(mayRest: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
       if (line.type === 'heard') post({ type: 'heard', heard: heardOf(line.heard)! })
       if (line.type !== 'turn') continue
       post(line)
-      const untilMs = rest.begin(restUntilMs(c))
+      const untilMs = skipping.begin(skipUntilMs(c))
       const order = untilMs === undefined ? undefined : { untilMs, keepaliveMs: timing.keepaliveMs }
-      deliver(queue.allowWaiting(mayRest && mayBatch(c) ? timing.warntimeMs : undefined, order))
-      if (!mayRest || !mayBatch(c)) rest.stir()
+      deliver(queue.allowWaiting(maySkip && mayBatch(c) ? timing.warntimeMs : undefined, order))
+      if (!maySkip || !mayBatch(c)) skipping.stir()
     }
   }
 
@@ -71,12 +71,12 @@ function play(mayRest: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
   return seen
 }
 
-describe.each([5, 45, 95])('with the heartbeats of the peer %d ms after its own, a resting manager', phaseMs => {
+describe.each([5, 45, 95])('with the heartbeats of the peer %d ms after its own, a skipping manager', phaseMs => {
   test('wakes up for one line of six, and keeps the reserve of its lease', () => {
-    const [awake, resting] = [play(false, phaseMs), play(true, phaseMs)]
-    expect(resting.changes).toEqual([])
-    expect(resting.wakes).toBeLessThanOrEqual(Math.ceil(awake.wakes / 6))
-    expect(resting.leastLeftMs).toBeGreaterThanOrEqual(Math.max(550, awake.leastLeftMs))
+    const [awake, asleep] = [play(false, phaseMs), play(true, phaseMs)]
+    expect(asleep.changes).toEqual([])
+    expect(asleep.wakes).toBeLessThanOrEqual(Math.ceil(awake.wakes / 6))
+    expect(asleep.leastLeftMs).toBeGreaterThanOrEqual(Math.max(550, awake.leastLeftMs))
   })
 
   test.each(['peer', 'ping'] as const)('notices a silent %s in the same millisecond', fault => {
@@ -86,14 +86,14 @@ describe.each([5, 45, 95])('with the heartbeats of the peer %d ms after its own,
   })
 })
 
-test('a manager that was slow does not rest for a while', () => {
+test('a manager that was slow skips no read marks for a while', () => {
   let nowMs = 0
-  const rest = newRest(() => nowMs)
-  const restsAt = (atMs: number): boolean => {
+  const skipping = newSkipping(() => nowMs)
+  const skipsAt = (atMs: number): boolean => {
     nowMs = atMs
-    return rest.begin(atMs + 200) !== undefined
+    return skipping.begin(atMs + 200) !== undefined
   }
-  expect([0, 3_000].map(restsAt)).toEqual([false, true])
-  rest.delay()
-  expect([3_100, 12_000, 14_000].map(restsAt)).toEqual([false, false, true])
+  expect([0, 3_000].map(skipsAt)).toEqual([false, true])
+  skipping.delay()
+  expect([3_100, 12_000, 14_000].map(skipsAt)).toEqual([false, false, true])
 })

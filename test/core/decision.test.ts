@@ -131,11 +131,11 @@ describe('a decision contains the known facts and the rejected alternatives', ()
       { choice: 'go', node: gamma, why: 'gamma is not a node of this cluster' },
     ])
     expect(alone.decision().inputs[1]).toMatchObject({ here: true, pingMs: 500 })
-    const resting = newCore()
-    resting.pass(5, [alpha, gamma])
-    resting.pass(11, [gamma], { gamma: { standby: true, dead: new Set([alpha]) } })
-    expect(resting.decision().rejected[1]).toEqual({ choice: 'go', node: gamma, why: 'gamma is in standby' })
-    expect(resting.decision().inputs[2]).toMatchObject({ node: gamma, remarks: ['is in standby'] })
+    const withStandby = newCore()
+    withStandby.pass(5, [alpha, gamma])
+    withStandby.pass(11, [gamma], { gamma: { standby: true, dead: new Set([alpha]) } })
+    expect(withStandby.decision().rejected[1]).toEqual({ choice: 'go', node: gamma, why: 'gamma is in standby' })
+    expect(withStandby.decision().inputs[2]).toMatchObject({ node: gamma, remarks: ['is in standby'] })
   })
 
   test('after an order', () => {

@@ -97,7 +97,7 @@ describe('the check of a resource', () => {
     expect(await pass(500)).toHaveLength(1)
   })
 
-  test('rests during maintenance', async () => {
+  test('pauses during maintenance', async () => {
     const { core, asked, pass } = lab()
     core.order({ verb: 'maintenance-on', forMs: 600_000 })
     await pass(5_000)

@@ -131,7 +131,7 @@ export const notGone = ({ all }: Family, host: Host): readonly Unit[] =>
   all.filter(unit => !isDown(unit) || hasLeftovers(unit, host))
 
 /** Whether a part may be inactive: it is masked or not installed, a condition leaves it out, or it had only one command to run. */
-function mayRest(unit: Unit): boolean {
+function mayBeInactive(unit: Unit): boolean {
   if (unit.active === 'failed' || awaitsRestart(unit) || wasUnmet(unit, 'Assert')) return false
   const isLeftOut = wasUnmet(unit, 'Condition') || unit.result === 'exec-condition'
   return endsAtOnce(unit) || (unit.active === 'inactive' && (isLeftOut || /^(masked|not-found)$/.test(unit.load)))
@@ -139,7 +139,7 @@ function mayRest(unit: Unit): boolean {
 
 /** The unit and those of its parts that should run and do not. */
 export function lacking({ main, needed }: Family): readonly Unit[] {
-  const parts = needed.filter(unit => !isUp(unit) && !mayRest(unit))
+  const parts = needed.filter(unit => !isUp(unit) && !mayBeInactive(unit))
   return isUp(main) ? parts : [main, ...parts]
 }
 

@@ -34,7 +34,7 @@ import {
   processStatus,
 } from './linkStatus.ts'
 import { readablePeers } from './readablePeers.ts'
-import { newRest } from './rest.ts'
+import { newSkipping } from './readMarkSkipping.ts'
 
 export interface HeartbeatClientOptions {
   readonly settings: Settings
@@ -54,8 +54,8 @@ export interface HeartbeatClientOptions {
   /** Called after each connection to the heartbeat process. `isOpen`: the program that feeds the watchdog device runs. */
   readonly onWatchdog?: (isOpen: boolean) => void
   readonly holdLimit?: () => HoldLimit
-  /** See `restUntilMs` in core/batching.ts. Asked when the core has had a read mark. */
-  readonly restUntilMs?: () => number
+  /** See `skipUntilMs` in core/batching.ts. Asked when the core has had a read mark. */
+  readonly skipUntilMs?: () => number
 }
 
 export interface HeartbeatClient {
@@ -65,7 +65,7 @@ export interface HeartbeatClient {
   /** See `leaseTerms` in core/heldAddresses.ts. */
   allow(terms: LeaseTerms | undefined): void
   /** The manager needs no read mark at the moment. */
-  isResting(): boolean
+  isSkipping(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
   status(): Status['beat']
@@ -126,7 +126,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   /** True while a reload tries new keys or links: only the heartbeat process has the new settings. */
   let trial: { readonly pause: boolean } | undefined
   let isBatching = false
-  const rest = newRest(nowMs)
+  const skipping = newSkipping(nowMs)
   let heardOf = newHeard()
   let readMark: ReadMark | undefined
   let refusedAtMs = Number.NEGATIVE_INFINITY
@@ -223,7 +223,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    * latest one is held back until the lines that arrived with it are processed: they might show that a peer is alive.
    */
   function takeReadMark(line: ReadMark): void {
-    if (nowMs() - line.atMs + line.lateMs > judgeWithinMs(settings.timing)) rest.delay()
+    if (nowMs() - line.atMs + line.lateMs > judgeWithinMs(settings.timing)) skipping.delay()
     readMarkAtMs = line.atMs
     if (readMark === undefined) queueMicrotask(passReadMark)
     else postReadMark(readMark)
@@ -245,9 +245,9 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   }
 
   function tellAlive(mayBatch: boolean): void {
-    if (!mayBatch) rest.stir()
-    const restUntilMs = rest.begin(options.restUntilMs?.() ?? 0)
-    send({ type: 'alive', turnMs: nowMs(), calm: mayBatch, restUntilMs, ...options.holdLimit?.() })
+    if (!mayBatch) skipping.stir()
+    const skipUntilMs = skipping.begin(options.skipUntilMs?.() ?? 0)
+    send({ type: 'alive', turnMs: nowMs(), calm: mayBatch, restUntilMs: skipUntilMs, ...options.holdLimit?.() })
   }
 
   function take(value: unknown): void {
@@ -264,7 +264,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'gen':
         return saveGeneration(line.gen)
       case 'heard': {
-        if (!line.heard.sameReport) rest.stir()
+        if (!line.heard.sameReport) skipping.stir()
         readMarkAtMs = line.heard.readMarkAtMs ?? readMarkAtMs
         const heard = heardOf(line.heard)
         if (heard !== undefined) readable.heard(heard.from, heard.gen)
@@ -321,7 +321,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
 
   function publish(next: Report): void {
     report = next
-    rest.stir()
+    skipping.stir()
     if (!ready) return
     send({ type: 'report', report: toWire(next, told), turnMs: nowMs() })
     told = next
@@ -351,14 +351,14 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       terms = next
       tellTerms()
     },
-    isResting: () => nowMs() < rest.untilMs() + settings.timing.keepaliveMs,
+    isSkipping: () => nowMs() < skipping.untilMs() + settings.timing.keepaliveMs,
     pid: () => hello?.pid,
     status: () => processStatus(settings, ready, hello, stats),
     links: peer => linkStatus(settings, stats, peer),
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],
     listening: () => ({
       ...listeningOn(settings, stats),
-      isBehind: nowMs() - Math.max(readMarkAtMs, rest.untilMs()) > 2 * settings.timing.keepaliveMs,
+      isBehind: nowMs() - Math.max(readMarkAtMs, skipping.untilMs()) > 2 * settings.timing.keepaliveMs,
     }),
     closedLinks: () => closedLinks(stats),
     troubles: troubles.problems,

@@ -291,7 +291,7 @@ const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why 
   ...(why !== undefined && { why }),
 })
 
-/** The interval that `look` returns counts from its beginning, but a slow service still gets a quarter of it as a rest. */
+/** The interval that `look` returns counts from its beginning, but a slow service still gets a quarter of it as a pause. */
 function atIntervals(clock: Clock, ended: AbortSignal, firstMs: number, look: () => Promise<number>): void {
   repeat(clock, ended, firstMs, async () => {
     const beganMs = clock.nowMs()

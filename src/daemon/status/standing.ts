@@ -10,7 +10,7 @@ import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 /** A ping node is up if it has answered within warntime: the core uses the same limit. */
 export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
   const { warntimeMs } = c.config.timing
-  // A manager that rests has not read the answers since the core last judged them.
+  // A manager that skips read marks has not read the answers since the core last judged them.
   const judgedAtMs = nowMs - c.members.readMarkAtMs < warntimeMs ? c.members.readMarkAtMs : nowMs
   return c.config.pings.map(name => {
     const atMs = c.outside.pings.get(name)

@@ -1,8 +1,8 @@
 /**
- * Groups at rest: `decide` leaves them out, so that an event costs little for the groups that it does not concern.
+ * Idle groups: `decide` leaves them out, so that an event costs little for the groups that it does not concern.
  *
  * Each condition here only says that no rule of `failures.ts`, `retries.ts`, `moves.ts` or `wanted` can apply. A new rule there may
- * need a new condition here. `test/core/rest.slow.test.ts` decides with and without this file, and compares the results.
+ * need a new condition here. `test/core/idleGroups.slow.test.ts` decides with and without this file, and compares the results.
  */
 import type { Group } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -11,10 +11,10 @@ import { isStoppedByOperator } from './operatorStops.ts'
 import { obstacles } from './starting.ts'
 import { type Cluster, isUnmoved } from './state.ts'
 
-export type RestTest = (c: Cluster) => (group: Group) => boolean
+export type IdleTest = (c: Cluster) => (group: Group) => boolean
 
 /** The result holds while `decide` works on other groups: it reads nothing that they change. */
-export const atRest: RestTest = c => {
+export const idleIn: IdleTest = c => {
   const { self, autoFailback } = c.config
   const keepsOwn = keepsItsGroups(c)
   return group => {

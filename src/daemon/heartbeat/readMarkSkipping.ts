@@ -1,12 +1,12 @@
-/** Lets a manager sleep through some read marks (see core/batching.ts), but not on a host that has just been slow. */
+/** Lets a manager skip some read marks (see core/batching.ts), but not on a host that has just been slow. */
 import type { Event } from '../../core/events.ts'
 
 /** News are often followed by more, and the peer may wait for a sign of this manager. */
 const afterNewsMs = 2_000
-/** A manager that rests seems older to its peer, so it can afford less delay. */
+/** A manager that skips read marks seems older to its peer, so it can afford less delay. */
 const afterDelayMs = 10_000
 
-export interface Rest {
+export interface Skipping {
   /** A report has changed, or batching has ended. */
   stir(): void
   /** A read mark has reached the manager too late. */
@@ -17,7 +17,7 @@ export interface Rest {
   untilMs(): number
 }
 
-export function newRest(nowMs: () => number): Rest {
+export function newSkipping(nowMs: () => number): Skipping {
   let fromMs = nowMs() + afterNewsMs
   let untilMs = Number.NEGATIVE_INFINITY
   function putOff(ms: number): void {
@@ -36,11 +36,11 @@ export function newRest(nowMs: () => number): Rest {
   }
 }
 
-/** While the manager rests, the answers of ping nodes wait for the next other event: until then they could change nothing. */
-export function pingsWaiting(post: (event: Event) => void, isResting: () => boolean): (event: Event) => void {
+/** While read marks are skipped, the answers of ping nodes wait for the next other event: until then they could change nothing. */
+export function pingsWaiting(post: (event: Event) => void, isSkipping: () => boolean): (event: Event) => void {
   const waiting = new Map<string, Extract<Event, { type: 'ping' }>>()
   return event => {
-    if (event.type === 'ping' && isResting()) {
+    if (event.type === 'ping' && isSkipping()) {
       if (event.atMs > (waiting.get(event.name)?.atMs ?? Number.NEGATIVE_INFINITY)) waiting.set(event.name, event)
       return
     }

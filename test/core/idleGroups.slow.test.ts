@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { expect, test, vi } from 'vitest'
 import { claimHere } from '../../src/core/claims.ts'
-import { atRest } from '../../src/core/rest.ts'
+import { idleIn } from '../../src/core/idleGroups.ts'
 import { sameClaim } from '../../src/membership/claims.ts'
 import { families } from '../simulator/changes.ts'
 import { nothing, playSeed } from '../simulator/main.ts'
@@ -16,7 +16,7 @@ vi.mock('../../src/core/decide.ts', async original => {
     const short = real.decide(c, nowMs)
     const long = real.decide(c, nowMs, () => () => false)
     if (!isDeepStrictEqual(short, long)) expect(short).toEqual(long)
-    for (const isSkipped of c.config.groups.map(atRest(c))) seen[isSkipped ? 'skipped' : 'decided']++
+    for (const isSkipped of c.config.groups.map(idleIn(c))) seen[isSkipped ? 'skipped' : 'decided']++
     return short
   }
   return { ...real, decide }
