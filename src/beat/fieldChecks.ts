@@ -17,7 +17,7 @@ import {
 } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'
-import { isAside, isFenceTurn } from '../membership/report.ts'
+import { isFenceTurn, isPeerRequest } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
 
 export type Check = (value: unknown) => boolean
@@ -144,7 +144,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   takesOnlyAddresses: isMissingOr(isBoolean),
   missesPeer: isMissingOr(isBoolean),
   readsAsides: isMissingOr(isBoolean),
-  aside: isMissingOr(isAside),
+  aside: isMissingOr(isPeerRequest),
   sharesTurn: isMissingOr(isBoolean),
   poorPings: isMissingOr(isBoolean),
   asksMark: isMissingOr(isBoolean),

@@ -293,7 +293,7 @@ export const nodeFlags = [
   'takesOnlyAddresses',
   /** In its rehearsal, the living peer did not answer. So the node would take the groups if only the heartbeats failed. */
   'missesPeer',
-  /** The node can read a report with an `aside`. */
+  /** The node can read a report with a peer request (`aside`). */
   'readsAsides',
   /** The node has heard that its peer states the same `fenceTurnMs`. */
   'sharesTurn',
@@ -337,8 +337,8 @@ export interface Report extends NodeFlags {
   readonly pings: number
   readonly claims: ReadonlyMap<GroupName, Claim>
   /**
-   * A short text in printable ASCII for the other managers, on which the core does not act: see `holderQuestions.ts`. Send it only
-   * if all nodes have the flag `readsAsides`. It is left out if the heartbeat has no room for it.
+   * The peer request: a short text in printable ASCII for the other managers, with a question or answers (`holderQuestions.ts`). The
+   * core does not act on it. Send it only if all nodes have the flag `readsAsides`. It is left out if the heartbeat has no room for it.
    */
   readonly aside?: string | undefined
 }

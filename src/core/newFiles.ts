@@ -40,7 +40,7 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
   if (gone.length > 0) return `${gone.join('; ')}; tandem status shows what to do`
   for (const peer of c.members.peers.values()) {
     const { node, health, left } = peer
-    if (!next.nodes.includes(node) && health !== 'dead' && !left && !standsAside(c, peer))
+    if (!next.nodes.includes(node) && health !== 'dead' && !left && !isBystander(c, peer))
       return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type: tandem node remove ${node}`
   }
   for (const group of c.config.groups) {
@@ -56,7 +56,7 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
  * True if that peer is the witness or in standby, and neither runs nor owns a group. It may be dropped from ha.cf while it runs: it
  * starts nothing, and the nodes that still list it need it for their majority.
  */
-const standsAside = ({ groups, config }: Cluster, { node, health, isReportOld, report }: Peer): boolean =>
+const isBystander = ({ groups, config }: Cluster, { node, health, isReportOld, report }: Peer): boolean =>
   health === 'up' &&
   !isReportOld &&
   report !== undefined &&

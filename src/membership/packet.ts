@@ -26,7 +26,7 @@
  *             if flagged: epoch and minter of the suspension, remaining milliseconds of both kinds
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;
  *             if flagged: number of stop and start orders, varint; hash of the resources
- *     aside   rarely, and only if no living node lacks the flag `readsAsides`: its length, 2 bytes, and its text
+ *     aside   a peer request; rarely, and only if no living node lacks the flag `readsAsides`: its length, 2 bytes, and its text
  */
 import { mostNodes, type NodeId } from '../common/types.ts'
 import {

@@ -56,26 +56,26 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
   writeClaims(to, book, report.claims, maintained)
-  if (report.readsAsides && report.aside) writeAside(to, report.aside)
+  if (report.readsAsides && report.aside) writePeerRequest(to, report.aside)
 }
 
 export const isFenceTurn = (value: unknown): boolean =>
   typeof value === 'number' && Number.isInteger(value) && value > 0 && value < usualTurnMs
 
-export const isAside = (value: unknown): value is string => typeof value === 'string' && /^[ -~]+$/.test(value)
+export const isPeerRequest = (value: unknown): value is string => typeof value === 'string' && /^[ -~]+$/.test(value)
 
-function writeAside(to: Writer, aside: string): void {
-  if (to.at + 2 + aside.length > to.bytes.length) return
-  writeUint(to, 2, aside.length)
-  for (const char of aside) writeUint(to, 1, char.charCodeAt(0))
+function writePeerRequest(to: Writer, text: string): void {
+  if (to.at + 2 + text.length > to.bytes.length) return
+  writeUint(to, 2, text.length)
+  for (const char of text) writeUint(to, 1, char.charCodeAt(0))
 }
 
-function readAside(from: Reader): string {
+function readPeerRequest(from: Reader): string {
   const length = readUint(from, 2)
-  let aside = ''
-  while (aside.length < length && from.fault === undefined) aside += String.fromCharCode(readByte(from))
-  if (!isAside(aside)) from.fault ??= 'malformed'
-  return aside
+  let text = ''
+  while (text.length < length && from.fault === undefined) text += String.fromCharCode(readByte(from))
+  if (!isPeerRequest(text)) from.fault ??= 'malformed'
+  return text
 }
 
 /**
@@ -127,8 +127,8 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const suspension = suspended === undefined ? {} : { suspension: { ...suspended, groups: maintained } }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
-  const aside = states.readsAsides && from.at < from.bytes.length ? { aside: readAside(from) } : {}
-  return { ...states, ...rules, ...turn, dead, idle, ...exempt, pings, claims, ...suspension, ...aside }
+  const peerRequest = states.readsAsides && from.at < from.bytes.length ? { aside: readPeerRequest(from) } : {}
+  return { ...states, ...rules, ...turn, dead, idle, ...exempt, pings, claims, ...suspension, ...peerRequest }
 }
 
 /** A set of nodes as 16 bits. The lowest bit is the first node of the list. */

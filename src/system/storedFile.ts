@@ -4,7 +4,7 @@ import { copyFile, readFile } from 'node:fs/promises'
 import * as v from 'valibot'
 
 /** Copies the file, and returns a clause that says where to. The same content gets the same name, so restarts add no copies. */
-export async function setAside(path: string): Promise<string> {
+export async function keepBackup(path: string): Promise<string> {
   try {
     const hash = createHash('sha256').update(await readFile(path))
     const copy = `${path}.unread-${hash.digest('hex').slice(0, 8)}`
@@ -23,7 +23,7 @@ export async function reportUnread(
   say: (text: string) => void,
 ): Promise<void> {
   const { code, message } = error as NodeJS.ErrnoException
-  if (code !== 'ENOENT') say(`${path} cannot be read (${message}): ${loss}; ${await setAside(path)}`)
+  if (code !== 'ENOENT') say(`${path} cannot be read (${message}): ${loss}; ${await keepBackup(path)}`)
 }
 
 /** Returns undefined if the file is missing or unreadable. */

@@ -48,7 +48,7 @@ export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | un
 }
 
 /** An operator has taken the node or the group out of service, probably to work on what the check tests. */
-export function isSetAside(c: Cluster, group: GroupName, node: NodeId): boolean {
+export function isOutOfService(c: Cluster, group: GroupName, node: NodeId): boolean {
   const isStandby = node === c.config.self ? c.standby : c.members.peers.get(node)?.report?.standby === true
   return isStandby || c.standing.maintained.has(group) || isStoppedByOperator(c, group)
 }
@@ -69,7 +69,7 @@ export function sicknessOf(c: Cluster, node: NodeId) {
       repair,
       ...(node === c.config.self ? [] : [toType('to see what the check has found', 'tandem status', node)]),
     ),
-    isPlanned: groups.every(({ name }) => isSetAside(c, name, node)),
+    isPlanned: groups.every(({ name }) => isOutOfService(c, name, node)),
   }
 }
 

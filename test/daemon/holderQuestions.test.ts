@@ -65,12 +65,12 @@ async function after<T>(ms: number, work: Promise<T>): Promise<T | 'pending'> {
   for (let passed = 0; passed < ms; passed += stepMs) await clock.advance(stepMs)
   return Promise.race([work, Promise.resolve('pending' as const)])
 }
-const asides = (): readonly string[] => names.flatMap(name => reports[name]?.aside ?? [])
+const peerRequests = (): readonly string[] => names.flatMap(name => reports[name]?.aside ?? [])
 
 test('each of several questions gets its own answer, and nothing stays in the heartbeats', async () => {
   const asked = [nodes.beta.whyHeld([files]), nodes.beta.whyHeld([db]), nodes.gamma.whyHeld([db, web])]
   expect(await after(200, Promise.all(asked))).toEqual([undefined, 'dö is held?', 'dö is held?'])
-  expect([asides(), said]).toEqual([[], []])
+  expect([peerRequests(), said]).toEqual([[], []])
 })
 
 test('before a move, each node prepares the groups that it gets, but one that hangs delays the order only briefly', async () => {
@@ -81,18 +81,18 @@ test('before a move, each node prepares the groups that it gets, but one that ha
   expected = async (node, groups) => said.push(`${node} ${groups}`)
   for (const node of [nodes.alpha, nodes.beta]) {
     expect(await after(20, node.prepare(arrivals))).toBeUndefined()
-    expect([asides(), said.splice(0)]).toEqual([[], ['beta web', 'gamma db']])
+    expect([peerRequests(), said.splice(0)]).toEqual([[], ['beta web', 'gamma db']])
   }
   expected = () => new Promise(() => {})
   const asked = nodes.alpha.prepare(arrivals)
   expect(await after(100, asked)).toBe('pending')
   expect(await after(100, asked)).toBeUndefined()
-  expect(asides()).toEqual([])
+  expect(peerRequests()).toEqual([])
 })
 
 test('groups without a file system need no question', async () => {
   const asked = nodes.beta.whyHeld([web])
-  expect([await asked, asides()]).toEqual([undefined, []])
+  expect([await asked, peerRequests()]).toEqual([undefined, []])
 })
 
 test('a search that hangs delays the order for a limited time', async () => {
@@ -100,7 +100,7 @@ test('a search that hangs delays the order for a limited time', async () => {
   const asked = Promise.all([nodes.alpha.whyHeld([db]), nodes.beta.whyHeld([db])])
   expect(await after(29_000, asked)).toBe('pending')
   expect(await after(2_000, asked)).toEqual([undefined, undefined])
-  expect([asides(), said.length]).toEqual([[], 2])
+  expect([peerRequests(), said.length]).toEqual([[], 2])
 })
 
 test('the wait ends when the node dies', async () => {
@@ -121,12 +121,12 @@ test('an answer expires if the manager that has asked is gone', async () => {
   expect(reports.alpha?.aside).toBeUndefined()
 })
 
-test('no aside is sent while a node with an older version lives', async () => {
+test('no peer request is sent while a node with an older version lives', async () => {
   reports.gamma = { ...reportOf('gamma'), readsAsides: false }
   nodes.gamma.close()
   const asked = nodes.beta.whyHeld([db])
   await clock.advance(0)
-  expect([asides(), await asked]).toEqual([[], undefined])
+  expect([peerRequests(), await asked]).toEqual([[], undefined])
   expect(await nodes.alpha.whyHeld([db])).toBe('dö is held?')
   health.gamma = 'dead'
   expect(await after(200, nodes.beta.whyHeld([db]))).toBe('dö is held?')

@@ -123,13 +123,16 @@ describe('encoding', () => {
     expect(hex(encode(book, 3, { ...sample, report: { ...report, claims: halted } }))).toBe(stopped)
   })
 
-  test('an aside travels at the end, unless there is no room for it', () => {
-    const withAside = (aside?: string): Datagram => ({ ...sample, report: { ...report, readsAsides: true, aside } })
-    const plain = encode(book, 3, withAside())
-    const longer = encode(book, 3, withAside('hi'))
+  test('a peer request travels at the end, unless there is no room for it', () => {
+    const withPeerRequest = (aside?: string): Datagram => ({
+      ...sample,
+      report: { ...report, readsAsides: true, aside },
+    })
+    const plain = encode(book, 3, withPeerRequest())
+    const longer = encode(book, 3, withPeerRequest('hi'))
     expect(hex(longer)).toBe(`${hex(plain)}00026869`)
-    expect(decode(book, longer)).toEqual(withAside('hi'))
-    expect(encode(book, 3, withAside('x'.repeat(longestBytes)))).toEqual(plain)
+    expect(decode(book, longer)).toEqual(withPeerRequest('hi'))
+    expect(encode(book, 3, withPeerRequest('x'.repeat(longestBytes)))).toEqual(plain)
     for (const wrong of ['0000', '00011b'])
       expect(decode(book, Buffer.from(`${hex(plain)}${wrong}`, 'hex'))).toEqual({ refused: 'malformed' })
   })

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import type { PeerRequest } from '../../src/agents/keep/requests.ts'
+import type { NodeRequest } from '../../src/agents/keep/requests.ts'
 import type { Stamp } from '../../src/resources/keptCopy.ts'
 import { peek, signal } from '../hosts/shell.ts'
 import {
@@ -110,7 +110,7 @@ function withKey(from: TestNode, script: string): Promise<string> {
   return shell(from, `export RSYNC_RSH="${ssh}"; ssh="${ssh}"; { ${script}; } </dev/null 2>&1 || true`)
 }
 
-const command = (request: PeerRequest | object, path = folder): string =>
+const command = (request: NodeRequest | object, path = folder): string =>
   `tandem-keep ${createHash('sha256').update(path).digest('hex').slice(0, 16)} ${Buffer.from(JSON.stringify(request)).toString('hex')}`
 
 const offer = (stamp: Stamp, words: string): string =>

@@ -12,7 +12,7 @@ const version = { epoch: v.object({ counter: Count, minter: Node }), number: Cou
 export const StampSchema = v.object({ ...version, writer: Node, base: v.optional(v.object(version)), madeAtMs: Count })
 
 /** What another node may ask. None of these requests returns a file. */
-export const PeerRequest = v.variant('verb', [
+export const NodeRequest = v.variant('verb', [
   v.object({ verb: v.literal('state'), from: Node }),
   /** Starts rsync, which writes to `incoming`. */
   v.object({ verb: v.literal('offer'), stamp: StampSchema }),
@@ -21,7 +21,7 @@ export const PeerRequest = v.variant('verb', [
   /** The receiver is to deliver its copy to a node of the group, with its own key. */
   v.object({ verb: v.literal('send'), to: Node }),
 ])
-export type PeerRequest = v.InferOutput<typeof PeerRequest>
+export type NodeRequest = v.InferOutput<typeof NodeRequest>
 
 /** What the command `tandem keep` may ask. */
 export const OperatorRequest = v.variant('verb', [

@@ -7,7 +7,7 @@ import { fileName } from '../../system/logs.ts'
 import { findProgram } from '../../system/program.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Kept } from './folder.ts'
-import { type Answer, answerIn, type PeerRequest } from './requests.ts'
+import { type Answer, answerIn, type NodeRequest } from './requests.ts'
 
 export const keyFile = (keyDir: string): string => join(keyDir, 'id_ed25519')
 export const knownHostsFile = (keyDir: string): string => join(keyDir, 'known_hosts')
@@ -42,7 +42,7 @@ function sshOptions({ host, keyDir }: Kept, peer: NodeId): string[] {
   return ['-F', host.exists(config) ? config : 'none', ...options.map(option => `-o${option}`)]
 }
 
-const commandFor = ({ id }: Kept, request: PeerRequest): string =>
+const commandFor = ({ id }: Kept, request: NodeRequest): string =>
   `tandem-keep ${id} ${Buffer.from(JSON.stringify(request)).toString('hex')}`
 
 export interface Call {
@@ -60,7 +60,7 @@ function run(kept: Kept, peer: NodeId, { purpose, ...limits }: Call, file: strin
 }
 
 /** Never rejects: a failure is an answer with `why` and without `holding`. */
-export async function ask(kept: Kept, peer: NodeId, request: PeerRequest, call: Call): Promise<Answer> {
+export async function ask(kept: Kept, peer: NodeId, request: NodeRequest, call: Call): Promise<Answer> {
   const why = whyNoSsh(kept)
   if (why !== undefined) return { why }
   return answerOf(await run(kept, peer, call, 'ssh', [...sshOptions(kept, peer), peer, commandFor(kept, request)]))

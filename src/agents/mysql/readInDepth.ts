@@ -7,13 +7,13 @@ import { isAtLeast } from './statements.ts'
 
 type Values = readonly (readonly [string, string])[]
 
-/** Runs `work` in another session with the same server. */
-export type Aside = <T>(work: (session: Session) => Promise<T>) => Promise<T>
+/** Runs `work` in a second session with the same server. */
+export type InSecondSession = <T>(work: (session: Session) => Promise<T>) => Promise<T>
 
 /** Throws a DatabaseError if the server fails. */
-export async function readInDepth(session: Session, aside: Aside): Promise<DatabaseState> {
+export async function readInDepth(session: Session, inSecondSession: InSecondSession): Promise<DatabaseState> {
   const state = await readState(session)
-  const ofLog = state.values.has('binlog_do_db') ? [] : await logFilters(session, state, aside)
+  const ofLog = state.values.has('binlog_do_db') ? [] : await logFilters(session, state, inSecondSession)
   const waiting = state.flavour === 'MySQL' && state.replica === undefined ? await globalFilters(session) : []
   return {
     ...state,
@@ -37,7 +37,11 @@ const knownFilters = new Map<string, { readonly startedAtS: number; readonly val
  * Returns the filters of the binary log, or why they cannot be read. The statement hangs while the disk of that log is full. So it
  * is sent once, in a session of its own, and not again while an earlier one waits.
  */
-async function logFilters(session: Session, state: DatabaseState, aside: Aside): Promise<Values | string> {
+async function logFilters(
+  session: Session,
+  state: DatabaseState,
+  inSecondSession: InSecondSession,
+): Promise<Values | string> {
   const { startedAtS, values } = state
   const key = ['hostname', 'socket'].map(name => values.get(name)).join(' ')
   const known = knownFilters.get(key)
@@ -46,7 +50,7 @@ async function logFilters(session: Session, state: DatabaseState, aside: Aside):
   const waiting = `SELECT ID FROM information_schema.PROCESSLIST WHERE INFO = '${statement}' AND TIME > 1`
   if ((await ifAllowed(session, waiting))?.length) return `${statement} hangs`
   try {
-    const [row = {}] = await aside(other => other.query(statement, [], 2_000))
+    const [row = {}] = await inSecondSession(other => other.query(statement, [], 2_000))
     const found = ['Binlog_Do_DB', 'Binlog_Ignore_DB'].map(
       name => [name.toLowerCase(), String(row[name] ?? '')] as const,
     )

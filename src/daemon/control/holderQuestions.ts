@@ -47,7 +47,7 @@ export interface HolderQuestions {
 
 type Tell = (text: string) => void
 
-const Aside = v.object({
+const PeerRequest = v.object({
   question: v.optional(
     v.object({
       id: v.number(),
@@ -58,8 +58,8 @@ const Aside = v.object({
   ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
 })
-type Aside = v.InferOutput<typeof Aside>
-type Answer = Aside['answers'][number]
+type PeerRequest = v.InferOutput<typeof PeerRequest>
+type Answer = PeerRequest['answers'][number]
 
 const pollMs = 10
 const prepareLimitMs = 150
@@ -70,13 +70,13 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   let report: Report | undefined
   let sent: string | undefined
   let isClosed = false
-  let question: Aside['question']
+  let question: PeerRequest['question']
   let onLook: (() => void) | undefined
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
   const answers = new Map<number, Answer | undefined>()
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
 
-  function asideNow(): string | undefined {
+  function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
     if ((question === undefined && ready.length === 0) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
@@ -85,12 +85,12 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 
   function publish(next: Report): void {
     report = next
-    sent = asideNow()
+    sent = peerRequestNow()
     options.publish({ ...next, readsAsides: true, aside: sent })
   }
 
   function update(): void {
-    if (!isClosed && report !== undefined && asideNow() !== sent) publish(report)
+    if (!isClosed && report !== undefined && peerRequestNow() !== sent) publish(report)
   }
 
   function lookHere(groups: readonly Group[]): Promise<string | undefined> {
@@ -103,7 +103,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     if (names.length > 0) await options.expectHere(names)
   }
 
-  async function answer({ id, groups, coming }: NonNullable<Aside['question']>): Promise<void> {
+  async function answer({ id, groups, coming }: NonNullable<PeerRequest['question']>): Promise<void> {
     answers.set(id, undefined)
     if (coming !== undefined) await expect(coming[state().config.self])
     const why = await lookHere(state().config.groups.filter(group => groups.includes(keyOf(group))))
@@ -122,7 +122,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const timers = new Set<() => void>()
 
   function look(): void {
-    const asked = [...state().members.peers.keys()].flatMap(node => asideOf(state(), node)?.question ?? [])
+    const asked = [...state().members.peers.keys()].flatMap(node => peerRequestOf(state(), node)?.question ?? [])
     for (const id of answers.keys()) if (!asked.some(one => one.id === id)) answers.delete(id)
     for (const one of asked) if (!answers.has(one.id)) void answer(one)
     update()
@@ -144,11 +144,12 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 
   async function ask(
     nodes: readonly NodeId[],
-    what: Omit<NonNullable<Aside['question']>, 'id'>,
+    what: Omit<NonNullable<PeerRequest['question']>, 'id'>,
     untilMs: number,
   ): Promise<string | undefined> {
     const id = randomInt(2 ** 32)
-    const answerOf = (node: NodeId): Answer | undefined => asideOf(state(), node)?.answers.find(one => one.id === id)
+    const answerOf = (node: NodeId): Answer | undefined =>
+      peerRequestOf(state(), node)?.answers.find(one => one.id === id)
     question = { id, ...what }
     update()
     const isAwaited = (node: NodeId): boolean => !answerOf(node) && state().members.peers.get(node)?.health !== 'dead'
@@ -221,19 +222,19 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 
 const keyOf = ({ name }: Group): string => fnv1a(name).toString(36)
 
-/** A version that does not know asides would drop the whole heartbeat. */
+/** A version that does not know peer requests would drop the whole heartbeat. */
 const allRead = ({ members }: Cluster): boolean =>
   [...members.peers.values()].every(
     ({ health, report }) => health === 'dead' || (report?.readsAsides ?? health === 'unseen'),
   )
 
-function asideOf({ members }: Cluster, node: NodeId): Aside | undefined {
+function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const peer = members.peers.get(node)
   if (peer?.report?.aside === undefined || peer.health === 'dead') return undefined
   try {
-    return v.parse(Aside, JSON.parse(peer.report.aside))
+    return v.parse(PeerRequest, JSON.parse(peer.report.aside))
   } catch {
-    return undefined // a later version may use asides for something else
+    return undefined // a later version may use peer requests for something else
   }
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { nowMs, withTimeLimit } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
-import { setAside } from '../../system/storedFile.ts'
+import { keepBackup } from '../../system/storedFile.ts'
 import { seemsWritable } from './diskProbe.ts'
 import { isJsonObject, withBothNames, withPresentNames } from './firstNames.ts'
 import { savedSchema } from './savedState.ts'
@@ -154,7 +154,7 @@ async function load(stateDir: string, file: string): Promise<Found> {
     // A later version has said that its new fields may be ignored. It finds them in the copy, if it is installed again.
     const isLater = version > format.version
     const faults = [...lost, ...(isLater ? [] : unknown.map(path => `${path}: unknown to this version of Tandem`))]
-    const copy = lost.length + unknown.length > 0 && (await setAside(file))
+    const copy = lost.length + unknown.length > 0 && (await keepBackup(file))
     if (faults.length === 0) return { kept, fresh: false }
     const trouble = `${file}: ${faults.join('; ')}; these values are reset, as on a new node, and all others are kept; ${copy}`
     return { kept, fresh: kept.generation === 0, trouble }
@@ -164,7 +164,7 @@ async function load(stateDir: string, file: string): Promise<Found> {
     return {
       kept: nothing,
       fresh: true,
-      trouble: `${file}: ${why}; this node starts as if it were new: it no longer knows which groups operators have stopped; ${await setAside(file)}`,
+      trouble: `${file}: ${why}; this node starts as if it were new: it no longer knows which groups operators have stopped; ${await keepBackup(file)}`,
     }
   }
 }

@@ -8,7 +8,7 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
-import { isSetAside, sicknessOf } from '../../views/sickness.ts'
+import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
 import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
 
@@ -105,7 +105,7 @@ const neverMs = Number.POSITIVE_INFINITY
 /** The sick node sends the messages about it, because only it knows what the check has found. */
 function failingCondition(c: Cluster, { name: about, on, sickOn, why }: GroupStatus): Condition {
   const by = on.find(node => sickOn?.includes(node)) as NodeId
-  const forMs = isSetAside(c, about as GroupName, by) ? neverMs : 10_000
+  const forMs = isOutOfService(c, about as GroupName, by) ? neverMs : 10_000
   return { kind: 'failing', about, text: 'runs on a sick node', ...(why && { why }), forMs, by }
 }
 

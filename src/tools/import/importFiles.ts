@@ -59,7 +59,7 @@ export async function importFiles(
   return exit.done
 }
 
-/** Writes the files aside first, so that a full disk leaves none. Returns what went wrong. */
+/** Writes the files to a temporary folder first, so that a full disk leaves none. Returns what went wrong. */
 function write(folder: string, texts: ImportedTexts, mayReplace: boolean): string | undefined {
   const contents = { 'ha.cf': texts.haCf, haresources: texts.haResources, 'agents.ini': texts.agentsIni }
   const undo: (() => void)[] = []
@@ -72,19 +72,19 @@ function write(folder: string, texts: ImportedTexts, mayReplace: boolean): strin
       return `${folder} has ${listed(old)} already; name another folder, or add --force`
     const made = mkdirSync(folder, { recursive: true, mode: 0o755 })
     if (made !== undefined) undo.push(() => rmSync(made, { recursive: true }))
-    const aside = mkdtempSync(join(folder, '.import-'))
-    undo.push(() => rmSync(aside, { recursive: true }))
+    const temporary = mkdtempSync(join(folder, '.import-'))
+    undo.push(() => rmSync(temporary, { recursive: true }))
     for (const name of names)
-      writeFileSync(join(aside, name), contents[name], {
+      writeFileSync(join(temporary, name), contents[name], {
         mode: name === 'agents.ini' && texts.hasSecrets ? 0o600 : 0o644,
       })
     const move = (from: string, to: string): void => {
       renameSync(from, to)
       undo.push(() => renameSync(to, from))
     }
-    for (const name of old) move(join(folder, name), join(aside, `${name}.old`))
-    for (const name of names) move(join(aside, name), join(folder, name))
-    rmSync(aside, { recursive: true })
+    for (const name of old) move(join(folder, name), join(temporary, `${name}.old`))
+    for (const name of names) move(join(temporary, name), join(folder, name))
+    rmSync(temporary, { recursive: true })
     return undefined
   } catch (error) {
     for (const step of undo.reverse()) step()

@@ -26,7 +26,7 @@ import { heartbeatPid } from './heartbeatProcesses.ts'
 import { hasSystemd } from './initSystem.ts'
 import { type Dumped, whyNoDump } from './keepalivedDump.ts'
 import { allKeepalived, dumpOf, optionIn, seesSameFile, vrrpHere } from './keepalivedProcesses.ts'
-import { asideOf, hasRecord, type Service, serviceHere } from './keepalivedService.ts'
+import { backupOf, hasRecord, type Service, serviceHere } from './keepalivedService.ts'
 import { interfacesHere, statusHere } from './tandemService.ts'
 
 const { configDir, runDir } = usualFolders
@@ -77,8 +77,8 @@ async function report(): Promise<KeepalivedReport> {
     [optionIn(argv, 's', 'namespace') !== undefined, `keepalived has the option --namespace; ${byHand}`],
     [running !== undefined && dump === undefined, whyNoDump(nodes[0])],
     [
-      existsSync(asideOf(file)),
-      `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${shellWord(asideOf(file))} ${shellWord(file)}`,
+      existsSync(backupOf(file)),
+      `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${shellWord(backupOf(file))} ${shellWord(file)}`,
     ],
     [!existsSync(file), `${file} does not exist; restore it`],
     [!isExecutable(argv[0]!), `${argv[0]} does not exist; install the package keepalived`],

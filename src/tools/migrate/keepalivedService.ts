@@ -121,7 +121,7 @@ export async function setBalancerOnly({ name, isUnit, argv }: Service, is: boole
 }
 
 /** Where the real file is while keepalived reads the stand-in. */
-export const asideOf = (file: string): string => join(dirname(file), `.${basename(file)}.real`)
+export const backupOf = (file: string): string => join(dirname(file), `.${basename(file)}.real`)
 
 /** Runs `use` while the file has another text. The real file comes back as it was, also if it is a link. */
 export async function withText<T>(file: string, text: string, use: () => Promise<T>): Promise<T> {
@@ -136,13 +136,13 @@ export async function withText<T>(file: string, text: string, use: () => Promise
 
 /** Returns the function that brings the real file back. */
 function replaceForNow(file: string, text: string): () => void {
-  const aside = asideOf(file)
-  const draft = `${aside}.new`
+  const backup = backupOf(file)
+  const draft = `${backup}.new`
   writeFileSync(draft, text, { mode: 0o600 })
   try {
-    linkSync(file, aside)
+    linkSync(file, backup)
     renameSync(draft, file)
-    return () => renameSync(aside, file)
+    return () => renameSync(backup, file)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
   } finally {
@@ -150,11 +150,11 @@ function replaceForNow(file: string, text: string): () => void {
   }
   // The file is a mount point, as in many containers, so only its content can change.
   const bytes = readFileSync(file)
-  writeFileSync(aside, bytes, { mode: 0o600, flag: 'wx' })
+  writeFileSync(backup, bytes, { mode: 0o600, flag: 'wx' })
   writeFileSync(file, text)
   return () => {
     writeFileSync(file, bytes)
-    rmSync(aside)
+    rmSync(backup)
   }
 }
 

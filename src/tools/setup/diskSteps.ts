@@ -228,7 +228,7 @@ done
 [ ! -e "$mount$ending" ] || mv -T "$mount$ending" "$mount"
 sync`
 
-export function asideStep({ remote, name }: Machine, { folders, ending }: NewDisk): Step {
+export function moveAsideStep({ remote, name }: Machine, { folders, ending }: NewDisk): Step {
   const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
   const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to the new disk`
   return {

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import type { Kept } from '../../../src/agents/keep/folder.ts'
 import { newReceiver } from '../../../src/agents/keep/receiver.ts'
-import type { Answer, PeerRequest } from '../../../src/agents/keep/requests.ts'
+import type { Answer, NodeRequest } from '../../../src/agents/keep/requests.ts'
 import { startSender } from '../../../src/agents/keep/sender.ts'
 import { restore } from '../../../src/agents/keep/start.ts'
 import { openStore, readRecord } from '../../../src/agents/keep/store.ts'
@@ -28,7 +28,7 @@ const answers = (answer: Answer): Ran => ({
 const idle = { isRunning: false, isForeign: false }
 
 /** @param state of the group in the last heartbeat of beta */
-function besideBeta(respond: (request: PeerRequest) => Ran, state: ClaimState, health = 'up', nowMs = () => 0): Kept {
+function besideBeta(respond: (request: NodeRequest) => Ran, state: ClaimState, health = 'up', nowMs = () => 0): Kept {
   const kept = keptHere()
   const peer = { health, left: false, report: { claims: new Map([[context.group, { state }]]) } }
   const run: Host['run'] = async ({ args }) =>
@@ -67,7 +67,7 @@ test.each([
 test('each change leaves the node a second after the copy before it, and not sooner', async () => {
   let nowMs = 0
   const copies: string[] = []
-  const respond = (request: PeerRequest): Ran => {
+  const respond = (request: NodeRequest): Ran => {
     if (request.verb === 'offer') copies.push(`${readFileSync(`${kept.path}/state`)} at ${nowMs}`)
     return answers(request.verb === 'commit' ? { holding: { ...idle, stamp: request.stamp } } : {})
   }
@@ -92,7 +92,7 @@ test('each change leaves the node a second after the copy before it, and not soo
 })
 
 test('a stall of this process does not cost a stop its last copy', async () => {
-  const respond = (request: PeerRequest): Ran =>
+  const respond = (request: NodeRequest): Ran =>
     answers(request.verb === 'commit' ? { holding: { ...idle, stamp: request.stamp } } : {})
   const kept = besideBeta(respond, 'stopped')
   await openStore(kept)
