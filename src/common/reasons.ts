@@ -191,7 +191,7 @@ export type Isolation = keyof typeof isolations
 export const isolatedText = (why: Isolation): string => `${isolations[why].what}; ${isolations[why].fix}`
 
 /** How a node knows that it cannot keep the addresses of a group answering. */
-export const muteCauses = {
+export const inabilityCauses = {
   ignores: {
     what: 'requests for its address arrive, but this host sends no answer',
     ...advise(
@@ -211,7 +211,7 @@ export const muteCauses = {
     }),
   },
 } as const
-export type MuteCause = keyof typeof muteCauses
+export type InabilityCause = keyof typeof inabilityCauses
 
 /** What to do if the files of two nodes differ. */
 export const pushAdvice = advise(toType('to do that in one step', 'tandem push', 'the node with the right files'))

@@ -199,7 +199,7 @@ export const claimFlags = [
   'answered',
   /** One of them is silent now, although the owner runs the group. */
   'unanswered',
-  /** This node has found that it cannot keep the addresses answering, now or when it last had the group. */
+  /** Unable to serve, or banned: this node has found that it cannot keep the addresses answering, now or when it last had the group. */
   'mute',
   /** The dirty flag: the other node of the pair may run the group, or have run it, without a record; see `core/dirtyFlags.ts`. */
   'marked',

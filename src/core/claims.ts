@@ -54,7 +54,7 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     rising: verdict?.rising === true,
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
-    mute: c.mutes.get(name)?.cause !== undefined,
+    mute: c.inabilities.get(name)?.cause !== undefined,
     marked: c.dirtyFlags.dirty.has(name),
     markSaved: isDirtyFlagSaved(c, name),
     recalls: c.dirtyFlags.recalled.has(name),
@@ -80,7 +80,7 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   map(was.verdicts, now.verdicts)
   map(was.answers, now.answers)
   map(was.found, now.found)
-  map(was.mutes, now.mutes)
+  map(was.inabilities, now.inabilities)
   set(was.connectivity.noCarrier, now.connectivity.noCarrier)
   set(was.newest, now.newest)
   set(was.unready, now.unready)

@@ -24,7 +24,7 @@ import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStop
 import { whyOtherFiles } from './refusals.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
-import { updateMutes } from './silentAddresses.ts'
+import { updateInabilities } from './silentAddresses.ts'
 import { obstacles } from './starting.ts'
 import {
   type Cluster,
@@ -50,7 +50,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
   next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
-  next = updateMutes(updateYields(next, nowMs, effects), nowMs)
+  next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
   const isIdle = idleTest(next)
   const notesTravels = mayNoteTravels(next)
   for (const group of c.config.groups) {
@@ -65,7 +65,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
     next = moved === undefined ? assigned : updateTravels(assigned, group, nowMs)
     next = advance(next, group, nowMs, effects)
   }
-  next = updateMutes(updateYields(next, nowMs, effects), nowMs) // a group may have left just now
+  next = updateInabilities(updateYields(next, nowMs, effects), nowMs) // a group may have left just now
   next = ask(next, nowMs, effects)
   next = lookForDuplicates(next, nowMs, effects)
   next = fence(next, nowMs, effects)

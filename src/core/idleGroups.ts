@@ -26,7 +26,7 @@ export const idleIn: IdleTest = c => {
     if (assignment.owner !== self)
       return isStopped && !c.newest.has(name) && mayKeepGroups(c.members.peers.get(assignment.owner))
     if (!keepsOwn || (autoFailback && group.homes[0] !== self)) return false
-    if (c.verdicts.get(name)?.why !== undefined || c.mutes.has(name) || c.yields.has(name)) return false
+    if (c.verdicts.get(name)?.why !== undefined || c.inabilities.has(name) || c.yields.has(name)) return false
     if (isStopped) return awaitsReports(c, group)
     return run.job !== undefined || (run.up === group.resources.length && !isStoppedByOperator(c, name))
   }

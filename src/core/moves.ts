@@ -21,7 +21,7 @@ import { isStoppedByOperator } from './operatorStops.ts'
 import { waitsForOrder } from './retries.ts'
 import { leaderOf, sharersOf, staysForNow, withSharers } from './sharedDevices.ts'
 import { isFree, silence } from './silence.ts'
-import { isMute } from './silentAddresses.ts'
+import { isUnableToServe } from './silentAddresses.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
@@ -50,7 +50,7 @@ const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['other-files', runsOtherLines], // rule: group-follows-other-lines
   // Another node can serve the group better, or is its home.
   ['unhealthy', healthyOne], // rule: group-leaves-sick-node
-  ['silent-address', oneThatAnswers], // rule: group-leaves-mute-node
+  ['silent-address', oneThatAnswers], // rule: group-leaves-unable-node
   ['carrier-lost', servedBetter('carrier-lost')],
   ['ping-lost', servedBetter('ping-lost')],
   ['failback', homeThatIsBack],
@@ -326,11 +326,12 @@ export function whyStaysSick(c: Cluster, group: Group): string | undefined {
 /** A node that cannot keep an address answering gives the group to one that it hears, and of which nothing as bad is known. */
 function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
-  if (c.mutes.size === 0 || !mayGive(c, group) || !isMute(c, group, self) || c.standing.disarmed) return undefined
+  if (c.inabilities.size === 0 || !mayGive(c, group) || !isUnableToServe(c, group, self) || c.standing.disarmed)
+    return undefined
   if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
   const canDoBetter = (node: NodeId): boolean =>
     c.members.peers.get(node)!.health === 'up' &&
-    !isMute(c, group, node) && // rule: no-move-to-mute-node
+    !isUnableToServe(c, group, node) && // rule: no-move-to-unable-node
     !lacksCarrier(c, group, node) &&
     !isCutOffUnlike(c, node, self) &&
     isReady(c, group, node) &&
@@ -352,7 +353,7 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     const ready = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
     const well = ready.filter(node => isNoSicker(c, group, node, c.config.self)) // rule: shared-sickness-stops-no-hand-over
     const fit = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
-    const able = because === 'ping-lost' ? fit.filter(node => !isMute(c, group, node)) : fit
+    const able = because === 'ping-lost' ? fit.filter(node => !isUnableToServe(c, group, node)) : fit
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
     const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
@@ -367,7 +368,7 @@ export function isHomeward(c: Cluster, group: Group): boolean {
   if (!c.config.autoFailback || owner === home) return false
   if (by === 'operator') return false // rule: no-failback-against-order
   if (!isKnownWell(c, group, home)) return false // rule: failback-only-to-healthy-home
-  if (isMute(c, group, home)) return false // rule: no-failback-to-mute-home
+  if (isUnableToServe(c, group, home)) return false // rule: no-failback-to-unable-home
   return canRun(c, group, home)
 }
 

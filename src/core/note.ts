@@ -1,5 +1,5 @@
 /** Notes: the decisions and observations of the core, as structured data. Log lines, status and alerts are generated from them. */
-import type { Fenced, Isolation, MuteCause, Reason } from '../common/reasons.ts'
+import type { Fenced, InabilityCause, Isolation, Reason } from '../common/reasons.ts'
 import type {
   Assignment,
   ClaimState,
@@ -51,7 +51,7 @@ export type Note =
   | { readonly code: 'both-hold-over'; readonly group: GroupName; readonly node: NodeId }
   /** This node has no carrier for the group and cannot tell that to `node`, so it stops the group. */
   | { readonly code: 'yields'; readonly group: GroupName; readonly node: NodeId }
-  | { readonly code: 'mute'; readonly group: GroupName; readonly cause: MuteCause }
+  | { readonly code: 'mute'; readonly group: GroupName; readonly cause: InabilityCause }
   | { readonly code: 'not-saved'; readonly why: string }
   | { readonly code: 'saved-again' }
   | { readonly code: 'config-differs'; readonly node: NodeId; readonly what: 'settings' | 'groups' | 'files' | 'nodes' }

@@ -3,7 +3,7 @@
  * search for them.
  */
 import { longSpan, tenths } from '../common/duration.ts'
-import { becauseOf, fencedText, isolations, muteCauses, silentAlive } from '../common/reasons.ts'
+import { becauseOf, fencedText, inabilityCauses, isolations, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Assignment, GroupName, Job, NodeId } from '../common/types.ts'
 import type { Note } from './note.ts'
@@ -145,7 +145,7 @@ export function textOf(note: Note): Line {
     case 'mute':
       return {
         level: 'ERROR',
-        text: `this node cannot serve ${note.group}: ${muteCauses[note.cause].what}; ${muteCauses[note.cause].fix}`,
+        text: `this node cannot serve ${note.group}: ${inabilityCauses[note.cause].what}; ${inabilityCauses[note.cause].fix}`,
       }
     case 'not-saved':
       return {

@@ -111,7 +111,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&
     c.found === before.found &&
-    c.mutes === before.mutes &&
+    c.inabilities === before.inabilities &&
     c.outdated === before.outdated &&
     c.noHeir === before.noHeir &&
     c.frozen === before.frozen &&

@@ -2,8 +2,9 @@
  * Service addresses that do not answer although their group runs.
  *
  * The waiting node asks them as a client does, and reports a silence. That alone moves nothing, because the fault may be its own.
- * The owner then looks at its side. If it finds the fault there, it is *mute* for the group, and gives the group to a node that can
- * do better. So it does if its lease keeps lapsing. A *ban* outlasts the move, so that the group does not simply come back.
+ * The owner then looks at its side. If it finds the fault there, it is *unable to serve* the group, and gives the group to a node
+ * that can do better. So it does if its lease keeps lapsing. A *ban* outlasts the move, so that the group does not simply come back.
+ * Claims and notes call both `mute`.
  */
 import { hasShortLease } from '../common/lease.ts'
 import type { AddressFlag, Group, GroupName, Next, NodeId } from '../common/types.ts'
@@ -15,7 +16,7 @@ import { pingsReachedBy } from './connectivity.ts'
 import type { Effect, Event } from './events.ts'
 import { isHeardThere } from './hosting.ts'
 import { silence } from './silence.ts'
-import { type Cluster, type Mute, note } from './state.ts'
+import { type Cluster, type Inability, note } from './state.ts'
 
 /** So many lapses within this time show that the lease cannot be kept. */
 export const mostLapses = 3
@@ -25,16 +26,17 @@ const firstBanMs = 600_000
 const dayMs = 86_400_000
 
 const never = Number.NEGATIVE_INFINITY
-const noMute: Mute = { cause: undefined, untilMs: never, moves: 0, lapsesMs: [] }
+const noInability: Inability = { cause: undefined, untilMs: never, moves: 0, lapsesMs: [] }
 
-export const muteOf = (c: Cluster, name: GroupName): Mute => c.mutes.get(name) ?? noMute
+export const inabilityOf = (c: Cluster, name: GroupName): Inability => c.inabilities.get(name) ?? noInability
 
-const withMute = (c: Cluster, name: GroupName, change: Partial<Mute>): Cluster => ({
+const withInability = (c: Cluster, name: GroupName, change: Partial<Inability>): Cluster => ({
   ...c,
-  mutes: new Map(c.mutes).set(name, { ...muteOf(c, name), ...change }),
+  inabilities: new Map(c.inabilities).set(name, { ...inabilityOf(c, name), ...change }),
 })
 
-export const isMute = (c: Cluster, group: Group, node: NodeId): boolean => claimOf(c, group, node)?.mute === true
+export const isUnableToServe = (c: Cluster, group: Group, node: NodeId): boolean =>
+  claimOf(c, group, node)?.mute === true
 
 /** The nodes that get no answer from an address of the group, although its owner says that it runs. */
 export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {
@@ -74,10 +76,10 @@ export function neverAnsweredOn(c: Cluster, group: Group): readonly NodeId[] {
   return isNews && claimOf(c, group, owner)?.state === 'running' ? asking : []
 }
 
-function muted(c: Cluster, group: GroupName, cause: NonNullable<Mute['cause']>): Next<Cluster, Effect> {
-  const was = muteOf(c, group)
+function foundUnable(c: Cluster, group: GroupName, cause: NonNullable<Inability['cause']>): Next<Cluster, Effect> {
+  const was = inabilityOf(c, group)
   if (was.cause !== undefined && was.untilMs === undefined) return [c, []]
-  return [withMute(c, group, { cause, untilMs: undefined }), [note({ code: 'mute', group, cause })]]
+  return [withInability(c, group, { cause, untilMs: undefined }), [note({ code: 'mute', group, cause })]]
 }
 
 /** The owner has looked whether the requests of the asking node arrive, and whether this host answers them. */
@@ -88,32 +90,32 @@ export function learnLook(
   const group = c.config.groups.find(one => one.name === name)
   const asking = group && c.groups.get(name)!.assignment.owner === c.config.self ? unansweredOn(c, group) : []
   if (asking.length === 0) return [c, []]
-  if (found === 'ignored') return muted(c, name, 'ignores') // rule: owner-needs-own-evidence
+  if (found === 'ignored') return foundUnable(c, name, 'ignores') // rule: owner-needs-own-evidence
   const isWorse = asking.some(node => pingsReachedBy(c, node) > c.connectivity.pings) // rule: lost-requests-need-second-sign
-  return found === 'unasked' && isWorse ? muted(c, name, 'unasked') : [c, []]
+  return found === 'unasked' && isWorse ? foundUnable(c, name, 'unasked') : [c, []]
 }
 
 /** The lease of an address of the group has ended while the group was to run. */
 export function learnLapse(c: Cluster, name: GroupName, nowMs: number): Next<Cluster, Effect> {
   // A host that catches up after one stall may report several lapses.
-  if (nowMs - (muteOf(c, name).lapsesMs.at(-1) ?? never) < c.config.timing.deadtimeMs) return [c, []] // rule: one-stall-is-one-lapse
-  const recent = muteOf(c, name).lapsesMs.filter(atMs => nowMs - atMs < lapsesWithinMs) // rule: old-lapses-are-forgotten
-  const next = withMute(c, name, { lapsesMs: [...recent, nowMs].slice(-mostLapses) })
-  return recent.length + 1 >= mostLapses ? muted(next, name, 'lapses') : [next, []] // rule: lapses-are-evidence
+  if (nowMs - (inabilityOf(c, name).lapsesMs.at(-1) ?? never) < c.config.timing.deadtimeMs) return [c, []] // rule: one-stall-is-one-lapse
+  const recent = inabilityOf(c, name).lapsesMs.filter(atMs => nowMs - atMs < lapsesWithinMs) // rule: old-lapses-are-forgotten
+  const next = withInability(c, name, { lapsesMs: [...recent, nowMs].slice(-mostLapses) })
+  return recent.length + 1 >= mostLapses ? foundUnable(next, name, 'lapses') : [next, []] // rule: lapses-are-evidence
 }
 
 /** Forgets the causes that are gone, starts the ban for each group that has left, and ends the bans that are over. */
-export function updateMutes(c: Cluster, nowMs: number): Cluster {
+export function updateInabilities(c: Cluster, nowMs: number): Cluster {
   let next = c
-  for (const group of c.mutes.size === 0 ? [] : c.config.groups) {
+  for (const group of c.inabilities.size === 0 ? [] : c.config.groups) {
     const change = changeOf(c, group, nowMs)
-    if (change !== undefined) next = withMute(next, group.name, change)
+    if (change !== undefined) next = withInability(next, group.name, change)
   }
   return next
 }
 
-function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Mute> | undefined {
-  const { cause, untilMs, moves, lapsesMs, leftAtMs = never } = muteOf(c, group.name)
+function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Inability> | undefined {
+  const { cause, untilMs, moves, lapsesMs, leftAtMs = never } = inabilityOf(c, group.name)
   if (cause === undefined) return undefined
   const { assignment, run } = c.groups.get(group.name)!
   const isOwner = assignment.owner === c.config.self
@@ -127,16 +129,16 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Mute> | unde
   return lasts && holds(run) ? undefined : { cause: undefined, untilMs: never } // rule: evidence-ends
 }
 
-export function nextMuteMs(c: Cluster): number {
+export function nextBanEndMs(c: Cluster): number {
   let atMs = Number.POSITIVE_INFINITY
-  for (const { cause, untilMs = never } of c.mutes.values())
+  for (const { cause, untilMs = never } of c.inabilities.values())
     if (cause !== undefined && untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
   return atMs
 }
 
 /** `tandem clear` ends the ban, and takes a silence for a filter. Returns `c` itself if there is neither. */
 export function withoutSilence(c: Cluster, name: GroupName): Cluster {
-  const cleared = muteOf(c, name).cause === undefined ? c : withMute(c, name, noMute)
+  const cleared = inabilityOf(c, name).cause === undefined ? c : withInability(c, name, noInability)
   if (c.answers.get(name)?.silentIn === undefined) return cleared
   return learnAnswers(cleared, { type: 'answers', group: name, answered: false })
 }
@@ -146,7 +148,7 @@ export function withoutSilence(c: Cluster, name: GroupName): Cluster {
  * node that may be alive, the lease is what keeps the address off two nodes, so it stays.
  */
 export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
-  if (c.mutes.size === 0 || !hasShortLease(c.config.timing) || c.lagging || c.standing.isolated) return undefined
+  if (c.inabilities.size === 0 || !hasShortLease(c.config.timing) || c.lagging || c.standing.isolated) return undefined
   // Just after a stall, the peer may not have heard this node again. That only puts the move off.
   const isInTouch = ({ node, health, isReportOld, hearsUs, report }: Peer): boolean =>
     health === 'up' && !isReportOld && hearsUs && isHeardThere(c, node) && !report?.startsNothing
@@ -154,6 +156,6 @@ export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
     peer.health === 'dead' ? silence(c, peer) === 'free' : isInTouch(peer),
   )
   const stays = ({ name }: Group): boolean =>
-    muteOf(c, name).cause === 'lapses' && muteOf(c, name).untilMs === undefined
+    inabilityOf(c, name).cause === 'lapses' && inabilityOf(c, name).untilMs === undefined
   return isClear ? c.config.groups.find(stays)?.name : undefined
 }

@@ -1,5 +1,5 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
-import type { Isolation, MuteCause, Reason } from '../common/reasons.ts'
+import type { InabilityCause, Isolation, Reason } from '../common/reasons.ts'
 import type {
   AddressFlag,
   Assignment,
@@ -88,7 +88,7 @@ export interface Cluster {
   /** What this node has found as a client of each group; see `silentAddresses.ts`. */
   readonly answers: ReadonlyMap<GroupName, Answers>
   readonly found: ReadonlyMap<GroupName, Readonly<Partial<Record<AddressFlag, boolean>>>>
-  readonly mutes: ReadonlyMap<GroupName, Mute>
+  readonly inabilities: ReadonlyMap<GroupName, Inability>
   /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
   readonly yields: ReadonlyMap<GroupName, Yield>
   /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
@@ -133,9 +133,9 @@ export interface DirtyFlags {
 }
 
 /** What this node has found out about its own ability to keep the addresses of a group answering. */
-export interface Mute {
+export interface Inability {
   /** Why it is unable; undefined: nothing says so now. */
-  readonly cause: MuteCause | undefined
+  readonly cause: InabilityCause | undefined
   /** When the ban ends. Undefined while the group is still here. */
   readonly untilMs: number | undefined
   /** How often the group has left for such a cause, and when it last did. */

@@ -23,7 +23,7 @@ import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
-import { nextMuteMs } from './silentAddresses.ts'
+import { nextBanEndMs } from './silentAddresses.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart, updateSilentHolders } from './suspension.ts'
 import { returnAtMs } from './travels.ts'
@@ -79,7 +79,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     lapsed: new Set(),
     answers: new Map(),
     found: new Map(),
-    mutes: new Map(),
+    inabilities: new Map(),
     yields: new Map(),
     leaving: undefined,
     lastReport: undefined,
@@ -143,7 +143,7 @@ export function stepAll(before: Cluster, events: readonly Event[], nowMs: number
 
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
-  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextMuteMs(c))
+  let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextBanEndMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))

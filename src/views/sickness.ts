@@ -8,7 +8,7 @@ import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
 import { checksOf, failingText } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
-import { isMute } from '../core/silentAddresses.ts'
+import { isUnableToServe } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
 import { isLongSilent } from '../core/takeover.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
@@ -41,7 +41,7 @@ export function healthOf(c: Cluster, group: Group): Pick<GroupStatus, 'healthyOn
 /** Why it is not known that the group would work on that node; undefined: nothing speaks against it. */
 export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined {
   if (isSickFor(c, group, node)) return `${node} is sick`
-  if (isMute(c, group, node)) return `${node} could not keep its address answering`
+  if (isUnableToServe(c, group, node)) return `${node} could not keep its address answering`
   if (lacksCarrier(c, group, node)) return `${node} has no carrier for its address`
   const isProven = checksOf(group).length === 0 || isFlagged(c, group, node, 'healthy')
   return isProven ? undefined : `${node} has no result of its health checks yet`

@@ -1,12 +1,12 @@
 /** What `tandem status` says about addresses that do not answer although their group runs. Pure. */
 import { type Advised, advise, toType } from '../common/advice.ts'
-import { muteCauses } from '../common/reasons.ts'
+import { inabilityCauses } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
-import { isMute, muteOf, unansweredOn } from '../core/silentAddresses.ts'
+import { inabilityOf, isUnableToServe, unansweredOn } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
@@ -26,8 +26,8 @@ export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'
 
 /** What is known here of why that node cannot keep the address answering. */
 function findingOf(c: Cluster, group: Group, node: NodeId): Advised & { readonly what: string } {
-  const { cause } = muteOf(c, group.name)
-  if (node === c.config.self && cause !== undefined) return muteCauses[cause]
+  const { cause } = inabilityOf(c, group.name)
+  if (node === c.config.self && cause !== undefined) return inabilityCauses[cause]
   return { what: 'it has found the fault on its side', ...advise(toType('to see the cause', 'tandem status', node)) }
 }
 
@@ -35,7 +35,7 @@ function findingOf(c: Cluster, group: Group, node: NodeId): Advised & { readonly
 export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): StatusProblem | undefined {
   const owner = ownerOf(c, group)
   const asking = unansweredOn(c, group)
-  const isFound = isHeard(c, owner) && isMute(c, group, owner)
+  const isFound = isHeard(c, owner) && isUnableToServe(c, group, owner)
   if (asking.length === 0 && !isFound) return undefined
   const error = { level: 'error', code: 'UNANSWERED' } as const
   const address = silent.length > 0 ? listed(silent) : 'an address'
@@ -69,6 +69,6 @@ export const silenceProblems = (
   c.config.groups.flatMap(group => [
     ...[silenceProblem(c, group, silent(group.name)) ?? []].flat(),
     ...group.homes
-      .filter(node => node !== ownerOf(c, group) && isHeard(c, node) && isMute(c, group, node))
+      .filter(node => node !== ownerOf(c, group) && isHeard(c, node) && isUnableToServe(c, group, node))
       .map(node => formerProblem(c, group, node)),
   ])

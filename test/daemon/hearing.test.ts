@@ -100,11 +100,11 @@ describe('which node hears which', () => {
   })
 
   test('a node that no other hears, and one that hears no other, is named once', () => {
-    const mute = cluster(4)
-    cut(mute, 'alice>bob', 'alice>carol', 'alice>dave')
-    mute.run(12_000)
-    const [heardByNone] = seenBy(mute, 'alice').cuts
-    expect(cuts(seenBy(mute, 'alice'))).toEqual(['one-way bob+carol+dave < alice'])
+    const unheard = cluster(4)
+    cut(unheard, 'alice>bob', 'alice>carol', 'alice>dave')
+    unheard.run(12_000)
+    const [heardByNone] = seenBy(unheard, 'alice').cuts
+    expect(cuts(seenBy(unheard, 'alice'))).toEqual(['one-way bob+carol+dave < alice'])
     expect(heardByNone!.text).toBe(
       'bob, carol and dave do not hear alice, but alice hears them: heartbeats pass in one direction only',
     )

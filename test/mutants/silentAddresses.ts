@@ -14,9 +14,9 @@ export const silentAddressMutants: readonly Mutant[] = [
     part: '> c.connectivity.pings',
     becomes: '>= 0',
   },
-  { name: 'a silent address stays on a node that knows its fault', rule: 'group-leaves-mute-node', becomes: '' },
-  { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-mute-node', becomes: '' },
-  { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-mute-home', becomes: '' },
+  { name: 'a silent address stays on a node that knows its fault', rule: 'group-leaves-unable-node', becomes: '' },
+  { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-unable-node', becomes: '' },
+  { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-unable-home', becomes: '' },
   { name: 'the ban after a silent address never ends', rule: 'ban-ends', part: 'nowMs >= untilMs', becomes: 'false' },
   { name: 'a silent address moves after it answers again', rule: 'evidence-ends', part: 'lasts && ', becomes: '' },
   {

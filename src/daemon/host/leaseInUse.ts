@@ -6,7 +6,7 @@ import type { LockedMemory } from '../../agents/base/addresses.ts'
 import { type Advised, advise } from '../../common/advice.ts'
 import { sayDuration } from '../../common/duration.ts'
 import { hasAddresses, hasShortTimes, leaseFor, leaseMs } from '../../common/lease.ts'
-import { muteCauses } from '../../common/reasons.ts'
+import { inabilityCauses } from '../../common/reasons.ts'
 import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
@@ -65,7 +65,10 @@ export function whyNoExactLease(node: {
     }
   const group = groupWithoutUseOfLease(node.state())
   if (group === undefined) return undefined
-  const advice = advise(...muteCauses.lapses.commands, 'Tandem tries the lease again after 10 minutes, and at a reload')
+  const advice = advise(
+    ...inabilityCauses.lapses.commands,
+    'Tandem tries the lease again after 10 minutes, and at a reload',
+  )
   const lapses = `it ended ${mostLapses} times within ${sayDuration(lapsesWithinMs)}, and no other node can take ${group}`
   return { problem: lostLeaseProblem(node.state(), lapses, advice), againAfterMs: 600_000 }
 }

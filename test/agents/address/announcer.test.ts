@@ -113,12 +113,12 @@ test('a first frame that was being sent during an announcement does not count fo
 })
 
 test('a first frame without an answer of the sender does not count', async () => {
-  let mute = true
-  perl = fakeChildren((_text, events) => void (mute || events.line('.')))
+  let isSilent = true
+  perl = fakeChildren((_text, events) => void (isSilent || events.line('.')))
   const sender = open()
   sender.announceOnce(['10.0.0.9'])
   await clock.advance(1_000)
-  mute = false
+  isSilent = false
   sender.announce(['10.0.0.9'])
   await clock.advance(0)
   expect(operations(perl.written[1])).toEqual(['0001', '0002'])

@@ -28,13 +28,13 @@ export function fakeKernel(clock: Clock) {
     /** Commands have no effect and get no answer. */
     hangs: false,
     /** Commands have their effect, but get no answer. */
-    mute: false,
+    isSilent: false,
     has: (address: string) => current().some(entry => entry.address === address),
     respond(text: string, events: ChildEvents) {
       if (kernel.hangs) return
       for (const line of text.split('\n').filter(Boolean)) {
         const answer = execute(line.split(' '), events)
-        if (answer !== undefined && !kernel.mute) events.line(answer)
+        if (answer !== undefined && !kernel.isSilent) events.line(answer)
       }
     },
   }

@@ -209,10 +209,10 @@ describe('an `ip` process that does not answer', () => {
   })
 
   test('is replaced: adding an address is tried once more, with the rest of the lease', async () => {
-    fake.kernel.mute = true
+    fake.kernel.isSilent = true
     const adding = fake.keeper.add([nine], fake.inMs(2_100))
     await fake.clock.advance(150)
-    fake.kernel.mute = false
+    fake.kernel.isSilent = false
     expect(await fake.soon(adding)).toEqual({ ok: true })
     expect(fake.ip.starts).toBe(2)
     expect(fake.writes(/replace/).at(-1)).toContain('valid_lft 1 ')
@@ -240,7 +240,7 @@ describe('an `ip` process that does not answer', () => {
   test('has added an address without saying so: the next attempt announces it', async () => {
     const { respond } = fake.kernel
     fake.kernel.respond = (text, events) => {
-      fake.kernel.mute = text.includes('replace') && fake.ip.kills === 0
+      fake.kernel.isSilent = text.includes('replace') && fake.ip.kills === 0
       respond(text, events)
     }
     expect(await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)))).toEqual({ ok: true })
