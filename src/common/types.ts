@@ -191,7 +191,7 @@ export const claimFlags = [
   'healthy',
   /** haresources of this node has the word `data=none` for the group. */
   'noData',
-  /** A check that does not count as failing may do so soon: its latest run has failed, or it has no verdict yet. */
+  /** Undecided: a check that does not count as failing may do so soon. Its latest run has failed, or it has no verdict yet. */
   'wavering',
   /** The node is healthy, but a check has not yet passed `rise` times in a row, as after a start of the node. */
   'rising',

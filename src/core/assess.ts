@@ -188,10 +188,10 @@ function isHeardByMost(c: Cluster, peer: Peer): boolean {
   const silentMs = readMarkAtMs - members.traces.get(peer.node)!.heardAtMs
   if (silentMs < deadtimeOf(members, peer) + voteAgeMs(config.timing) || readMarkAtMs - bornAtMs < sinceStartMs)
     return false
-  const undecided = [...members.peers.values()].filter(isNew).length
+  const newPeers = [...members.peers.values()].filter(isNew).length
   // Count reports that the peer is dead for a whole deadtime, longer than usual: their senders may send heartbeats less often.
   const votes = votesAgainst(c, peer.node, readMarkAtMs, config.timing.deadtimeMs)
-  return votes + undecided < majorityOf(config.nodes.length)
+  return votes + newPeers < majorityOf(config.nodes.length)
 }
 
 /**

@@ -50,7 +50,7 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     unhealthy: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
-    wavering: verdict?.wavers === true,
+    wavering: verdict?.undecided === true,
     rising: verdict?.rising === true,
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner

@@ -92,8 +92,8 @@ export function wanted(c: Cluster, group: Group): Want {
     return against !== undefined && mustStopPartialGroup(c, group) ? 'stop' : 'keep'
   }
   // The group was already running here when this manager started. Keep it running until it is clear which node should run it.
-  const isUndecided = isHere(run) && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
-  if (isUndecided) return 'keep' // rule: keep-running-until-peers-are-known
+  const awaitsPeers = isHere(run) && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
+  if (awaitsPeers) return 'keep' // rule: keep-running-until-peers-are-known
   // A group that has lost its address here serves no client, and as long as it runs here, its owner cannot start it.
   const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
   return isOnlyHere(c, group) && !isUseless ? 'keep' : 'stop'

@@ -233,7 +233,7 @@ export type Event =
       readonly group: GroupName
       readonly why: string | undefined
       /** A check that does not count as failing has just failed, fewer than `fall` times, or has no verdict yet. */
-      readonly wavers?: boolean
+      readonly undecided?: boolean
       /** All count as passing, but one has not yet passed `rise` times in a row. */
       readonly rising?: boolean
       /** The resources of all checks that fail, and the longest of their intervals. */

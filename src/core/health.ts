@@ -17,18 +17,18 @@ import { type Cluster, groupOf, note, type Verdict, withGroup } from './state.ts
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(
   c: Cluster,
-  { group, why, wavers = false, rising = false, failing }: Extract<Event, { type: 'health' }>,
+  { group, why, undecided = false, rising = false, failing }: Extract<Event, { type: 'health' }>,
   nowMs: number,
 ): Next<Cluster, Effect> {
   if (!c.groups.has(group)) return [c, []]
   const before = c.verdicts.get(group)
   const now: Verdict = {
     why,
-    wavers,
+    undecided,
     rising,
     failing: bitsOf(groupOf(c, group), failing?.names),
     everyMs: failing?.everyMs ?? 0,
-    failsSinceMs: why !== undefined || wavers ? (before?.failsSinceMs ?? nowMs) : undefined,
+    failsSinceMs: why !== undefined || undecided ? (before?.failsSinceMs ?? nowMs) : undefined,
   }
   if (Object.entries(now).every(([key, value]) => before?.[key as keyof Verdict] === value)) return [c, []]
   const next = { ...c, verdicts: new Map(c.verdicts).set(group, now) }

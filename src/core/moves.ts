@@ -298,7 +298,7 @@ function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined
   if (claim?.unhealthy && !isLessSick(c, group, node, owner)) return sickText(c, group, node) // rule: group-goes-to-less-sick-node
   if (!claim?.unhealthy && !isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
   // If what all nodes need has failed, one of them is always the first to notice.
-  if (claim?.wavering) return 'has just failed a health check too' // rule: refuge-must-not-waver
+  if (claim?.wavering) return 'has just failed a health check too' // rule: refuge-must-not-be-undecided
   const mayRecoverToo = hasJustRecovered(c, group, node) && holds(c.groups.get(group.name)!.run) // rule: shared-repair-moves-nothing
   if (mayRecoverToo) return `has only just recovered, and ${owner} may do so at its next check`
   if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'

@@ -156,7 +156,7 @@ export interface Yield {
 export interface Verdict extends Pick<Claim, 'failing' | 'rising'> {
   /** Set if a check fails. */
   readonly why: string | undefined
-  readonly wavers: boolean
+  readonly undecided: boolean
   /** The longest interval of the checks that fail. */
   readonly everyMs: number
   /** When a check first failed; undefined: all pass. */

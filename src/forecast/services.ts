@@ -2,7 +2,7 @@
 import type { Model } from '../common/model.ts'
 import { type GroupName, isHealthCheck, type Job, type NodeId } from '../common/types.ts'
 import { isInMaintenance } from '../core/suspension.ts'
-import { judgeLater, waverLater } from './hosts/checks.ts'
+import { judgeLater, undecidedLater } from './hosts/checks.ts'
 import { end, type Instance, instancesOf, isLive } from './hosts/machine.ts'
 import type { Host, World } from './hosts/types.ts'
 import { groupWith } from './parts.ts'
@@ -95,7 +95,7 @@ export class Services {
       this.unnoticed++
       this.world.after(afterMs, () => this.unnoticed--)
       const group = this.world.groupOf(name as GroupName)
-      if (verb === 'sicken' && check?.waverMs !== undefined) waverLater(host, group, check.waverMs)
+      if (verb === 'sicken' && check?.waverMs !== undefined) undecidedLater(host, group, check.waverMs)
       judgeLater(host, group, afterMs)
     }
   }

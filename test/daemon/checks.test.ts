@@ -127,7 +127,7 @@ describe('healthy::', () => {
     const { failing, pass, checks } = lab(withHealth)
     await pass(0)
     failing.add('healthy::b')
-    expect(verdicts(await pass(2_000))).toEqual({ web: health(web), db: { ...health(db), wavers: true } })
+    expect(verdicts(await pass(2_000))).toEqual({ web: health(web), db: { ...health(db), undecided: true } })
     expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db, 'healthy::b: down') })
     failing.clear()
     expect(await pass(1_000)).toEqual([])
@@ -135,11 +135,11 @@ describe('healthy::', () => {
     expect(verdicts(await pass(1_000)).db).toEqual(health(db))
   })
 
-  test('wavers only until the next pass', async () => {
+  test('is undecided only until the next pass', async () => {
     const { failing, pass } = lab(withHealth)
     await pass(0)
     failing.add('healthy::b')
-    expect(verdicts(await pass(1_000)).db).toEqual({ ...health(db), wavers: true })
+    expect(verdicts(await pass(1_000)).db).toEqual({ ...health(db), undecided: true })
     failing.clear()
     expect(verdicts(await pass(1_000)).db).toEqual(rising(db))
     expect(verdicts(await pass(1_000)).db).toEqual(health(db))

@@ -1,7 +1,7 @@
 import type { Mutant } from './list.ts'
 
 export const healthMutants: readonly Mutant[] = [
-  { name: 'a group moves when all nodes fall sick together', rule: 'refuge-must-not-waver', becomes: '' },
+  { name: 'a group moves when all nodes fall sick together', rule: 'refuge-must-not-be-undecided', becomes: '' },
   {
     name: 'a group stays on the sicker node',
     rule: 'group-goes-to-less-sick-node',

@@ -239,7 +239,7 @@ const actions: Readonly<Record<string, Action>> = {
     const told =
       how === 'rising'
         ? { why: undefined, rising: true }
-        : { why: `${check} fails`, ...(how === 'open' && { failing, wavers: true }) }
+        : { why: `${check} fails`, ...(how === 'open' && { failing, undecided: true }) }
     for (const host of hostsOf(world, name)) host.feed({ type: 'health', group: group as GroupName, ...told })
     return true
   },

@@ -6,7 +6,13 @@
  */
 import { type Group, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { hasChecks } from '../../src/core/health.ts'
-import { checkEveryMs, failingCheck, failingChecks, judgeLater, waverLater } from '../../src/forecast/hosts/checks.ts'
+import {
+  checkEveryMs,
+  failingCheck,
+  failingChecks,
+  judgeLater,
+  undecidedLater,
+} from '../../src/forecast/hosts/checks.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
@@ -65,7 +71,7 @@ export function setChecks(host: Host, fails: boolean, name?: string): void {
     for (const check of checks) host.agents.sick[fails ? 'add' : 'delete'](check.name)
     if (checks.length === 0) continue
     const firstMs = between(host.random, 10, verdictMs / 2)
-    if (fails) waverLater(host, group, firstMs)
+    if (fails) undecidedLater(host, group, firstMs)
     judgeLater(host, group, firstMs + verdictMs / 2)
   }
 }

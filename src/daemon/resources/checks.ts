@@ -99,7 +99,7 @@ function unmeasured(
   }
 }
 
-const isWavering = ({ passes, against }: Verdict): boolean => passes === true && against > 0
+const hasJustFailed = ({ passes, against }: Verdict): boolean => passes === true && against > 0
 
 /** A check with the resource that it belongs to. */
 interface Checked {
@@ -182,8 +182,8 @@ function watchHealth(
       const [first] = failed
       const isOpen = own.some(one => verdictOf(one).passes === undefined)
       if (first === undefined && isOpen) continue
-      const wavers = isOpen || own.some(one => isWavering(verdictOf(one)))
-      const rising = first === undefined && !wavers && own.some(one => verdictOf(one).streak !== one.check.rise)
+      const undecided = isOpen || own.some(one => hasJustFailed(verdictOf(one)))
+      const rising = first === undefined && !undecided && own.some(one => verdictOf(one).streak !== one.check.rise)
       const why = first && `${first.resource.name}: ${verdictOf(first).why}`
       const failing = first && {
         names: failed.map(({ resource }) => resource.name),
@@ -193,7 +193,7 @@ function watchHealth(
         type: 'health',
         group,
         why,
-        ...(wavers && { wavers }),
+        ...(undecided && { undecided }),
         ...(rising && { rising }),
         ...(failing && { failing }),
       })
@@ -227,7 +227,7 @@ function watchHealth(
       memory.set(key, next)
       if (
         next.passes !== before.passes ||
-        isWavering(next) !== isWavering(before) ||
+        hasJustFailed(next) !== hasJustFailed(before) ||
         (next.streak === one.check.rise) !== (before.streak === one.check.rise) ||
         (next.passes === false && next.why !== before.why)
       )

@@ -125,7 +125,7 @@ export function renderExplain(explanation: Explanation, width: number): string {
     ...wrap(where(explanation), width),
     '',
     ...(decision?.move === undefined
-      ? undecided(explanation, width)
+      ? noDecision(explanation, width)
       : decided(decision, inPresentForm(decision.move), width)),
     ...(now === undefined ? [] : present(now, width)),
     ...titled('fencing', fencing.flatMap(fencingLines), width),
@@ -224,7 +224,7 @@ function viewText(view: NodeView): string {
 }
 
 /** The section "decision" of the output, if the history of this node does not say how the group came to its present node. */
-function undecided({ now, group, node }: Explanation, width: number): string[] {
+function noDecision({ now, group, node }: Explanation, width: number): string[] {
   if (now === undefined) return titled('decision', ['not in the records'], width)
   if (now.epoch.counter === 0) return titled('decision', [`none: the group has never moved; ${now.because}`], width)
   const event = `${group}/${now.epoch.counter}.${now.epoch.minter}`

@@ -30,12 +30,12 @@ export function judgeLater(host: Host, group: Group, afterMs: number): void {
 }
 
 /** After that time, tells the present manager of the first failure of a check that has passed until then. */
-export function waverLater(host: Host, group: Group, afterMs: number): void {
+export function undecidedLater(host: Host, group: Group, afterMs: number): void {
   const { manager } = host
   host.world.after(afterMs, () => {
     const told = host.manager === manager && manager?.paused === false && failingOn(manager.cluster, group, host.node)
     if (told && failingChecks(host, group).some(name => !told.includes(name)))
-      host.feed({ ...verdictOf(group, told), wavers: true })
+      host.feed({ ...verdictOf(group, told), undecided: true })
   })
 }
 
