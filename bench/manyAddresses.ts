@@ -4,7 +4,7 @@
  */
 
 import { crash, hostNamed, type Lab, otherThan, reboot } from '../test/hosts/lab.ts'
-import type { Announcement, Answer, Holding } from '../test/hosts/observer.ts'
+import type { Announcement, Holding, ProbeAnswer } from '../test/hosts/observer.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
@@ -46,7 +46,7 @@ function specOf(addresses: readonly string[]): ClusterSpec {
 export interface Seen {
   readonly holdings: readonly Holding[]
   readonly announcements: readonly Announcement[]
-  readonly answers: readonly Answer[]
+  readonly answers: readonly ProbeAnswer[]
 }
 
 /**

@@ -1,5 +1,5 @@
 /** What a client has lost, calculated from the answers to its probes. */
-import type { Answer } from '../../test/hosts/observer.ts'
+import type { ProbeAnswer } from '../../test/hosts/observer.ts'
 
 /** The time between two probes. */
 export const everyMs = 10
@@ -16,10 +16,10 @@ export interface Loss {
 }
 
 /** The first address of the probes is the service address. The others are the fixed addresses of the hosts. */
-export const ofService = (answers: readonly Answer[]): Answer[] => answers.filter(({ index }) => index === 0)
+export const ofService = (answers: readonly ProbeAnswer[]): ProbeAnswer[] => answers.filter(({ index }) => index === 0)
 
 /** For how much of this time the fixed address was silent too, beyond the usual time between two answers. */
-function silentMs(fixed: readonly Answer[], fromMs: number, toMs: number): number {
+function silentMs(fixed: readonly ProbeAnswer[], fromMs: number, toMs: number): number {
   const times = [fromMs, ...fixed.map(({ atMs }) => atMs).filter(atMs => atMs > fromMs && atMs < toMs), toMs]
   const gaps = times.slice(1).map((atMs, before) => atMs - times[before]!)
   return gaps.reduce((sum, ms) => sum + (ms >= 2 * everyMs ? ms - everyMs : 0), 0)
@@ -31,7 +31,7 @@ function silentMs(fixed: readonly Answer[], fromMs: number, toMs: number): numbe
  * @param answers begin with an answer of the service address.
  * @param untilMs the end of a gap that is still open.
  */
-export function lossIn(answers: readonly Answer[], untilMs: number): Loss {
+export function lossIn(answers: readonly ProbeAnswer[], untilMs: number): Loss {
   const service = ofService(answers)
   const loss = { longestGapMs: 0, lostMs: 0, drops: 0, moves: 0 }
   for (const [at, before] of service.entries()) {
@@ -41,7 +41,7 @@ export function lossIn(answers: readonly Answer[], untilMs: number): Loss {
     if (ms >= 1.5 * everyMs || after?.question !== before.question + 1) {
       const fixed = answers.filter(({ index, host }) => index !== 0 && host === before.host)
       ms -= silentMs(fixed, before.atMs, toMs)
-      const isMissed = ({ question }: Answer): boolean =>
+      const isMissed = ({ question }: ProbeAnswer): boolean =>
         question > before.question && question < (after?.question ?? Number.POSITIVE_INFINITY)
       if (fixed.some(isMissed)) loss.drops++
     }

@@ -159,7 +159,7 @@ export interface Saved {
 export type AskOutcome = 'answered' | 'alive' | 'silent' | 'unable'
 
 /** What a node has found when it asked the addresses of a group that another node runs. */
-export interface Answers {
+export interface AddressAnswers {
   /** All addresses that it can ask have answered at some time. So they can be asked on this network. */
   readonly answered: boolean
   /** Set while one of them is silent: the move that brought the group to the node which does not answer. */
@@ -241,7 +241,7 @@ export type Event =
     }
   /** Whether a running group lacks one of its addresses, because this node did not renew it in time or an operator removed it. */
   | { readonly type: 'lapsed'; readonly group: GroupName; readonly is: boolean; readonly isExpired?: boolean }
-  | ({ readonly type: 'answers'; readonly group: GroupName } & Answers)
+  | ({ readonly type: 'answers'; readonly group: GroupName } & AddressAnswers)
   | { readonly type: 'found'; readonly group: GroupName; readonly flag: AddressFlag; readonly is: boolean }
   /**
    * What this node has seen on the wire of the requests for the addresses of a group that runs here. ignored: they arrive, and no
@@ -262,7 +262,7 @@ export type Event =
   | { readonly type: 'trial-over'; readonly group: GroupName; readonly staysHere?: boolean }
   | { readonly type: 'leave' }
 
-export type Answer =
+export type OrderAnswer =
   | {
       readonly ok: true
       /** The groups that will move. */
@@ -310,7 +310,7 @@ export type Effect =
     }
   /** Check whether another machine answers for an address of these groups, which run here. */
   | { readonly type: 'watch'; readonly groups: readonly GroupName[] }
-  | { readonly type: 'answer'; readonly id: number; readonly answer: Answer }
+  | { readonly type: 'answer'; readonly id: number; readonly answer: OrderAnswer }
   | { readonly type: 'note'; readonly note: Note }
   /** Everything is stopped and the other nodes know it: the daemon may end. */
   | { readonly type: 'exit' }

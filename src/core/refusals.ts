@@ -5,12 +5,12 @@ import type { Group, NodeId } from '../common/types.ts'
 import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
-import type { Answer, Risk } from './events.ts'
+import type { OrderAnswer, Risk } from './events.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
-export type Verdict = readonly [Cluster, Answer]
+export type Verdict = readonly [Cluster, OrderAnswer]
 
-export const refuse = (why: string): Answer => ({ ok: false, why })
+export const refuse = (why: string): OrderAnswer => ({ ok: false, why })
 
 export const noEpoch = 'this node is still saving data that a move needs; try again in a second'
 

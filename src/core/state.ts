@@ -14,7 +14,17 @@ import type {
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
-import type { Answers, AskOutcome, ClusterConfig, Effect, Halt, Known, OwnSuspension, Risk, Saved } from './events.ts'
+import type {
+  AddressAnswers,
+  AskOutcome,
+  ClusterConfig,
+  Effect,
+  Halt,
+  Known,
+  OwnSuspension,
+  Risk,
+  Saved,
+} from './events.ts'
 import type { Note } from './note.ts'
 
 interface GroupState {
@@ -86,7 +96,7 @@ export interface Cluster {
   /** Groups that run here without one of their addresses. */
   readonly lapsed: ReadonlySet<GroupName>
   /** What this node has found as a client of each group; see `silentAddresses.ts`. */
-  readonly answers: ReadonlyMap<GroupName, Answers>
+  readonly answers: ReadonlyMap<GroupName, AddressAnswers>
   readonly found: ReadonlyMap<GroupName, Readonly<Partial<Record<AddressFlag, boolean>>>>
   readonly inabilities: ReadonlyMap<GroupName, Inability>
   /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */

@@ -2,7 +2,7 @@
 import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { GroupName, Next, NodeId } from '../common/types.ts'
-import type { Answer, Effect, Order, OwnSuspension, SuspensionOrder } from './events.ts'
+import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder } from './events.ts'
 import type { Note } from './note.ts'
 import type { Cluster } from './state.ts'
 import { boundEndAfter, releaseMs } from './suspension.ts'
@@ -18,7 +18,7 @@ export const isSuspensionOrder = (order: Order): order is SuspensionOrder => ver
 
 export function obeySuspension(c: Cluster, id: number, order: SuspensionOrder, nowMs: number): Next<Cluster, Effect> {
   const change = changeOf(c, order, nowMs)
-  const answer: Answer = typeof change === 'string' ? { ok: false, why: change } : { ok: true, groups: [] }
+  const answer: OrderAnswer = typeof change === 'string' ? { ok: false, why: change } : { ok: true, groups: [] }
   const words = wordsOf(order)
   const note: Note = answer.ok
     ? { code: 'ordered', words, groups: groupsIn(order), moves: [] }

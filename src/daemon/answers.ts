@@ -1,6 +1,6 @@
 /** Answers the requests on the control sockets: some itself, the others through the features. */
 import { withGroupName } from '../config/groupNames.ts'
-import { type Answers, answerWith, type FenceRequest, type Tell } from '../protocol/requests.ts'
+import { answerWith, type FenceRequest, type RequestHandlers, type Tell } from '../protocol/requests.ts'
 import { ownRound } from '../system/clock.ts'
 import type { Responder } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
@@ -9,7 +9,7 @@ import type { Reloader } from './reloader.ts'
 import { parameterOf } from './state/settingsFor.ts'
 import { withHiddenPasswords } from './status/hiddenPasswords.ts'
 
-export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloader): Partial<Answers> {
+export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloader): Partial<RequestHandlers> {
   const fence = (request: FenceRequest, tell: Tell) => present.node!.fence(request, note => tell({ note }))
   return {
     async status() {
@@ -31,8 +31,8 @@ export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloa
   }
 }
 
-export function responder(present: Present, own: Partial<Answers>, features: readonly Feature[]): Responder {
-  const answers: Answers = Object.assign({}, own, ...features.map(feature => feature.answers))
+export function responder(present: Present, own: Partial<RequestHandlers>, features: readonly Feature[]): Responder {
+  const answers: RequestHandlers = Object.assign({}, own, ...features.map(feature => feature.answers))
   return async (request, tell) => {
     if (present.node === undefined) throw new Error('tandemd is still starting; try again')
     await ownRound()

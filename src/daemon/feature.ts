@@ -8,7 +8,7 @@ import type { Settings } from '../config/settings.ts'
 import type { Event } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
-import type { Answers } from '../protocol/requests.ts'
+import type { RequestHandlers } from '../protocol/requests.ts'
 import type { Status, StatusProblem } from '../protocol/status.ts'
 import type { Fencer } from './fencing/fencer.ts'
 import type { OperatorFencingOptions } from './fencing/operatorFencing.ts'
@@ -31,7 +31,7 @@ export interface Daemon {
 
 /** What a feature may give. It lives as long as the process. */
 export interface Feature {
-  readonly answers?: Partial<Answers>
+  readonly answers?: Partial<RequestHandlers>
   /** Called at the start and at each reload, before the first step of the new node. The result lives until the next reload. */
   join?(node: NodeTools): NodeHooks
   /** Called at the start and at each reload, when the new node runs. */

@@ -10,14 +10,18 @@ import { failingCheck } from './hosts/checks.ts'
 import { isStarted } from './parts.ts'
 import type { Recording } from './recording.ts'
 import { standbyOf } from './standby.ts'
-import type { Answer, Frame } from './types.ts'
+import type { ForecastAnswer, Frame } from './types.ts'
 import type { ForecastWorld } from './world.ts'
 
 /** An outage as text. One below a tenth of a second is still an outage, so it is rounded up. */
 export const outageText = (ms: number): string => seconds(Math.max(ms, 100))
 
 /** The answers about the time from `sinceMs` on. The world must be at the end of the forecast. */
-export function answersOf(world: ForecastWorld, { frames, moves }: Recording, sinceMs: number): readonly Answer[] {
+export function answersOf(
+  world: ForecastWorld,
+  { frames, moves }: Recording,
+  sinceMs: number,
+): readonly ForecastAnswer[] {
   const first = Math.max(
     0,
     frames.findLastIndex(({ atMs }) => atMs < sinceMs),
@@ -61,14 +65,14 @@ export function answersOf(world: ForecastWorld, { frames, moves }: Recording, si
   })
 }
 
-type Facts = Omit<Answer, 'sentence' | 'short' | 'advice'>
+type Facts = Omit<ForecastAnswer, 'sentence' | 'short' | 'advice'>
 
 function outcomeOf(
   nodes: readonly string[],
   before: readonly string[],
   isServed: boolean,
   isHalted: boolean,
-): Answer['outcome'] {
+): ForecastAnswer['outcome'] {
   if (nodes.length > 1) return 'both'
   if (!isServed) return isHalted && nodes.length === 0 ? 'stopped' : 'out'
   return before.includes(nodes[0]!) ? 'stays' : 'moves'
@@ -87,7 +91,7 @@ function runsTwice({ nodes, groups }: Frame, { resources }: ModelGroup, at: numb
   )
 }
 
-function wordsOf(facts: Facts, mayHaveStandby: boolean): Pick<Answer, 'sentence' | 'short'> {
+function wordsOf(facts: Facts, mayHaveStandby: boolean): Pick<ForecastAnswer, 'sentence' | 'short'> {
   const { group, outcome, nodes, outageMs, twiceMs, standby } = facts
   if (outcome === 'stopped') return { short: 'stays stopped', sentence: `${group} stays stopped.` }
   if (outcome === 'out')

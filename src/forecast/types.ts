@@ -136,7 +136,7 @@ export interface Decision {
 }
 
 /** What becomes of one group. */
-export interface Answer {
+export interface ForecastAnswer {
   readonly group: string
   /**
    * stays: it ends on the node where it began, perhaps after an outage. moves: it ends on another node. both: it runs on several
@@ -175,7 +175,7 @@ export interface Forecast {
   readonly frames: readonly Frame[]
   readonly decisions: readonly Decision[]
   readonly heartbeats: readonly Heartbeat[]
-  readonly answers: readonly Answer[]
+  readonly answers: readonly ForecastAnswer[]
   /** Sentences that say which times and facts are assumed, and not measured or read from the files. */
   readonly assumptions: readonly string[]
 }
@@ -190,5 +190,5 @@ export interface MatrixRow {
   /** Pass these to `forecast` to watch the case. */
   readonly actions: readonly TimedAction[]
   /** What the last failure does to each group. */
-  readonly answers: readonly Answer[]
+  readonly answers: readonly ForecastAnswer[]
 }

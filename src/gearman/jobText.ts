@@ -31,7 +31,7 @@ command_line=${job.command}
 /** What the workers of Mod-Gearman write if they could not start a program. */
 const notStarted = /^\w+: Return code of 12[67] is out of bounds|^\(?Could not start check in time/i
 
-export interface Answer {
+export interface WorkerAnswer {
   readonly id: string
   readonly result: Result
   /** False if the worker lacks the program, or refused the job as too old. */
@@ -39,7 +39,7 @@ export interface Answer {
 }
 
 /** Undefined if the data is no result, for example because the worker has another key. */
-export function decodeAnswer(data: string, key: Buffer | undefined): Answer | undefined {
+export function decodeAnswer(data: string, key: Buffer | undefined): WorkerAnswer | undefined {
   const bytes = Buffer.from(data, 'base64')
   const text = key === undefined ? bytes : createDecipheriv(cipher, key, null).setAutoPadding(false).update(bytes)
   const { host_name: id, return_code: code = '', output = '' } = fieldsOf(text.toString().split(/[\n\0]/))

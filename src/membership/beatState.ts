@@ -3,7 +3,7 @@ import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import type { Datagram, Echo, Wire } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { nothingSent, type Path, type RoundTrip, type Sent } from './path.ts'
-import type { Answers, Candidate, PeerSession } from './session.ts'
+import type { Candidate, HeartbeatAnswers, PeerSession } from './session.ts'
 
 export interface BeatConfig {
   readonly self: NodeId
@@ -130,7 +130,7 @@ export interface BeatPeer {
    * peer is late or dead.
    */
   readonly readMarkAtMs: number
-  readonly answers: Answers
+  readonly answers: HeartbeatAnswers
   readonly paths: readonly Path[]
   readonly lastHeard: Heard | undefined
   /** Which nodes the peer hears. */

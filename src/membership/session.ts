@@ -105,13 +105,13 @@ export const isSettled = ({ seq }: Datagram): boolean => seq > 5
 /** How many heartbeats of one peer are answered per second at most. An attacker could send a flood of recorded ones. */
 export const mostAnswers = 10
 
-export interface Answers {
+export interface HeartbeatAnswers {
   readonly sinceMs: number
   readonly count: number
 }
 
 /** Counts one more answer to a heartbeat of a peer. Undefined: do not answer, because `mostAnswers` is reached. */
-export function answer(spent: Answers, nowMs: number): Answers | undefined {
+export function answer(spent: HeartbeatAnswers, nowMs: number): HeartbeatAnswers | undefined {
   if (nowMs - spent.sinceMs >= 1000) return { sinceMs: nowMs, count: 1 }
   return spent.count < mostAnswers ? { sinceMs: spent.sinceMs, count: spent.count + 1 } : undefined
 }

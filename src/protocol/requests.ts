@@ -226,12 +226,12 @@ export type FenceRequest = ControlRequest<'fence-test' | 'fence-off' | 'fence-pr
 export type Tell = (line: object) => void
 
 /** What answers each request in tandemd. */
-export type Answers = {
+export type RequestHandlers = {
   readonly [V in Verb]: (request: ControlRequest<V>, tell: Tell) => AnswerTo<V> | Promise<AnswerTo<V>>
 }
 
 export const answerWith = <V extends Verb>(
-  answers: Answers,
+  answers: RequestHandlers,
   request: ControlRequest<V>,
   tell: Tell,
 ): AnswerTo<V> | Promise<AnswerTo<V>> => answers[request.verb](request, tell)

@@ -11,7 +11,7 @@ import { clockOf, shortDay } from './localTime.ts'
 import { isDown, isServing, runsSick } from './verdicts.ts'
 
 /** One line, in the three parts that the page shows as columns. Each part can be empty. */
-export interface Answer {
+export interface StatusAnswer {
   readonly question: string
   readonly answer: string
   readonly detail: string
@@ -22,9 +22,10 @@ export interface Answer {
 }
 
 /** Such as `if alpha dies now: web starts on beta about 10 s later`. */
-export const answerText = ({ question, answer, detail }: Answer): string => clean(`${question} ${answer} ${detail}`)
+export const answerText = ({ question, answer, detail }: StatusAnswer): string =>
+  clean(`${question} ${answer} ${detail}`)
 
-export const answersOf = (status: Status): readonly Answer[] => [
+export const answersOf = (status: Status): readonly StatusAnswer[] => [
   ...placeAnswer(status),
   ...deathAnswers(status),
   ...cutAnswer(status),
@@ -37,7 +38,7 @@ export const answersOf = (status: Status): readonly Answer[] => [
 export const someOf = (names: readonly string[]): string =>
   names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : listed(names)
 
-function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
+function placeAnswer({ groups, nodes }: Status): readonly StatusAnswer[] {
   const [first] = groups
   if (first === undefined) return []
   const trouble =
@@ -64,7 +65,7 @@ function placeAnswer({ groups, nodes }: Status): readonly Answer[] {
   return [{ question: 'groups:', answer, detail: `(${detail.join('; ')})`, ...trouble }]
 }
 
-function placeOf(group: GroupStatus): Pick<Answer, 'question' | 'answer'> {
+function placeOf(group: GroupStatus): Pick<StatusAnswer, 'question' | 'answer'> {
   const { name, state, on } = group
   if (group.frozen) return { question: `${name} is`, answer: `frozen on ${listed(on)}` }
   if (isServing(group))
@@ -83,7 +84,7 @@ export function successorOf(group: GroupStatus): { readonly node: string; readon
 }
 
 /** What happens if a node dies. Groups with the same result share a sentence: "if alpha dies now: web and db start on beta". */
-function deathAnswers(status: Status): readonly Answer[] {
+function deathAnswers(status: Status): readonly StatusAnswer[] {
   const byNode = new Map<string, Map<string, string[]>>()
   const remarks = new Set<string>()
   for (const group of status.groups) {
@@ -100,7 +101,7 @@ function deathAnswers(status: Status): readonly Answer[] {
   }
   return [
     ...[...remarks].map(detail => ({ question: '', answer: '', detail })),
-    ...[...byNode].map(([node, names]): Answer => {
+    ...[...byNode].map(([node, names]): StatusAnswer => {
       const text = [...names].map(([rest, groups]) => clause(groups, rest)).join('; ')
       const isRisk = /\bNOT\b|would be down|has failed there/.test(text)
       // The answer ends where the time or the reason of its first clause begins.
@@ -113,7 +114,7 @@ function deathAnswers(status: Status): readonly Answer[] {
 }
 
 /** Only if groups could run on both nodes. */
-function cutAnswer({ groups }: Status): readonly Answer[] {
+function cutAnswer({ groups }: Status): readonly StatusAnswer[] {
   const warned = groups.filter(({ cutWarning }) => cutWarning !== undefined)
   if (warned.length === 0) return []
   const answer = `${someOf(warned.map(({ name }) => name))} might run on both nodes`
@@ -133,7 +134,7 @@ function measuredWords({ drills, time }: Status, node: string, groups: readonly 
 }
 
 /** Only about the other nodes, because a node cannot prove that it can switch itself off. */
-function fencingAnswer({ nodes, time, fenceTurn }: Status): Answer {
+function fencingAnswer({ nodes, time, fenceTurn }: Status): StatusAnswer {
   const question = 'fencing:'
   const others = nodes.filter(({ here, fence }) => !here && fence !== undefined)
   if (others.length === 0) return { question, answer: 'none', detail: '(ha.cf names no power switch)' }
@@ -160,7 +161,7 @@ function turnWords(turn: Status['fenceTurn']): string {
 /** Such as `3 Nov 02:14`, in local time. */
 export const momentOf = (time: string, now: string): string => `${shortDay(time, now)} ${clockOf(time).slice(0, 5)}`
 
-function failoverAnswer({ lastFailover, time: now, node }: Status): Answer {
+function failoverAnswer({ lastFailover, time: now, node }: Status): StatusAnswer {
   const question = 'last fail-over:'
   if (lastFailover === undefined) return { question, answer: 'none', detail: `in the history of ${node}` }
   const { time, earlier, because, groups, tookS } = lastFailover
@@ -170,7 +171,7 @@ function failoverAnswer({ lastFailover, time: now, node }: Status): Answer {
 }
 
 /** The result of the last drill, unless `deathAnswers` shows it already. */
-function drillAnswer(status: Status): readonly Answer[] {
+function drillAnswer(status: Status): readonly StatusAnswer[] {
   const last = status.drills?.last
   if (last === undefined) return []
   const isPassed = last.result === 'passed' && last.kind !== 'move'

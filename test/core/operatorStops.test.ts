@@ -1,11 +1,11 @@
 /** Answers to the orders that stop and start a group. The stories test their effects. */
 import { describe, expect, test } from 'vitest'
 import type { GroupName } from '../../src/common/types.ts'
-import type { Answer, Order } from '../../src/core/events.ts'
+import type { Order, OrderAnswer } from '../../src/core/events.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
 import { type Core, db, newCore, web } from '../daemon/cores.ts'
 
-function answerTo(core: Core, order: Order): Answer {
+function answerTo(core: Core, order: Order): OrderAnswer {
   const id = core.order(order)
   return core.effects.flatMap(effect => (effect.type === 'answer' && effect.id === id ? [effect.answer] : []))[0]!
 }

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import type { Claim, GroupName, LinkName, NodeId, Report } from '../../src/common/types.ts'
-import type { Answer, ClusterConfig, Effect, Event, Order } from '../../src/core/events.ts'
+import type { ClusterConfig, Effect, Event, Order, OrderAnswer } from '../../src/core/events.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
 import { plainClaim, quiet } from '../membership/beat-world.ts'
@@ -21,7 +21,7 @@ const config: ClusterConfig = {
 function newCore(self = alpha) {
   let nowMs = 100_000
   let seq = 0
-  const answers: Answer[] = []
+  const answers: OrderAnswer[] = []
   let cluster: Cluster = boot({ ...config, self }, { ...nothingSaved, epochCeiling: 16 }, nowMs)
   const perform = (effect: Effect): void => {
     if (effect.type === 'save') post({ type: 'saved', saved: effect.saved })
@@ -73,7 +73,7 @@ function newCore(self = alpha) {
     post({ type: 'heard', heard: { ...heard, ...echo, report } })
     post({ type: 'turn', atMs: nowMs, lateMs: 0 })
   }
-  const order = (order: Partial<Extract<Order, { verb: 'move' }>>): Answer => {
+  const order = (order: Partial<Extract<Order, { verb: 'move' }>>): OrderAnswer => {
     post({ type: 'order', id: 1, order: { verb: 'move', group: web, to: beta, ...order } })
     return answers.at(-1)!
   }

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util'
 import { openPage, type Page, type PageOptions, type Printed, type TypeOn } from './page.ts'
 
 /** A pattern and a text for each question. A list of texts gives one for each time that it is asked. */
-export type Answers = readonly (readonly [RegExp, string | readonly string[]])[]
+export type PromptAnswers = readonly (readonly [RegExp, string | readonly string[]])[]
 
 /** Only ends a command that hangs, for example at a question without an answer. */
 const limitMs = 900_000
@@ -17,7 +17,7 @@ function show(text: string): void {
 }
 
 /** @param enter the words that run the program after them on the host */
-export function typeAtTerminal(enter: readonly string[], command: string, answers: Answers): Promise<Printed> {
+export function typeAtTerminal(enter: readonly string[], command: string, answers: PromptAnswers): Promise<Printed> {
   const terminal = ['env', 'TERM=xterm', 'script', '-qec', `stty cols 100 rows 50; ${command}`, '/dev/null']
   const [file, ...words] = [...enter, ...terminal]
   const child = spawn(file!, words, { stdio: ['pipe', 'pipe', 'inherit'], timeout: limitMs })
@@ -53,7 +53,7 @@ export const adapt = (text: string): string => text.replace(/\b10\.0\.([01])\./g
 export function pageAtTerminal(
   path: string,
   enter: (host: string) => readonly string[],
-  answers: Answers,
+  answers: PromptAnswers,
   options: Pick<PageOptions, 'sections'> = {},
 ): Page {
   const typeOn: TypeOn = async (host, command) => {

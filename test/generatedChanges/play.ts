@@ -80,10 +80,10 @@ async function type(pair: Pair, node: Name, words: string) {
   return { node, ...answer }
 }
 
-type Answer = Awaited<ReturnType<typeof type>>
+type CommandAnswer = Awaited<ReturnType<typeof type>>
 
-async function reloadAll(pair: Pair, { order, pauseMs }: Change): Promise<readonly Answer[]> {
-  const answers: Answer[] = []
+async function reloadAll(pair: Pair, { order, pauseMs }: Change): Promise<readonly CommandAnswer[]> {
+  const answers: CommandAnswer[] = []
   for (const node of order) {
     if (!pair.isUp(node)) continue
     answers.push(await type(pair, node, 'reload'))
@@ -158,7 +158,7 @@ async function whyUntrue(pair: Pair, mustRun = false): Promise<string | undefine
 
 // --- plan and action ----------------------------------------------------------------------------------------------------
 
-function comparePlans(pair: Pair, { edits }: Change, answers: readonly Answer[]): Passed {
+function comparePlans(pair: Pair, { edits }: Change, answers: readonly CommandAnswer[]): Passed {
   for (const { node, code, text } of answers) {
     if (code !== 0) throw new Error(`the reload on ${node} has failed: ${text}`)
     // A reload may wait for the other one only if a resource can have gone from one node to the other.
@@ -179,7 +179,7 @@ async function judgeFailure(
   pair: Pair,
   { before, after, edits, fault, away }: Change,
   holders: readonly (Name | undefined)[],
-  answers: readonly Answer[],
+  answers: readonly CommandAnswer[],
 ): Promise<readonly Passed[]> {
   const isFaulty = (one: string): boolean => serviceOf(one).service === fault!.service
   const next = after.find(({ resources }) => resources.some(isFaulty))

@@ -7,7 +7,7 @@ import { bindContext } from '../../src/agents/resolve.ts'
 import { bindHere } from '../../src/agents/startedBy.ts'
 import type { GroupName, Job } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
-import type { Answer, Event, Trials } from '../../src/core/events.ts'
+import type { Event, OrderAnswer, Trials } from '../../src/core/events.ts'
 import type { Present } from '../../src/daemon/present.ts'
 import { savedForNext, stopRemoved } from '../../src/daemon/reload/reload.ts'
 import { newReloader } from '../../src/daemon/reloader.ts'
@@ -229,7 +229,7 @@ export function withSimulatedPair<T>(seed: number, use: (pair: Pair) => Promise<
       })
       return { code, text: [...said, text].join('\n') }
     }
-    let answer: Answer | undefined
+    let answer: OrderAnswer | undefined
     world.rules.answered = (_, its) => (answer = its)
     const options = more[0] === '--to' ? { to: more[1] } : more[0] && { accept: more[0].replace('--accept-', '') }
     hostOf(node).feed({ type: 'order', id: 1, order: { verb, group, scope: group, ...options } })

@@ -4,7 +4,7 @@ import { endInput, type Place, startReady } from './place.ts'
 import { nowMs, run } from './shell.ts'
 
 /** An answer to a probe of the client. `question`, `askedMs`: number and time of the probe. `index`: its address, from 0. */
-export interface Answer {
+export interface ProbeAnswer {
   readonly atMs: number
   readonly host: string
   readonly question: number
@@ -43,7 +43,7 @@ export interface WhoHas {
 }
 
 export interface Observer {
-  readonly answers: Answer[]
+  readonly answers: ProbeAnswer[]
   readonly holdings: Holding[]
   readonly beats: Beat[]
   readonly whoHas: WhoHas[]
@@ -79,7 +79,7 @@ export async function startObserver(
   const nodeArgs = simulatedNodes.map(({ name, address }) => `${name}@${address}`)
   const argv = ['perl', script, client.netns, lan.netns, String(heartbeatPort), ...hostArgs, ...nodeArgs]
   const started = await startReady([...(await realtime()), ...argv])
-  const answers: Answer[] = []
+  const answers: ProbeAnswer[] = []
   const holdings: Holding[] = []
   const beats: Beat[] = []
   const whoHas: WhoHas[] = []
@@ -143,7 +143,7 @@ const minGapMs = 20
  * The longest time between two consecutive answers, if it ended after `sinceMs`. `ms` is 0 if it is shorter than 20 ms.
  * If no probe was lost in the gap, the observer sent the next probe too late. Then the gap counts only from that probe.
  */
-export function longestGap(answers: readonly Answer[], sinceMs: number): Gap {
+export function longestGap(answers: readonly ProbeAnswer[], sinceMs: number): Gap {
   let longest: Gap = { fromMs: sinceMs, ms: 0, before: '', after: '' }
   for (let i = 1; i < answers.length; i++) {
     const before = answers[i - 1]!
@@ -157,7 +157,7 @@ export function longestGap(answers: readonly Answer[], sinceMs: number): Gap {
 }
 
 /** True if the last `quietMs` have no gap of 80 ms or more between answers, and all answers are from the host `by`, if given. */
-export function steady(answers: readonly Answer[], quietMs: number, by?: string): boolean {
+export function steady(answers: readonly ProbeAnswer[], quietMs: number, by?: string): boolean {
   const now = nowMs()
   const recent = answers.slice(-1000).filter(answer => answer.atMs > now - quietMs)
   const times = [now - quietMs, ...recent.map(answer => answer.atMs), now]

@@ -1,9 +1,9 @@
 /** How the bench computes outages and overlaps from the records of its observer. */
 import { describe, expect, test } from 'vitest'
-import { type Answer, answeredByTwo, type Holding, longestGap, overlapMs } from '../hosts/observer.ts'
+import { answeredByTwo, type Holding, longestGap, overlapMs, type ProbeAnswer } from '../hosts/observer.ts'
 import { cell, spread, summary } from '../hosts/stats.ts'
 
-const answer = (atMs: number, question: number, askedMs = atMs - 0.2, host = 'alpha'): Answer => ({
+const answer = (atMs: number, question: number, askedMs = atMs - 0.2, host = 'alpha'): ProbeAnswer => ({
   atMs,
   host,
   question,

@@ -3,7 +3,7 @@ import { copyFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { inject } from 'vitest'
 import type { Page } from '../docs/page.ts'
-import { type Answers, pageAtTerminal } from '../docs/terminal.ts'
+import { type PromptAnswers, pageAtTerminal } from '../docs/terminal.ts'
 import { guests } from '../lab/laboratory.ts'
 import { type Containers, openContainers } from './containers.ts'
 import { debianWith } from './debian.ts'
@@ -28,7 +28,7 @@ export async function openServers(packages: readonly string[], cached: readonly 
   }
 }
 
-const answers: Answers = [
+const answers: PromptAnswers = [
   [/\[y\/n\] $/i, 'y'],
   [/^(Services \[none\]|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
 ]

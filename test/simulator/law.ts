@@ -1,7 +1,7 @@
 /** Checks the safety rules after every event, based on the actual state of the hosts and not on what the nodes report. */
 
 import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
-import type { Answer, Event } from '../../src/core/events.ts'
+import type { Event, OrderAnswer } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
@@ -322,7 +322,7 @@ export class Law extends OneHolderRule {
     }
   }
 
-  answered(host: Host, answer: Answer): void {
+  answered(host: Host, answer: OrderAnswer): void {
     const { ordered } = this
     if (ordered === undefined || ordered.host !== host || !answer.ok) return
     const record = this.recordOf(host)

@@ -7,7 +7,7 @@ import { done, failed, isProblem } from '../base/results.ts'
 import { type Folder, type Kept, readFolder, usage } from './folder.ts'
 import { newReceiver } from './receiver.ts'
 import { findHindrances, lastingFailure, receiverReport, senderReport } from './report.ts'
-import type { Answer } from './requests.ts'
+import type { KeepAnswer } from './requests.ts'
 import { saveDue } from './savedCopies.ts'
 import { scan } from './scan.ts'
 import { type Sender, startSender } from './sender.ts'
@@ -139,7 +139,7 @@ function bound(folder: Folder, limits: Timeouts): Bound {
 }
 
 /** Delivers the copy of this node to a node that is about to start the group. The lock keeps the copy unchanged meanwhile. */
-async function sendTo(kept: Kept, peer: NodeId): Promise<Answer> {
+async function sendTo(kept: Kept, peer: NodeId): Promise<KeepAnswer> {
   if (!kept.peers.includes(peer)) return { why: `${peer} is not a node of ${kept.group} on ${kept.self}` }
   return locked(kept, async () => {
     const { stamp } = await recover(kept)
@@ -149,7 +149,7 @@ async function sendTo(kept: Kept, peer: NodeId): Promise<Answer> {
   })
 }
 
-async function push({ path, self, peers }: Kept, sender: Sender | undefined): Promise<Answer> {
+async function push({ path, self, peers }: Kept, sender: Sender | undefined): Promise<KeepAnswer> {
   if (sender === undefined)
     return { why: `the group of ${path} does not run on ${self}; type the command on the node that runs it` }
   const missed = await sender.push(copyLimitMs)

@@ -8,7 +8,7 @@ import { withTimeLimit } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram } from '../../system/program.ts'
 import type { Kept } from './folder.ts'
-import type { Answer } from './requests.ts'
+import type { KeepAnswer } from './requests.ts'
 import { hasNewerCopy } from './sender.ts'
 import { exchange, incomingOf, locked, recover, remove } from './store.ts'
 
@@ -22,8 +22,8 @@ export interface Transfer {
 
 export interface Receiver {
   /** Returns undefined if the transfer has begun. */
-  offer(stamp: Stamp, transfer: Transfer): Promise<Answer | undefined>
-  commit(stamp: Stamp): Promise<Answer>
+  offer(stamp: Stamp, transfer: Transfer): Promise<KeepAnswer | undefined>
+  commit(stamp: Stamp): Promise<KeepAnswer>
   /** Ends the running transfer, so that `incoming` is free. Call it with the folder locked. */
   abort(): Promise<void>
 }
@@ -73,7 +73,7 @@ export function newReceiver(kept: Kept): Receiver {
   }
 
   /** Runs `work` if this node accepts the copy. The check is repeated at the commit: the group may have started here since. */
-  const ifAccepted = <T>(stamp: Stamp, work: (own: Stamp | undefined) => Promise<T>): Promise<T | Answer> =>
+  const ifAccepted = <T>(stamp: Stamp, work: (own: Stamp | undefined) => Promise<T>): Promise<T | KeepAnswer> =>
     locked(kept, async () => {
       const holding = await recover(kept)
       const verdict = judgeCopy(holding, stamp)

@@ -30,7 +30,7 @@ export const OperatorRequest = v.variant('verb', [
 ])
 export type OperatorRequest = v.InferOutput<typeof OperatorRequest>
 
-const AnswerSchema = v.object({
+const KeepAnswerSchema = v.object({
   /** Why the request failed or was refused. */
   why: v.optional(v.string()),
   holding: v.optional(v.object({ stamp: v.optional(StampSchema), isRunning: v.boolean(), isForeign: v.boolean() })),
@@ -39,7 +39,7 @@ const AnswerSchema = v.object({
   /** For an operator: what was done. */
   lines: v.optional(v.array(v.string())),
 })
-export type Answer = v.InferOutput<typeof AnswerSchema>
+export type KeepAnswer = v.InferOutput<typeof KeepAnswerSchema>
 
 /** Undefined if the text is no JSON of that schema. */
 export function parseLine<Schema extends v.GenericSchema>(schema: Schema, text: string | undefined) {
@@ -48,8 +48,8 @@ export function parseLine<Schema extends v.GenericSchema>(schema: Schema, text: 
 }
 
 /** Finds the answer in the output of a program, which may also contain messages of ssh and rsync. */
-export const answerIn = (output: string): Answer | undefined =>
+export const answerIn = (output: string): KeepAnswer | undefined =>
   parseLine(
-    AnswerSchema,
+    KeepAnswerSchema,
     output.split('\n').findLast(line => line.startsWith('{')),
   )

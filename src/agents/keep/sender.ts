@@ -4,7 +4,7 @@ import type { NodeId } from '../../common/types.ts'
 import { type Holding, isNewer, nextStamp, type Stamp, stampAbove } from '../../resources/keptCopy.ts'
 import { monotonicClock, ownTime } from '../../system/clock.ts'
 import type { Kept } from './folder.ts'
-import type { Answer } from './requests.ts'
+import type { KeepAnswer } from './requests.ts'
 import { scan } from './scan.ts'
 import { ask, askLimitMs, copyLimitMs, deliver } from './ssh.ts'
 import { locked, readRecord, stampFolder } from './store.ts'
@@ -106,7 +106,7 @@ export function startSender(kept: Kept): Sender {
     return lane.work
   }
 
-  function learn(lane: Lane, { holding, why = whyAhead(holding) }: Answer): void {
+  function learn(lane: Lane, { holding, why = whyAhead(holding) }: KeepAnswer): void {
     const isOtherRefusal = holding !== undefined && lane.failure?.why !== why
     const { sinceMs = clock.nowMs(), count = 0 } = (isOtherRefusal ? undefined : lane.failure) ?? {}
     lane.holding = holding ?? lane.holding

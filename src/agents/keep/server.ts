@@ -4,10 +4,10 @@ import { createServer, type Socket } from 'node:net'
 import { signalGroup } from '../../system/processes.ts'
 import { type Kept, socketName } from './folder.ts'
 import type { Transfer } from './receiver.ts'
-import { type Answer, NodeRequest, OperatorRequest, parseLine } from './requests.ts'
+import { type KeepAnswer, NodeRequest, OperatorRequest, parseLine } from './requests.ts'
 
 /** Returns undefined if it has begun the transfer, which then uses the connection. */
-export type Respond = (request: NodeRequest | OperatorRequest, transfer: Transfer) => Promise<Answer | undefined>
+export type Respond = (request: NodeRequest | OperatorRequest, transfer: Transfer) => Promise<KeepAnswer | undefined>
 
 const longestLine = 4_096
 
@@ -34,7 +34,7 @@ export function serveRequests(kept: Kept, respond: Respond): () => void {
   return () => void server.close()
 }
 
-async function answer(line: string, socket: Socket, respond: Respond): Promise<Answer | undefined> {
+async function answer(line: string, socket: Socket, respond: Respond): Promise<KeepAnswer | undefined> {
   const [, origin, pid, json] = /^(peer|operator) (\d+) (.*)\n$/.exec(line) ?? []
   const request = origin === 'operator' ? parseLine(OperatorRequest, json) : parseLine(NodeRequest, json)
   if (request === undefined) return { why: 'unknown request; this key can only deliver copies of kept folders' }

@@ -7,7 +7,7 @@ import { fileName } from '../../system/logs.ts'
 import { findProgram } from '../../system/program.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Kept } from './folder.ts'
-import { type Answer, answerIn, type NodeRequest } from './requests.ts'
+import { answerIn, type KeepAnswer, type NodeRequest } from './requests.ts'
 
 export const keyFile = (keyDir: string): string => join(keyDir, 'id_ed25519')
 export const knownHostsFile = (keyDir: string): string => join(keyDir, 'known_hosts')
@@ -60,7 +60,7 @@ function run(kept: Kept, peer: NodeId, { purpose, ...limits }: Call, file: strin
 }
 
 /** Never rejects: a failure is an answer with `why` and without `holding`. */
-export async function ask(kept: Kept, peer: NodeId, request: NodeRequest, call: Call): Promise<Answer> {
+export async function ask(kept: Kept, peer: NodeId, request: NodeRequest, call: Call): Promise<KeepAnswer> {
   const why = whyNoSsh(kept)
   if (why !== undefined) return { why }
   return answerOf(await run(kept, peer, call, 'ssh', [...sshOptions(kept, peer), peer, commandFor(kept, request)]))
@@ -70,7 +70,13 @@ export async function ask(kept: Kept, peer: NodeId, request: NodeRequest, call: 
  * Delivers the folder to a peer. The peer has the copy on disk if the answer has no `why`. Never rejects.
  * @param byContent compare the content of files, and not only their size and time.
  */
-export async function deliver(kept: Kept, peer: NodeId, stamp: Stamp, byContent: boolean, call: Call): Promise<Answer> {
+export async function deliver(
+  kept: Kept,
+  peer: NodeId,
+  stamp: Stamp,
+  byContent: boolean,
+  call: Call,
+): Promise<KeepAnswer> {
   const why = whyNoSsh(kept)
   if (why !== undefined) return { why }
   const ran = await run(kept, peer, call, 'rsync', [
@@ -99,7 +105,7 @@ const failures: readonly (readonly [RegExp, string])[] = [
   [/timed out|No route to host|Network is unreachable|not responding/, 'ssh gets no answer; check the network'],
 ]
 
-function answerOf(ran: Ran): Answer {
+function answerOf(ran: Ran): KeepAnswer {
   const answer = answerIn(ran.output)
   if (answer !== undefined) return answer
   const known = failures.find(([pattern]) => pattern.test(ran.output))

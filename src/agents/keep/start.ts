@@ -5,14 +5,14 @@ import type { NodeId } from '../../common/types.ts'
 import { isNewer, newest, type Stamp, stampAbove, stampAtStart } from '../../resources/keptCopy.ts'
 import type { Kept } from './folder.ts'
 import { foreignText, type Receiver } from './receiver.ts'
-import type { Answer } from './requests.ts'
+import type { KeepAnswer } from './requests.ts'
 import { copyHere, saveCopy, savedCopies } from './savedCopies.ts'
 import { scan } from './scan.ts'
 import { isAlive } from './sender.ts'
 import { ask, askLimitMs, type Call } from './ssh.ts'
 import { exchange, incomingOf, locked, readRecord, recover, runningFile, stampFolder } from './store.ts'
 
-export interface PeerState extends Answer {
+export interface PeerState extends KeepAnswer {
   readonly peer: NodeId
 }
 
@@ -72,7 +72,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
  * Makes a saved copy the newest copy of the cluster; `current` does that with the folder as it is. The other nodes get it at the
  * next start. Rejects while the group runs, because its programs would go on with the old files.
  */
-export async function restore(kept: Kept, name: string, receiver: Receiver): Promise<Answer> {
+export async function restore(kept: Kept, name: string, receiver: Receiver): Promise<KeepAnswer> {
   const { host, path, self, group } = kept
   const states = await askPeers(kept, 'check')
   return locked(kept, async () => {

@@ -134,7 +134,7 @@ function bound(database: Database, context: BindContext): Bound {
 
 const up = '"up"\n'
 
-interface Answer {
+interface DatabaseAnswer {
   /** Why the database accepts no writes; undefined: it accepts them. */
   readonly notReady: string | undefined
   /** Set if the database runs, but turns Tandem away. The application has an account of its own, and may be let in. */
@@ -172,7 +172,7 @@ function adviceFor({ user, accountPlace }: Database, errno: number): Advised | u
 }
 
 /** Asks the database whether it accepts writes. A failed connection or query is returned as `notReady`, not thrown. */
-async function ask({ use }: Pick<Host, 'use'>, database: Database): Promise<Answer> {
+async function ask({ use }: Pick<Host, 'use'>, database: Database): Promise<DatabaseAnswer> {
   const { place, host, port, user, password, tls, answerWithinMs } = database
   try {
     const session = await use(databaseClient)({ host, port, user, password, tls }, answerWithinMs)
@@ -212,12 +212,12 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
   }
 }
 
-const statusOf = ({ place }: Database, { notReady, advice }: Answer, held: boolean): DataReport => ({
+const statusOf = ({ place }: Database, { notReady, advice }: DatabaseAnswer, held: boolean): DataReport => ({
   lines: [notReady ?? `the database at ${place} accepts writes`],
   problems: advice ? [{ text: notReady!, ...advice }] : held && notReady ? [notReady] : [],
 })
 
-function hindrances({ notReady, advice }: Answer): readonly Hindrance[] {
+function hindrances({ notReady, advice }: DatabaseAnswer): readonly Hindrance[] {
   if (notReady === undefined || advice !== undefined) return []
   return [might(`a start would wait until the database accepts writes: ${notReady}`)]
 }

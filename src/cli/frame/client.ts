@@ -17,10 +17,10 @@ export const defaultRunDir = usualFolders.runDir
 const longestLine = 8 * 1024 * 1024
 
 /** Any field can be missing: tandemd may have refused the request, or have another version. */
-export type Answer<V extends Verb> = Partial<AnswerTo<V>> & Partial<Outcome>
+export type DaemonAnswer<V extends Verb> = Partial<AnswerTo<V>> & Partial<Outcome>
 
 export type Reply<V extends Verb> =
-  | { readonly ok: true; readonly answer: Answer<V> }
+  | { readonly ok: true; readonly answer: DaemonAnswer<V> }
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
 export interface AskOptions {
@@ -54,7 +54,7 @@ export async function askAndShow<V extends Verb>(
   runDir: string,
   request: Asked<V>,
   terminal: Terminal,
-  show: (answer: Answer<V>) => number,
+  show: (answer: DaemonAnswer<V>) => number,
   options?: AskOptions,
 ): Promise<number> {
   const reply = await ask(runDir, request, options)
@@ -100,7 +100,7 @@ function talk<V extends Verb>(
       for (const text of lines) {
         const line = parse(text)
         if (line === undefined) return fail(exit.failed, nonsense(path, text))
-        if (line['done'] === true) return end({ ok: true, answer: line as Answer<V> })
+        if (line['done'] === true) return end({ ok: true, answer: line as DaemonAnswer<V> })
         if (typeof line['note'] === 'string') onNote?.(line['note'])
       }
     })

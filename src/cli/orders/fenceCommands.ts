@@ -11,7 +11,7 @@ import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { dayOf } from '../../views/localTime.ts'
-import { type Answer, askAndShow } from '../frame/client.ts'
+import { askAndShow, type DaemonAnswer } from '../frame/client.ts'
 import { readStatus } from '../status/statusCommand.ts'
 import { type OrderFlags, senderOf, withOrderOptions } from './orderCommands.ts'
 
@@ -80,7 +80,7 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
   const fail = failOn(terminal)
   const send = senderOf(program, terminal, finish)
   const print = (text: string): void => terminal.out(`${clean(text)}\n`)
-  function show({ code = exit.failed, text = '' }: Answer<FenceRequest['verb']>): number {
+  function show({ code = exit.failed, text = '' }: DaemonAnswer<FenceRequest['verb']>): number {
     if (text !== '' && code === exit.done) print(text)
     else if (text !== '') terminal.err(`tandem: ${clean(text)}\n`)
     return code

@@ -6,7 +6,7 @@ import { clean } from '../../common/untrustedText.ts'
 import type { Order } from '../../core/events.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
-import { type Answer, askAndShow } from '../frame/client.ts'
+import { askAndShow, type DaemonAnswer } from '../frame/client.ts'
 
 export interface OrderOptions {
   readonly runDir: string
@@ -27,7 +27,7 @@ export function orderCommand(order: Order, options: OrderOptions, terminal: Term
   const say = (line: string): void => {
     if (!options.quiet) terminal.out(`${/^ */.exec(line)![0]}${clean(line)}\n`)
   }
-  function show(answer: Answer<'order'>): number {
+  function show(answer: DaemonAnswer<'order'>): number {
     const code = answer.code ?? exit.done
     const { moved, text } = resultOf(order, answer)
     moved.forEach(say)
@@ -75,7 +75,7 @@ const failures: Readonly<Record<number, string>> = {
  */
 function resultOf(
   order: Order,
-  { moved = [], text = '', code = exit.done }: Answer<'order'>,
+  { moved = [], text = '', code = exit.done }: DaemonAnswer<'order'>,
 ): { moved: string[]; text: string[] } {
   const moving = order.verb !== 'clear' && order.verb !== 'unstandby'
   const lines = moving

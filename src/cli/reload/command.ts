@@ -4,7 +4,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { FileProblem } from '../../protocol/requests.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { type Answer, askAndShow } from '../frame/client.ts'
+import { askAndShow, type DaemonAnswer } from '../frame/client.ts'
 import type { GlobalFlags } from '../frame/program.ts'
 
 const aboutReload = `
@@ -37,13 +37,13 @@ function reloadCommand(runDir: string, { quiet, dryRun, assumeStopped }: Flags, 
   const onNote = (note: string): void => {
     if (!quiet) terminal.out(`${clean(note)}\n`)
   }
-  function show({ code = exit.done, text = '', problems = [] }: Answer<'reload'>): number {
+  function show({ code = exit.done, text = '', problems = [] }: DaemonAnswer<'reload'>): number {
     for (const problem of problems) terminal.err(`${problemLine(problem)}\n`)
     if (code !== exit.done) terminal.err(`tandem: ${clean(text) || 'reload failed; the old settings stay in force'}\n`)
     else if (!quiet) terminal.out(`${clean(text) || 'reloaded'}\n`)
     return code
   }
-  function showPlan({ code = exit.done, text = '', problems = [], plan = [] }: Answer<'reload-plan'>): number {
+  function showPlan({ code = exit.done, text = '', problems = [], plan = [] }: DaemonAnswer<'reload-plan'>): number {
     if (code !== exit.done) return show({ code, text: `a reload would be refused: ${text}`, problems })
     for (const line of plan) onNote(line)
     return show({

@@ -59,7 +59,7 @@ const PeerRequest = v.object({
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
-type Answer = PeerRequest['answers'][number]
+type HolderAnswer = PeerRequest['answers'][number]
 
 const pollMs = 10
 const prepareLimitMs = 150
@@ -73,7 +73,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   let question: PeerRequest['question']
   let onLook: (() => void) | undefined
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
-  const answers = new Map<number, Answer | undefined>()
+  const answers = new Map<number, HolderAnswer | undefined>()
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
 
   function peerRequestNow(): string | undefined {
@@ -107,7 +107,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     answers.set(id, undefined)
     if (coming !== undefined) await expect(coming[state().config.self])
     const why = await lookHere(state().config.groups.filter(group => groups.includes(keyOf(group))))
-    const set = (value: Answer | undefined): void => {
+    const set = (value: HolderAnswer | undefined): void => {
       if (answers.has(id)) answers.set(id, value)
       update()
     }
@@ -148,7 +148,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     untilMs: number,
   ): Promise<string | undefined> {
     const id = randomInt(2 ** 32)
-    const answerOf = (node: NodeId): Answer | undefined =>
+    const answerOf = (node: NodeId): HolderAnswer | undefined =>
       peerRequestOf(state(), node)?.answers.find(one => one.id === id)
     question = { id, ...what }
     update()

@@ -3,7 +3,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
-import type { Answer, Order } from '../../core/events.ts'
+import type { Order, OrderAnswer } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
 import type { Note } from '../../core/note.ts'
 import { textOf } from '../../core/noteText.ts'
@@ -100,7 +100,7 @@ export class Orders {
     return { id, result }
   }
 
-  answered(id: number, answer: Answer): void {
+  answered(id: number, answer: OrderAnswer): void {
     const waiting = this.waiting.get(id)
     if (waiting === undefined) return
     if (!answer.ok) return waiting.end({ code: 4, text: answer.why, moved: [] })

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { type HostNetwork, interfaceOf, isMine, scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { holdersChanged } from '../../core/claims.ts'
-import type { Answers, Event } from '../../core/events.ts'
+import type { AddressAnswers, Event } from '../../core/events.ts'
 import { neverAnsweredOn } from '../../core/silentAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
@@ -421,7 +421,7 @@ const isOf = (addresses: readonly { readonly address: string }[], key: string): 
 const wayText = (way: 'link' | 'packet', { address, device }: Target): string =>
   way === 'packet' ? 'pings or connections' : `${address.includes(':') ? 'neighbour discovery' : 'ARP'} on ${device}`
 
-const isSame = (was: Answers = { answered: false }, now: Answers): boolean =>
+const isSame = (was: AddressAnswers = { answered: false }, now: AddressAnswers): boolean =>
   was.answered === now.answered &&
   (was.silentIn && now.silentIn ? sameEpoch(was.silentIn, now.silentIn) : was.silentIn === now.silentIn)
 

@@ -11,7 +11,7 @@ import type { Timing } from '../../common/types.ts'
 const never = Number.NEGATIVE_INFINITY
 
 /** All times are those at which the probes were sent. */
-export interface Answers {
+export interface PingAnswers {
   /** The newest answer that counts. */
   readonly atMs: number
   readonly echoAtMs: number
@@ -26,7 +26,7 @@ export interface Answers {
   readonly tripMs: number
 }
 
-export const noAnswers: Answers = {
+export const noAnswers: PingAnswers = {
   atMs: never,
   echoAtMs: never,
   linkAtMs: never,
@@ -43,7 +43,7 @@ const withoutEchoMs = { usual: 4_000, skipping: 30_000 }
 /** How long a ping node that skips echoes has for its next one when the heartbeats end. */
 export const graceMs = 4_000
 
-export const skips = ({ skippedAtMs }: Answers, nowMs: number): boolean => nowMs - skippedAtMs < rememberMs
+export const skips = ({ skippedAtMs }: PingAnswers, nowMs: number): boolean => nowMs - skippedAtMs < rememberMs
 
 export interface Echo {
   readonly sentAtMs: number
@@ -51,7 +51,7 @@ export interface Echo {
   readonly isNeighbour: boolean
 }
 
-export function withEcho(before: Answers, { sentAtMs, tookMs, isNeighbour }: Echo, timing: Timing): Answers {
+export function withEcho(before: PingAnswers, { sentAtMs, tookMs, isNeighbour }: Echo, timing: Timing): PingAnswers {
   if (sentAtMs <= before.echoAtMs) return before
   const longGapMs = Math.max(0.75 * pingLimitMs(timing), 1.5 * pingEveryMs(timing.keepaliveMs))
   const hasSkipped = before.isFilled && sentAtMs - before.echoAtMs >= longGapMs
@@ -78,7 +78,7 @@ export interface Situation {
 
 /** Up to which time link answers show that this node is not cut off. */
 function linkCountsUntilMs(
-  answers: Answers,
+  answers: PingAnswers,
   { timing, heardAtMs, mayFill, trustedUntilMs }: Situation,
   nowMs: number,
 ): number {
@@ -93,7 +93,7 @@ function linkCountsUntilMs(
 }
 
 /** `lastSentMs`: the last request before the answer arrived. A slow ping node has answered an earlier one. */
-export function withLinkAnswer(before: Answers, lastSentMs: number, situation: Situation): Answers {
+export function withLinkAnswer(before: PingAnswers, lastSentMs: number, situation: Situation): PingAnswers {
   const linkAtMs = lastSentMs - before.tripMs
   if (linkAtMs <= before.linkAtMs) return before
   const sinceEchoMs = linkAtMs - before.echoAtMs
@@ -115,7 +115,7 @@ export interface NextProbe {
  * When to send a further probe. While the steady pings get their answers in time, that time never comes.
  * @param sentAtMs when the last further probe was sent, or when the pings began.
  */
-export function nextProbe(answers: Answers, sentAtMs: number, timing: Timing, isPeerSilent: boolean): NextProbe {
+export function nextProbe(answers: PingAnswers, sentAtMs: number, timing: Timing, isPeerSilent: boolean): NextProbe {
   const { atMs, echoAtMs, linkAtMs, tripMs } = answers
   const [limitMs, retryMs] = [pingLimitMs(timing), pingRetryMs(timing)]
   const roomMs = limitMs - tripMs

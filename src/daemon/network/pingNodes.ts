@@ -10,7 +10,7 @@ import type { Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
-import { type Answers, graceMs, nextProbe, noAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
+import { graceMs, nextProbe, noAnswers, type PingAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
 import { isPoor, noGaps, type PingGaps, usualGapMs, withGap } from './pingGaps.ts'
 import { openPings, type PingEvent, type PingsOptions } from './pings.ts'
 import type { LinkProbe, Reply } from './prober.ts'
@@ -142,7 +142,8 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     const before = noted.skipping?.[given]
     /** That of a name is known from its first echo. */
     let address = isIP(given) === 0 ? before : given
-    let answers: Answers = before === undefined ? noAnswers : { ...noAnswers, skippedAtMs: beganMs, isNeighbour: true }
+    let answers: PingAnswers =
+      before === undefined ? noAnswers : { ...noAnswers, skippedAtMs: beganMs, isNeighbour: true }
     const trustedUntilMs = before === undefined ? Number.NEGATIVE_INFINITY : beganMs + graceMs
     /** Only the answer to a request for the ping node alone counts: a switch may answer a broadcast from its cache. */
     let known: { readonly hardware: string; readonly sinceMs: number; missed: number } | undefined
@@ -155,7 +156,7 @@ export function openPingNodes(options: PingNodesOptions): PingNodes {
     let cancel = (): void => {}
     let isSkipping = before !== undefined
 
-    function take(next: Answers, arrivedAtMs: number): void {
+    function take(next: PingAnswers, arrivedAtMs: number): void {
       noteLateness()
       const isNewer = next.atMs > answers.atMs
       answers = next

@@ -18,7 +18,7 @@ interface Question {
   readonly isStrict: boolean
 }
 
-interface Answer extends ReadFiles {
+interface ReaderAnswer extends ReadFiles {
   readonly version: string
 }
 
@@ -35,7 +35,7 @@ export function answerAsReader(): void {
     // It needs an XML parser, which tandemd itself can do without.
     const { parameterJudge } = await import('../../agents/ocf/parameters.ts')
     const more = { parameterFaults: parameterJudge() }
-    const answer: Answer = { ...readPresent(configDir, node, texts, isStrict, more), version }
+    const answer: ReaderAnswer = { ...readPresent(configDir, node, texts, isStrict, more), version }
     process.send!(answer, () => process.exit())
   })
 }
@@ -61,7 +61,7 @@ export function readInChild(question: Question): Promise<ReadFiles | { readonly 
     }
     child.on('error', error => fail(error.message))
     child.on('close', (code, signal) => fail(`the process that reads them ended (${signal ?? `exit ${code}`})`))
-    child.on('message', (answer: Answer) => {
+    child.on('message', (answer: ReaderAnswer) => {
       if (answer.version === version) end(answer)
       else fail(`Tandem ${answer.version} is installed, but ${version} runs; type: systemctl restart tandemd`)
     })

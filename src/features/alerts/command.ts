@@ -1,6 +1,6 @@
 /** `tandem alert test`. */
 import type { Command } from 'commander'
-import { type Answer, askAndShow } from '../../cli/frame/client.ts'
+import { askAndShow, type DaemonAnswer } from '../../cli/frame/client.ts'
 import type { GlobalFlags } from '../../cli/frame/program.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -15,7 +15,7 @@ node, because it tests only the node on which you type it.
 Exit codes: 0 the message was accepted for at least one alert line, 1 it was accepted for none.`
 
 export function addAlerts(program: Command, terminal: Terminal, finish: (code: number) => void): void {
-  function show({ code = exit.failed, text = '' }: Answer<'alert-test'>): number {
+  function show({ code = exit.failed, text = '' }: DaemonAnswer<'alert-test'>): number {
     for (const line of text.split('\n')) terminal.out(`${clean(line)}\n`)
     return code
   }

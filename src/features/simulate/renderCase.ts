@@ -1,17 +1,17 @@
 /** The text of `tandem simulate` for one case: the question, the answer for each group, and the time line. */
 import { tenths } from '../../common/duration.ts'
-import type { Answer, Decision, MatrixRow } from '../../forecast/types.ts'
+import type { Decision, ForecastAnswer, MatrixRow } from '../../forecast/types.ts'
 import { type Layout, painter, type Tone, wrap } from '../../system/terminal.ts'
 import type { Basis } from './findModel.ts'
 
 /** True if the cluster cannot repair this by itself. */
-export const needsOperator = ({ outcome }: Answer): boolean => outcome === 'out' || outcome === 'both'
+export const needsOperator = ({ outcome }: ForecastAnswer): boolean => outcome === 'out' || outcome === 'both'
 
 /** True if clients notice the failure, or the data are in danger. */
-export const isAffected = (answer: Answer): boolean =>
+export const isAffected = (answer: ForecastAnswer): boolean =>
   needsOperator(answer) || answer.twiceMs > 0 || (answer.outageMs ?? 0) > 0
 
-export const toneOf = (answer: Answer): Tone =>
+export const toneOf = (answer: ForecastAnswer): Tone =>
   needsOperator(answer) || answer.twiceMs > 0 ? 'bad' : isAffected(answer) ? 'warn' : 'good'
 
 /** Breaks a text into lines that all begin with `indent`. Numbers stay with their unit. */
@@ -42,7 +42,7 @@ export function renderCase(
   return `${lines.join('\n')}\n`
 }
 
-function answerLines(answers: readonly Answer[], { width, color }: Layout): string[] {
+function answerLines(answers: readonly ForecastAnswer[], { width, color }: Layout): string[] {
   const paint = painter(color)
   const sorted = answers.toSorted((a, b) => Number(isAffected(b)) - Number(isAffected(a)))
   return sorted.flatMap((answer, at) => [

@@ -4,7 +4,7 @@ import { listed } from '../../common/words.ts'
 import { briefName, wordsOf } from '../../config/groupNames.ts'
 import { outageText } from '../../forecast/answers.ts'
 import { choicesOf } from '../../forecast/choices.ts'
-import type { Answer, MatrixRow } from '../../forecast/types.ts'
+import type { ForecastAnswer, MatrixRow } from '../../forecast/types.ts'
 import { type Layout, painter, type Tone } from '../../system/terminal.ts'
 import { indented, isAffected, needsOperator, toneOf } from './renderCase.ts'
 
@@ -66,8 +66,8 @@ export function* matrixLines(model: Model, rows: Iterable<MatrixRow>, { width, c
 }
 
 /** One result for each group that is affected. If none is, one result for all groups. */
-function resultsOf({ groups }: Model, answers: readonly Answer[]): readonly Result[] {
-  const nameOf = ({ group }: Answer): string => briefName(groups.find(({ name }) => name === group)!, groups)
+function resultsOf({ groups }: Model, answers: readonly ForecastAnswer[]): readonly Result[] {
+  const nameOf = ({ group }: ForecastAnswer): string => briefName(groups.find(({ name }) => name === group)!, groups)
   const shown = groups.length === 1 ? answers : answers.filter(isAffected)
   const alone = answers.filter(
     (one, at) => !shown.includes(one) && one.outcome === 'stays' && !one.standby && groups[at]!.homes.length > 1,

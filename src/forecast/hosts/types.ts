@@ -5,7 +5,7 @@
  * implement them.
  */
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../common/types.ts'
-import type { Answer, AskOutcome, Effect, Event, Saved } from '../../core/events.ts'
+import type { AskOutcome, Effect, Event, OrderAnswer, Saved } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { BeatEvent, BeatState, LeaseTerms } from '../../membership/beatState.ts'
 import type { Codebook } from '../../membership/codebook.ts'
@@ -180,7 +180,7 @@ export interface Observer {
   datagramSent(host: Host, datagram: Datagram): void
   datagramAccepted?(host: Host, datagram: Datagram): void
   stepped(host: Host, event: Event, before: Cluster, after: Cluster): void
-  answered?(host: Host, answer: Answer): void
+  answered?(host: Host, answer: OrderAnswer): void
   jobBegins(host: Host, job: Job): void
   resourceAppeared(host: Host, group: GroupName): void
   carrierChanged?(host: Host, up: boolean): void

@@ -5,7 +5,15 @@ import type { Folders } from '../../common/folders.ts'
 import { reloadLimitMs } from '../../protocol/requests.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { type Answer, type Arguments, type Outcome, orderMs, perform, type Snapshot, type Verb } from './nodeSide.ts'
+import {
+  type Arguments,
+  type ChangeStepAnswer,
+  type Outcome,
+  orderMs,
+  perform,
+  type Snapshot,
+  type Verb,
+} from './nodeSide.ts'
 
 /** Ends a command. Its message is for the administrator, and can have several lines. */
 export class Failure extends Error {
@@ -28,7 +36,7 @@ export const wrongHost = (name: string, hostName: string): Failure =>
   )
 
 /** Sends a request to a node. Rejects with `Lost` or another `Failure`. */
-export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<Answer<V>>
+export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<ChangeStepAnswer<V>>
 
 /** The fields of `Snapshot` describe the node before the change. */
 export interface Member extends Snapshot {

@@ -204,7 +204,7 @@ export const requests = {
 
 export type Verb = keyof typeof requests
 export type Arguments<V extends Verb> = Parameters<(typeof requests)[V]>[1]
-export type Answer<V extends Verb> = Awaited<ReturnType<(typeof requests)[V]>>
+export type ChangeStepAnswer<V extends Verb> = Awaited<ReturnType<(typeof requests)[V]>>
 export type Outcome = { readonly answer: unknown } | { readonly why: string }
 
 export async function perform(folders: Folders, verb: Verb, args: object): Promise<Outcome> {

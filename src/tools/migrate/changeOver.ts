@@ -6,7 +6,7 @@
  * tandemd as soon as its Heartbeat has ended. So if the connection is lost at any point, the second node has a manager.
  */
 import type { Helper } from './helperClient.ts'
-import type { Answer, Order } from './orders.ts'
+import type { HelperAnswer, Order } from './orders.ts'
 import type { Manager } from './tandemService.ts'
 
 export interface Outcome {
@@ -41,7 +41,7 @@ export interface Conductor {
   prepare(): Promise<boolean>
   /** Whether Ctrl-C was pressed. That then counts as the failure. */
   isGivenUp(): boolean
-  readonly last: ReadonlyMap<Helper, Answer>
+  readonly last: ReadonlyMap<Helper, HelperAnswer>
   readonly lost: ReadonlySet<Helper>
   outcome(): Outcome
 }
@@ -49,7 +49,7 @@ export interface Conductor {
 /** Sends the orders, and keeps the answers. */
 export function conduct(first: Helper, second: Helper, options: Options, doneTexts: DoneTexts): Conductor {
   const { isInterrupted, say } = options
-  const last = new Map<Helper, Answer>()
+  const last = new Map<Helper, HelperAnswer>()
   const lost = new Set<Helper>()
   const notes = new Set<string>()
   let failure: string | undefined

@@ -10,7 +10,7 @@ import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readJsonLines } from '../../system/jsonLines.ts'
 import { succeeds } from './initSystem.ts'
-import { type Answer, helperSocket, type Order, type Role } from './orders.ts'
+import { type HelperAnswer, helperSocket, type Order, type Role } from './orders.ts'
 import type { Steps } from './steps.ts'
 
 /** Without an order for this long, the helper finishes by itself. The other node may take this long for one step. */
@@ -36,7 +36,7 @@ export async function serveOrders(
     void alarm(text)
   })
   /** A repeated order gets the answer of the first one: the command repeats an order after it has lost its connection. */
-  const answered = new Map<Order['step'], Promise<Answer>>()
+  const answered = new Map<Order['step'], Promise<HelperAnswer>>()
   let queue: Promise<unknown> = Promise.resolve()
   let timers: NodeJS.Timeout[] = []
   let finish = (): void => {}
@@ -46,7 +46,7 @@ export async function serveOrders(
     await succeeds('logger', '-t', 'tandem-migrate', '-p', 'daemon.crit', text)
   }
 
-  function take(order: Order): Promise<Answer> {
+  function take(order: Order): Promise<HelperAnswer> {
     const known = answered.get(order.step)
     if (known !== undefined) return known
     for (const timer of timers) clearTimeout(timer)
@@ -56,7 +56,7 @@ export async function serveOrders(
     return answer
   }
 
-  async function perform(order: Order): Promise<Answer> {
+  async function perform(order: Order): Promise<HelperAnswer> {
     const failure = await steps.perform(order).catch((error: Error) => error.message)
     const manager = await steps.manager()
     log(`${order.step}: ${failure ?? 'done'}; manager: ${manager}`)

@@ -52,11 +52,11 @@ export interface KeepalivedReport {
   readonly obstacles: readonly string[]
   readonly whyNoExactLease?: string | undefined
   /** What the import will probably ask about the files. Each question of its own would start Node.js once more. */
-  readonly answers: Answers
+  readonly answers: ImportAnswers
 }
 
 /** By `keyOf` the question. */
-type Answers = Record<string, unknown>
+type ImportAnswers = Record<string, unknown>
 const keyOf = (...question: readonly unknown[]): string => JSON.stringify(question)
 
 const factsHere = () => hostFacts(configDir, scriptFinder(configDir))
@@ -66,7 +66,7 @@ async function report(): Promise<KeepalivedReport> {
   const { file, argv } = service
   const dump = running && (await dumpOf(running))
   const { settings } = readSettings(readFiles(configDir), factsHere())
-  const answers: Answers = {}
+  const answers: ImportAnswers = {}
   const input = { name: hostname(), path: file, reader: readerOf(askHere, answers) }
   const { nodes } = await importKeepalived([input, input])
   const byHand = 'see "tandem import keepalived --help" for a change by hand'
@@ -214,7 +214,7 @@ export const askOn =
   }
 
 /** The files of a node for the import. It asks only what `answers` lacks, and adds that. */
-export function readerOf(ask: Ask, answers: Answers): Reader {
+export function readerOf(ask: Ask, answers: ImportAnswers): Reader {
   const once: Ask = async (name, ...about) => {
     answers[keyOf(name, ...about)] ??= await ask(name, ...about)
     return answers[keyOf(name, ...about)] as never

@@ -43,7 +43,7 @@ export type Order =
   /** `isPeerUnmanaged`: the other node is known to have no manager. */
   | { readonly step: 'finish'; readonly isPeerUnmanaged?: boolean }
 
-export interface Answer {
+export interface HelperAnswer {
   /** Why the step has failed. */
   readonly failure?: string
   /** What manages the node after the step. */

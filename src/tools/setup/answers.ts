@@ -37,7 +37,7 @@ interface Fencing {
   readonly password?: string
 }
 
-export interface Answers {
+export interface SetupAnswers {
   readonly address: ServiceAddress
   readonly services: Services
   readonly group: string
@@ -53,7 +53,11 @@ export interface Answers {
 }
 
 /** Returns the answers, or the problem. */
-export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: Terminal): Promise<Answers | string> {
+export async function collectAnswers(
+  pair: Pair,
+  flags: AnswerFlags,
+  terminal: Terminal,
+): Promise<SetupAnswers | string> {
   const misplaced = whyNotForData(flags)
   if (misplaced !== undefined) return misplaced
   const ask = asker(terminal, flags.yes === true)
@@ -119,13 +123,13 @@ async function askCheck(
   group: string,
   given: string | undefined,
   ask: Ask,
-): Promise<Pick<Answers, 'check'> | string> {
+): Promise<Pick<SetupAnswers, 'check'> | string> {
   const [named, second] = words.filter(word => word.startsWith('healthy::'))
   if (second !== undefined)
     return `this command writes one health check; leave out ${second}, and add it to haresources and agents.ini later`
   const service = named === undefined ? words.findLast(isService) : undefined
   const resource = named ?? service ?? `healthy::${group}`
-  return ask<Pick<Answers, 'check'>>({
+  return ask<Pick<SetupAnswers, 'check'>>({
     about: aboutCheck,
     text: 'Health check',
     option: '--check CHECK',
@@ -144,7 +148,7 @@ const aboutData = `Services without data, such as a proxy, can be taken over soo
 alone. Write none only if they write nothing that the other machine would miss; otherwise yes.`
 
 const askData = (words: readonly string[], given: string | undefined, ask: Ask) =>
-  ask<Pick<Answers, 'hasNoData'>>({
+  ask<Pick<SetupAnswers, 'hasNoData'>>({
     about: aboutData,
     text: 'Data of the services',
     option: '--data none',

@@ -9,7 +9,7 @@ import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
 import { megabytes, type ProgressBar } from '../../system/progress.ts'
-import type { Answers } from './answers.ts'
+import type { SetupAnswers } from './answers.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import {
   accountsStep,
@@ -91,7 +91,7 @@ export interface DataPlan extends Part {
 
 interface Site {
   readonly pair: Pair
-  readonly answers: Answers
+  readonly answers: SetupAnswers
   readonly data: DataAnswers
   /** For the replication. */
   readonly network: Network
@@ -102,7 +102,7 @@ interface Site {
 /** Returns the plan, or the problem. It changes nothing. */
 export async function planData(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   data: DataAnswers,
   links: readonly Network[],
   tools: DataTools,

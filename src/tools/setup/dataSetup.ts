@@ -6,7 +6,7 @@ import { confirm } from '../../remote/questions.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { failOn, wrap } from '../../system/terminal.ts'
-import type { Answers } from './answers.ts'
+import type { SetupAnswers } from './answers.ts'
 import { carryData, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryData.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import { serverUnit } from './database.ts'
@@ -27,10 +27,10 @@ import { type Problem, renderSteps, runSteps, type Step } from './steps.ts'
  */
 export async function installServiceHere(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   { disk, hasDatabase, erased }: DataAnswers,
   { flags, terminal }: Session,
-): Promise<Answers | string> {
+): Promise<SetupAnswers | string> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
   const others = [...lacking, ...(hasDatabase && (await serverUnit(here)) === undefined ? ['mariadb-server'] : [])]

@@ -4,7 +4,7 @@ import { usualFolders } from '../../common/folders.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
-import type { Answers } from './answers.ts'
+import type { SetupAnswers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
 import type { NewFile, Problem } from './steps.ts'
 import { type ProtectionLines, textsFor } from './texts.ts'
@@ -26,7 +26,7 @@ export interface Storage {
 /** ha.cf, haresources and authkeys; then agents.ini with a check, and the password of the power switches if there is one. */
 export function filesFor(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   links: readonly Network[],
   key: Buffer,
   pace: Pace = 'usual',

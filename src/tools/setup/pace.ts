@@ -4,7 +4,7 @@ import { exactLeaseTrial } from '../../agents/address/gateTrial.ts'
 import { sayDuration, tenths } from '../../common/duration.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { failureOf } from '../../remote/remote.ts'
-import type { Answers } from './answers.ts'
+import type { SetupAnswers } from './answers.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import { hasProgram } from './programs.ts'
@@ -18,7 +18,7 @@ export interface Choice {
   readonly says: string
 }
 
-type Known = Pick<Answers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData' | 'data'>
+type Known = Pick<SetupAnswers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData' | 'data'>
 
 const suits = ({ pingGapMs = 0 }: Known, pace: Pace): boolean => suitsPingGap(timingOf(pace), pingGapMs)
 

@@ -1,7 +1,7 @@
 /** Turns the answers into the files and steps of `tandem setup`, after the last checks that change nothing. */
 import { randomBytes } from 'node:crypto'
 import { packagesOf } from '../../config/fencePrograms.ts'
-import type { Answers } from './answers.ts'
+import type { SetupAnswers } from './answers.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import { type DataPlan, type DataTools, planData } from './dataPlan.ts'
 import { filesFor, mistakesIn } from './files.ts'
@@ -36,7 +36,7 @@ export interface PlanTools extends DataTools {
 /** Returns the plan, or the problem. `warn` is also called while the steps run. */
 export async function makePlan(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   flags: PlanFlags,
   tools: PlanTools,
 ): Promise<Plan | string> {
@@ -49,7 +49,7 @@ export async function makePlan(
 
 async function planWithoutData(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   links: readonly Network[],
   flags: PlanFlags,
   warn: (text: string) => void,
@@ -90,7 +90,7 @@ const unprotected = ['HA163']
 
 export async function planWithData(
   pair: Pair,
-  answers: Answers,
+  answers: SetupAnswers,
   wanted: DataAnswers,
   found: readonly Network[],
   flags: PlanFlags,
@@ -128,7 +128,13 @@ export async function planWithData(
  * The steps that each pair needs. The machine that may serve clients already is this one, so each change reaches it last.
  * `handOver` is in the order of the pair.
  */
-async function usualSteps(pair: Pair, answers: Answers, flags: PlanFlags, filesNow: () => NewFile[], data?: DataPlan) {
+async function usualSteps(
+  pair: Pair,
+  answers: SetupAnswers,
+  flags: PlanFlags,
+  filesNow: () => NewFile[],
+  data?: DataPlan,
+) {
   const [here] = pair
   const { address, services, fencing } = answers
   const mistakes = mistakesIn(filesNow(), here.name)

@@ -6,7 +6,7 @@ import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
-import { type Answers, collectAnswers } from './answers.ts'
+import { collectAnswers, type SetupAnswers } from './answers.ts'
 import { lastSteps, startSteps } from './carryData.ts'
 import { wantsData, wantsDisk } from './dataAnswers.ts'
 import { goOn, installServiceHere, runWithData } from './dataSetup.ts'
@@ -123,7 +123,7 @@ async function makePair(pair: Pair, session: Session): Promise<number> {
 function renderPlan(
   pair: Pair,
   { files, steps, aboutTimes, data }: Plan,
-  { fencing }: Answers,
+  { fencing }: SetupAnswers,
   bar: ProgressBar,
 ): string {
   const shown = files.filter(({ mode }) => mode === '644')

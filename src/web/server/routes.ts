@@ -11,7 +11,7 @@ import { newFollower } from './follower.ts'
 import type { PageFile } from './pageFile.ts'
 import { refusalOf } from './refusal.ts'
 
-interface Answer {
+interface HttpAnswer {
   readonly code?: number
   readonly type: string
   readonly body: string | Buffer
@@ -29,12 +29,16 @@ const usualHeaders = {
 /** tandemd is asked for the model at most once in this time. */
 const modelPauseMs = 1_000
 
-const plain = (code: number, text: string): Answer => ({ code, type: 'text/plain; charset=utf-8', body: `${text}\n` })
-const json = (value: unknown): Answer => ({
+const plain = (code: number, text: string): HttpAnswer => ({
+  code,
+  type: 'text/plain; charset=utf-8',
+  body: `${text}\n`,
+})
+const json = (value: unknown): HttpAnswer => ({
   type: 'application/json',
   body: Buffer.from(jsonText(value)),
 })
-const unavailable = ({ text, fix }: NoAnswer): Answer => ({ ...json({ error: text, fix }), code: 503 })
+const unavailable = ({ text, fix }: NoAnswer): HttpAnswer => ({ ...json({ error: text, fix }), code: 503 })
 
 /** Computes the result once for each argument, so that all clients share it. */
 function shared<A extends object, R>(compute: (argument: A) => R): (argument: A) => R {
@@ -48,13 +52,13 @@ const statusOf = shared((update: Update) =>
 )
 
 /** Without tandemd the answer is `tandem_up 0`, as with other exporters. A failed scrape then means that this server has failed. */
-const metricsOf = shared((update: Update): Answer => {
+const metricsOf = shared((update: Update): HttpAnswer => {
   const up = `# HELP tandem_up Whether tandemd answers on this node.\n# TYPE tandem_up gauge\ntandem_up ${Number('overview' in update)}\n`
   const body = Buffer.from(up + ('overview' in update ? metricsText(update.overview.status) : ''))
   return { type: 'text/plain; version=0.0.4; charset=utf-8', body }
 })
 
-function pageAnswer({ html, gzipped, tag, policy }: PageFile, { headers: asked }: IncomingMessage): Answer {
+function pageAnswer({ html, gzipped, tag, policy }: PageFile, { headers: asked }: IncomingMessage): HttpAnswer {
   const isGzip = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(asked['accept-encoding'] ?? '')
   const headers = {
     'Cache-Control': 'no-cache',
@@ -67,7 +71,7 @@ function pageAnswer({ html, gzipped, tag, policy }: PageFile, { headers: asked }
   return { code, type: 'text/html; charset=utf-8', body: isGzip ? gzipped : html, headers }
 }
 
-function send(response: ServerResponse, { code = 200, type, body, headers }: Answer): void {
+function send(response: ServerResponse, { code = 200, type, body, headers }: HttpAnswer): void {
   const more = { ...(code === 405 && { Allow: 'GET, HEAD' }), ...(code === 503 && { 'Retry-After': 1 }), ...headers }
   response.writeHead(code, {
     ...usualHeaders,
@@ -83,10 +87,10 @@ export function newRoutes(page: PageFile, ask: AskDaemon, names: readonly string
   const follower = newFollower(ask)
   const schemaOf = shared(json)
   /** The clients that wait share the next reading. An earlier one could lack a change that they have just made. */
-  let model: Promise<Answer> | undefined
+  let model: Promise<HttpAnswer> | undefined
   let modelPause: Promise<unknown> = Promise.resolve()
 
-  async function readModel(): Promise<Answer> {
+  async function readModel(): Promise<HttpAnswer> {
     await modelPause
     model = undefined
     const reading = ask<object>({ verb: 'model' })
@@ -95,7 +99,7 @@ export function newRoutes(page: PageFile, ask: AskDaemon, names: readonly string
     return 'value' in asked ? json(asked.value) : unavailable(asked.noAnswer)
   }
 
-  const answers = new Map<string, (request: IncomingMessage) => Answer | Promise<Answer>>([
+  const answers = new Map<string, (request: IncomingMessage) => HttpAnswer | Promise<HttpAnswer>>([
     ['/', request => pageAnswer(page, request)],
     ['/status.json', () => follower.now().then(statusOf)],
     ['/status.schema.json', () => ({ ...schemaOf(statusSchema), type: 'application/schema+json' })],

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import type { Kept } from '../../../src/agents/keep/folder.ts'
 import { newReceiver } from '../../../src/agents/keep/receiver.ts'
-import type { Answer, NodeRequest } from '../../../src/agents/keep/requests.ts'
+import type { KeepAnswer, NodeRequest } from '../../../src/agents/keep/requests.ts'
 import { startSender } from '../../../src/agents/keep/sender.ts'
 import { restore } from '../../../src/agents/keep/start.ts'
 import { openStore, readRecord } from '../../../src/agents/keep/store.ts'
@@ -19,7 +19,7 @@ installed({ '/usr/bin/ssh': '', '/usr/bin/rsync': '' })
 
 const beta = 'beta' as NodeId
 const hangs: Ran = { command: 'ssh', ok: false, end: { by: 'timeout', afterMs: 5_000 }, output: '' }
-const answers = (answer: Answer): Ran => ({
+const answers = (answer: KeepAnswer): Ran => ({
   command: 'ssh',
   ok: true,
   end: { by: 'exit', code: 0 },
@@ -45,7 +45,7 @@ function besideBeta(respond: (request: NodeRequest) => Ran, state: ClaimState, h
   return { ...kept, peers: [beta], host }
 }
 
-const restoreOn = (kept: Kept): Promise<Answer> => restore(kept, 'current', newReceiver(kept))
+const restoreOn = (kept: Kept): Promise<KeepAnswer> => restore(kept, 'current', newReceiver(kept))
 
 test.each(claimStates.filter(state => state !== 'stopped'))(
   'no copy is restored while ssh gets no answer from a node whose heartbeats say "%s"',

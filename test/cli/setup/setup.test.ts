@@ -1,7 +1,7 @@
 /** The decisions of `tandem setup`. `npm run suite -- firsthour` runs the whole command on virtual machines. */
 import { describe, expect, test } from 'vitest'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
-import type { Answers } from '../../../src/tools/setup/answers.ts'
+import type { SetupAnswers } from '../../../src/tools/setup/answers.ts'
 import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
 import { hostsSteps } from '../../../src/tools/setup/hosts.ts'
 import { type Machine, whyNotFree, whyUnlike } from '../../../src/tools/setup/machine.ts'
@@ -66,7 +66,7 @@ describe('the service address', () => {
 describe('the files', () => {
   const links = heartbeatNetworks(pair, address.network, []) as Network[]
   const services = { words: ['nginx'], units: ['nginx'], packages: [] }
-  const files = (more: Partial<Answers>) =>
+  const files = (more: Partial<SetupAnswers>) =>
     filesFor(
       pair,
       { address, services, group: 'web', ping: '10.0.0.254', fencing: { devices: [] }, ...more },

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import './status.css'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { StatusProblem } from '../../../protocol/status.ts'
-import { type Answer, answersOf, momentOf } from '../../../views/answers.ts'
+import { answersOf, momentOf, type StatusAnswer } from '../../../views/answers.ts'
 import { clockOf, dayOf } from '../../../views/localTime.ts'
 import type { Connection } from '../shared/connection.ts'
 import { Icon } from '../shared/Icon.tsx'
@@ -84,7 +84,7 @@ function Reason({ text }: { readonly text: string }) {
   )
 }
 
-function answerRow({ question, answer, detail, trouble, dying }: Answer) {
+function answerRow({ question, answer, detail, trouble, dying }: StatusAnswer) {
   const sign = trouble && (trouble === 'risk' ? 'soon' : 'now')
   // Names keep their case, so the question about a single group stays as it is.
   const shown = question.endsWith(':') || question === 'last drill' ? capital(question.replace(/:$/, '')) : question

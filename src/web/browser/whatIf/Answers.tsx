@@ -1,5 +1,5 @@
 /** The question and its answer above the scene, and the details of the answer below the decisions. */
-import type { Answer } from '../../../forecast/types.ts'
+import type { ForecastAnswer } from '../../../forecast/types.ts'
 import { Icon, type Sign } from '../shared/Icon.tsx'
 import type { Plan } from './plan.ts'
 import { unbroken } from './time.ts'
@@ -8,13 +8,14 @@ import { unbroken } from './time.ts'
 const mostAbove = 2
 
 /** True if the cluster cannot repair this by itself. */
-export const needsRepair = ({ outcome, outageMs }: Answer): boolean =>
+export const needsRepair = ({ outcome, outageMs }: ForecastAnswer): boolean =>
   outcome === 'both' || (outageMs === undefined && outcome !== 'stopped')
 
-export const isAffected = (answer: Answer): boolean => needsRepair(answer) || Boolean(answer.outageMs || answer.twiceMs)
+export const isAffected = (answer: ForecastAnswer): boolean =>
+  needsRepair(answer) || Boolean(answer.outageMs || answer.twiceMs)
 
 /** The worst first: no repair, then two nodes at once, then the longest outage, then advice such as "no node to take over". */
-export const worstFirst = (answers: readonly Answer[]): readonly Answer[] =>
+export const worstFirst = (answers: readonly ForecastAnswer[]): readonly ForecastAnswer[] =>
   answers.toSorted(
     (a, b) =>
       Number(needsRepair(b)) - Number(needsRepair(a)) ||
@@ -23,7 +24,8 @@ export const worstFirst = (answers: readonly Answer[]): readonly Answer[] =>
       Number('advice' in b) - Number('advice' in a),
   )
 
-const signOf = (answer: Answer): Sign => (needsRepair(answer) ? 'now' : answer.advice || answer.twiceMs ? 'soon' : 'ok')
+const signOf = (answer: ForecastAnswer): Sign =>
+  needsRepair(answer) ? 'now' : answer.advice || answer.twiceMs ? 'soon' : 'ok'
 
 export function questionOf({ steps, since }: Plan): string {
   const titles = steps.slice(since).map(({ title }) => title)
