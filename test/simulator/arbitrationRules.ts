@@ -313,7 +313,9 @@ export class ArbitrationRules extends HeartbeatRules {
     // An administrator may have removed the ping nodes from the files of this host, but not yet from those of the peer. Then this
     // host must behave as if no ping node answered.
     const unpinged = pings.length === 0 ? host.manager!.cluster.known.pings : longAgo(mine.pingedMs)
-    const lacksCarrier = host.manager!.cluster.connectivity.noCarrier.size > 0
+    // The manager learns of a carrier a moment after it is back, or after its own pause.
+    const isJustBack = mine.carrierBackMs >= nowMs - 20 || (mine.resumedMs === nowMs && mine.carrierBackMs > 0)
+    const lacksCarrier = !Number.isNaN(mine.noCarrierSinceMs) || isJustBack
     return (unpinged || lacksCarrier) && others.every(node => longAgo(mine.provenAliveMs.get(node)))
   }
 }

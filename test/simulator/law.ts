@@ -12,10 +12,10 @@ import type { Host } from '../../src/forecast/hosts/types.ts'
 import { judgeWithinMs } from '../../src/membership/membership.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { hasData } from '../../src/resources/safetyClass.ts'
-import { OneHolderRule } from './oneHolder.ts'
+import { DataHistory } from './dataHistory.ts'
 
 /** All rules. The base classes have the rules for heartbeats and take-overs; this class adds those for jobs and decisions. */
-export class Law extends OneHolderRule {
+export class Law extends DataHistory {
   // --- jobs -------------------------------------------------------------------------------------------------------------
 
   jobBegins(host: Host, job: Job): void {
@@ -138,6 +138,7 @@ export class Law extends OneHolderRule {
     if (event.type === 'turn' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
     this.noteMeeting(after)
+    this.noteHistory(host)
     if (before.groups === after.groups) return
     this.checkHaltCount(host, before, after)
     for (const [name, state] of after.groups) {

@@ -3,20 +3,19 @@
  * it. `serving.ts` asks this while faults last, and `recovery.ts` after their end.
  *
  * The rows use the actual state of hosts and networks. They read the state of a manager only for facts that exist nowhere else, such
- * as which peers the manager hears.
+ * as which peers the manager hears. They never ask the core why it does not start a group: that would excuse each needless wait.
  */
 
 import { usualTurnMs } from '../../src/common/fenceTurn.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
-import { obstacles } from '../../src/core/starting.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { majorityOf } from '../../src/core/votes.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { failureLimitsOf, type Run } from '../../src/resources/run.ts'
-import { hasData } from '../../src/resources/safetyClass.ts'
+import { hasData, safetyClass } from '../../src/resources/safetyClass.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** A node that works and may run the group by its own files. */
@@ -54,12 +53,12 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'person',
     reason: 'The other node has newer data. A start here would lose them.',
-    when: x => hasObstacle(x, 'newest-data') && !isFreeOfData(x),
+    when: x => partnersOf(x).some(other => hasSavedNewerData(x, other)),
   },
   {
     endedBy: 'person',
     reason: 'One node could not write its state and has restarted since, so no node knows where the newest data are.',
-    when: x => hasObstacle(x, 'marked') || x.others.some(one => waitsAtDirtyFlag(one, x.group.name)),
+    when: isNewestUnknown,
   },
   {
     endedBy: 'person',
@@ -99,7 +98,8 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'fault',
     reason: 'A node that is silent now had reported a failed stop, so the group may still run there.',
-    when: x => obstacles(x.c, x.group).some(({ code, node }) => code === 'blocked' && !hears(x.host, { node })),
+    when: ({ world, host, others, group }) =>
+      others.some(other => !hears(host, other) && world.rules.wasToldOfFailedStop(host, other.node, group.name)),
   },
   {
     endedBy: 'fault',
@@ -159,12 +159,18 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'fault',
     reason: 'The other node has not been heard since the start, and may have newer data.',
-    when: x => hasObstacle(x, 'stale') && !isFreeOfData(x),
+    when: x =>
+      partnersOf(x).some(({ node }) => !x.world.rules.hasHeard(x.host, node)) &&
+      !x.world.rules.ranLast(x.host, x.group.name),
   },
   {
     endedBy: 'fault',
     reason: 'The witness has promised not to call the silent node dead, so that node keeps its groups.',
-    when: x => hasObstacle(x, 'exempt'),
+    when: ({ host, others }) =>
+      others.some(
+        silent =>
+          !hears(host, silent) && [host, ...others].some(({ disk }) => disk.saved?.exempt?.includes(silent.node)),
+      ),
   },
   {
     endedBy: 'fault',
@@ -253,13 +259,33 @@ const works = ({ powered, manager, beat }: SimulatedHost): boolean =>
 const canStop = (host: SimulatedHost): boolean =>
   works(host) && host.agents.behaviour === 'well' && ![...host.machine.instances.values()].some(one => one.lostPid)
 
-const hasObstacle = ({ c, group }: Case, code: string): boolean => obstacles(c, group).some(one => one.code === code)
-
-export function waitsAtDirtyFlag(host: SimulatedHost, name: GroupName): boolean {
-  const c = host.manager?.cluster
-  if (c?.groups.get(name)?.assignment.owner !== host.node) return false
-  return obstacles(c, host.groupOf(name)).some(({ code }) => code === 'marked')
+/** The other node of a pair, if the group may have data. */
+function partnersOf(x: Case): readonly SimulatedHost[] {
+  const partners = x.others.filter(({ node }) => node !== x.host.files.witness)
+  return partners.length === 1 && safetyClass(x.group) === 'at-most-one' && !isFreeOfData(x) ? partners : []
 }
+
+const hasSavedNewerData = ({ world, group: { name } }: Case, other: SimulatedHost): boolean =>
+  world.rules.wasRestartedAfter('alone', other, name) && other.disk.saved?.newestData.includes(name) === true
+
+function isNewestUnknown(x: Case): boolean {
+  const {
+    world,
+    host,
+    group: { name },
+  } = x
+  const pair = partnersOf(x).flatMap(other => [host, other])
+  return (
+    pair.some(one => world.rules.wasRestartedAfter('unwritable', one, name)) &&
+    pair.some(({ disk }) => disk.saved?.marked?.includes(name))
+  )
+}
+
+/** The nodes on which only an operator can say that they have the newest data of the group. */
+export const withUnknownData = (world: SimulatedWorld, name: GroupName): readonly SimulatedHost[] =>
+  casesOf(world, name)
+    .filter(isNewestUnknown)
+    .map(({ host }) => host)
 
 /** Have all nodes that may run the group the word `data=none`? */
 const isFreeOfData = ({ world, group }: Case): boolean =>

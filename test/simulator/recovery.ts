@@ -17,7 +17,7 @@ import { filesFor } from '../../src/forecast/hosts/setting.ts'
 import type { Run } from '../../src/resources/run.ts'
 import { act } from './faults.ts'
 import { heal, repairPidFiles, setCondition } from './hostFaults.ts'
-import { isUnderWay, obliged, suspendedUntilMs, waitsAtDirtyFlag } from './outages.ts'
+import { isUnderWay, obliged, suspendedUntilMs, withUnknownData } from './outages.ts'
 import { checkFollowsHealth } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
@@ -195,9 +195,10 @@ function clearByOrders(world: SimulatedWorld): void {
       if (isHaltedAnywhere(world, world.groupOf(name))) act(world, `order ${host.node} start ${name}`)
     }
   }
-  for (const host of world.members)
-    for (const { name } of host.files.groups)
-      if (waitsAtDirtyFlag(host, name)) act(world, `order ${host.node} move ${name} ${host.node} stale-disk`)
+  for (const group of world.files.groups.filter(one => !runsOnOne(world, one)))
+    for (const { node, manager } of withUnknownData(world, group.name))
+      if (manager!.cluster.groups.get(group.name)!.assignment.owner === node)
+        act(world, `order ${node} move ${group.name} ${node} stale-disk`)
 }
 
 const isHaltedAnywhere = (world: SimulatedWorld, { name }: Group): boolean =>
