@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { keys } from '../../src/agents/mysql/settings.ts'
+import { keys } from '../../src/agents/mysql/config/settings.ts'
 import type { GroupName } from '../../src/common/types.ts'
 import { openLocalResources, safely } from '../../src/daemon/resources/localResources.ts'
 import { settingsOf } from '../config/reading.ts'

@@ -1,8 +1,8 @@
 /** A primary and a replica, with clients that write all the time: the start of most tests, and their common steps. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { hasReached } from '../../src/agents/mysql/gtids.ts'
-import { said } from '../agents/mysqlrole/said.ts'
+import { hasReached } from '../../src/agents/mysql/sql/gtids.ts'
+import { said } from '../agents/mysql/said.ts'
 import { type Lab, type LabNode, openLab, type Values } from './pair.ts'
 import { type Product, product } from './products.ts'
 import type { Server } from './server.ts'

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { said } from '../agents/mysqlrole/said.ts'
+import { said } from '../agents/mysql/said.ts'
 import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
 import { isMysql } from './products.ts'

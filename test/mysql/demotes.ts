@@ -1,5 +1,5 @@
 /** Stops the primary while privileged clients have an open transaction or a lock. After the stop, nothing may be added to its data. */
-import type { Session } from '../../src/agents/mysql/session.ts'
+import type { Session } from '../../src/agents/mysql/sql/session.ts'
 import { ensureOk, openPair, type TestPair } from './course.ts'
 import { connectAsRoot } from './variations.ts'
 

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { type Flavour, statementsFor } from '../../src/agents/mysql/statements.ts'
+import { type Flavour, statementsFor } from '../../src/agents/mysql/sql/statements.ts'
 
 export interface Product {
   readonly name: string

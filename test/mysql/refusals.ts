@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { said } from '../agents/mysqlrole/said.ts'
+import { said } from '../agents/mysql/said.ts'
 import { ensureOk, openPair, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import type { LabNode } from './pair.ts'
 import { inDialect } from './products.ts'

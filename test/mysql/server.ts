@@ -4,7 +4,7 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { openDatabase, type Session } from '../../src/agents/mysql/session.ts'
+import { openDatabase, type Session } from '../../src/agents/mysql/sql/session.ts'
 import { inDialect, isMysql, product, programOf } from './products.ts'
 
 export interface Server {

@@ -1,5 +1,5 @@
 /** Ordered switchovers while clients write: no row is lost or duplicated, and both databases are equal at the moment of the switch. */
-import { isSamePosition } from '../../src/agents/mysql/gtids.ts'
+import { isSamePosition } from '../../src/agents/mysql/sql/gtids.ts'
 import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
 import { product } from './products.ts'

@@ -3,7 +3,7 @@
  * exists, and writes it again if not, as an application has to.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { openDatabase, type Session } from '../../src/agents/mysql/session.ts'
+import { openDatabase, type Session } from '../../src/agents/mysql/sql/session.ts'
 
 export interface Where {
   readonly host: string

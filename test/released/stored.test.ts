@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test, vi } from 'vitest'
-import { memoryFiles } from '../../src/agents/mysql/memory.ts'
+import { memoryFiles } from '../../src/agents/mysql/pair/memory.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { openProvenFile } from '../../src/daemon/fencing/powerSwitch.ts'
 import { savedOf } from '../../src/daemon/state/savedState.ts'

@@ -7,9 +7,9 @@ import { ownMs, pause } from '../../system/clock.ts'
 import { type Agent, type BindContext, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
-import { type Credentials, credentialsKey, optionFileDoubts, readCredentials } from './credentials.ts'
-import { meansReadOnly } from './databaseState.ts'
-import { DatabaseError, databaseClient } from './session.ts'
+import { type Credentials, credentialsKey, optionFileDoubts, readCredentials } from './config/credentials.ts'
+import { meansReadOnly } from './server/databaseState.ts'
+import { DatabaseError, databaseClient } from './sql/session.ts'
 
 const usage = 'mysqlwait::ADDRESS[:PORT]'
 

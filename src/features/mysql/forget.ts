@@ -1,8 +1,8 @@
 /** `tandem mysql forget`: the cure for a harmless transaction that only the database of this node has. */
-import { mysqlCommand } from '../../agents/mysql/cures.ts'
-import { changesNoRow, findErrant, type Transaction } from '../../agents/mysql/errant.ts'
-import type { Pair } from '../../agents/mysql/pair.ts'
-import { DatabaseError } from '../../agents/mysql/session.ts'
+import type { Pair } from '../../agents/mysql/pair/pair.ts'
+import { mysqlCommand } from '../../agents/mysql/server/adviceCommands.ts'
+import { DatabaseError } from '../../agents/mysql/sql/session.ts'
+import { changesNoRow, findErrant, type Transaction } from '../../agents/mysql/upkeep/errant.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'

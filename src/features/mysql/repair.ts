@@ -1,6 +1,6 @@
 /** `tandem mysql promote` and `tandem mysql reseed`: repair a pair of databases after a failure. */
-import { type Rebuilt, reseed } from '../../agents/mysql/reseed.ts'
-import { DatabaseError } from '../../agents/mysql/session.ts'
+import { type Rebuilt, reseed } from '../../agents/mysql/reseed/reseed.ts'
+import { DatabaseError } from '../../agents/mysql/sql/session.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { tenths } from '../../common/duration.ts'

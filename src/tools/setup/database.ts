@@ -1,13 +1,13 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 import { randomBytes } from 'node:crypto'
+import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
 import {
   tablesWithoutTransactions,
   toConvert,
   whyFloatsAreRounded,
   whyHistoryIsLost,
-} from '../../agents/mysql/dumpLimits.ts'
-import { memoryFiles } from '../../agents/mysql/memory.ts'
-import { riskyNames } from '../../agents/mysql/riskySettings.ts'
+} from '../../agents/mysql/reseed/dumpLimits.ts'
+import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
   dumpAll,
   flavourOf,
@@ -15,7 +15,7 @@ import {
   statementsFor,
   systemSchemas,
   unsupported,
-} from '../../agents/mysql/statements.ts'
+} from '../../agents/mysql/sql/statements.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runCheck } from '../../../src/agents/check/check.ts'
-import { openDatabase } from '../../../src/agents/mysql/session.ts'
+import { openDatabase } from '../../../src/agents/mysql/sql/session.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 
 /** The last byte of the address of each name that is answered; 0: there is no such name. All other queries are dropped. */

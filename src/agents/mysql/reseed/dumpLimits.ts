@@ -1,0 +1,82 @@
+/** What a dump does not carry, although it reports no error. */
+import { listed } from '../../../common/words.ts'
+import type { Session } from '../sql/session.ts'
+import { type Flavour, quotedName, systemSchemas } from '../sql/statements.ts'
+
+/** SQL for the quoted name that these columns of information_schema make together. */
+const nameFrom = (...columns: readonly string[]): string =>
+  `CONCAT_WS('.', ${columns.map(column => `CONCAT('\`', REPLACE(${column}, '\`', '\`\`'), '\`')`).join()})`
+
+const table = nameFrom('TABLE_SCHEMA', 'TABLE_NAME')
+const isOfUsers = `TABLE_SCHEMA NOT IN (${systemSchemas.map(name => `'${name}'`).join()})`
+
+/**
+ * Selects `name` and `engine` of the tables without transactions, such as those of MyISAM. A dump reads them as they are when it
+ * gets to them, not as they were at its GTID.
+ */
+export const tablesWithoutTransactions = `SELECT ${table} AS name, ENGINE AS engine FROM information_schema.TABLES
+  WHERE ENGINE IN ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') AND ${isOfUsers}`
+
+export const toConvert = (name: string): string => `ALTER TABLE ${name} ENGINE=InnoDB`
+
+const tablesVersionedById = `SELECT ${table} FROM information_schema.COLUMNS
+  WHERE GENERATION_EXPRESSION = 'ROW START' AND DATA_TYPE = 'bigint'`
+
+const floatColumns = `SELECT ${nameFrom('TABLE_SCHEMA', 'TABLE_NAME', 'COLUMN_NAME')} FROM information_schema.COLUMNS
+  WHERE DATA_TYPE = 'float' AND EXTRA NOT LIKE '%GENERATED' AND ${isOfUsers} AND (TABLE_SCHEMA, TABLE_NAME) NOT IN
+    (SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.VIEWS)`
+
+/** The server prints a FLOAT with six digits, but stores about seven. */
+const findRounded = (column: string): string =>
+  `SELECT 1 FROM ${column.replace(/\.`([^`]|``)*`$/, '')} WHERE ${column} <> CAST(CAST(${column} AS CHAR) AS FLOAT) LIMIT 1`
+
+/** Returns the first value of each row, or the problem. */
+type Select = (query: string) => Promise<readonly string[] | string>
+
+/** Why a dump cannot copy the history of all versioned tables; undefined if it can. */
+export async function whyHistoryIsLost(node: string, select: Select): Promise<string | undefined> {
+  const versioned = await select(tablesVersionedById)
+  if (typeof versioned === 'string') return versioned
+  if (versioned.length === 0) return undefined
+  return `a dump cannot copy the history of ${listed(versioned)} on ${node}, which goes by transaction ids. Use timestamps for its versions, or drop its versioning`
+}
+
+/** Why a dump would round numbers; undefined if it would not. It reads each table that has a FLOAT. */
+export async function whyFloatsAreRounded(node: string, select: Select): Promise<string | undefined> {
+  const columns = await select(floatColumns)
+  if (typeof columns === 'string') return columns
+  for (const column of columns) {
+    const found = await select(findRounded(column))
+    if (typeof found === 'string') return found
+    if (found.length > 0)
+      return `the FLOAT column ${column} on ${node} has numbers that a dump rounds to six digits, as 1234567 to 1234570. Change its type to DOUBLE. Or accept rounded numbers in the copy with the option --round-floats; then give each table with a FLOAT a primary key of another type, or its replication can stop`
+  }
+  return undefined
+}
+
+/** Installs on the replica the plugins and functions of the primary. A dump copies the lists, but a server reads them only at its start. */
+export async function installExtensions(primary: Session, replica: Session, flavour: Flavour): Promise<void> {
+  /** The rows of `wanted` on the primary whose name is not in `present` on the replica. */
+  async function lacking(wanted: string, present = wanted) {
+    const names = new Set((await replica.query(present)).map(({ name }) => String(name).toLowerCase()))
+    return (await primary.query(wanted)).filter(({ name }) => !names.has(String(name).toLowerCase()))
+  }
+  const loaded = 'SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS'
+  const works = new Set((await primary.query(loaded)).map(({ name }) => String(name).toLowerCase()))
+  await replica.query('SET SESSION sql_log_bin=0')
+  // The plugins of semi-sync have two sets of names, which exclude each other. Either will do.
+  const plugins = "SELECT name, dl FROM mysql.plugin WHERE name NOT LIKE 'rpl_semi_sync%'"
+  for (const { name, dl } of await lacking(plugins, loaded)) {
+    if (!works.has(String(name).toLowerCase())) continue // left over from an upgrade
+    await replica.query('DELETE FROM mysql.plugin WHERE name = ?', [String(name)])
+    await replica.query(`INSTALL PLUGIN ${quotedName(String(name))} SONAME ?`, [String(dl)])
+  }
+  if (flavour === 'MySQL')
+    for (const { name } of await lacking('SELECT component_urn AS name FROM mysql.component'))
+      await replica.query('INSTALL COMPONENT ?', [String(name)])
+  for (const { name, ret, dl, type } of await lacking('SELECT name, ret, dl, type FROM mysql.func')) {
+    const result = ['STRING', 'REAL', 'INT', '', 'DECIMAL'][Number(ret)]
+    const kind = type === 'aggregate' ? 'AGGREGATE FUNCTION' : 'FUNCTION'
+    await replica.query(`CREATE ${kind} ${quotedName(String(name))} RETURNS ${result} SONAME ?`, [String(dl)])
+  }
+}

@@ -1,0 +1,181 @@
+/** What each check does about risky settings: it sets back those that are Tandem's own, and records the rows that others put at risk. */
+import type { GroupPresence } from '../../base/agent.ts'
+import { type FoundRisk, findRisks, isSame, leaderOf, plainRisk, risksFor, statesOf } from '../pair/judgeRisks.ts'
+import { type Gap, type Halt, inheritedOf, type ReplicaProgress, type RiskRecords } from '../pair/missingRows.ts'
+import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from '../pair/pair.ts'
+import { findPrimary, type Others, type Situation } from '../pair/promotionRule.ts'
+import type { DatabaseState } from '../server/databaseState.ts'
+import { isPaused } from '../server/holdUps.ts'
+import { hasReached, includesAll, parseGtids, subtract } from '../sql/gtids.ts'
+import { usualForm } from '../sql/riskySettings.ts'
+import { DatabaseError, type Session } from '../sql/session.ts'
+import { statementsFor } from '../sql/statements.ts'
+import { doneSince, findSkipped, hasHalted, readHalt, timeOf } from './skips.ts'
+
+/** Sets back the variables of semi-sync that someone has changed on this node. Returns the state of its database after that. */
+export async function setBack(
+  pair: Pair,
+  session: Session,
+  own: DatabaseState,
+  others: Others,
+  stand: GroupPresence,
+): Promise<DatabaseState> {
+  const { node, settings, host, resource } = pair
+  if (stand === 'not-held' && settings.semiSync && failsToConfirm(own, others)) {
+    const { stopReceiver, startReceiver } = statementsFor(own.version)
+    await executeSlowly(pair, session, stopReceiver)
+    await execute(session, [`SET GLOBAL ${own.semiSync!.names.replicaEnabled}=ON`], startReceiver)
+    host.note(`${resource}: the replica on ${node} had semi-sync off, so Tandem has switched it on`)
+    return readFully(pair, session, node)
+  }
+  if (stand !== 'held' || own.readOnly) return own
+  const changed = findRisks({ node, own, others: new Map(), settings }).filter(risk => risk.setBack !== undefined)
+  for (const { setting, rows, setBack } of changed) {
+    await session.query(setBack!)
+    host.note(`${resource}: ${setting} could keep ${rows} from the replica, so Tandem has sent: ${setBack}`)
+  }
+  return changed.length === 0 ? own : readFully(pair, session, node)
+}
+
+/** A replica tells its source whether it uses semi-sync only when it connects. */
+function failsToConfirm({ replica, semiSync }: DatabaseState, others: Others): boolean {
+  const ofPrimary = findPrimary(others)?.[1].semiSync
+  if (!semiSync || !ofPrimary || replica?.receiver !== 'running') return false
+  if (replica.applier !== 'running') return !semiSync.replicaEnabled && isPaused(replica)
+  return !semiSync.replicaEnabled || (ofPrimary.sourceEnabled && !ofPrimary.sourceOn && !semiSync.replicaOn)
+}
+
+/** Brings the records up to date, and returns the situation with them. Each node keeps its own, about all databases. */
+export async function recordRisks(pair: Pair, situation: Situation): Promise<Situation> {
+  const { risks: files } = pair.memory
+  const nodes = [...pair.settings.addresses.keys()]
+  const [states, leader, all] = [statesOf(situation), leaderOf(situation), findRisks(situation)]
+  const primary = leader === undefined ? undefined : states.get(leader)
+  const [known, before] = [situation.records?.gaps ?? [], files.progress()]
+  const progress: ReplicaProgress = {}
+  const begun: Gap[] = []
+  // What a primary lacks, an operator has given up.
+  const writable = [...states].flatMap(([node, { readOnly }]) => (readOnly ? [] : node))
+  const ended = known.filter(({ lacks }) => lacks === leader && writable.join() === leader)
+  for (const node of nodes.filter(node => node !== leader)) {
+    const state = states.get(node)
+    const positions = primary && state?.replica && `${primary.position} ${state.applied}`
+    const now = risksFor(situation, node, all).filter(({ leavesGap }) => leavesGap)
+    // MariaDB does not log what it filters either.
+    const isFiltered = all.some(risk => risk.node === node && risk.kind === 'filter') && state?.flavour === 'MariaDB'
+    const { halt, skipped } = isFiltered ? {} : await followHalt(pair, node, state, before[node]?.halt)
+    progress[node] = { positions, halt }
+    const atS = timeOf(state ?? primary ?? situation.own)
+    begun.push(...now.map(risk => ({ ...plainRisk(risk), lacks: node, since: sinceOf(risk, node, before), atS })))
+    if (skipped !== undefined)
+      begun.push({ node, lacks: node, kind: 'skip', setting: `skipped transactions (${skipped})`, rows: 'rows', atS })
+    if (primary !== undefined && wasReset(primary, before[node]))
+      begun.push({ node: leader!, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
+    if (primary !== undefined && state !== undefined && hasForgotten(state, primary, before[node]))
+      begun.push({ node, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
+    const gone = known.filter(gap => gap.lacks === node && !now.some(risk => isSame(gap, risk)))
+    const copiedAtS = gone.length > 0 && node !== pair.node && state?.replica ? await copyTime(pair, node) : 0
+    const isUntouched = ({ since }: Gap): boolean => since !== undefined && since === positions
+    ended.push(...gone.filter(gap => isUntouched(gap) || copiedAtS >= (gap.atS ?? Number.POSITIVE_INFINITY)))
+  }
+  // Read again: a rebuild may have ended meanwhile.
+  const records = files.records(nodes)
+  const isIn = (gaps: readonly Gap[], gap: Gap): boolean =>
+    gaps.some(one => one.lacks === gap.lacks && isSame(one, gap))
+  const gaps = [...records.gaps.filter(gap => !isIn(ended, gap)), ...begun.filter(gap => !isIn(records.gaps, gap))]
+  await recordInherited(pair, { ...records, gaps }, states, all)
+  await files.saveGaps(gaps)
+  await files.saveProgress(progress)
+  return { ...situation, records: files.records(nodes) }
+}
+
+/** Whether a primary has forgotten transactions that its replica has. The replica will skip those that get the same GTIDs. */
+const wasReset = (
+  { flavour, position, readOnly }: DatabaseState,
+  { positions }: ReplicaProgress[string] = {},
+): boolean => !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
+
+/**
+ * MySQL: whether a replica no longer lists transactions of the primary that it had applied. A crash can take the last ones away,
+ * but then the replica fetches them again.
+ */
+function hasForgotten(
+  state: DatabaseState,
+  primary: DatabaseState,
+  { positions }: ReplicaProgress[string] = {},
+): boolean {
+  if (state.flavour !== 'MySQL' || !state.replica || !positions || (state.uptimeS ?? 0) <= 10) return false
+  const lost = subtract(parseGtids(state.flavour, positions.split(' ')[1] ?? ''), state.gtids)
+  return !includesAll(subtract(lost, primary.gtids), lost)
+}
+
+/** What a primary keeps out of its binary log moves no position. What a replica counts as done, it will skip later. */
+const sinceOf = (risk: FoundRisk, lacks: string, before: ReplicaProgress): string | undefined =>
+  risk.node === lacks && !risk.setting.startsWith('gtid_purged') ? before[lacks]?.positions : undefined
+
+/** Asks the database of a node. Returns `otherwise` if that fails: the next check asks again. */
+async function ask<T>(pair: Pair, node: string, otherwise: T, work: (session: Session) => Promise<T>): Promise<T> {
+  try {
+    return await (node === pair.node ? withOwn(pair, work) : withDatabaseOf(pair, node, work))
+  } catch (error) {
+    if (error instanceof DatabaseError) return otherwise
+    throw error
+  }
+}
+
+interface Followed {
+  readonly halt?: Halt | undefined
+  readonly skipped?: string | undefined
+}
+
+/** Notes where a replica has stopped. When it has gone on, tells what it has skipped. */
+async function followHalt(
+  pair: Pair,
+  node: string,
+  state: DatabaseState | undefined,
+  halt: Halt | undefined,
+): Promise<Followed> {
+  if (state?.replica === undefined || (halt ? doneSince(state, halt).size === 0 : !hasHalted(state))) return { halt }
+  return ask<Followed>(pair, node, { halt }, async session => {
+    const skipped = halt && (await findSkipped(session, state, halt))
+    const isCopied = skipped !== undefined && (await copyTime(pair, node)) >= halt!.atS
+    return {
+      halt: hasHalted(state) ? await readHalt(session, state) : undefined,
+      skipped: isCopied ? undefined : skipped,
+    }
+  })
+}
+
+/**
+ * When a database was last loaded from a dump, which makes the table mysql.db anew. An upgrade of the server may do that too, so a
+ * node does not end a gap of its own database by this.
+ */
+function copyTime(pair: Pair, node: string): Promise<number> {
+  const query =
+    "SELECT UNIX_TIMESTAMP(CREATE_TIME) AS at FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql' AND TABLE_NAME = 'db'"
+  return ask(pair, node, 0, async session => Number((await session.query(query))[0]?.['at'] ?? 0))
+}
+
+/** An inherited filter is forgotten when no server has it and no replica lacks its rows. If it comes back, it is a new one. */
+function recordInherited(
+  { memory }: Pair,
+  records: RiskRecords,
+  states: ReadonlyMap<string, DatabaseState>,
+  all: readonly FoundRisk[],
+): Promise<void> {
+  const read = [...states].flatMap(([node, { unread }]) => (unread === undefined ? node : []))
+  const present = [...all, ...records.gaps].map(({ setting }) => usualForm(setting))
+  const mayHide = (node: string): boolean => {
+    const { flavour, replica, values } = states.get(node) ?? {}
+    return !read.includes(node) || (flavour === 'MySQL' && !replica && values?.get('performance_schema') === 'OFF')
+  }
+  const filters = inheritedOf(records, all).filter(({ node, setting }) => mayHide(node) || present.includes(setting))
+  const { seen } = records.inherited
+  return memory.risks.saveInherited({ filters, ...(seen && { seen: [...new Set([...seen, ...read])] }) })
+}
+
+/** After a rebuild, the database of this node has all rows. */
+export async function forgetGaps({ memory: { risks: files }, settings, node }: Pair): Promise<void> {
+  await files.saveGaps(files.records([...settings.addresses.keys()]).gaps.filter(gap => gap.lacks !== node))
+  await files.saveProgress({})
+}
