@@ -13,7 +13,7 @@ import { runner } from '../system/runner.ts'
 import { announcer } from './address/announcer.ts'
 import { openGate } from './address/gate.ts'
 import { withPresentNames } from './address/ipBatch.ts'
-import { isAboutInterface } from './address/ipOutput.ts'
+import { isAboutInterface, isLocalRoute } from './address/ipOutput.ts'
 import { addressKeeper } from './address/keeper.ts'
 import type { AddressReport, Sysctl } from './address/keeperState.ts'
 import { type Lease, type LeaseOptions, openLease } from './address/lease.ts'
@@ -145,6 +145,7 @@ function createKeeper(options: HostOptions, clock: Clock) {
     spawnChild,
     always: true,
     onLine(line) {
+      if (isLocalRoute(line)) return
       keeper.monitorLine(line)
       if (isAboutInterface(line)) onMonitor?.(line)
     },

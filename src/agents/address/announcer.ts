@@ -82,7 +82,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
       waiting.clear()
       if (places.length === 0) continue
       const announcedSoFar = announced // `announce` might replace the set during the `await` below
-      const frames = places.map(place => lineOf(place, framesOf(place)[0]!))
+      const frames = places.map(firstLine)
       const answer = await options.sender.ask(`${frames.join('')}.\n`, isFullStop)
       if (!('noAnswer' in answer)) for (const { key } of places) announcedSoFar.add(key)
     }
@@ -100,8 +100,10 @@ export function announcer(options: AnnouncerOptions): Announcer {
     if (places.length === 0) return
     if (options.sender.missing) return withoutPerl()
     // An IPv4 address is announced with two frames. Send the first frames of all addresses first, so that each is reachable early.
-    const first = places.filter(({ key }) => !announcedBefore.has(key)).map(place => lineOf(place, framesOf(place)[0]!))
-    const second = places.flatMap(place => framesOf(place).flatMap((frame, i) => (i > 0 ? lineOf(place, frame) : [])))
+    const first = places.filter(({ key }) => !announcedBefore.has(key)).map(firstLine)
+    const second = places
+      .filter(({ family }) => family === 4)
+      .map(one => lineOf(one, arpFrame(one.mac, one.address, 'reply')))
     const attempt = new AbortController()
     const askedMs = clock.nowMs()
     underWay.set(attempt, addresses)
@@ -194,8 +196,9 @@ const isFullStop = (line: string): boolean => line === '.'
 
 const lineOf = ({ index }: AnnouncedAddress, frame: string): string => `${index} ${frame}\n`
 
-function framesOf({ family, mac, address, isRouter }: AnnouncedAddress): readonly string[] {
-  return family === 4 ? arpFrames(mac, address) : [advertisementFrame(mac, address, isRouter)]
+function firstLine(place: AnnouncedAddress): string {
+  const { family, mac, address, isRouter } = place
+  return lineOf(place, family === 4 ? arpFrame(mac, address, 'request') : advertisementFrame(mac, address, isRouter))
 }
 
 const broadcast = 'ffffffffffff'
@@ -204,12 +207,12 @@ const broadcast = 'ffffffffffff'
  * Gratuitous ARP (RFC 826, RFC 5227 section 3), as a request and as a reply: some network stacks learn from only one of them.
  * @param mac as in `52:54:00:12:34:56`
  */
-export function arpFrames(mac: string, address: string): readonly string[] {
+export function arpFrame(mac: string, address: string, form: 'request' | 'reply'): string {
   const hardware = mac.replaceAll(':', '')
   const protocol = ipv4Number(address).toString(16).padStart(8, '0')
-  const form = (operation: number, target: string): string =>
-    `${broadcast}${hardware}0806000108000604000${operation}${hardware}${protocol}${target}${protocol}`
-  return [form(1, '000000000000'), form(2, hardware)]
+  const operation = form === 'request' ? 1 : 2
+  const target = form === 'request' ? '000000000000' : hardware
+  return `${broadcast}${hardware}0806000108000604000${operation}${hardware}${protocol}${target}${protocol}`
 }
 
 /** Unsolicited neighbour advertisement to all nodes, override flag set (RFC 4861 sections 4.4 and 7.2.6). */

@@ -16,6 +16,9 @@ export type NetworkEvent =
 /** Whether a line of `ip monitor` is about an interface or an address. The other lines are about routes. */
 export const isAboutInterface = (line: string): boolean => /^(Deleted )?\d+: /.test(line)
 
+/** The kernel adds such a route with each address. Nothing depends on it, so it need not be parsed. */
+export const isLocalRoute = (line: string): boolean => line.startsWith('local ') || line.startsWith('Deleted local ')
+
 /** Parses a line of `ip monitor`. Returns undefined for other events, such as the frequent additions and renewals of service addresses. */
 export function readEvent(line: string): NetworkEvent | undefined {
   if (line.includes(' deprecated ') && !line.startsWith('Deleted ')) return undefined

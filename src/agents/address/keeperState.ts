@@ -252,7 +252,7 @@ export function order<T extends object>(
 ): Promise<T | NoAnswer> {
   const seconds = Math.max(state.leaseSecondsNow() ?? 0, 1)
   const lateMs = Math.min(
-    state.ip.lateMs(),
+    state.ip.lateMs(placed.length),
     leased && !state.lease?.isExact ? 1_000 * (seconds - 1) : Number.POSITIVE_INFINITY,
   )
   const allowed = (address: string, afterMs = 0): number => state.leaseSecondsNow(address, afterMs) ?? 0

@@ -11,8 +11,8 @@ export type Queued = <T>(work: () => Promise<T>) => Promise<T>
 
 export interface PatientIp extends Ip {
   readonly queued: Queued
-  /** By how much the present time limit exceeds the usual one. */
-  lateMs(): number
+  /** By how much the present time limit for so many commands exceeds the usual one. */
+  lateMs(commands: number): number
   /** The same process, with a time limit that exceeds the usual one by this much. */
   lateBy(lateMs: number): Ip
   /** Whether a question of the present work got no answer. */
@@ -30,6 +30,9 @@ export interface PatientIp extends Ip {
 const againMs = 100
 /** The time limit is the usual one again when no answer has been late for this long. */
 const quickAgainMs = 5_000
+
+/** A large batch needs more time. If `ip` were killed just before its end, all its work would be done a second time. */
+const batchMs = (commands: number): number => 100 * Math.floor(commands / 100)
 
 export function patientIp(ip: LongLived, clock: Clock): PatientIp {
   let last: Promise<unknown> = Promise.resolve()
@@ -51,8 +54,8 @@ export function patientIp(ip: LongLived, clock: Clock): PatientIp {
   })
 
   return {
-    ask: (text, isLast) => within(present.withinMs).ask(text, isLast),
-    lateMs: () => present.withinMs - usualAnswerMs,
+    ask: (text, isLast) => within(present.withinMs + batchMs(text.split('\n').length)).ask(text, isLast),
+    lateMs: commands => present.withinMs + batchMs(commands) - usualAnswerMs,
     lateBy: lateMs => within(usualAnswerMs + lateMs),
     hasMissed: () => present.hasMissed,
     queued(work) {

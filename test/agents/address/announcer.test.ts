@@ -1,6 +1,6 @@
 /** When service addresses are announced, and the frames of the announcements. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import { advertisementFrame, announcer, arpFrames, onesComplement } from '../../../src/agents/address/announcer.ts'
+import { advertisementFrame, announcer, arpFrame, onesComplement } from '../../../src/agents/address/announcer.ts'
 import { longLived } from '../../../src/system/longLived.ts'
 import { type FakeChildren, type FakeClock, fakeChildren, fakeClock } from '../fakes.ts'
 
@@ -157,7 +157,7 @@ test('without perl, the log says once that nothing is announced', async () => {
 })
 
 describe('gratuitous ARP', () => {
-  const [request, reply] = arpFrames('52:54:00:12:34:56', '10.0.0.9')
+  const [request, reply] = ['request', 'reply'].map(form => arpFrame('52:54:00:12:34:56', '10.0.0.9', form))
   const head = 'ffffffffffff52540012345608060001080006040'
   test('has the form of a request', () => {
     expect(request).toBe(`${head}0015254001234560a0000090000000000000a000009`)

@@ -204,6 +204,20 @@ describe('a large batch', () => {
     expect(fake.announcedOnce).toEqual([])
   })
 
+  test('ip gets the time to add or remove hundreds of addresses, and is not killed halfway', async () => {
+    const all = Array.from({ length: 200 }, (_, i) => ({
+      ...nine,
+      prefix: 16,
+      address: `10.9.${1 + (i >> 7)}.${1 + (i & 127)}`,
+    }))
+    const { respond } = fake.kernel
+    fake.kernel.respond = (text, events) =>
+      /addr (replace|del)/.test(text) ? fake.clock.after(300, () => respond(text, events)) : respond(text, events)
+    expect(await fake.soon(fake.keeper.add(all, fake.inMs(60_000)), 2_000)).toEqual({ ok: true })
+    expect(await fake.soon(fake.keeper.remove(all), 2_000)).toEqual({ ok: true })
+    expect([fake.ip.kills, fake.writes(/addr replace/).length, fake.writes(/addr del/).length]).toEqual([0, 1, 1])
+  })
+
   test('a smaller batch is announced at the end only', async () => {
     duringAdd(addedLine('10.9.0.100'))
     await fake.soon(fake.keeper.add(fifty.slice(0, 49), fake.inMs(60_000)), 0)
