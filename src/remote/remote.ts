@@ -40,7 +40,7 @@ export const limited = (argv: readonly string[], timeoutMs: number): string[] =>
 
 /** Says in one line why a program has failed: the last line that it printed, or its exit code. */
 export function failureOf({ code, stdout, stderr }: Result): string {
-  if (code === notFinished.timedOut) return 'it did not finish in time'
+  if (code === notFinished.timedOut) return 'it did not finish in time, or was killed'
   return (stderr.trim() || stdout.trim()).split('\n').at(-1) || `exit code ${code}`
 }
 

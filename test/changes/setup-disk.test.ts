@@ -243,6 +243,20 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     expect(await alpha.sh('mount /dev/shared /srv/shop && cat /srv/shop/by-hand')).toBe('newer')
   })
 
+  test.each([
+    ['the script', 'kill -KILL $PPID', 'blockdev'],
+    ['dumpe2fs', 'kill -KILL $$', 'dumpe2fs'],
+  ])('if %s is killed while it looks for such a use, that is no answer', async (_, kill, name) => {
+    await open()
+    await type({}, { way: 'a power cut', step: 'alpha: copy what has changed' })
+    await alpha.sh(`printf '#!/bin/sh\\n%s\\n' '${kill}' >/usr/local/sbin/${name}; chmod +x /usr/local/sbin/${name}`)
+    const { code, err } = await type()
+    expect([code, err]).toEqual([1, expect.stringMatching(/Nothing was undone.*type the same command again/s)])
+    expect(err).not.toContain('enable --now tandemd')
+    await alpha.sh(`rm /usr/local/sbin/${name}`)
+    expect((await type()).code).toBe(0)
+  })
+
   test('an undo leaves a disk alone that has got another use since', async () => {
     await open()
     await type({}, { way: 'a power cut', step: 'alpha: make a file system' })

@@ -72,9 +72,11 @@ export async function undoAll(
   { terminal, reach }: Pick<Run, 'terminal' | 'reach'>,
 ): Promise<Problem> {
   const isChangedHere = record.undo.some(({ node }) => node === here.name)
-  const harm = isChangedHere && record.mayUndo !== undefined ? await script(here, record.mayUndo) : undefined
-  if (harm !== undefined)
-    return `Nothing was undone: ${harm}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}.`
+  const harm = isChangedHere && record.mayUndo !== undefined ? await printedLines(here, record.mayUndo) : []
+  if (typeof harm === 'string')
+    return `Nothing was undone, because the check whether the new disk has been used has failed: ${harm}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}.`
+  if (harm.length > 0)
+    return `Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}.`
   let [left, problem] = await undoOn(here, here, record, terminal)
   if (problem !== undefined)
     return `${problem}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`

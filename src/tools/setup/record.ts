@@ -36,7 +36,7 @@ const SetupRecord = v.object({
   outline: Outline,
   /** Set before tandemd starts. From then on the service may have run on its new data, so `undo` is empty. */
   isHandedOver: v.boolean(),
-  /** A script for this host that fails if an undo would lose data. */
+  /** A script for this host that prints why an undo would lose data. If it fails, that is unknown. */
   mayUndo: v.optional(v.string()),
   /** For the steps that have begun, oldest first. */
   undo: v.array(v.object({ node: v.string(), says: v.string(), script: v.string() })),
