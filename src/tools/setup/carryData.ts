@@ -127,8 +127,10 @@ export async function finish(pair: Pair, outline: Outline, run: Run, stoppedMs?:
 export async function sayHandedOver(here: Remote): Promise<string> {
   const status = await askStatus(here)
   const where =
-    typeof status !== 'string' && serves(status)
-      ? `The service runs on ${listed(status.groups[0]!.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
-      : 'The service does not run yet, but no data are lost. "tandem status" says what it waits for.'
+    typeof status === 'string'
+      ? `No data are lost, but tandemd on ${here.name} has not said whether the service runs. Type "tandem status" to see that.`
+      : serves(status)
+        ? `The service runs on ${listed(status.groups[0]!.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
+        : 'The service does not run yet, but no data are lost. "tandem status" says what it waits for.'
   return `${where}\nNothing is undone any more, because that could lose new data. To finish the pair, ${again}.`
 }

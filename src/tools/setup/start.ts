@@ -116,7 +116,7 @@ export const fenceTestStep = (remote: Remote): Step => ({
   node: remote.name,
   says: 'ask the power switches whether the nodes are on',
   async run() {
-    const { code, stdout, stderr } = await remote.run(['tandem', 'fence', 'test'], { timeoutMs: daemonMs })
-    return code === 0 ? undefined : `${stdout}${stderr}`.trim()
+    const result = await remote.run(['tandem', 'fence', 'test'], { timeoutMs: daemonMs })
+    return result.code === 0 ? undefined : `${result.stdout}${result.stderr}`.trim() || failureOf(result)
   },
 })
