@@ -246,6 +246,29 @@ const ofTwo: readonly ReplicationScenario[] = [
     },
   },
   {
+    name: 'handler and witness, DRBD connects a moment after the start has begun, as after a boot: the start waits for it',
+    layout: withWitness,
+    async run({ pair, active, spare }) {
+      const { lab } = pair
+      const starts = () => lab.sh(active, 'grep -c "Running drbddisk::r0 start" /var/log/ha-log')
+      await tandem(pair, active, `stop ${group}`)
+      await lab.control('cut', spare, drbdNetwork)
+      await until(
+        'the end of the connection',
+        30_000,
+        async () => (await lab.sh(active, 'drbdadm cstate r0')) !== 'Connected',
+      )
+      const before = await starts()
+      const started = tandem(pair, active, `start ${group}`)
+      started.catch(() => undefined)
+      await until('the start of DRBD', 30_000, async () => (await starts()) !== before)
+      await sleep(1_000)
+      await lab.control('heal', spare, drbdNetwork)
+      await untilRunsOn(pair, active)
+      await started
+    },
+  },
+  {
     name: 'handler and witness, the primary is cut off and replaced: after the repair its stop ends, with 8.4 by the advice',
     layout: withWitness,
     replacesLiveNode: true,

@@ -58,7 +58,7 @@ export const drbd: Agent = {
         kind: 'time',
         default: '5s',
         summary:
-          'if the DRBD resource was down, a start waits at most this long for its connection to the other node, because that node may have newer data; with DRBD 9 it waits as long for the quorum',
+          'if the DRBD resource was down or the other node is alive, a start waits at most this long for the connection to that node, because it may have newer data; with DRBD 9 it waits as long for the quorum',
       },
       {
         name: 'sync_wait',
@@ -93,6 +93,7 @@ export const drbd: Agent = {
       return typeof value === 'number' ? value : usualMs
     }
     const monitor = newMonitor()
+    const peers = (context.homes ?? []).filter(node => node !== context.node)
     const waits = { connectWaitMs: time('connect_wait', 5_000), syncWaitMs: time('sync_wait', 10_000) }
     const begin = (host: Host, action: DrbdOperation['action'], limitMs: number): DrbdOperation => ({
       host,
@@ -124,7 +125,8 @@ export const drbd: Agent = {
         const operation = begin(host, 'start', limits.startMs)
         const names = await namesHere(operation, wanted)
         if ('unknown' in names) return failed(names.unknown)
-        return inOrder(names, name => startOne(operation, name, waits))
+        const arePeersAlive = (): boolean => peers.length > 0 && peers.every(node => host.cluster?.isAlive(node))
+        return inOrder(names, name => startOne(operation, name, { ...waits, arePeersAlive }))
       },
       async stop(host) {
         const operation = begin(host, 'stop', limits.stopMs)

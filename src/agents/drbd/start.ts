@@ -20,21 +20,27 @@ import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import {
+  connectionsOf,
   type DrbdState,
   diskOf,
   hasLostDisk,
   isClient,
+  isLinked,
+  isStandAlone,
   lacksQuorum,
   lostVolumes,
+  peerDiskOf,
   primaryPeer,
   reachesAllCopies,
 } from './state.ts'
 
 export interface StartWaits {
-  /** How long a resource that was down may take to connect to its peers, and how long a start waits for the quorum. */
+  /** How long a start waits for the connection to the peers, and for the quorum. */
   readonly connectWaitMs: number
   /** How long to wait for a resync that is running. */
   readonly syncWaitMs: number
+  /** Whether Tandem hears all other nodes of the group. */
+  arePeersAlive(): boolean
 }
 
 /** Read the state again at least this often, because DRBD does not report every change as an event. */
@@ -53,7 +59,7 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
 }
 
 /**
- * Waits until a resource that was just brought up (`fresh`) has connected to its peer, and until a running resync has ended; both
+ * Waits until a resource that was just brought up (`fresh`) or whose peer lives has connected, and until a running resync has ended; both
  * with a time limit. Returns the state, or why the resource must not be made primary.
  */
 async function waitUntilPromotable(
@@ -61,7 +67,7 @@ async function waitUntilPromotable(
   name: string,
   first: DrbdState,
   fresh: boolean,
-  { connectWaitMs, syncWaitMs }: StartWaits,
+  { connectWaitMs, syncWaitMs, arePeersAlive }: StartWaits,
 ): Promise<
   | { readonly state: DrbdState; readonly note?: string | undefined }
   | { readonly failed: string; readonly commands?: readonly Step[] }
@@ -75,7 +81,8 @@ async function waitUntilPromotable(
     const progress = sayProgress(progressOf(state, operation.host.read('/proc/drbd')))
     const promotable = mayPromote(name, state, split, progress)
     // The peer may have newer data. DRBD learns that only when the two nodes are connected.
-    const awaitsPeer = ((fresh && !reachesAllCopies(state)) || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
+    const mayConnect = fresh ? !reachesAllCopies(state) : seeksPeers(state) && arePeersAlive()
+    const awaitsPeer = (mayConnect || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
     if ((!awaitsPeer && !awaitsSync) || ownMs(clock) >= operation.untilMs)
       return promotable.is === 'yes' ? { state, note: promotable.note } : { ...promotable, failed: promotable.why }
@@ -86,6 +93,13 @@ async function waitUntilPromotable(
     state = seen.state
   }
 }
+
+/**
+ * The resource tries to connect, and knows nothing of its peers, as after a boot. A promotion would call the fence-peer handler now, and
+ * DRBD cannot connect while that runs.
+ */
+const seeksPeers = (state: DrbdState): boolean =>
+  !isStandAlone(state) && connectionsOf(state).every(one => !isLinked(one) && peerDiskOf(one) !== 'Outdated')
 
 /** Whether there is an unresolved split brain. Also searches the kernel log, as DRBD's events do not show older split brains. */
 async function isSplit(operation: DrbdOperation, name: string, state: DrbdState): Promise<boolean> {

@@ -170,6 +170,32 @@ describe('start, when the resource is down', () => {
     expect(tookMs).toBeLessThan(6_000)
   })
 
+  /** Tandem has brought the resource up before the start, as after a boot. */
+  async function startedBeside(isAlive: boolean, more: Partial<FakeDrbd>) {
+    const { host, drbd, clock, finish } = fakeHost({ connection: 'Connecting', peerDisk: 'DUnknown', ...more })
+    const beganMs = clock.nowMs()
+    clock.after(2_000, () => Object.assign(drbd, { connection: 'Connected', disk: 'UpToDate', peerDisk: 'UpToDate' }))
+    const bound = bindDrbd(['r0'], { node: 'alpha', homes: ['alpha', 'beta'] })
+    const beside = { ...host, cluster: { isAlive: node => isAlive && node === 'beta' } }
+    expect(await finish(bound.start(beside, { holdUntilMs: undefined }))).toEqual({ ok: true })
+    return clock.nowMs() - beganMs
+  }
+
+  test.each(['Consistent', 'UpToDate'])(
+    'a %s copy that is up waits for its connection to a living node',
+    async disk => {
+      expect(await startedBeside(true, { disk })).toBeGreaterThanOrEqual(2_000)
+    },
+  )
+
+  test.each([
+    ['a dead node', false, {}],
+    ['a copy that is known to be outdated', true, { peerDisk: 'Outdated' }],
+    ['a connection that DRBD does not try', true, { connection: 'StandAlone' }],
+  ])('it does not wait for %s', async (_, isAlive, more) => {
+    expect(await startedBeside(isAlive, more)).toBeLessThan(1_000)
+  })
+
   test('fails without a module', async () => {
     const { host, drbd, finish } = fakeHost({ loaded: false })
     drbd.answers.set('modprobe drbd', () => ({ code: 1, output: 'modprobe: FATAL: Module drbd not found\n' }))
