@@ -253,10 +253,8 @@ const ofTwo: readonly ReplicationScenario[] = [
       const starts = () => lab.sh(active, 'grep -c "Running drbddisk::r0 start" /var/log/ha-log')
       await tandem(pair, active, `stop ${group}`)
       await lab.control('cut', spare, drbdNetwork)
-      await until(
-        'the end of the connection',
-        30_000,
-        async () => (await lab.sh(active, 'drbdadm cstate r0')) !== 'Connected',
+      await until('the end of the connection', 30_000, async () =>
+        /WFConnection|Connecting/.test(await lab.sh(active, 'drbdadm cstate r0')),
       )
       const before = await starts()
       const started = tandem(pair, active, `start ${group}`)
