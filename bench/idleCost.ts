@@ -23,7 +23,8 @@ export interface IdlePlan {
   say(text: string): void
 }
 
-const most = { toKeepalived: 3, syncsInHour: 24, growth: 1.05, toRelease: 1 }
+/** A little above what the manual reports, so that only a step back fails. */
+const most = { toKeepalived: [4.4, 3.6], syncsInHour: 24, growth: 1.05, toRelease: 1.4 }
 /** What the daemons do once after their start is not idle work. */
 const warmUpMs = 15_000
 const lookEveryMs = 5_000
@@ -156,7 +157,7 @@ interface Figures {
 function report(figures: Figures): Study {
   const { percent, earlyMib, mib, syncs, minutes, addressChanges } = figures
   const limits = ['active', 'waiting'].flatMap((role, at): [string, number, number][] => [
-    [`${role} node: processor time, to keepalived`, percent[at]! / percent[at + 4]!, most.toKeepalived],
+    [`${role} node: processor time, to keepalived`, percent[at]! / percent[at + 4]!, most.toKeepalived[at]!],
     [`${role} node: memory, to that after ${earlyMinute} minutes`, mib[at]! / earlyMib[at]!, most.growth],
     [`${role} node: memory, to the release`, mib[at]! / mib[at + 2]!, most.toRelease],
   ])

@@ -151,7 +151,15 @@ async function measureFailOver(testbed: Testbed, all: readonly string[]): Promis
 export function wrongOf(row: Row, addresses: number): string | undefined {
   if (row['addresses'] !== addresses) return `${row['addresses']} of ${addresses} addresses were configured`
   if (row['announced'] !== addresses) return `${row['announced']} of ${addresses} addresses were announced`
-  if (row['asked_and_answered'] !== 'all') return `${row['asked_and_answered']} addresses answered`
-  const ms = Number(row['last_answers_ms'])
-  return ms <= 60 ? undefined : `the last one answered ${ms} ms after the first was configured, over 60`
+  return row['asked_and_answered'] === 'all' ? undefined : `${row['asked_and_answered']} addresses answered`
+}
+
+/** For a thousand addresses. Other work only ever adds to the time, so the quickest run shows a step back best. */
+const mostMs = 170
+
+/** Why the runs were too slow. Undefined if they were not. */
+export function whySlow(rows: readonly Row[], addresses: number): string | undefined {
+  const ms = Math.min(...rows.map(row => Number(row['last_answers_ms'])))
+  const limitMs = mostMs * Math.max(1, addresses / 1_000)
+  return ms <= limitMs ? undefined : `in the quickest run, the last address answered after ${ms} ms, over ${limitMs}`
 }

@@ -7,7 +7,7 @@ import { measureHarm } from './harm/harm.ts'
 import { pairNames } from './harm/players.ts'
 import { troubles } from './harm/troubles.ts'
 import { idleCost } from './idleCost.ts'
-import { runManyAddresses, wrongOf } from './manyAddresses.ts'
+import { runManyAddresses, whySlow, wrongOf } from './manyAddresses.ts'
 import { manyGroups } from './manyGroups.ts'
 import { builtCommit } from './olderCommit.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
@@ -120,7 +120,9 @@ async function addresses1000(root: string, values: Values): Promise<Study> {
   const addresses = positive(values, 'many', 2000)
   const rows = await runManyAddresses({ root, addresses, runs: positive({ runs: '8', ...values }, 'runs', 1000), say })
   const figures = tally(rows, row => wrongOf(row, addresses))
-  return { figures, text: tallyText('addresses1000', figures), failures: figures.failures }
+  const slow = [whySlow(rows, addresses) ?? []].flat()
+  const text = [tallyText('addresses1000', figures), ...slow.map(one => `FAILED ${one}`)].join('\n')
+  return { figures, text, failures: [...figures.failures, ...slow] }
 }
 
 function countedStudy(name: string) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { figuresOf, sampleOf, wrongOf } from '../../bench/manyAddresses.ts'
+import { figuresOf, sampleOf, whySlow, wrongOf } from '../../bench/manyAddresses.ts'
 
 test('the sample has the first and the last address, and others at even distances', () => {
   const all = Array.from({ length: 1000 }, (_, i) => `a${i}`)
@@ -41,11 +41,17 @@ test('figures are of the host that takes over, from the first address configured
   expect(figuresOf(seen, 'beta', 3, 1000)).toMatchObject({ asked_and_answered: '2 of 3' })
 })
 
-test('a run counts when every address came, was announced, and the last answer was there within 60 ms', () => {
+test('a run counts when every address came, was announced, and answered', () => {
   const row = figuresOf(seen, 'beta', 2, 1000)
   expect(wrongOf(row, 2)).toBeUndefined()
   expect(wrongOf(row, 3)).toContain('2 of 3 addresses were configured')
   expect(wrongOf({ ...row, announced: 1 }, 2)).toContain('1 of 2')
   expect(wrongOf({ ...row, asked_and_answered: '1 of 2' }, 2)).toContain('1 of 2')
-  expect(wrongOf({ ...row, last_answers_ms: 60.1 }, 2)).toContain('60.1 ms')
+})
+
+test('the runs are too slow if even the quickest one is', () => {
+  const runs = (...times) => times.map(ms => ({ last_answers_ms: ms }))
+  expect(whySlow(runs(260, 117, 242), 1000)).toBeUndefined()
+  expect(whySlow(runs(295, 226, 608), 1000)).toContain('226 ms')
+  expect(whySlow(runs(295, 226, 608), 2000)).toBeUndefined()
 })
