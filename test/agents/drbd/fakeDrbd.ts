@@ -193,7 +193,7 @@ export function snapshot(drbd: FakeDrbd): string {
   return `exists resource name:r0 role:${drbd.role} suspended:${drbd.suspended}
 exists connection name:r0 ${id} connection:${drbd.connection} role:${isThere ? drbd.peerRole : 'Unknown'}
 exists device name:r0 volume:0 minor:0 disk:${drbd.disk}
-exists peer-device name:r0 ${id} volume:0 replication:${isThere ? drbd.replication : 'Off'} peer-disk:${isThere ? drbd.peerDisk : 'DUnknown'} resync-suspended:no
+exists peer-device name:r0 ${id} volume:0 replication:${isThere ? drbd.replication : 'Off'} peer-disk:${isThere || drbd.peerDisk === 'Outdated' ? drbd.peerDisk : 'DUnknown'} resync-suspended:no
 `
 }
 
