@@ -82,7 +82,8 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     },
     suspect({ gateTrouble, generation }) {
       if (latest?.atMs === undefined || latest.isSuspect || latest.line === removalLine) return
-      if (gateTrouble === 'missing')
+      // The renewer may have looked just before the transaction, so only tables that it has seen can have been removed.
+      if (gateTrouble === 'missing' && latest.generation !== undefined)
         note('another program has removed the nftables tables of the exact lease; Tandem makes them again')
       if (gateTrouble === '') latest.generation ??= generation
       const isOld = gateTrouble !== '' || clock.nowMs() - latest.atMs >= repairEveryMs

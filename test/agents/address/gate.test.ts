@@ -139,6 +139,15 @@ describe('the tables that are written ahead of a planned move', () => {
     expect(nft.asked).toEqual([expect.stringContaining('10.9.0.9 : goto leased'), expect.stringContaining(removalLine)])
   })
 
+  test('are not called removed if the renewer has looked before nft had made them', async () => {
+    const { clock, renewer, lease, notes } = idle()
+    await lease.resume([])
+    await lease.prepare([nine.key])
+    renewer.says = { ...renewer.says, gateTrouble: 'missing' }
+    lease.allow(clock.nowMs() + 800)
+    expect([await lease.keep([nine]), notes]).toEqual([undefined, []])
+  })
+
   test('are replaced if another address comes', async () => {
     const { clock, nft, lease } = idle()
     await lease.resume([])
