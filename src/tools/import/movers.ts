@@ -24,7 +24,7 @@ function usesOf(unit: Unit, findings: Findings): readonly Uses[] {
     for (const one of trackersOf(side).flatMap(({ tracked }) => tracked)) {
       const key = `${one.check.source} ${one.check.name}`
       if (isBuiltIn(one, side))
-        findings.idle('carrier', one.at, 'Tandem watches the carrier of this interface by itself')
+        findings.idle('carrier', one.at, 'keepalived ignores this entry, because it watches this interface anyway')
       else byCheck.set(key, [...(byCheck.get(key) ?? []), one])
     }
     return byCheck
