@@ -1,4 +1,5 @@
 /** Starts the process with the simulated nodes and sends requests to it. */
+import { dirname } from 'node:path'
 import { build } from 'esbuild'
 import type { Lab } from '../../test/hosts/lab.ts'
 import { endInput, inNetwork, startReady } from '../../test/hosts/place.ts'
@@ -22,6 +23,7 @@ export async function startPeers(root: string, lab: Lab, options: PeersOptions):
     target: 'node20',
     format: 'esm',
     packages: 'external',
+    define: { __dirname: JSON.stringify(dirname(program)) }, // the source finds the programs of bin/ by it
     logLevel: 'warning',
   })
   if (!lab.simulatedNetwork) throw new Error('the laboratory has no network for simulated nodes')

@@ -1,6 +1,7 @@
-/** One round of `npm run bench -- --peers`, without a look at the times, and the confinement of the other products. */
+/** One round of `npm run bench -- --peers`, without a look at the times, the confinement of the other products, and the simulated nodes. */
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { realNode, waitUntilAllIdle, withMixedCluster } from '../../bench/mixedCluster.ts'
 import { seal, spawnConfined } from '../../bench/products/confinement.ts'
 import type { Contender } from '../../bench/products/contender.ts'
 import { crashInTurns } from '../../bench/products/crashes.ts'
@@ -50,4 +51,12 @@ test('a confined daemon writes only to the folders of its host, and may neither 
   const [netAdmin, sysAdmin, sysBoot] = [12n, 21n, 22n].map(bit => (rights >> bit) & 1n)
   expect({ netAdmin, sysAdmin, sysBoot }).toEqual({ netAdmin: 1n, sysAdmin: 0n, sysBoot: 0n })
   expect(existsSync('/var/log/of-alpha')).toBe(false)
+})
+
+test('a real node and two simulated ones share their groups', async () => {
+  const owners: (string | undefined)[] = []
+  await withMixedCluster(root, { nodes: 3, groups: 3, homes: 'shared', successor: realNode }, async cluster => {
+    owners.push(...(await waitUntilAllIdle(cluster)).groups.map(({ owner }) => owner))
+  })
+  expect(owners).toEqual(['n01', 'n02', 'n03'])
 })
