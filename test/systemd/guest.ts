@@ -28,6 +28,7 @@ export async function bootGuest(): Promise<Guest> {
     platform: 'node',
     format: 'esm',
     external: ['*.node', 'cpu-features'],
+    define: { __dirname: JSON.stringify(`/lab/host${import.meta.dirname}`) }, // the source finds the programs of bin/ by it
     banner: { js: "import { createRequire as needs } from 'node:module'; const require = needs(import.meta.url);" },
   })
   const args = ['exec', 'n1', `/lab/host${process.execPath}`, '/lab/share/driver.mjs']
