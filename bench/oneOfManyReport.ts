@@ -201,6 +201,6 @@ export function oneOfManyText(rows: readonly Row[]): string {
   ].join('\n')
 }
 
-/** The targets that were missed, as text. */
+/** The limits that were missed, as text. */
 export const missesOf = (rows: readonly Row[]): readonly string[] =>
-  misses(costsOf(rows), [...lossesOf(rows, 'shared'), ...lossesOf(rows, 'one')].map(failOverOf))
+  misses(costsOf(rows), [lossesOf(rows, 'shared').map(failOverOf), lossesOf(rows, 'one').map(failOverOf)])

@@ -12,25 +12,18 @@ export interface PlotOptions {
   /** In characters. */
   readonly width?: number
   readonly height?: number
-  /** A horizontal line. The plot is always high enough to show it. */
-  readonly limit?: { readonly y: number; readonly label: string }
 }
 
 /** Both axes are linear and start at 0. Where several curves meet, the plot shows the mark of the last one. */
-export function plot(
-  curves: readonly Curve[],
-  { xLabel, width = 64, height = 14, limit }: PlotOptions,
-): readonly string[] {
+export function plot(curves: readonly Curve[], { xLabel, width = 64, height = 14 }: PlotOptions): readonly string[] {
   const all = curves.flatMap(({ points }) => points)
   const maxX = Math.max(...all.map(([x]) => x))
-  const maxY = Math.max(...all.map(([, y]) => y), limit?.y ?? 0)
+  const maxY = Math.max(...all.map(([, y]) => y))
   const column = (x: number): number => Math.round((x / maxX) * (width - 1))
   const row = (y: number): number => height - 1 - Math.round((y / maxY) * (height - 1))
   const canvas = Array.from({ length: height }, () => Array<string>(width).fill(' '))
-  if (limit) canvas[row(limit.y)] = Array.from({ length: width }, (_, i) => (i % 2 === 0 ? '-' : ' '))
   for (const { mark, points } of curves) for (const [x, y] of points) canvas[row(y)]![column(x)] = mark
   const yLabels = new Map([0, height - 1].map(at => [at, String(round((maxY * (height - 1 - at)) / (height - 1)))]))
-  if (limit) yLabels.set(row(limit.y), String(limit.y))
   const margin = Math.max(...[...yLabels.values()].map(({ length }) => length))
   const axis = Array<string>(width + 3).fill(' ')
   for (const x of new Set(all.map(([at]) => at))) write(axis, column(x), String(x))
@@ -39,7 +32,6 @@ export function plot(
     `${' '.repeat(margin)} +${'-'.repeat(width)}`,
     `${' '.repeat(margin)}  ${axis.join('').trimEnd()}  ${xLabel}`,
     ...curves.map(({ mark, label }) => `${' '.repeat(margin)}  ${mark}  ${label}`),
-    ...(limit ? [`${' '.repeat(margin)}  -  ${limit.label}`] : []),
   ]
 }
 

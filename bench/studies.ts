@@ -112,8 +112,8 @@ async function oneOfMany(root: string, values: Values): Promise<Study> {
     ...(typeof values['rows'] === 'string' && { rows: values['rows'] }),
     say,
   })
-  const text = oneOfManyText(rows)
-  return { figures: rows, text, failures: missesOf(rows) }
+  const failures = missesOf(rows)
+  return { figures: rows, text: [oneOfManyText(rows), ...failures.map(one => `FAILED ${one}`)].join('\n'), failures }
 }
 
 async function addresses1000(root: string, values: Values): Promise<Study> {

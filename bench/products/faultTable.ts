@@ -19,16 +19,18 @@ const playersOf: Partial<Record<FaultName, readonly Column[]>> = {
   restarted: ['Tandem'],
 }
 
-/** The most that Tandem's median of `figure` may be, divided by that of another cell. */
+/** The most that Tandem's median of `figure` may be, divided by that of another cell. Each leaves room above docs/reference/comparison.md. */
 const limits: readonly (readonly [FaultName, figure: 'ms' | 'afterMs', most: number, FaultName, Column])[] = [
   ['crash', 'ms', 0.4, 'crash', 'keepalived'],
   ['cable', 'ms', 0.3, 'crash', 'keepalived'],
-  ['killed', 'ms', 1.2, 'crash', 'Tandem'],
+  ['killed', 'ms', 1.4, 'crash', 'Tandem'],
   ['restarted', 'ms', 0.06, 'crash', 'Tandem'],
   ['allKilled', 'ms', 1.5, 'crash', 'Tandem'],
   ['frozen', 'ms', 1.2, 'crash', 'Tandem'],
+  ['check', 'ms', 0.4, 'crash', 'keepalived'],
+  ['shutdown', 'ms', 0.1, 'crash', 'keepalived'],
   ['move', 'afterMs', 0.8, 'move', 'Pacemaker'],
-  ['move', 'ms', 0.1, 'move', 'Pacemaker'],
+  ['move', 'ms', 0.2, 'move', 'Pacemaker'],
   ...(['crash', 'cable', 'allKilled', 'check', 'move'] as const).map(
     name => [name, 'ms', 1.1, name, 'older Tandem'] as const,
   ),

@@ -157,10 +157,11 @@ describe('the report', () => {
     ])
   })
 
-  test('missed targets are reported', () => {
-    expect(missesOf([cost(16, 100, 7.5), { part: 'shared', loss: loss(50) }])).toEqual([])
-    expect(missesOf([cost(16, 100, 7.6)])).toEqual([expect.stringContaining('1.01 %')])
-    expect(missesOf([{ part: 'one', loss: loss(50.2, 100) }])).toEqual([expect.stringContaining('50.2 ms')])
+  test('missed limits are reported, for each kind of fail-over', () => {
+    const shared: Row = { part: 'shared', loss: loss(50) }
+    expect(missesOf([cost(16, 100, 7.5), shared])).toEqual([])
+    expect(missesOf([cost(16, 100, 85.5)])).toEqual([expect.stringContaining('8.80 %')])
+    expect(missesOf([shared, { part: 'one', loss: loss(5_000, 100) }])).toEqual([expect.stringContaining('5000 ms')])
     expect(failOverOf(loss(12)).lastAddressMs).toBe(12)
   })
 })

@@ -20,11 +20,3 @@ test('curves begin at zero and keep their proportions', () => {
     '   b  ten',
   ])
 })
-
-test('a limit is drawn and named, above all curves or among them', () => {
-  const below = plot([{ mark: 'a', label: 'one', points: [[4, 1]] }], { ...small, limit: { y: 2, label: 'most' } })
-  expect(below.slice(0, 3)).toEqual(['2 |- - - - -', '  |', '  |        a'])
-  expect(below.at(-1)).toBe('   -  most')
-  const among = plot([{ mark: 'a', label: 'one', points: [[4, 4]] }], { ...small, limit: { y: 2, label: 'most' } })
-  expect(among.slice(0, 3)).toEqual(['4 |        a', '  |', '2 |- - - - -'])
-})

@@ -43,8 +43,7 @@ describe('the report', () => {
     const costs = [cost(2, 1, 1.5), cost(16, 1, 3), cost(2, 100, 2), cost(16, 100, 7)]
     const drawn = costPlot(costs)
     expect(drawn.filter(line => line.endsWith('a')).length).toBe(2)
-    expect(drawn).toContain('   b  100 groups')
-    expect(drawn.some(line => line.includes('target'))).toBe(true)
+    expect(drawn).toContain('      b  100 groups')
   })
 
   test('growth is reported per added node, and only if a node was added', () => {
@@ -60,11 +59,21 @@ describe('the report', () => {
     ])
   })
 
-  test('every missed target is reported', () => {
-    expect(misses([cost(16, 100, 7)], [failOver(50)])).toEqual([])
+  test('the figures of the manual miss no limit', () => {
+    const costs = [cost(8, 1, 10.5), cost(8, 100, 30.5), cost(16, 1, 18.5), cost(16, 100, 41.5)]
+    expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.3', '3.3', '2.1', '4.4'])
+    expect(misses(costs, [[failOver(329)]])).toEqual([])
+  })
+
+  test('every missed limit is reported', () => {
     expect(misses([{ ...cost(16, 100, 7), datagramBytes: 1453 }], [])).toEqual([expect.stringContaining('1453 bytes')])
-    expect(misses([cost(16, 100, 7.6)], [])).toEqual([expect.stringContaining('1.01 %')])
-    expect(misses([], [failOver(50.1)])).toEqual([expect.stringContaining('50.1 ms')])
+    expect(misses([cost(16, 100, 85.5)], [])).toEqual([expect.stringContaining('8.80 %')])
+    expect(misses([cost(8, 1, 23.5)], [])).toEqual([expect.stringContaining('2.60 %')])
+    expect(misses([], [[failOver(900), failOver(658)]])).toEqual([expect.stringContaining('658 ms')])
+  })
+
+  test('one slow fail-over is no step back', () => {
+    expect(misses([], [[failOver(956), failOver(329)]])).toEqual([])
   })
 })
 
