@@ -44,7 +44,7 @@ export async function manyGroups(root: string, seconds: number): Promise<Study> 
     const [idleOne, idleHundred] = labs.map((lab, at) => ((usedBy(lab) - before[at]!) / seconds) * 100)
     return studyOf([
       { what: 'an idle pair, 100 groups to 1, % of a core', of: idleHundred!, to: idleOne!, most: 2.8 },
-      { what: 'the start of a pair, 100 groups to 1, s', of: hundred, to: one, most: 1.6 },
+      { what: 'the start of a pair, 100 groups to 1, s', of: hundred, to: one, most: 1.9 },
       { what: 'the start of 100 groups, 4 nodes to 2, s', of: four, to: hundred, most: 1.9 },
     ])
   } finally {

@@ -92,7 +92,7 @@ const tenth = (ms: number): number => Math.round(ms * 10) / 10
 
 /** UDP payload of one Ethernet frame over IPv6. */
 const mostBytes = 1452
-// Both leave room above the figures of docs/reference/scale.md, so that only a step back misses them.
+// Both leave room for a busy machine. A node that probes many silent addresses is above the first (docs/reference/scale.md).
 const mostPercent = ({ nodes, groups }: Cost): number => 1 + 0.13 * nodes + 0.03 * groups
 const mostMs = ({ nodes, moved }: FailOver): number => 30 * nodes + 10 * moved
 

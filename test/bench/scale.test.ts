@@ -59,7 +59,7 @@ describe('the report', () => {
     ])
   })
 
-  test('the figures of the manual miss no limit', () => {
+  test('the figures of a cluster whose addresses are not probed in vain miss no limit', () => {
     const costs = [cost(8, 1, 10.5), cost(8, 100, 30.5), cost(16, 1, 18.5), cost(16, 100, 41.5)]
     expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.3', '3.3', '2.1', '4.4'])
     expect(misses(costs, [[failOver(329)]])).toEqual([])
