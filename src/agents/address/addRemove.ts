@@ -47,11 +47,6 @@ export async function addNow(
   const newOnes = placed.filter((_, i) => isNew(wanted[i]!))
   if (newOnes.length >= many) for (const one of newOnes) state.beingAdded.set(one.key, one)
   const after = await write(state, placed, leased)
-  // Clients should not wait for the records below, which take as long as the batch itself.
-  if (state.beingAdded.size > 0 && 'interfaces' in after)
-    await state.announcer.announceOnce(
-      newOnes.filter(one => find(one, after.interfaces).length > 0).map(one => one.key),
-    )
   state.beingAdded.clear()
   if ('noAnswer' in after) {
     for (const { key } of newOnes) state.unannounced.add(key)

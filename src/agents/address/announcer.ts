@@ -21,11 +21,8 @@ export interface AnnouncedAddress {
 export interface Announcer {
   /** Announces these addresses now, after 1, 2 and 5 s, and then each minute. */
   announce(addresses: readonly string[]): void
-  /**
-   * Sends one early frame for each address that has had none, while a large batch is still being added. Resolves when no early frame
-   * waits any more. Call `announce` when the batch is done.
-   */
-  announceOnce(addresses: readonly string[]): Promise<void>
+  /** Sends one early frame for each address, while a large batch is still being added. Call `announce` when the batch is done. */
+  announceOnce(addresses: readonly string[]): void
   /** Schedules an announcement once per minute, the first in a minute. Skips addresses that already have a schedule. */
   repeat(addresses: readonly string[]): void
   forget(addresses: readonly string[]): void
@@ -59,15 +56,14 @@ export function announcer(options: AnnouncerOptions): Announcer {
   const { clock } = options
   const schedules = new Map<string, Schedule>()
   let cancel = (): void => {}
-  /** Addresses that `announceOnce` has been given since the last `announce`, and those of them that it has still to announce. */
-  const given = new Set<string>()
+  /** Addresses that `announceOnce` has still to announce. */
   const waiting = new Set<string>()
   /** Addresses that `announceOnce` has already announced. The next `announce` skips their first frame. */
   let announced = new Set<string>()
   /** The announcements that the sender has not confirmed yet. */
   const underWay = new Map<AbortController, readonly string[]>()
   let withinMs = usualAnswerMs
-  let sending: Promise<void> | undefined
+  let isSending = false
   let saidMissing = false
   let closed = false
 
@@ -79,7 +75,8 @@ export function announcer(options: AnnouncerOptions): Announcer {
 
   /** Sends one frame for each address in `waiting`, and repeats until no more addresses have arrived there. */
   async function sendOnce(): Promise<void> {
-    do {
+    isSending = true
+    while (waiting.size > 0 && !closed && !options.sender.missing) {
       await pause(clock, gatherMs)
       const places = placesOf([...waiting])
       waiting.clear()
@@ -88,8 +85,9 @@ export function announcer(options: AnnouncerOptions): Announcer {
       const frames = places.map(firstLine)
       const answer = await options.sender.ask(`${frames.join('')}.\n`, isFullStop)
       if (!('noAnswer' in answer)) for (const { key } of places) announcedSoFar.add(key)
-    } while (waiting.size > 0)
-    sending = undefined
+    }
+    waiting.clear()
+    isSending = false
   }
 
   async function send(
@@ -163,17 +161,12 @@ export function announcer(options: AnnouncerOptions): Announcer {
       plan()
       const before = announced
       announced = new Set()
-      given.clear()
       for (const address of addresses) waiting.delete(address)
       void send(addresses, before)
     },
     announceOnce(addresses) {
-      for (const address of addresses) {
-        if (!given.has(address)) waiting.add(address)
-        given.add(address)
-      }
-      sending ??= sendOnce()
-      return sending
+      for (const address of addresses) waiting.add(address)
+      if (!isSending) void sendOnce()
     },
     repeat(addresses) {
       const sinceMs = clock.nowMs()

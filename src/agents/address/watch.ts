@@ -107,8 +107,7 @@ export function watchAddresses(state: KeeperState): AddressWatch {
   /** Announces an address to the network as soon as `ip monitor` reports it, while the rest of its batch is still being added. */
   function announceEarly(text: string): void {
     const here = readAdded(text)
-    if (here && state.beingAdded.get(scoped(here))?.device === here.device)
-      void state.announcer.announceOnce([scoped(here)])
+    if (here && state.beingAdded.get(scoped(here))?.device === here.device) state.announcer.announceOnce([scoped(here)])
   }
 
   function changed(concerns: (address: string) => boolean): void {

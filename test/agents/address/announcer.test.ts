@@ -89,23 +89,6 @@ test('each address of a large batch is announced once when it is added; the seco
   expect(operations(perl.written[2])).toEqual(['0001', '0001', '0001', '0002', '0002', '0002'])
 })
 
-test('the end of a batch adds only the missing first frames, also while the others are being sent, and waits for them', async () => {
-  perl = fakeChildren(() => {})
-  const sender = open()
-  sender.announceOnce(['10.0.0.9'])
-  await clock.advance(10)
-  let isSent = false
-  sender.announceOnce(['10.0.0.9', '10.0.0.10']).then(() => {
-    isSent = true
-  })
-  perl.events?.line('.')
-  await clock.advance(10)
-  expect([perl.written.map(operations), isSent]).toEqual([[['0001'], ['0001']], false])
-  perl.events?.line('.')
-  await clock.advance(0)
-  expect(isSent).toBe(true)
-})
-
 test('an address that still waits for its first frame gets both frames', async () => {
   const sender = open()
   sender.announceOnce(['10.0.0.9'])

@@ -21,7 +21,7 @@ export function fakeKeeper(leaseSeconds = 3) {
   const ip = fakeChildren((text, events) => kernel.respond(text, events))
   const reports: AddressReport[] = []
   const announced: string[][] = []
-  const announcedOnce: string[][] = []
+  const announcedOnce: string[] = []
   const sysctls = new Map([['ipv4/conf/eth0/promote_secondaries', '0\n']])
   const silent = fakeChildren(() => {})
   const renewer = fakeRenewer(clock, kernel)
@@ -37,7 +37,7 @@ export function fakeKeeper(leaseSeconds = 3) {
     monitor: longLived({ file: 'ip', args: ['monitor'], clock, spawnChild: silent.spawn }),
     announcer: () => ({
       announce: addresses => void (addresses.length > 0 && announced.push([...addresses])),
-      announceOnce: async addresses => void announcedOnce.push([...addresses]),
+      announceOnce: addresses => void announcedOnce.push(...addresses),
       repeat: () => {},
       forget: () => {},
       close: () => {},

@@ -192,15 +192,8 @@ describe('a large batch', () => {
   test('each address is announced once when it is added, and all of them at the end', async () => {
     duringAdd(addedLine('10.9.0.101'), addedLine('10.9.0.100'))
     expect(await fake.soon(fake.keeper.add(fifty, fake.inMs(60_000)), 0)).toEqual({ ok: true })
-    const all = fifty.map(({ address }) => address)
-    expect(fake.announcedOnce).toEqual([['10.9.0.101'], ['10.9.0.100'], all])
-    expect(fake.announced).toEqual([all])
-  })
-
-  test('an address that the kernel has refused is not announced', async () => {
-    fake.kernel.refused.add('10.9.0.100')
-    await fake.soon(fake.keeper.add(fifty, fake.inMs(60_000)), 100)
-    expect(fake.announcedOnce).toEqual([fifty.slice(1).map(({ address }) => address)])
+    expect(fake.announcedOnce).toEqual(['10.9.0.101', '10.9.0.100'])
+    expect(fake.announced).toEqual([fifty.map(({ address }) => address)])
   })
 
   test('early announcements skip other addresses, other interfaces, present addresses and later events', async () => {
@@ -208,8 +201,7 @@ describe('a large batch', () => {
     duringAdd(addedLine('10.9.0.9'), addedLine('10.9.0.100', 'eth1'), addedLine('10.9.0.120'))
     await fake.soon(fake.keeper.add([...fifty, ten], fake.inMs(60_000)), 0)
     fake.keeper.monitorLine(addedLine('10.9.0.100'))
-    const fresh = [...fifty, ten].map(({ address }) => address).filter(address => address !== '10.9.0.120')
-    expect(fake.announcedOnce).toEqual([fresh])
+    expect(fake.announcedOnce).toEqual([])
   })
 
   test('ip gets the time to add or remove hundreds of addresses, and is not killed halfway', async () => {
