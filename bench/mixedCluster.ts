@@ -104,11 +104,8 @@ export function troublesOf({ problems = [], beat }: Status): readonly string[] {
   return [...texts, ...refusals('the real node', beat.refused ?? {})]
 }
 
-/**
- * Codes of problems that do not matter here: late programs on a loaded machine, the addresses of simulated nodes, which never answer,
- * and advice about the configuration.
- */
-const harmless = /^(LATE|UNCONFIRMED|HA\d+)$/
+/** Codes of problems that do not matter here: late programs on a loaded machine, and advice about the configuration. */
+const harmless = /^(LATE|HA\d+)$/
 
 const serious = ['DIFFERS', 'HEARTBEAT']
 

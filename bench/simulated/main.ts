@@ -4,6 +4,7 @@
  * `requests.ts` describes its protocol.
  */
 
+import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
@@ -53,6 +54,10 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
   let agreed: PeersReport['agreed'][number][] = []
   let lateMaxMs = 0
   let longestBytes = 0
+
+  const ip = spawn('ip', ['-batch', '-'], { stdio: ['pipe', 'ignore', 'inherit'] })
+  ip.on('exit', () => troubles.add('ip has ended, so the service addresses of the simulated nodes are not configured'))
+  ip.stdin.on('error', () => {}) // its end is reported
 
   const alarm = startAlarm(nowMs, runDueWork)
   let isPlanned = false
@@ -152,6 +157,8 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
           })
         unsent = datagram
       },
+      configure: (verb: 'add' | 'del', address: string): void =>
+        void ip.stdin.write(`address ${verb} ${address}/32 dev eth0\n`),
       voted(dead: NodeId): void {
         votes.push({ by: name, dead, atMs: nowMs() })
         hold.begin()

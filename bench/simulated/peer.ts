@@ -1,13 +1,14 @@
 /**
  * A simulated node. It uses the real code of tandem-beat and tandemd, connected by function calls instead of a socket. Its resources and
- * its disk are simulated, but its heartbeats go to the real network.
+ * its disk are simulated, but its heartbeats and its service addresses are in the real network.
  */
 
-import type { Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
+import type { Group, Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Effect, Event, Order, Saved } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { boot, nextStepMs, stepAll } from '../../src/core/step.ts'
+import { serviceAddresses } from '../../src/daemon/network/interfaces.ts'
 import { takeNext } from '../../src/daemon/state/loop.ts'
 import { coreConfig } from '../../src/daemon/state/settingsFor.ts'
 import { type BeatEffect, type BeatEvent, type BeatState, newBeat } from '../../src/membership/beatState.ts'
@@ -23,6 +24,8 @@ export interface PeerEnvironment {
   afterInput(call: () => void): void
   /** Sends a datagram to all nodes. */
   send(datagram: Datagram): void
+  /** Lets a service address answer, or ends that. The real node probes it. */
+  configure(verb: 'add' | 'del', address: string): void
   /** Called after this node has reported another node as dead. */
   voted(dead: NodeId): void
   /** Called after this node has reported a new owner of a group. */
@@ -139,8 +142,19 @@ export function startPeer(
   function startJob(job: Job): void {
     const group = groups.get(job.group)!
     environment.after(tookMs(job, group), () => {
-      if (on) post({ type: 'done', job: job.id, outcome: perform(runningResources, job, group) })
+      if (!on) return
+      const had = hasAddresses(group)
+      const outcome = perform(runningResources, job, group)
+      if (had !== hasAddresses(group)) configure(had ? 'del' : 'add', group)
+      post({ type: 'done', job: job.id, outcome })
     })
+  }
+
+  /** The groups of the bench begin with their addresses. */
+  const hasAddresses = ({ name }: Group): boolean => (runningResources.get(name) ?? 0) > 0
+
+  function configure(verb: 'add' | 'del', group: Group): void {
+    for (const { address } of serviceAddresses(group)) environment.configure(verb, address)
   }
 
   const { self, nodes, timing, links } = settings
@@ -164,6 +178,7 @@ export function startPeer(
     order: order => post({ type: 'order', id: 0, order }),
     powerOff() {
       on = false
+      for (const group of config.groups.filter(hasAddresses)) configure('del', group)
       return saved
     },
     pendingWork: () => pendingWorkOf(core),

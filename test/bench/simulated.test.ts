@@ -1,7 +1,7 @@
 /** The hosted peers in virtual time: they are nodes of Tandem, and only what they do to a machine is pretended. */
 
 import { describe, expect, test } from 'vitest'
-import { clusterOf } from '../../bench/scale.ts'
+import { addressOf, clusterOf } from '../../bench/scale.ts'
 import { perform, tookMs } from '../../bench/simulated/agents.ts'
 import { type Peer, startPeer } from '../../bench/simulated/peer.ts'
 import { agentFacts } from '../../src/agents/builtins.ts'
@@ -66,6 +66,22 @@ describe('three peers', () => {
     expect(world.peer('n02').pendingWork()).toBeUndefined()
   })
 
+  test('have the address of each group that they run, until it moves or they lose their power', () => {
+    const world = newWorld(3, 3)
+    const holders = () => [0, 1, 2].map(group => world.holders.get(addressOf(group)))
+    world.runMs(8_000)
+    expect(holders()).toEqual(['n01', 'n02', 'n03'])
+    world.off('n02')
+    expect(holders()).toEqual(['n01', undefined, 'n03'])
+    world.runMs(14_000)
+    expect(holders()).toEqual(['n01', 'n01', 'n03'])
+    world.on('n02')
+    world.runMs(5_000)
+    world.peer('n02').order({ verb: 'takeover', scope: 'local' })
+    world.runMs(2_000)
+    expect(holders()).toEqual(['n01', 'n02', 'n03'])
+  })
+
   test('send their first heartbeat without waiting for the managers of the others', () => {
     expect([...newWorld(3, 6).said.keys()]).toEqual(['n01', 'n02', 'n03'])
   })
@@ -106,6 +122,7 @@ function newWorld(nodes: number, groups: number, change = (settings: Settings): 
   const votes: { by: string; dead: string }[] = []
   const agreed: string[] = []
   const troubles: string[] = []
+  const holders = new Map<string, string>()
   const after = (ms: number, call: () => void): void => void later.push({ atMs: atMs + ms, call })
 
   function on(name: string): void {
@@ -123,6 +140,11 @@ function newWorld(nodes: number, groups: number, change = (settings: Settings): 
       after,
       afterInput: (call: () => void): void => after(0, call),
       send,
+      configure(verb: string, address: string): void {
+        expect(holders.get(address)).toBe(verb === 'add' ? undefined : name)
+        if (verb === 'add') holders.set(address, name)
+        else holders.delete(address)
+      },
       voted: (dead: string): void => void votes.push({ by: name, dead }),
       agreed: (): void => void agreed.push(name),
       trouble: (text: string): void => void troubles.push(text),
@@ -149,6 +171,7 @@ function newWorld(nodes: number, groups: number, change = (settings: Settings): 
   for (let i = 1; i <= nodes; i++) on(`n0${i}`)
   return {
     runMs,
+    holders,
     on,
     off(name: string): void {
       disks.set(name, live.get(name)!.powerOff())
