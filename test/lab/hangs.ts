@@ -78,7 +78,8 @@ export const hangScenarios: readonly Scenario[] = [
           const { code, stderr } = await ordered
           printTime('the stop was ended', begunMs)
           // Every stop that fails is tried twice.
-          ensure(Date.now() - begunMs < 2 * callLimitMs + 10_000, 'the stop did not end at its time limit')
+          const hungMs = await msSinceFirstCall(pair, active, 'secondary')
+          ensure(hungMs < 2 * callLimitMs + 5_000, `the stop did not end at its time limit, but after ${hungMs} ms`)
           const message = 'drbdadm secondary r0: still running after 10 s, killed'
           ensure(code === 1 && stderr.includes(message), `standby: ${code}, ${stderr}`)
           const [here, there] = [await statusOf(pair, active), await statusOf(pair, successor)].map(one => groupIn(one))
@@ -141,6 +142,15 @@ function stateOn(status: Awaited<ReturnType<typeof statusOf>>, name: string, gue
 const printTime = (what: string, sinceMs: number): void =>
   console.log(`  ${what} after ${((Date.now() - sinceMs) / 1_000).toFixed(1)} s`)
 
+const hangingCalls = '/run/hanging-calls'
+
+/** The time since the hanging program was first called with this word. */
+async function msSinceFirstCall({ lab }: Pair, guest: GuestName, word: string): Promise<number> {
+  const lines = await lab.sh(guest, `date +%s%3N; grep -m 1 ${word} ${hangingCalls}`)
+  const [nowMs, calledMs] = lines.split('\n').map(line => Number.parseInt(line, 10))
+  return nowMs! - calledMs!
+}
+
 /** Replaces a program of the guest by one that never ends, during `work`. */
 async function withHangingProgram(
   { lab }: Pair,
@@ -149,11 +159,11 @@ async function withHangingProgram(
   work: () => Promise<void>,
 ): Promise<void> {
   const path = `/usr/local/sbin/${program}`
-  await lab.write(guest, path, '#!/bin/sh\nexec sleep 1000\n', '755')
+  await lab.write(guest, path, `#!/bin/sh\necho "$(date +%s%3N) $*" >>${hangingCalls}\nexec sleep 1000\n`, '755')
   try {
     await work()
   } finally {
-    await lab.sh(guest, `rm -f ${path}`)
+    await lab.sh(guest, `rm -f ${path} ${hangingCalls}`)
   }
 }
 
