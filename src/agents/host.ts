@@ -134,6 +134,7 @@ function createKeeper(options: HostOptions, clock: Clock) {
     spawnChild = realChild,
   } = options
   const ip = longLived({ file: 'ip', args: ['-force', '-j', '-batch', '-'], clock, replaceAfter: 900, spawnChild })
+  const lease = createLease(options, clock)
   const sender = longLived({ file: 'perl', args: [ownProgram('probe'), 'announce'], clock, spawnChild })
   // Start `ip` and the Perl program now, so that a take-over does not have to wait for their start.
   ip.wake()
@@ -157,7 +158,7 @@ function createKeeper(options: HostOptions, clock: Clock) {
   const keeper = addressKeeper({
     clock,
     leaseSeconds,
-    lease: createLease(options, clock),
+    lease,
     report,
     sysctl,
     timeouts: defaultTimeouts,
@@ -169,6 +170,7 @@ function createKeeper(options: HostOptions, clock: Clock) {
       announcer({
         clock,
         sender,
+        refresh: keys => lease?.lookIfOverdue(keys),
         note: text => report({ type: 'note', text }),
         locate(key) {
           const shown = locate(key)

@@ -15,6 +15,7 @@ import { resolve } from '../../src/agents/resolve.ts'
 import type { GroupName, Job, NodeId } from '../../src/common/types.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
+import { capture } from '../hosts/capture.ts'
 import { patienceMs, sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { endChildren, outlastKeeper, ownChild } from './keeperLab.ts'
@@ -270,7 +271,7 @@ describe('a service address in the subnet of an address of the host', () => {
 
   test('is announced by ARP request and ARP reply, several times', async () => {
     openHost(30)
-    const captured = await capture(there, 'arp')
+    const captured = await capture(['ip', 'netns', 'exec', there], 'eth0', 'arp')
     try {
       await job('start', [vip('10.9.0.9/24/eth0'), vip('10.9.0.10')], 60_000)
       await expect.poll(() => captured.count(/10\.9\.0\.9\b/), { timeout: patienceMs }).toBeGreaterThanOrEqual(4)
@@ -441,7 +442,7 @@ describe('an IPv6 service address', () => {
 
   test('is announced by unsolicited neighbour advertisements', async () => {
     ip('addr', 'add', '2001:db8::1/64', 'dev', 'eth0', 'nodad')
-    const captured = await capture(there, 'icmp6 and ip6[40] == 136')
+    const captured = await capture(['ip', 'netns', 'exec', there], 'eth0', 'icmp6 and ip6[40] == 136')
     try {
       await job('start', [vip('[2001:db8::10]/64/eth0')], 60_000)
       await expect
@@ -452,21 +453,3 @@ describe('an IPv6 service address', () => {
     }
   })
 })
-
-/** Captures packets at the other end of the cable, and returns when tcpdump listens. `count`: how many of its lines match. */
-async function capture(namespace: string, filter: string) {
-  const child = spawn('ip', ['netns', 'exec', namespace, 'tcpdump', '-l', '-n', '-vv', '-i', 'eth0', filter])
-  let text = ''
-  child.stdout.on('data', chunk => {
-    text += String(chunk)
-  })
-  let said = ''
-  child.stderr.on('data', chunk => {
-    said += String(chunk)
-  })
-  await expect.poll(() => said, { timeout: patienceMs }).toContain('listening on')
-  return {
-    count: (pattern: RegExp) => text.split('\n').filter(line => pattern.test(line)).length,
-    stop: () => void child.kill(),
-  }
-}

@@ -1,5 +1,6 @@
 /** Real daemons whose service address loses its network, or outlives a pause of the manager. */
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { capture } from '../hosts/capture.ts'
 import { networkManager, startNetworkManager } from '../hosts/networkManagers.ts'
 import { shell } from '../hosts/ownSystem.ts'
 import { inNetwork } from '../hosts/place.ts'
@@ -7,11 +8,13 @@ import { run, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
   configure,
+  freeze,
   hasAddress,
   ip,
   outlast,
   pidOf,
   port,
+  renewerOf,
   runs,
   sleep,
   startDaemon,
@@ -27,13 +30,13 @@ const soon = { timeout: 30_000, interval: 250 }
 useNodes({ eachTest: 'new hosts' })
 beforeEach(() => lab.gateway())
 
-function write(deadtimeS: number, resource = `${service}/24/eth1`): void {
-  const haCf = `keepalive 500ms\nwarntime 3\ndeadtime ${deadtimeS}\ninitdead 60\nbcast eth0\nauto_failback on\nnode alpha beta\n`
+function write(deadtimeS: number, resource = `${service}/24/eth1`, settings = 'auto_failback on'): void {
+  const haCf = `keepalive 500ms\nwarntime 3\ndeadtime ${deadtimeS}\ninitdead 60\nbcast eth0\n${settings}\nnode alpha beta\n`
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: `alpha name=web ${resource}\n` })
 }
 
-async function start(deadtimeS: number, resource?: string): Promise<void> {
-  write(deadtimeS, resource)
+async function start(deadtimeS: number, resource?: string, settings?: string): Promise<void> {
+  write(deadtimeS, resource, settings)
   for (const node of [alpha, beta]) startDaemon(lab, node)
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', runs('web', 'alpha'), soon.timeout)
 }
@@ -81,6 +84,33 @@ test('with a long deadtime the address outlives a pause of the manager, but not 
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), soon.timeout)
   expect(await hasAddress(alpha, service)).toBe(false)
 })
+
+const sleepers = {
+  tandemd: () => [pidOf(alpha, 'tandemd')!],
+  'all daemons': () => [pidOf(alpha, 'tandemd')!, pidOf(alpha, 'beat')!, ...renewerOf(alpha)],
+}
+
+test.for([
+  ['tandemd', 'exact_lease on'],
+  ['tandemd', 'exact_lease off'],
+  ['all daemons', 'exact_lease on'],
+  ['all daemons', 'exact_lease off'],
+] as const)(
+  'after a pause of %s, the node does not announce an address that another one has taken over (%s)',
+  async ([who, setting]) => {
+    const sent = await capture(inNetwork(lab.lan, []), port('alpha', 'eth1'), '-Q', 'in', 'arp')
+    onTestFinished(sent.stop)
+    const announcements = (): number => sent.count(/Reply 10\.78\.0\.100 is-at/)
+    await start(6, undefined, `auto_failback off\n${setting}`)
+    await expect.poll(announcements, soon).toBeGreaterThan(0)
+    const wake = freeze(sleepers[who]()) // before the repeated announcements of the start are over
+    await untilStatus(beta, 'the take-over', runs('web', 'beta'), soon.timeout)
+    const before = announcements()
+    wake()
+    await untilStatus(alpha, 'the news of the take-over', runs('web', 'beta'), soon.timeout)
+    expect(announcements()).toBe(before)
+  },
+)
 
 describe('with NetworkManager', needs(networkManager, 'dbus-daemon'), () => {
   const carrier = (state: string): Promise<unknown> =>

@@ -35,6 +35,11 @@ export interface AnnouncerOptions {
   readonly sender: LongLived
   /** Returns the interface that has the address now; undefined if no Ethernet interface of this host has it. */
   locate(address: string): AnnouncedAddress | undefined
+  /**
+   * Brings `locate` up to date; undefined: it is. During a pause of this process, a lease may have ended and another node may have taken
+   * the address. A frame would then draw the clients away from that node.
+   */
+  refresh?(addresses: readonly string[]): Promise<unknown> | undefined
   note(text: string): void
 }
 
@@ -78,6 +83,7 @@ export function announcer(options: AnnouncerOptions): Announcer {
     isSending = true
     while (waiting.size > 0 && !closed && !options.sender.missing) {
       await pause(clock, gatherMs)
+      await options.refresh?.([...waiting])
       const places = placesOf([...waiting])
       waiting.clear()
       if (places.length === 0) continue
@@ -95,6 +101,8 @@ export function announcer(options: AnnouncerOptions): Announcer {
     announcedBefore: ReadonlySet<string> = new Set(),
     sinceMs = clock.nowMs(),
   ): Promise<void> {
+    const refreshing = closed ? undefined : options.refresh?.(addresses)
+    if (refreshing !== undefined) await refreshing
     if (closed) return
     const places = placesOf(addresses)
     if (places.length === 0) return

@@ -176,10 +176,11 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     mayRestore: () => true,
     beingAdded,
     announcer: options.announcer(address => {
+      if (lease?.hasEnded(address)) return undefined
       const coming = beingAdded.get(address)
       if (coming) return placeOf(coming, interfaces)
       const one = held.get(address)
-      return one && isHere(one) && !lease?.hasEnded(address) ? whereItIs(one, interfaces.values()) : undefined
+      return one && isHere(one) ? whereItIs(one, interfaces.values()) : undefined
     }),
     note: text => report({ type: 'note', text }),
     remember(shown) {

@@ -49,6 +49,8 @@ export interface Lease {
   renew(): Promise<unknown>
   /** Asks the renewer for news. */
   look(): Promise<unknown>
+  /** Like `look`, but only if the lease of one of these addresses may have ended since the latest news; otherwise undefined. */
+  lookIfOverdue(keys: readonly string[]): Promise<unknown> | undefined
   /** Writes the tables that `keep` will need, so that clients do not wait for that. */
   prepare(keys: readonly string[]): Promise<unknown>
   /** Resolves to undefined when these addresses may be added: their lease runs, and will end in time. */
@@ -223,6 +225,11 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     }
   }
 
+  function answersUntilMs(key: string): number {
+    const its = kept.get(key)?.class
+    return (its && last?.[its === 'maintained' ? 'maintainedMs' : 'leasedMs']) ?? 0
+  }
+
   function classes(coming: readonly string[] = []): ReadonlyMap<string, GateClass> {
     const all = new Map<string, GateClass>()
     if (!isExact) return all
@@ -315,6 +322,8 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     },
     renew,
     look: async () => isResumed && ask(),
+    lookIfOverdue: keys =>
+      keys.some(key => kept.has(key) && answersUntilMs(key) <= clock.nowMs()) ? ask() : undefined,
     async prepare(keys) {
       if (isExact && isResumed && !keys.some(key => kept.has(key) || endedAtMs.has(key)))
         await gate.prepare(classes(keys), () => void sync(true))
@@ -344,10 +353,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     hasEnded: key => endedAtMs.has(key),
     overSinceMs: key =>
       endedAtMs.get(key) ?? (expired && clock.nowMs() - expired.toldAtMs < expiryMs ? expired.sinceMs : undefined),
-    answersUntilMs(key) {
-      const its = kept.get(key)?.class
-      return (its && last?.[its === 'maintained' ? 'maintainedMs' : 'leasedMs']) ?? 0
-    },
+    answersUntilMs,
     whyBroken: () =>
       [failing.gate, failing.renewer].find(
         one => isExact && one && one.count >= attempts && one.lastMs - one.sinceMs >= brokenAfterMs,

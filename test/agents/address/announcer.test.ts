@@ -1,6 +1,7 @@
 /** When service addresses are announced, and the frames of the announcements. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { advertisementFrame, announcer, arpFrame, onesComplement } from '../../../src/agents/address/announcer.ts'
+import { pause } from '../../../src/system/clock.ts'
 import { longLived } from '../../../src/system/longLived.ts'
 import { type FakeChildren, type FakeClock, fakeChildren, fakeClock } from '../fakes.ts'
 
@@ -10,8 +11,9 @@ let notes: string[]
 let place: { mac: string; index: number } | undefined
 let missing: boolean
 
-const open = () =>
+const open = (refresh?: () => Promise<void>) =>
   announcer({
+    refresh,
     clock,
     sender: longLived({ file: 'perl', args: [], clock, spawnChild: perl.spawn }),
     locate: address =>
@@ -46,6 +48,19 @@ test('an address is announced at once, after 1, 2 and 5 s, and then each minute'
   await clock.advance(200_000)
   expect(sent()).toBe(6)
 })
+
+test.for(['announce', 'announceOnce'] as const)(
+  '%s sends no frame for an address that turns out to be lost',
+  async how => {
+    const sender = open(async () => {
+      await pause(clock, 5)
+      place = undefined
+    })
+    sender[how](['10.0.0.9'])
+    await clock.advance(10_000)
+    expect(sent()).toBe(0)
+  },
+)
 
 test('a sender that is late is killed when its address is stopped', async () => {
   perl = fakeChildren(() => {})
