@@ -52,10 +52,11 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const able = still !== undefined ? undefined : nextNode(c, group, on[0] ?? owner)
   const outlook = (able !== undefined && on.length > 0 && around.outlook?.(group, on[0]!, able)) || {}
   const notTaken = outlook.isChosen ? undefined : outlook.why
+  const noData = able !== undefined && on.length > 0 ? around.lacking?.(group.name) : undefined
   // Why the node that would take over could not start the group. This matters only while the group runs somewhere.
   const lacking =
     able !== undefined && on.length > 0
-      ? (whyNot(c, group, able) ?? notTaken ?? around.lacking?.(group.name) ?? lackingThere(c, group, [...on, able]))
+      ? (whyNot(c, group, able, noData) ?? notTaken ?? noData ?? lackingThere(c, group, [...on, able]))
       : undefined
   // A sick node takes over from a dead one, but nothing says that the service would work there.
   const unproven = able !== undefined && on.length > 0 && !lacking ? whyUnproven(c, group, able) : undefined
@@ -131,15 +132,18 @@ const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined 
   takerAmong(c, group, active === c.config.self ? successors(c, group) : candidates(c, group, active)) ??
   lastHeir(c, group, active)
 
-/** Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known. */
-function whyNot(c: Cluster, group: Group, node: NodeId): string | undefined {
+/**
+ * Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known.
+ * @param noData what this node knows to be wrong with the data. It says more than the flag in the heartbeats of `node`.
+ */
+function whyNot(c: Cluster, group: Group, node: NodeId, noData?: string): string | undefined {
   const claim = claimOf(c, group, node)
   const { witness } = c.config
   if (witness !== undefined && c.members.peers.get(witness)?.health === 'dead')
     return `the witness ${witness} is not reachable, and ${node} needs its vote to take over`
   if (claim?.outdated === true) return `${node} has an outdated copy of the data`
   return claim?.unready === true
-    ? `${node} could not start it; to see what is missing, type there: tandem status`
+    ? (noData ?? `${node} could not start it; to see what is missing, type there: tandem status`)
     : undefined
 }
 

@@ -92,6 +92,14 @@ describe('DRBD under a group', () => {
     expect(group(status, db).state).toBe('running')
   })
 
+  test('the exact reason stays when that node reports that it could not start the group', () => {
+    const core = wellCore()
+    core.hear({ web: { unready: true } })
+    const whyWith = (more: object) => group(statusFrom(core, more), web).why
+    expect(whyWith({ lacking })).toBe('no other node could take it: r0 is Inconsistent there')
+    expect(whyWith({})).toContain('beta could not start it; to see what is missing')
+  })
+
   test.each([web, db])('what the other node says about the copies of %s counts too, until it takes that back', name => {
     const core = wellCore()
     core.hear({ [name]: { noHeir: true } })

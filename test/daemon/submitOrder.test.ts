@@ -21,6 +21,10 @@ describe('a group that runs here', () => {
         `web runs on alpha and could not start on beta: ${behind}; to see how to repair this, type: tandem status`,
       )
       expect(refusal(order, [db])).toBeUndefined()
+      // The core would refuse too, but without the reason, and would advise an option that does not help.
+      core.hear({ web: { unready: true } })
+      expect(refusal(order, [web])).toContain(behind)
+      expect(refusal(order, [db])).toBeUndefined()
     },
   )
 })
@@ -33,6 +37,9 @@ describe('a group that runs on the peer', () => {
     expect(refusal(order, [db])).toContain('db runs on beta and could not start on alpha')
     // The group stays, so it does not matter that no other node could run it.
     expect(refusal(order, [web])).toBeUndefined()
+    core.post({ type: 'unready', group: db, is: true })
+    expect(refusal(order, [db])).toContain(behind)
+    expect(refusal({ verb: 'takeover', scope: 'local' }, [db])).toBeUndefined()
   })
 
   test('does not matter for orders about other groups', () => {

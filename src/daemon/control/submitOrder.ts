@@ -2,9 +2,10 @@
 import { becauseOf } from '../../common/reasons.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
-import { holders } from '../../core/claims.ts'
+import { claimOf, holders } from '../../core/claims.ts'
 import { movesBetween } from '../../core/decision.ts'
 import type { Order } from '../../core/events.ts'
+import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { type Cluster, groupOf, nextCounter } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
@@ -29,17 +30,29 @@ export function whyNoData(
 ): string | undefined {
   if (!moving.includes(order.verb)) return undefined
   const { self } = c.config
-  const [after] = step(c, { type: 'order', id: 0, order }, nowMs)
-  for (const { group, was, now } of movesBetween(c, after)) {
+  for (const { group, to } of movesMeant(c, order, nowMs)) {
     const on = holders(c, groupOf(c, group))
     // This node can judge the data only if the group moves from it or to it (`known`). Stopped groups are not checked: if such a
     // group fails to start on the new node, no service is lost.
-    const known = on.includes(self) ? now.owner !== self : now.owner === self
-    const why = on.length > 0 && was.owner !== now.owner && known ? lacking(group, now.owner) : undefined
+    const known = on.includes(self) ? to !== self : to === self
+    const why = on.length > 0 && known ? lacking(group, to) : undefined
     if (why !== undefined)
-      return `${group} runs on ${on.join(' and ')} and could not start on ${now.owner}: ${why}; to see how to repair this, type: tandem status`
+      return `${group} runs on ${on.join(' and ')} and could not start on ${to}: ${why}; to see how to repair this, type: tandem status`
   }
   return undefined
+}
+
+/** The moves that the order makes. If the core refuses it: those to a node that is not ready, because the core does not know why. */
+function movesMeant(c: Cluster, order: Order, nowMs: number): readonly { group: GroupName; to: NodeId }[] {
+  const [after, effects] = step(c, { type: 'order', id: 0, order }, nowMs)
+  if (!effects.some(one => one.type === 'answer' && !one.answer.ok))
+    return movesBetween(c, after).flatMap(({ group, was, now }) =>
+      was.owner === now.owner ? [] : { group, to: now.owner },
+    )
+  return groupsArriving(c, order).flatMap(group => {
+    const to = order.verb === 'move' ? order.to : order.verb === 'takeover' ? c.config.self : successors(c, group)[0]
+    return to !== undefined && claimOf(c, group, to)?.unready ? { group: group.name, to } : []
+  })
 }
 
 /** The groups that the order moves. Before it is carried out, tandemd checks whether they could start where they arrive. */
