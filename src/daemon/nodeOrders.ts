@@ -40,7 +40,8 @@ export function nodeOrders({ core, resources, questions, orders }: NodeParts, ch
     const arrivals = arrivalsOf(state(), order, nowMs())
     await Promise.all([questions.prepare(arrivals), checks.checkNow(groupsArriving(state(), order))])
     await new Promise<void>(resolve => whenEpochReserved(state, resolve))
-    const why = await whyInUse(order, tell)
+    // Again, because the checks take a while, and without a reserved epoch the first look finds no move.
+    const why = (await whyInUse(order, tell)) ?? refusal(order)
     if (why === undefined) return whenEpochReserved(state, () => post({ type: 'order', id, order }))
     noted({ code: 'refused', words: orderWords(order), why })
     orders.answered(id, { ok: false, why })

@@ -1,8 +1,9 @@
 /** Orders that would move a group away from its data. alpha, which is ours, has web, and beta has db. */
 import { beforeEach, describe, expect, test } from 'vitest'
-import type { GroupName } from '../../src/common/types.ts'
+import type { Group, GroupName } from '../../src/common/types.ts'
 import type { Order } from '../../src/core/events.ts'
-import { whyNoData } from '../../src/daemon/control/submitOrder.ts'
+import { planOf, whyNoData, whyNoStop } from '../../src/daemon/control/submitOrder.ts'
+import { nodeOrders } from '../../src/daemon/nodeOrders.ts'
 import { alpha, beta, type Core, db, newCore, web, wellCore } from './cores.ts'
 
 let core: Core
@@ -29,6 +30,28 @@ describe('a group that runs here', () => {
   )
 })
 
+describe('a standby on a node that is behind with its heartbeats, and so puts its moves off', () => {
+  const standby: Order = { verb: 'standby' }
+  const behindMs = () => core.nowMs() + 5_000
+
+  test('is refused for the data', () => {
+    expect(whyNoData(core.cluster(), standby, () => behind, behindMs())).toContain(`could not start on beta: ${behind}`)
+  })
+
+  test('has its moves in the plan, also if the last read mark has come late', () => {
+    for (const [c, nowMs] of [
+      [core.cluster(), behindMs()],
+      [{ ...core.cluster(), readMarkWasLate: true }, core.nowMs()],
+    ] as const)
+      expect(planOf(c, standby, nowMs).text).toContain('web moves from alpha to beta')
+  })
+
+  test('is refused for a file system that is in use', async () => {
+    const whyHeld = async (groups: readonly Group[]) => groups.map(({ name }) => `${name} is in use`)[0]
+    expect(await whyNoStop(core.cluster(), standby, whyHeld, behindMs())).toContain('web is in use')
+  })
+})
+
 describe('a group that runs on the peer', () => {
   test.each<Order>([
     { verb: 'takeover', scope: 'all' },
@@ -53,4 +76,26 @@ test('a group that runs nowhere may be started without a check of its data', () 
   core.obey()
   core.hear({ web: { state: 'stopped' }, db: { state: 'stopped' } })
   expect(refusal({ verb: 'takeover', scope: 'all' }, [db])).toBeUndefined()
+})
+
+test('an order is refused if the data fall behind while it is being prepared', async () => {
+  let lacks: string | undefined
+  let resolve = (_: unknown): void => {}
+  const result = new Promise(end => {
+    resolve = end
+  })
+  const parts = {
+    core: { state: core.cluster, post: () => resolve('accepted'), noted: () => {} },
+    resources: { copies: { whyNoMove: () => lacks } },
+    questions: { prepare: async () => {}, whyHeld: async () => undefined },
+    orders: { open: () => ({ id: 1, result }), answered: (_: number, answer: unknown) => resolve(answer) },
+  }
+  const checks = {
+    delaysMove: () => undefined,
+    async checkNow() {
+      lacks = behind
+    },
+  }
+  const answer = await nodeOrders(parts as never, checks as never).order({ verb: 'standby' }, true, 1_000, () => {})
+  expect(answer).toEqual({ ok: false, why: expect.stringContaining(behind) })
 })

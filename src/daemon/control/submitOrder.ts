@@ -7,7 +7,7 @@ import { movesBetween } from '../../core/decision.ts'
 import type { Order } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
-import { type Cluster, groupOf, nextCounter } from '../../core/state.ts'
+import { type Cluster, groupOf, isLagging, nextCounter } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 import { suspensionChanges } from '../../views/suspended.ts'
@@ -15,6 +15,16 @@ import type { Arrival } from './holderQuestions.ts'
 import type { Result } from './orders.ts'
 
 const moving: readonly Order['verb'][] = ['takeover', 'move', 'give-away', 'standby']
+
+/**
+ * What the core would make of the order. A node that is behind with its heartbeats accepts `standby`, but moves its groups only when it
+ * has caught up. So such a node is asked for the time of its last read mark.
+ */
+function tryOrder(c: Cluster, order: Order, nowMs: number): ReturnType<typeof step> {
+  const event = { type: 'order', id: 0, order } as const
+  if (!moving.includes(order.verb) || !isLagging(c, nowMs)) return step(c, event, nowMs)
+  return step({ ...c, readMarkWasLate: false }, event, c.members.readMarkAtMs)
+}
 
 /**
  * Refuses an order that would move a running group to a node without current data. Returns the reason; undefined: not refused.
@@ -44,7 +54,7 @@ export function whyNoData(
 
 /** The moves that the order makes. If the core refuses it: those to a node that is not ready, because the core does not know why. */
 function movesMeant(c: Cluster, order: Order, nowMs: number): readonly { group: GroupName; to: NodeId }[] {
-  const [after, effects] = step(c, { type: 'order', id: 0, order }, nowMs)
+  const [after, effects] = tryOrder(c, order, nowMs)
   if (!effects.some(one => one.type === 'answer' && !one.answer.ok))
     return movesBetween(c, after).flatMap(({ group, was, now }) =>
       was.owner === now.owner ? [] : { group, to: now.owner },
@@ -78,7 +88,7 @@ export async function whyNoStop(
   nowMs: number,
 ): Promise<string | undefined> {
   if (!moving.includes(order.verb) || ('accept' in order && order.accept === 'outage')) return undefined
-  const [after, effects] = step(c, { type: 'order', id: 0, order }, nowMs)
+  const [after, effects] = tryOrder(c, order, nowMs)
   const leaving = effects
     .flatMap(effect => (effect.type === 'answer' && effect.answer.ok ? effect.answer.groups : []))
     .map(name => groupOf(c, name))
@@ -93,7 +103,7 @@ export async function whyNoStop(
 /** The running groups that the order would move, if their addresses have an exact lease, whose start can be prepared. */
 export function arrivalsOf(c: Cluster, order: Order, nowMs: number): readonly Arrival[] {
   if (!moving.includes(order.verb) || !c.config.timing.exactLease) return []
-  const [after] = step(c, { type: 'order', id: 0, order }, nowMs)
+  const [after] = tryOrder(c, order, nowMs)
   return c.config.groups.flatMap(group => {
     const to = after.groups.get(group.name)!.assignment.owner
     if (to === c.groups.get(group.name)!.assignment.owner || !group.resources.some(one => one.address)) return []
@@ -135,7 +145,7 @@ export function whenEpochReserved(state: () => Cluster, call: () => void): void 
  * @returns code 0 and the plan in lines of text, or 4 and the reason for which the order would be refused.
  */
 export function planOf(c: Cluster, order: Order, nowMs: number): Result {
-  const [after, effects] = step(c, { type: 'order', id: 0, order }, nowMs)
+  const [after, effects] = tryOrder(c, order, nowMs)
   const answer = effects.flatMap(effect => (effect.type === 'answer' ? [effect.answer] : []))[0]
   if (answer === undefined || !answer.ok)
     return { code: 4, text: `would be refused: ${answer?.why ?? 'no answer'}`, moved: [] }
