@@ -67,6 +67,10 @@ export const diskScenarios: readonly Scenario[] = [
       await lab.sh(active, 'drbdadm attach r0')
       await repairDisk(pair, spare)
       for (const guest of guests) await tandem(pair, guest, `clear ${group}`)
+      // If nothing was written between the two failures, DRBD 9 makes no resync, but may still count blocks as different.
+      await followAdvice(pair, spare, /drbdadm invalidate /, async () =>
+        / disk:UpToDate .* out-of-sync:0\b/s.test(await lab.sh(spare, 'drbdsetup events2 --now --statistics r0')),
+      )
       await untilWell(pair)
     },
   },
