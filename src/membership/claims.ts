@@ -44,8 +44,20 @@ const flagValue = Object.fromEntries(
   flags.map((flag, at) => [flag, 2 ** at < failingScale ? 2 ** at : 2 ** (at + mostNamedChecks)]),
 ) as Record<(typeof flags)[number], number>
 
-/** If a heartbeat has too little room, it goes without the flags for `tandem status`, and then without all rare ones. */
-const flagLimits = [Number.POSITIVE_INFINITY, flagValue[addressFlags[0]], twoBytes]
+/** What fits into one Ethernet frame over IPv6, beside the signature. Some networks drop a datagram that needs two. */
+const frameBytes = 1420
+const noLimit = Number.POSITIVE_INFINITY
+
+/**
+ * A heartbeat has the first of these forms that fits. `confirmed` costs most, because it is set for each healthy group. The other flags
+ * for `tandem status` go next, and then all rare ones.
+ */
+const forms = [
+  { mostBytes: frameBytes, flagsBelow: noLimit, tellsConfirmed: true },
+  { mostBytes: noLimit, flagsBelow: noLimit, tellsConfirmed: false },
+  { mostBytes: noLimit, flagsBelow: flagValue[addressFlags[0]], tellsConfirmed: false },
+  { mostBytes: noLimit, flagsBelow: twoBytes, tellsConfirmed: false },
+] as const
 
 /** Most claims of a changed report are unchanged, and keep their objects. Their flags are put together only once. */
 const knownFlags = new WeakMap<Claim, number>()
@@ -82,8 +94,9 @@ export function writeClaims(
   book: Codebook,
   claims: ReadonlyMap<GroupName, Claim>,
   maintained: ReadonlySet<GroupName>,
-  room = 0,
+  form = 0,
 ): void {
+  const { mostBytes, flagsBelow, tellsConfirmed } = forms[form]!
   const countAt = to.at
   let count = 0
   writeUint(to, 1, 0)
@@ -100,15 +113,15 @@ export function writeClaims(
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
     const bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
-    writeVarint(to, (bits + failing * failingScale) % flagLimits[room]!)
+    const untold = claim.confirmed && !tellsConfirmed ? flagValue.confirmed : 0
+    writeVarint(to, (bits - untold + failing * failingScale) % flagsBelow)
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
   }
   to.bytes[countAt] = count
-  if (to.at <= to.bytes.length || room === flagLimits.length - 1) return
-  // The largest cluster leaves no room to say which checks fail, or which addresses answer.
+  if (to.at <= Math.min(mostBytes, to.bytes.length) || form === forms.length - 1) return
   to.at = countAt
-  writeClaims(to, book, claims, maintained, room + 1)
+  writeClaims(to, book, claims, maintained, form + 1)
 }
 
 /** The code of the reason why a group was assigned to its node. After an upgrade the manager might use reasons unknown here. */

@@ -267,6 +267,34 @@ describe('encoding', () => {
     expect([written(16), written(15)]).toEqual([claim, { ...claim, confirmed: false, strictFilter: false }])
   })
 
+  test.each([
+    [2, true],
+    [16, false],
+  ])('of %i healthy nodes with 100 groups fits into one frame; confirmed addresses are told: %s', (count, isTold) => {
+    const nodes = Array.from({ length: count }, (_, index) => `n${index}` as NodeId)
+    const groups = Array.from({ length: 100 }, (_, index) => `g${index}` as GroupName)
+    const full = codebook('tandem', nodes, groups, hash)
+    const assignment = { owner: nodes[1]!, epoch: { counter: 1, minter: nodes[1]! }, by: 'policy', because: 'takeover' }
+    const well = {
+      ...report.claims.get(web)!,
+      assignment,
+      failed: false,
+      noCarrier: false,
+      answered: true,
+      confirmed: true,
+    }
+    const claims = new Map(groups.map((group, at) => [group, { ...well, stranger: at === 0 } as Claim]))
+    const bytes = encode(full, 1, {
+      ...sample,
+      from: nodes[0]!,
+      echoes: nodes.slice(1).map(peer => ({ ...sample.echoes[0]!, peer })),
+      report: { ...report, nodes: full.nodes, dead: new Set(), claims },
+    })
+    expect(bytes.length + tagBytes).toBeLessThanOrEqual(1452)
+    const [first] = (decode(full, bytes) as Datagram).report!.claims.values()
+    expect(first).toEqual({ ...well, stranger: true, confirmed: isTold })
+  })
+
   test('does not depend on the order of names', () => {
     expect(decode(codebook('tandem', [alice, bob], [web], hash), encode(book, 1, sample))).toEqual(sample)
   })
