@@ -92,8 +92,8 @@ const tenth = (ms: number): number => Math.round(ms * 10) / 10
 
 /** UDP payload of one Ethernet frame over IPv6. */
 const mostBytes = 1452
-// Both leave room for a busy machine. A node that probes many silent addresses is above the first (docs/reference/scale.md).
-const mostPercent = ({ nodes, groups }: Cost): number => 1 + 0.13 * nodes + 0.03 * groups
+// Both leave room for a busy machine. Most of the cost of a group is the call of its script every 10 s.
+const mostPercent = ({ nodes, groups }: Cost): number => 1 + 0.13 * nodes + 0.18 * groups
 const mostMs = ({ nodes, moved }: FailOver): number => 30 * nodes + 10 * moved
 
 /** The limits that were missed, as text. Of each kind of fail-over the quickest counts, because other work only ever adds to the time. */

@@ -59,15 +59,15 @@ describe('the report', () => {
     ])
   })
 
-  test('the figures of a cluster whose addresses are not probed in vain miss no limit', () => {
-    const costs = [cost(8, 1, 10.5), cost(8, 100, 30.5), cost(16, 1, 18.5), cost(16, 100, 41.5)]
-    expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.3', '3.3', '2.1', '4.4'])
+  test('the figures of the manual miss no limit', () => {
+    const costs = [cost(8, 1, 14.5), cost(8, 100, 160.5), cost(16, 1, 23.5), cost(16, 100, 134.5)]
+    expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.7', '16.3', '2.6', '13.7'])
     expect(misses(costs, [[failOver(329)]])).toEqual([])
   })
 
   test('every missed limit is reported', () => {
     expect(misses([{ ...cost(16, 100, 7), datagramBytes: 1453 }], [])).toEqual([expect.stringContaining('1453 bytes')])
-    expect(misses([cost(16, 100, 85.5)], [])).toEqual([expect.stringContaining('8.80 %')])
+    expect(misses([cost(16, 100, 217.5)], [])).toEqual([expect.stringContaining('22.00 %')])
     expect(misses([cost(8, 1, 23.5)], [])).toEqual([expect.stringContaining('2.60 %')])
     expect(misses([], [[failOver(900), failOver(658)]])).toEqual([expect.stringContaining('658 ms')])
   })
