@@ -60,8 +60,8 @@ describe('the report', () => {
   })
 
   test('the figures of the manual miss no limit', () => {
-    const costs = [cost(8, 1, 14.5), cost(8, 100, 160.5), cost(16, 1, 23.5), cost(16, 100, 134.5)]
-    expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.7', '16.3', '2.6', '13.7'])
+    const costs = [cost(8, 1, 13.5), cost(8, 100, 134.5), cost(16, 1, 25.5), cost(16, 100, 159.5)]
+    expect(costs.map(one => percentOf(one).toFixed(1))).toEqual(['1.6', '13.7', '2.8', '16.2'])
     expect(misses(costs, [[failOver(329)]])).toEqual([])
   })
 
