@@ -278,8 +278,13 @@ export const freezeManager = (node: TestNode): (() => void) => freeze([pidOf(nod
 
 /** As `systemctl restart tandem-beat`. */
 export async function restartBeat(node: TestNode): Promise<void> {
-  const old = pidOf(node, 'beat')!
-  signal(old, 'SIGTERM')
+  // A new manager may be replacing the process of an earlier release just now.
+  let old: number | undefined
+  await until('a heartbeat process', 30_000, () => {
+    old = pidOf(node, 'beat')
+    return old !== undefined
+  })
+  signal(old!, 'SIGTERM')
   await until('the next heartbeat process', 30_000, () => (pidOf(node, 'beat') ?? old) !== old)
 }
 
