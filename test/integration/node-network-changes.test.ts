@@ -96,7 +96,8 @@ describe('a node whose switch port forwards nothing', () => {
     await start(`${address}/24/eth1`, 'auto_failback on\n')
     await atRouter(`ip link set ${port('alpha', 'eth1')} down nomaster`)
     await untilStatus(beta, 'the move', runs('lb', 'beta'), limitMs)
-    await atRouter(`ip link set ${port('alpha', 'eth1')} up`)
+    // Outside its bridge, the port itself would answer ARP for the router.
+    await atRouter(`ip link set ${port('alpha', 'eth1')} up arp off`)
     await staysOn(beta, 12_000)
     await lab.heal('alpha', 'eth1')
     await untilStatus(alpha, 'the return', runs('lb', 'alpha'), 3 * limitMs)
