@@ -104,12 +104,14 @@ export function shrink(schedule: Schedule, limit = 400): Schedule {
   let tries = 0
   const breaks = (faults: readonly Fault[]): boolean =>
     tries++ < limit && ruleOf(play({ ...schedule, faults }).violation) === rule
+  // Later faults need the clone. And a clone of a cluster that was never started is right to start the groups.
+  const isClone = ({ words }: Fault): boolean => words.startsWith('clone')
+  const isNeeded = (one: Fault): boolean => isClone(one) || (one.words === 'start all' && schedule.faults.some(isClone))
   let faults = schedule.faults
   for (let size = Math.ceil(faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < faults.length; ) {
       const fewer = [...faults.slice(0, at), ...faults.slice(at + size)]
-      const addsMachine = faults.slice(at, at + size).some(({ words }) => words.startsWith('clone')) // later faults need the clone
-      if (!addsMachine && breaks(fewer)) faults = fewer
+      if (!faults.slice(at, at + size).some(isNeeded) && breaks(fewer)) faults = fewer
       else at += size
     }
   }
