@@ -160,7 +160,7 @@ describe('the report', () => {
   test('missed limits are reported, for each kind of fail-over', () => {
     const shared: Row = { part: 'shared', loss: loss(50) }
     expect(missesOf([cost(16, 100, 7.5), shared])).toEqual([])
-    expect(missesOf([cost(16, 100, 85.5)])).toEqual([expect.stringContaining('8.80 %')])
+    expect(missesOf([cost(16, 100, 217.5)])).toEqual([expect.stringContaining('22.00 %')])
     expect(missesOf([shared, { part: 'one', loss: loss(5_000, 100) }])).toEqual([expect.stringContaining('5000 ms')])
     expect(failOverOf(loss(12)).lastAddressMs).toBe(12)
   })
