@@ -118,7 +118,13 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
   count(step, 'hello')
   // We know this process of the peer, but its heartbeat acknowledges none of ours. Answer with a normal heartbeat, which it can
   // acknowledge.
-  if (datagram.boot === peer.session?.boot) {
+  const { session } = peer
+  if (datagram.boot === session?.boot) {
+    // The peer may listen to another machine with our name. Its answers to us are rationed, and their gaps are no death.
+    if (datagram.seq > (session.newestWithoutEcho ?? session.newest)) {
+      setPeer(step, index, { ...peer, session: { ...session, newestWithoutEcho: datagram.seq } })
+      tellUnproven(step, datagram)
+    }
     reply(step, index)
     return
   }
@@ -126,14 +132,17 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
   const isNewest = candidate.boot === datagram.boot
   const continues = candidate !== peer.candidate && candidate.boot === peer.candidate?.boot
   if (continues) {
-    tell(step, { type: 'unproven', peer: peer.name, atMs: step.nowMs, nodes: datagram.report.nodes })
-    if ((peer.session?.newestAtMs ?? 0) > peer.candidate!.atMs) reportConflict(step, 'same-name', peer, datagram)
+    tellUnproven(step, datagram)
+    if ((session?.newestAtMs ?? 0) > peer.candidate!.atMs) reportConflict(step, 'same-name', peer, datagram)
   }
   const { warntimeMs } = step.config.timing
   const lastEchoes = isNewest ? echoesAfter(peer.lastEchoes, datagram, false, warntimeMs, step.nowMs) : peer.lastEchoes
   setPeer(step, index, { ...peer, candidate, lastEchoes })
   reply(step, index, datagram)
 }
+
+const tellUnproven = (step: Step, { from, report }: Datagram): void =>
+  tell(step, { type: 'unproven', peer: from, atMs: step.nowMs, nodes: report.nodes })
 
 /** Forgets what this node knew about the old heartbeat process of a peer that has restarted. */
 function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
@@ -153,8 +162,7 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
   if (!counted) {
     count(step, 'stale')
     setPeer(step, index, { ...peer, reads, session, trip })
-    if (mayBePause && !stale)
-      tell(step, { type: 'unproven', peer: peer.name, atMs: nowMs, nodes: datagram.report.nodes })
+    if (mayBePause && !stale) tellUnproven(step, datagram)
   } else {
     const sentMs = echo.counted && echo.seq > peer.countedSeq ? provedAtMs(state.sent, echo.seq) : undefined // rule: lease-needs-echo-of-manager
     const countedSeq = sentMs === undefined ? peer.countedSeq : echo.seq

@@ -34,6 +34,8 @@ export interface PeerSession {
   readonly newest: number
   readonly newestAtMs: number
   readonly counted: boolean
+  /** The number of a still newer heartbeat, which does not acknowledge this process. */
+  readonly newestWithoutEcho?: number
 }
 
 /**

@@ -361,6 +361,25 @@ describe('generations', () => {
     expect(world.lastHeard('clone')!.echoedSentAtMs).toBeUndefined()
   })
 
+  test('a peer that acknowledges another machine with our name is alive; a replay of that says nothing', () => {
+    const world = pair()
+    world.run(3000)
+    const { datagram } = world.machine('bob').sent.at(-1)!
+    world.kill('bob')
+    world.run(500)
+    const before = world.lines('alice', 'unproven').length
+    const echoes = datagram.echoes.map(echo => ({ ...echo, boot: '9'.repeat(echo.boot.length) }))
+    const signsAfter = (ahead: number) => {
+      world.post('alice', {
+        type: 'datagram',
+        datagram: { ...datagram, seq: datagram.seq + ahead, echoes },
+        link: eth0,
+      })
+      return world.lines('alice', 'unproven').length - before
+    }
+    expect([-1, 0, 2, 2, 1, 3].map(signsAfter)).toEqual([0, 0, 1, 1, 1, 2])
+  })
+
   test('an unproven heartbeat with the same generation is not reported', () => {
     const world = pair()
     world.run(6000)
