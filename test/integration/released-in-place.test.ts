@@ -1,6 +1,6 @@
 /** The upgrade of a running pair from the latest release, with the steps of docs/tasks/upgrade.md, and the mixed pair meanwhile. */
 import { describe, expect, test } from 'vitest'
-import { withTwoHolders } from '../hosts/holders.ts'
+import { holdersIn, withTwoHolders } from '../hosts/holders.ts'
 import { needs } from '../needs.ts'
 import { pair, runsOnlyOn } from '../released/pair.ts'
 import { history, latestRelease, withRelease } from '../released/releases.ts'
@@ -64,10 +64,14 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
     haresources: `alpha name=lb ${bothAddresses} ${more}\n`,
   })
 
-  test('an upgrade in place loses no request, and the new manager replaces the old tandem-beat', async () => {
+  /** Returns since when alpha has the address. */
+  async function startRelease(): Promise<number> {
     startPair(filesWith('svc::web'), () => withRelease(lab, release))
     expect(await untilSettled()).toBe(alpha)
-    const beganMs = await holders.untilOnly('alpha')
+    return holders.untilOnly('alpha')
+  }
+
+  async function upgrade(): Promise<void> {
     for (const node of [beta, alpha]) {
       const old = pidOf(node, 'beat')
       await restartManager(lab, node)
@@ -75,6 +79,32 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
       expect(log(node)).toContain('the heartbeat process is of an earlier release')
       expect(await untilSettled()).toBe(alpha)
     }
+  }
+
+  async function reloadWith(programs: typeof lab, haCf: string): Promise<void> {
+    for (const node of [beta, alpha]) configure(node, { haCf })
+    for (const node of [beta, alpha]) order(programs, node, 'reload')
+    expect(await untilSettled()).toBe(alpha)
+  }
+
+  // With a lease by lifetime, the release may leave an address only a third of a second. So the changelog asks for this step.
+  const needsLongerTimes = deadtime === 4
+  const longerTimes = haCfAt(4).replace('deadtime 4', 'deadtime 10').replace('initdead 10', 'initdead 20')
+
+  if (needsLongerTimes)
+    test('an upgrade without a longer deadtime neither stops nor moves the group', async () => {
+      const beganMs = await startRelease()
+      await upgrade()
+      await expectAllAnswers(alpha, await holders.untilOnly('alpha'))
+      expect(new Set((await holders.since(beganMs)).flatMap(holdersIn))).toEqual(new Set(['alpha']))
+      expect([calls(alpha).filter(call => call !== 'start web'), calls(beta)]).toEqual([[], []])
+    })
+
+  test('an upgrade in place loses no request, and the new manager replaces the old tandem-beat', async () => {
+    const beganMs = await startRelease()
+    if (needsLongerTimes) await reloadWith(withRelease(lab, release), longerTimes)
+    await upgrade()
+    if (needsLongerTimes) await reloadWith(lab, haCfAt(4))
     // Only the new processes together outlast this.
     await outlast([alpha, beta], 1_000)
     const thaw = freezeManager(alpha)
