@@ -1,5 +1,6 @@
 /** An ordinary router as a ping node: it may be slow, limit its echoes, or lose packets. */
 import { join } from 'node:path'
+import { realtime } from './observer.ts'
 import { endInput, inNetwork, newPlace, type Place, startReady } from './place.ts'
 import { run } from './shell.ts'
 
@@ -71,9 +72,9 @@ export async function openRouter(
       await run(
         inNetwork(place, ['sh', '-c', 'for d in eth0 far; do echo 1 >/proc/sys/net/ipv6/conf/$d/disable_ipv6; done']),
       )
-      const relay = await startReady(
-        inNetwork(place, ['perl', join(import.meta.dirname, 'delay.pl'), 'eth0', 'far', '300']),
-      )
+      // A router is another machine, so the load of this one must not add to its delay.
+      const words = ['perl', join(import.meta.dirname, 'delay.pl'), 'eth0', 'far', '300']
+      const relay = await startReady([...(await realtime()), ...inNetwork(place, words)])
       closers.unshift(() => endInput(relay.process))
     },
     async asked() {
