@@ -95,7 +95,7 @@ function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Verdict {
 }
 
 /** The groups that the order would change. */
-function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): readonly GroupName[] {
+export function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): readonly GroupName[] {
   const isMine = ({ name }: Group): boolean => c.groups.get(name)!.assignment.owner === c.config.self
   const affected = (group: Group): boolean => {
     switch (order.verb) {

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Group, GroupName } from '../../src/common/types.ts'
 import type { Order } from '../../src/core/events.ts'
-import { planOf, whyNoData, whyNoStop } from '../../src/daemon/control/submitOrder.ts'
+import { groupsArriving, planOf, whyNoData, whyNoStop } from '../../src/daemon/control/submitOrder.ts'
 import { nodeOrders } from '../../src/daemon/nodeOrders.ts'
 import { alpha, beta, type Core, db, newCore, web, wellCore } from './cores.ts'
 
@@ -69,6 +69,18 @@ describe('a group that runs on the peer', () => {
     expect(refusal({ verb: 'takeover', scope: 'local' }, [db])).toBeUndefined()
     expect(refusal({ verb: 'clear' }, [web, db])).toBeUndefined()
   })
+})
+
+test.each<[Order, GroupName[]]>([
+  [{ verb: 'give-away', scope: 'local' }, [web]],
+  [{ verb: 'give-away', scope: 'foreign' }, []],
+  [{ verb: 'takeover', scope: 'foreign' }, [db]],
+  [{ verb: 'takeover', scope: 'local' }, []],
+  [{ verb: 'move', group: web, to: alpha }, []],
+  [{ verb: 'move', group: web, to: beta, accept: 'outage' }, []],
+  [{ verb: 'stop', group: web }, []],
+])('only the groups that %j moves are checked', (order, groups) => {
+  expect(groupsArriving(core.cluster(), order).map(({ name }) => name)).toEqual(groups)
 })
 
 test('a group that runs nowhere may be started without a check of its data', () => {

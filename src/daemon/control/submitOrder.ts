@@ -7,6 +7,7 @@ import { movesBetween } from '../../core/decision.ts'
 import type { Order } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
+import { groupsOf } from '../../core/orders.ts'
 import { type Cluster, groupOf, isLagging, nextCounter } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
@@ -14,7 +15,9 @@ import { suspensionChanges } from '../../views/suspended.ts'
 import type { Arrival } from './holderQuestions.ts'
 import type { Result } from './orders.ts'
 
-const moving: readonly Order['verb'][] = ['takeover', 'move', 'give-away', 'standby']
+const moving = ['takeover', 'move', 'give-away', 'standby'] as const
+const isMoving = (order: Order): order is Order & { readonly verb: (typeof moving)[number] } =>
+  moving.some(verb => verb === order.verb)
 
 /**
  * What the core would make of the order. A node that is behind with its heartbeats accepts `standby`, but moves its groups only when it
@@ -22,7 +25,7 @@ const moving: readonly Order['verb'][] = ['takeover', 'move', 'give-away', 'stan
  */
 function tryOrder(c: Cluster, order: Order, nowMs: number): ReturnType<typeof step> {
   const event = { type: 'order', id: 0, order } as const
-  if (!moving.includes(order.verb) || !isLagging(c, nowMs)) return step(c, event, nowMs)
+  if (!isMoving(order) || !isLagging(c, nowMs)) return step(c, event, nowMs)
   return step({ ...c, readMarkWasLate: false }, event, c.members.readMarkAtMs)
 }
 
@@ -38,7 +41,7 @@ export function whyNoData(
   lacking: (group: GroupName, to: NodeId) => string | undefined,
   nowMs: number,
 ): string | undefined {
-  if (!moving.includes(order.verb)) return undefined
+  if (!isMoving(order)) return undefined
   const { self } = c.config
   for (const { group, to } of movesMeant(c, order, nowMs)) {
     const on = holders(c, groupOf(c, group))
@@ -66,15 +69,13 @@ function movesMeant(c: Cluster, order: Order, nowMs: number): readonly { group: 
 }
 
 /** The groups that the order moves. Before it is carried out, tandemd checks whether they could start where they arrive. */
-export function groupsArriving({ config, groups }: Cluster, order: Order): readonly Group[] {
-  const comes = ({ name }: Group): boolean =>
-    groups.get(name)!.assignment.owner !== config.self &&
-    (order.verb === 'takeover' || (order.verb === 'move' && order.to === config.self && order.group === name))
-  const goes = ({ name }: Group): boolean =>
-    order.verb === 'move'
-      ? order.group === name && order.to !== config.self && order.accept !== 'outage'
-      : (order.verb === 'standby' || order.verb === 'give-away') && groups.get(name)!.assignment.owner === config.self
-  return config.groups.filter(group => comes(group) || goes(group))
+export function groupsArriving(c: Cluster, order: Order): readonly Group[] {
+  if (!isMoving(order)) return []
+  const { self } = c.config
+  const arrives = (name: GroupName): boolean =>
+    order.verb !== 'move' ||
+    (order.to === self ? c.groups.get(name)!.assignment.owner !== self : order.accept !== 'outage')
+  return groupsOf(c, order).flatMap(name => (arrives(name) ? groupOf(c, name) : []))
 }
 
 /**
@@ -87,7 +88,7 @@ export async function whyNoStop(
   whyHeld: (groups: readonly Group[]) => Promise<string | undefined>,
   nowMs: number,
 ): Promise<string | undefined> {
-  if (!moving.includes(order.verb) || ('accept' in order && order.accept === 'outage')) return undefined
+  if (!isMoving(order) || ('accept' in order && order.accept === 'outage')) return undefined
   const [after, effects] = tryOrder(c, order, nowMs)
   const leaving = effects
     .flatMap(effect => (effect.type === 'answer' && effect.answer.ok ? effect.answer.groups : []))
@@ -102,7 +103,7 @@ export async function whyNoStop(
 
 /** The running groups that the order would move, if their addresses have an exact lease, whose start can be prepared. */
 export function arrivalsOf(c: Cluster, order: Order, nowMs: number): readonly Arrival[] {
-  if (!moving.includes(order.verb) || !c.config.timing.exactLease) return []
+  if (!isMoving(order) || !c.config.timing.exactLease) return []
   const [after] = tryOrder(c, order, nowMs)
   return c.config.groups.flatMap(group => {
     const to = after.groups.get(group.name)!.assignment.owner
