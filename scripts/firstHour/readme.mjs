@@ -33,8 +33,11 @@ export function commandsOfPage() {
   return commands
 }
 
+/** The page shows the exact lease, which most hosts have. The kernel of the machines lacks the tables for it. */
+const varies = [/exact address lease of \d+ ms \(nftables\)|address lease [\d.]+ s of \d+ s left/g]
+
 function pageOn(guests, sections, answers) {
-  const page = pageAtTerminal(path, host => [guests.program, 'exec', host], answers, { sections })
+  const page = pageAtTerminal(path, host => [guests.program, 'exec', host], answers, { sections, varies })
   const type = async (command, ...patterns) =>
     mustShow({ code: 0, output: await page.play(`alpha# ${command}`) }, 0, ...patterns)
   return { ...page, type }

@@ -45,7 +45,7 @@ const withoutRemarks = (output: string): string =>
   output.replace(/^ *node +state.*?\n\n/ms, table => table.replace(/\n {10,}/g, ' ').replaceAll(remarks, ''))
 
 /** The indentation of a further line of a row depends on the width of the times in the table. */
-const varies = [/^ {20,}/gm]
+const furtherLine = /^ {20,}/gm
 
 /** Replaces the addresses of the manual with those of the tests. */
 export const adapt = (text: string): string => text.replace(/\b10\.0\.([01])\./g, '10.77.$1.')
@@ -54,11 +54,12 @@ export function pageAtTerminal(
   path: string,
   enter: (host: string) => readonly string[],
   answers: PromptAnswers,
-  options: Pick<PageOptions, 'sections'> = {},
+  options: Pick<PageOptions, 'sections' | 'varies'> = {},
 ): Page {
   const typeOn: TypeOn = async (host, command) => {
     const { code, output } = await typeAtTerminal(enter(host), command, answers)
     return { code, output: withoutRemarks(output) }
   }
+  const varies = [furtherLine, ...(options.varies ?? [])]
   return openPage(path, typeOn, { ...options, adapt: text => withoutRemarks(adapt(text)), varies })
 }
