@@ -84,6 +84,6 @@ export const everything = {
   recipes: { short },
   deb: {},
   rpm: {},
-  firsthour: {},
+  firsthour: { short: ['--only', 'readme'] },
   lab: { short: ['--iterations', '1'] },
 }
