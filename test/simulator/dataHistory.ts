@@ -20,6 +20,8 @@ interface History {
   readonly episodes: Set<string>
   /** The episodes after which the manager of that node has started anew, and so knows only what is on its disk. */
   readonly restarts: Set<string>
+  /** The nodes whose present manager has run the group, or has heard its partner while that ran it. */
+  readonly witnesses: Set<NodeId>
   /** The node that has run the group while its partner was off, unless the partner has been on since. */
   last?: Host | undefined
   situation: string
@@ -33,6 +35,12 @@ export class DataHistory extends OneHolderRule {
   /** Has the manager of that host been restarted after such an episode? */
   wasRestartedAfter(episode: Episode, host: Host, name: GroupName): boolean {
     return this.historyOf(name).restarts.has(`${host.node} ${episode}`)
+  }
+
+  /** Has the state folder of that host failed, and has its manager never seen the group run? */
+  hasFailedBeforeRun(host: Host, name: GroupName): boolean {
+    const { episodes, witnesses } = this.historyOf(name)
+    return episodes.has(`${host.node} unwritable`) && !witnesses.has(host.node)
   }
 
   /** Has that host surely the newest data, and has it had the time and the disk to save that? */
@@ -56,6 +64,7 @@ export class DataHistory extends OneHolderRule {
     for (const history of this.histories.values()) {
       for (const key of history.episodes) if (key.startsWith(`${host.node} `)) history.restarts.add(key)
       if (history.last !== host) history.last = undefined
+      history.witnesses.delete(host.node)
     }
   }
 
@@ -82,6 +91,8 @@ export class DataHistory extends OneHolderRule {
   private look(a: Host, b: Host, name: GroupName): void {
     const { nowMs } = this.world
     const history = this.historyOf(name)
+    for (const runner of [a, b].filter(host => runs(host, name, nowMs)))
+      for (const one of [a, b]) if (one === runner || healthOf(runner, one) === 'up') history.witnesses.add(one.node)
     const holder = [a, b].find(host => runs(host, name, nowMs) && host.disk.writable && host.manager?.paused === false)
     const other = holder === a ? b : a
     const isTogether = other.disk.writable && healthOf(a, b) === 'up' && healthOf(b, a) === 'up'
@@ -104,7 +115,7 @@ export class DataHistory extends OneHolderRule {
   private historyOf(name: GroupName): History {
     const { histories } = this
     if (!histories.has(name))
-      histories.set(name, { episodes: new Set(), restarts: new Set(), situation: '', sinceMs: 0 })
+      histories.set(name, { episodes: new Set(), restarts: new Set(), witnesses: new Set(), situation: '', sinceMs: 0 })
     return histories.get(name)!
   }
 }

@@ -57,7 +57,8 @@ const allowed: readonly Outage[] = [
   },
   {
     endedBy: 'person',
-    reason: 'One node could not write its state and has restarted since, so no node knows where the newest data are.',
+    reason:
+      'One node could not write its state, and has not seen the group run since its start. So no node knows where the newest data are.',
     when: isNewestUnknown,
   },
   {
@@ -276,8 +277,9 @@ function isNewestUnknown(x: Case): boolean {
   } = x
   const pair = partnersOf(x).flatMap(other => [host, other])
   return (
-    pair.some(one => world.rules.wasRestartedAfter('unwritable', one, name)) &&
-    pair.some(({ disk }) => disk.saved?.marked?.includes(name))
+    pair.some(
+      one => world.rules.wasRestartedAfter('unwritable', one, name) || world.rules.hasFailedBeforeRun(one, name),
+    ) && pair.some(({ disk }) => disk.saved?.marked?.includes(name))
   )
 }
 
