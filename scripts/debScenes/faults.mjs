@@ -34,7 +34,7 @@ export async function faults(guests, scene) {
   )
   await check('the watchdog kills a hanging daemon without interrupting the service', async () => {
     const begun = Date.now()
-    // The watchdog leaves 3 s of the grace. The start on a slow machine can take longer.
+    // At deadtime 10, the watchdog leaves 3 s of the grace. The start can take longer.
     const stopping = () => restarted('alpha', 'tandemd', at => sh('alpha', `kill -STOP ${at}`))
     const text = await uninterrupted('alpha', stopping, { mayExpire: true })
     must(

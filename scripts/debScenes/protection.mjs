@@ -45,7 +45,7 @@ export async function protection(guests, scene) {
   )
   await check('systemd monitors and protects both services, with times that fit the deadtime', async () => {
     const deadtimeS = Number(await sh('alpha', 'awk \'$1 == "deadtime" {print $2}\' /etc/ha.d/ha.cf'))
-    const [ofDaemon, ofBeat] = deadtimeS === 10 ? ['11s', '3s'] : ['27s', '7.5s']
+    const [ofDaemon, ofBeat] = deadtimeS === 10 ? ['11s', '3s'] : ['19s', '7.5s']
     const wanted = {
       WatchdogSignal: '9',
       TimeoutAbortUSec: '1s',

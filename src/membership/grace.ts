@@ -4,9 +4,11 @@ import type { Report, Timing } from '../common/types.ts'
 
 type Said = Pick<Report, 'longGrace'> | undefined
 
+export const longGraceMs = 14_000
+
 /** Release 0.2.0 waits only for the short time. So the long one needs the last report of every node, this one included. */
 export const agreedGraceMs = (reports: readonly Said[]): number =>
-  reports.every(report => report?.longGrace) ? 14_000 : 5_000 // rule: long-grace-needs-all-nodes
+  reports.every(report => report?.longGrace) ? longGraceMs : 5_000 // rule: long-grace-needs-all-nodes
 
 /** A long deadtime prolongs the grace. */
 export const graceMs = ({ deadtimeMs }: Timing, reports: readonly Said[]): number =>

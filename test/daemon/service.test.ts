@@ -91,8 +91,10 @@ test.each([
   [1_000, true, 11_000],
   [4_000, true, 11_000],
   [4_000, false, 5_000],
-  [30_000, true, 27_000],
-  [120_000, false, 57_000],
+  [10_000, false, 7_000],
+  [14_000, true, 11_000],
+  [30_000, true, 19_000],
+  [120_000, false, 34_000],
 ])('at a deadtime of %i ms, with the long grace %s, tandemd may hang for %i ms', (deadtimeMs, longGrace, limitMs) => {
   const core = newCore([], { timing: { keepaliveMs: 100, warntimeMs: 500, deadtimeMs, initdeadMs: deadtimeMs } })
   core.hear({}, { longGrace })

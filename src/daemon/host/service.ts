@@ -4,7 +4,7 @@ import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { notifier, type Write, watchdogLine } from '../../beat/serviceManager.ts'
 import { type Cluster, peerReports } from '../../core/state.ts'
-import { graceMs } from '../../membership/grace.ts'
+import { graceMs, longGraceMs } from '../../membership/grace.ts'
 import { nowMs } from '../../system/clock.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere } from '../../system/optionalFiles.ts'
@@ -31,7 +31,12 @@ const extensionMs = 15_000
 const extensionLine = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1_000)}`
 
 /** A new tandemd is no cure for a slow one. So systemd kills it only when a new one can just be back within the grace. */
-export const hangLimitMs = (c: Cluster): number => Math.max(5_000, graceMs(c.config.timing, peerReports(c)) - 3_000)
+export function hangLimitMs(c: Cluster): number {
+  const wholeMs = graceMs(c.config.timing, peerReports(c))
+  // A long deadtime suggests a slow host, so the start gets half of what that adds to the grace.
+  const startMs = 3_000 + Math.max(0, wholeMs - longGraceMs) / 2
+  return Math.max(5_000, wholeMs - startMs)
+}
 
 /** The longest time between two signs of life. systemd counts from the last one, so a hang may be shorter than the limit by this. */
 const signEveryMs = (limitMs: number): number => limitMs / 16
