@@ -4,6 +4,9 @@
  */
 import { mutation } from './mutate.mjs'
 
+/** The version of the state on disk, in this version of Tandem and in the imaginary one. */
+export const stateFormat = { now: 3, next: 4 }
+
 const changes = [
   {
     file: 'src/membership/datagram.ts',
@@ -24,7 +27,12 @@ const changes = [
   },
   {
     file: 'src/daemon/state/stateFile.ts',
-    replacements: [['const format = { version: 3, readableBy: 1 }', 'const format = { version: 4, readableBy: 4 }']],
+    replacements: [
+      [
+        `const format = { version: ${stateFormat.now}, readableBy: 1 }`,
+        `const format = { version: ${stateFormat.next}, readableBy: ${stateFormat.next} }`,
+      ],
+    ],
   },
   {
     file: 'src/daemon/state/savedState.ts',

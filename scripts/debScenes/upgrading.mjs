@@ -1,4 +1,5 @@
 /** Upgrades one node after the other to the next version, and tries to go back. The client must not lose answers. */
+import { stateFormat } from '../nextVersion.mjs'
 
 /** Prints the protocol versions in the heartbeats of both nodes during three seconds. */
 const listener = `use Socket; socket(S, AF_INET, SOCK_DGRAM, 0); bind(S, sockaddr_in(694, INADDR_ANY)) or die "$!"; my %last;
@@ -30,7 +31,10 @@ export async function upgrading(guests, scene) {
         must(version === next, `it runs ${version}`)
         const kept = JSON.parse(await sh(node, 'cat /var/lib/tandem/state.json'))
         must((await protocol()) === spoken, `protocol versions: ${await protocol()} instead of ${spoken}`)
-        must(kept.version === 3 && kept.generation > 1, `the state was not read or not saved: ${JSON.stringify(kept)}`)
+        must(
+          kept.version === stateFormat.next && kept.generation > 1,
+          `the state was not read or not saved: ${JSON.stringify(kept)}`,
+        )
       }),
     )
   await check('an old version that cannot read the state does not start, and does not change the state', () =>
@@ -40,11 +44,8 @@ export async function upgrading(guests, scene) {
       await sh('beta', `dpkg -i ${former}; systemctl --no-block restart tandemd`)
       await until('the reason in the log', async () => {
         const log = await sh('beta', 'journalctl -u tandemd --no-pager -o cat --since=-20s')
-        return (
-          /not started: .*state\.json has format version 4, but this tandem reads only versions up to 3: install the later tandem/.test(
-            log,
-          ) || log
-        )
+        const reason = `has format version ${stateFormat.next}, but this tandem reads only versions up to ${stateFormat.now}`
+        return new RegExp(`not started: .*state\\.json ${reason}: install the later tandem`).test(log) || log
       })
       await sh('beta', `dpkg -i ${deb}; systemctl restart tandemd tandem-beat`)
       await until('beta up', bothUp('beta'))
