@@ -50,6 +50,9 @@ const harmless = new Set([
   'ssh2/lib/protocol/crypto/poly1305.js: .grow', // of WebAssembly.Memory
 ])
 
+/** Calls of Tandem's own methods that have the name of a newer function, and are defined in another file. */
+const ownCalls = /\bfindings\.difference\(/g
+
 /** @param {string} program a Node.js */
 function namesOf(program) {
   // From a file, because `node -e` adds all modules to the global names.
@@ -100,7 +103,7 @@ export function newerFunctions(oldest, newest) {
     const parts = bundle.split(/^\/\/ ((?:\.\.\/)*(?:src|scripts|\S*node_modules)\/\S+)$/m)
     const found = new Set()
     for (let at = 1; at < parts.length; at += 2) {
-      const code = parts[at + 1].replace(/^\s*(\/\/|\/?\*).*$/gm, '')
+      const code = parts[at + 1].replace(/^\s*(\/\/|\/?\*).*$/gm, '').replace(ownCalls, '(')
       const used = usedIn(code)
       // A method that the bundle defines itself is most likely the one that is called.
       const isOwn = name =>

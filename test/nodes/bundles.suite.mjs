@@ -10,6 +10,7 @@ test('no bundle uses a function that Node.js 18.19 lacks', needs(program(options
   const planted = [
     'var fs = require("node:fs"); fs.openAsBlob(file)',
     'text.isWellFormed()',
+    'names.difference(known)',
     'require("node:util").styleText',
     'crypto.randomUUID()',
   ]
