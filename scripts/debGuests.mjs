@@ -88,7 +88,7 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
       .setEncoding('utf8')
       .on('data', text => events.push(...text.split('\n').filter(line => line !== '')))
   }
-  /** How long tandemd needs to start here, usually 0.5 s. If it takes long, the kernel may remove an address (lease: 7 s). */
+  /** How long tandemd needs to start here, usually 0.5 s. */
   const pace = { readyS: 0 }
   const slowS = 2
   const lost = () => events.filter(line => line.startsWith('lost')).length
@@ -96,16 +96,19 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
   /** Performs `work` and checks that the service keeps its process and its node, and that the client loses no answers. */
   async function uninterrupted(node, work, { mayExpire = false } = {}) {
     const [before, missedBefore, movesBefore] = [await web(node), lost(), events.length - lost()]
+    const beat = await pid(node, 'tandem-beat')
     await work()
     await until('both nodes up', bothUp(node))
     await until(`the service on ${node}`, runsOn(node))
     await sleep(1_500)
     must((await web(node)) === before, `the resource was restarted: process ${before}, then ${await web(node)}`)
-    must(mayExpire || pace.readyS > slowS || lost() === missedBefore, `${lost() - missedBefore} answers lost`)
+    // tandem-beat starts with real-time priority. On a slow machine it then has the only core for longer than the client waits.
+    const isStarved = pace.readyS > slowS && (await pid(node, 'tandem-beat')) !== beat
+    must(mayExpire || isStarved || lost() === missedBefore, `${lost() - missedBefore} answers lost`)
     must(events.length - lost() === movesBefore, `the service moved: ${events.slice(-3).join('; ')}`)
     const deaths = await sh('beta', "journalctl -u tandemd --no-pager -o cat --since=-20s | grep -c 'is dead' || true")
     must(node === 'beta' || deaths === '0', 'beta declared alpha dead')
-    const remark = pace.readyS > slowS ? ' (ignored, because this machine is too slow for a lease of 7 s)' : ''
+    const remark = isStarved ? ' (ignored, because tandem-beat started on a slow machine)' : ''
     return `${lost() - missedBefore} answers lost${remark}`
   }
 
