@@ -84,7 +84,8 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
       expect(timerDelayMs).toBeLessThan(500)
       expect(stop).toContain('does not answer within 1 s')
     }),
-  settings: server => settingTests(server, words),
+  // A block of its own, so that the shared pair ends with it, and frees its port for the next part.
+  settings: server => describe('settings', () => settingTests(server, words)),
   cases(server) {
     for (const { name, only, run } of [...cases, ...duties, ...mishaps])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
