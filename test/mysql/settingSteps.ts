@@ -45,6 +45,8 @@ export async function restoreByHand(pair: TestPair): Promise<void> {
 }
 
 export async function restart(pair: TestPair, node: LabNode, options: readonly string[] = []): Promise<void> {
+  // After a crash, only the binary log tells that the last transaction was committed. Without that log the server refuses to start.
+  if (options.includes('--skip_log_bin')) await node.server.run('FLUSH LOCAL ENGINE LOGS')
   await node.server.kill()
   await node.server.start(options)
   // MariaDB then has no GTIDs, and seems to be behind its replica.
