@@ -9,6 +9,9 @@ import { within } from './within.ts'
 
 export const usualFile = '/etc/keepalived/keepalived.conf'
 
+/** keepalived 2.3 writes a file of the same name for iproute2, such as rt_addrprotos.d/keepalived.conf. */
+const isForIproute = (path: string): boolean => /\/rt_\w+\.d\//.test(path)
+
 const mostProgramBytes = 20_000_000
 const compiledPaths = new Map<string, readonly string[]>()
 
@@ -22,7 +25,9 @@ export function defaultFileOf(program: string): string {
     const texts = found.is === 'read' ? found.bytes.toString('latin1') : ''
     compiledPaths.set(program, texts.match(/(?<=\0)\/[\w/.+-]{1,200}\/keepalived\.conf(?=\0)/g) ?? [])
   }
-  return compiledPaths.get(program)!.find(path => path !== usualFile && existsSync(path)) ?? usualFile
+  return (
+    compiledPaths.get(program)!.find(path => path !== usualFile && !isForIproute(path) && existsSync(path)) ?? usualFile
+  )
 }
 
 /** How keepalived was started. */
