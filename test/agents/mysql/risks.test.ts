@@ -165,6 +165,23 @@ test('a binary log that hangs is not asked again, and nothing is promised', asyn
   expect(statusOf(beside({ ...primary(), unread }), 'not-held').lacking).toContain('SHOW MASTER STATUS hangs')
 })
 
+test('a filter of the binary log is found on a server that has started twice in one second', async () => {
+  const filterOf = async (ignored: string) => {
+    const session: Session = {
+      close: () => undefined,
+      async query(text) {
+        if (text.startsWith('SHOW GLOBAL VARIABLES'))
+          return Object.entries(goodVariables).map(([Variable_name, Value]) => ({ Variable_name, Value }))
+        if (text.startsWith('SHOW GLOBAL STATUS')) return [{ Variable_name: 'Uptime', Value: '0' }]
+        if (text === 'SHOW MASTER STATUS') return [{ Binlog_Ignore_DB: ignored }]
+        return text.includes('started_at') ? [{ started_at: 1_000 }] : []
+      },
+    }
+    return (await readInDepth(session, work => work(session))).values.get('binlog_ignore_db')
+  }
+  expect([await filterOf(''), await filterOf('other')]).toEqual(['', 'other'])
+})
+
 describe('the records', () => {
   function folder(name: string): TextFiles & { isFull: boolean } {
     const texts = new Map<string, string>()
