@@ -1,6 +1,7 @@
 /** Two virtual machines with the installed package, functions to control them, and a client that sends requests to the service. */
 import { spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { labFolder as lab } from '../test/machines/folder.mjs'
@@ -8,7 +9,7 @@ import { must, run } from './debSystem.mjs'
 
 const address = '10.77.0.100'
 
-/** A client that sends 20 requests per second. A request without an answer within a second counts as lost. */
+/** A client that sends 20 requests per second. A request without an answer within a second counts as lost, and then as late if one comes. */
 const probe = `use Socket; use Time::HiRes qw(time sleep); $| = 1; my (%open, $n, $last, $who);
 socket(S, AF_INET, SOCK_DGRAM, 0); my $to = sockaddr_in(7777, inet_aton("${address}")); my ($asked, $lost) = (0, 0);
 $SIG{TERM} = sub { exit }; my $due = time;
@@ -16,7 +17,7 @@ while (1) {
   if (time >= $due) { $due += 0.05; $open{++$n} = time; $asked++; send(S, $n, 0, $to) }
   my $r = ""; vec($r, fileno S, 1) = 1; my $wait = $due - time;
   if (select($r, undef, undef, $wait > 0 ? $wait : 0) && recv(S, my $b, 99, MSG_DONTWAIT)) {
-    my ($k, $h, $p) = split " ", $b; delete $open{$k};
+    my ($k, $h, $p) = split " ", $b; print "late\\n" unless delete $open{$k};
     if (defined $who && $who ne "$h $p") { printf "moved %s %.0f\\n", "$h $p", (time - $last) * 1000 }
     elsif (!defined $who) { print "first $h $p\\n" } $who = "$h $p"; $last = time }
   for (sort { $a <=> $b } keys %open) { last if time - $open{$_} < 1; delete $open{$_}; $lost++; print "lost $lost\\n" }
@@ -79,14 +80,13 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
   // ------------------------------------------------------------------------------------------------------ the client
   const events = []
   let clientProcess
+  let late = 0
   function startClient() {
     clientProcess = spawn(program, ['net', 'perl', '-e', probe], {
       stdio: ['ignore', 'pipe', 'inherit'],
       detached: true,
     })
-    clientProcess.stdout
-      .setEncoding('utf8')
-      .on('data', text => events.push(...text.split('\n').filter(line => line !== '')))
+    createInterface(clientProcess.stdout).on('line', line => (line === 'late' ? late++ : events.push(line)))
   }
   /** How long tandemd needs to start here, usually 0.5 s. */
   const pace = { readyS: 0 }
@@ -96,7 +96,7 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
   /** Performs `work` and checks that the service keeps its process and its node, and that the client loses no answers. */
   async function uninterrupted(node, work, { mayExpire = false } = {}) {
     const [before, missedBefore, movesBefore] = [await web(node), lost(), events.length - lost()]
-    const beat = await pid(node, 'tandem-beat')
+    const [beat, lateBefore] = [await pid(node, 'tandem-beat'), late]
     await work()
     await until('both nodes up', bothUp(node))
     await until(`the service on ${node}`, runsOn(node))
@@ -104,12 +104,13 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
     must((await web(node)) === before, `the resource was restarted: process ${before}, then ${await web(node)}`)
     // tandem-beat starts with real-time priority. On a slow machine it then has the only core for longer than the client waits.
     const isStarved = pace.readyS > slowS && (await pid(node, 'tandem-beat')) !== beat
-    must(mayExpire || isStarved || lost() === missedBefore, `${lost() - missedBefore} answers lost`)
+    const excused = isStarved ? late - lateBefore : 0
+    const missed = lost() - missedBefore - excused
+    must(mayExpire || missed === 0, `${missed} answers lost`)
     must(events.length - lost() === movesBefore, `the service moved: ${events.slice(-3).join('; ')}`)
     const deaths = await sh('beta', "journalctl -u tandemd --no-pager -o cat --since=-20s | grep -c 'is dead' || true")
     must(node === 'beta' || deaths === '0', 'beta declared alpha dead')
-    const remark = isStarved ? ' (ignored, because tandem-beat started on a slow machine)' : ''
-    return `${lost() - missedBefore} answers lost${remark}`
+    return `${missed} answers lost${excused > 0 ? `; ${excused} came late, while tandem-beat started on a slow machine` : ''}`
   }
 
   async function restarted(node, unit, work) {
