@@ -6,6 +6,7 @@ import { nowMs } from '../test/hosts/shell.ts'
 import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
 import { startTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { coldStart, healedCut, idle, soak } from './benchCases.ts'
+import { missedLimits } from './caseLimits.ts'
 import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
 import { load } from './load.ts'
 import { type Study, studies, studyOptions, usageOfStudies } from './studies.ts'
@@ -62,7 +63,7 @@ const haresources = (addresses: number): string =>
 
 type Table = Record<string, Record<string, Record<string, Spread | Count>>>
 
-/** `root`: the folder of the source tree, with built programs. Returns the exit code: 1 if a run failed, 2 for wrong options. */
+/** `root`: the folder of the source tree, with built programs. Returns the exit code: 1 if a run failed or a limit was missed, 2 for wrong options. */
 export async function bench(root: string, argv: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...argv],
@@ -97,6 +98,8 @@ export async function bench(root: string, argv: readonly string[]): Promise<numb
   }
   for (const timing of wanted.length > 0 ? chosen : []) {
     const rows = await series({ root, name: timing, wanted, runs, resources: haresources(addresses) }, failures)
+    for (const [key, found] of Object.entries(rows))
+      failures.push(...missedLimits(key, found, timings[timing]!).map(text => `${timing} ${text}`))
     table[timing] = Object.fromEntries(Object.entries(rows).map(([key, found]) => [key, summary(found)]))
   }
   const figures = Object.fromEntries(Object.entries(studyResults).map(([key, study]) => [key, study.figures]))
