@@ -49,12 +49,12 @@ async function start(ping: string, manner: Manner, onFinished: (end: () => Promi
   return router
 }
 
-/** Cuts the power of the active node, and returns the time until the other one answers. */
+/** Cuts the power of the active node, and returns the time from its last answer to the first one of the other node. */
 async function crash(active: TestNode): Promise<number> {
   await sleep(1_000 * random())
-  const crashedMs = nowMs()
   const [servedMs] = await Promise.all([holders.untilOnly(otherThan(active).name), powerLoss(lab, active)])
-  return servedMs - crashedMs
+  const last = (await holders.since(0)).findLast(round => holdersIn(round).includes(active.name))!
+  return servedMs - last.atMs
 }
 
 const isPromised = (status: Status): boolean => group(status, 'lb').takeover?.promised === true
