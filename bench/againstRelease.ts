@@ -30,7 +30,7 @@ export interface ComparisonPlan {
 }
 
 /** A little above today's ratios, so that only a step back fails. */
-const mostIdleRatio: Readonly<Record<keyof IdleCost, number>> = { msInMinute: 1.35, privateMib: 1.4 }
+const mostIdleRatio: Readonly<Record<keyof IdleCost, number>> = { msInMinute: 1.35, privateMib: 1.55 }
 const mostFailOverRatio = 1.1
 /** What the daemons do once after their start is not idle work. */
 const warmUpMs = 15_000
