@@ -92,9 +92,10 @@ const cutOff: Round = {
       answered_by_both: answeredByTwo(lab.observer.whoHas),
     }
   },
-  wrong({ margin_ms, both_ms, moves_after_heal, answered_by_both }) {
+  wrong({ margin_ms, both_ms, taken_ms, moves_after_heal, answered_by_both }) {
     if (!(Number(margin_ms) > 0)) return `released ${margin_ms} ms before the takeover`
     if (both_ms !== 0 || answered_by_both !== 0) return `on both hosts for ${both_ms} ms`
+    if (Number(taken_ms) > leased.deadtimeMs + 1000) return `takeover ${taken_ms} ms after the cut`
     return moves_after_heal === 0 ? undefined : `${moves_after_heal} changes of the address after the cut`
   },
 }
