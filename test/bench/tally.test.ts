@@ -59,6 +59,7 @@ describe('what counts as a success', () => {
     expect(judge('cutOff', { ...good, both_ms: 0.1 })).toContain('both')
     expect(judge('cutOff', { ...good, answered_by_both: 1 })).toContain('both')
     expect(judge('cutOff', { ...good, moves_after_heal: 1 })).toContain('after the cut')
+    expect(judge('cutOff', { ...good, taken_ms: 7000 })).toBe('takeover 7000 ms after the cut')
   })
 
   test('the link alone is cut: no move, no isolated node, no change of the address', () => {
