@@ -106,9 +106,10 @@ export const troubles: Readonly<Record<string, Trouble>> = {
     limit: 'noGap',
     play: ({ each }) => each(standStill),
   },
-  crash: { what: 'the host crashes', rounds: 3, limit: 'none', fault: 'crash' },
-  frozen: { what: 'the manager is frozen for good', rounds: 3, limit: 'takeover', fault: 'frozen' },
-  dead: { what: 'the manager is dead for good', rounds: 3, limit: 'takeover', fault: 'killed' },
+  // Two rounds in each direction: beside a living host, the home of the group takes over 3 keepalives sooner than the other node.
+  crash: { what: 'the host crashes', rounds: 4, limit: 'none', fault: 'crash' },
+  frozen: { what: 'the manager is frozen for good', rounds: 4, limit: 'takeover', fault: 'frozen' },
+  dead: { what: 'the manager is dead for good', rounds: 4, limit: 'takeover', fault: 'killed' },
   backup: { what: 'a backup', rounds: 20, seconds: 10, limit: 'asKeepalived', load: backup },
   memory: { what: 'memory pressure', rounds: 20, seconds: 6, limit: 'asKeepalived', load: memoryPressure },
   disk: { what: 'the disk hangs', rounds: 2, seconds: 10, limit: 'asKeepalived', load: hangingDisk },
