@@ -303,9 +303,15 @@ export async function killAll(node: TestNode, { withRenewer = false } = {}): Pro
   // By the namespace, not by the parents: a process that has lost its parent must not live on into the next test.
   const isRenewer = (words: readonly string[]): boolean =>
     words[0] === 'tandem-lease' || words.some(word => word.endsWith('/bin/lease'))
-  const isMeant = (words: readonly string[]): boolean =>
-    isProgram(words, 'tandemd') || isProgram(words, 'tandem-beat') || (withRenewer && isRenewer(words))
-  const found = () => processesOf(node.host).flatMap(({ pid, command }) => (isMeant(command.split(' ')) ? pid : []))
+  // A new heartbeat process is still `chrt` for a moment.
+  const isBeat = (words: readonly string[]): boolean =>
+    words[0] === 'tandem-beat' || words.some(word => word.endsWith('/tandem-beat.cjs'))
+  // The manager comes first, because it replaces the others when they end.
+  const kinds = [(words: readonly string[]) => isProgram(words, 'tandemd'), isBeat, ...(withRenewer ? [isRenewer] : [])]
+  function found(): number[] {
+    const all = processesOf(node.host)
+    return kinds.flatMap(isKind => all.flatMap(({ pid, command }) => (isKind(command.split(' ')) ? pid : [])))
+  }
   // tandemd may start one of the others just before its end.
   for (let pids = found(); pids.length > 0; pids = found().filter(lives)) {
     for (const pid of pids) signal(pid, 'SIGKILL')
