@@ -323,9 +323,14 @@ test('is renewed beside a firewall that drops all on lo', withNft, async () => {
   expect([await resolves(v4.address), await pings(v4.address), changes()]).toEqual([true, true, []])
 })
 
-test('says why it fails if lo is down', withNft, async () => {
+test.for([
+  ['', false],
+  [', although nft has been late since', true],
+] as const)('says why it fails if lo is down%s', withNft, async ([, isLate]) => {
   await startBriefly(v4)
   await onServer('ip link set lo down')
+  await lab.host.addresses.renew(whole())
+  if (isLate) lab.nftDelayMs = 60_000
   keepRenewing()
   await until('the reason', patienceMs, () => lab.host.addresses.whyLeaseFails() !== undefined)
   expect(lab.host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')

@@ -55,7 +55,7 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
 
   async function transact(line: string): Promise<NoAnswer | undefined> {
     const answer = await ask(line + endLine, transactionMs)
-    if ('noAnswer' in answer) return { noAnswer: answer.noAnswer }
+    if ('noAnswer' in answer) return answer
     const error = errorIn(answer.lines.join('\n'))
     return error === undefined ? undefined : { noAnswer: `nft: ${error}` }
   }

@@ -148,12 +148,17 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     cancelLook = clock.after(lookEveryMs, lookNowAndThen)
   }
 
-  function count(what: keyof typeof failing, why: string | undefined): NoAnswer | undefined {
+  function count(what: keyof typeof failing, failure: NoAnswer | undefined): NoAnswer | undefined {
     const [before, nowMs] = [failing[what], clock.nowMs()]
-    const since = before && nowMs - before.lastMs < 2 * brokenAfterMs ? before : { why, count: 0, sinceMs: nowMs }
-    failing[what] = why === undefined ? undefined : { ...since, why, count: since.count + 1, lastMs: nowMs }
-    if (failing[what]?.count === attempts && !isClosed) note(`the lease was not renewed (${why}); trying again`)
-    return why === undefined ? undefined : { noAnswer: why }
+    failing[what] = undefined
+    if (failure === undefined) return undefined
+    const first = { why: failure.noAnswer, count: 0, sinceMs: nowMs }
+    const since = before && nowMs - before.lastMs < 2 * brokenAfterMs ? before : first
+    // On a busy host a program is late now and then. That must not hide the cause that lasts.
+    const why = failure.ended === undefined ? failure.noAnswer : since.why
+    failing[what] = { ...since, why, count: since.count + 1, lastMs: nowMs }
+    if (since.count + 1 === attempts && !isClosed) note(`the lease was not renewed (${why}); trying again`)
+    return { noAnswer: failure.noAnswer }
   }
 
   function learn(state: RenewerState): void {
@@ -195,7 +200,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     askedAtMs = clock.nowMs()
     const lines = nextLines()
     const state = await renewer.ask(lines)
-    count('renewer', 'noAnswer' in state ? state.noAnswer : undefined)
+    count('renewer', 'noAnswer' in state ? state : undefined)
     if ('noAnswer' in state) {
       isOrderChanged = true
       return state
@@ -248,7 +253,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
       if (isWanted) gate.suspect(state)
       if (isChanged || gate.isSuspect() || failing.gate !== undefined) {
         const written = await gate.write(classes(), state.gateTrouble !== 'missing')
-        if (typeof written === 'object') return count('gate', written.noAnswer)
+        if (typeof written === 'object') return count('gate', written)
         if (isWanted && (written || state.gateTrouble !== '')) {
           unsent += 'again\n'
           const next = await ask()
@@ -258,7 +263,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
       }
       if (!isWanted || state.gateTrouble === '') return count('gate', undefined)
       const why = state.gateTrouble === 'missing' ? 'another program keeps removing its tables' : state.gateTrouble
-      if (left === 1 || isClosed) return count('gate', why)
+      if (left === 1 || isClosed) return count('gate', { noAnswer: why })
     }
   }
 
@@ -297,7 +302,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
       const marginMs = isExact && leftMs >= 0 ? leaseMarginMs(0) - lateEndMs(timing) : 0
       const lifetimeEndMs = clock.nowMs() + leftMs + marginMs
       const found = await renewer.ask('hello\n')
-      if ('noAnswer' in found) return count('renewer', found.noAnswer)
+      if ('noAnswer' in found) return count('renewer', found)
       const [known, maintained, wanted] = [new Set(found.kept), new Set(found.maintained), new Set(present.map(nameOf))]
       kept.clear()
       for (const { key, index } of present)

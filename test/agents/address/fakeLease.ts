@@ -21,12 +21,13 @@ export function fakeLease(
   timing: Timing,
   note: (text: string) => void,
 ) {
-  const nft = { asked: [] as string[], limitMs: 0, delayMs: 0, isBroken: false }
+  const nft = { asked: [] as string[], limitMs: 0, delayMs: 0, isBroken: false, isLate: false }
   const child: LongLived = {
     async ask(text, _isLast, patience) {
       nft.asked.push(text)
       nft.limitMs = patience?.withinMs ?? 0
       if (nft.delayMs > 0) await pause(clock, nft.delayMs)
+      if (nft.isLate) return { noAnswer: 'nft did not answer', ended: Promise.resolve() }
       if (nft.isBroken) return { lines: ['Error: it is broken'], complaints: [] }
       const { gateTrouble = 'missing', generation = 0 } = renewer.says
       const trouble = text.startsWith(removalLine) ? 'missing' : gateTrouble === 'missing' ? '' : gateTrouble

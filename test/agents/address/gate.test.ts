@@ -68,6 +68,19 @@ describe('the tables', () => {
     expect(lease.whyBroken()).toBeUndefined()
   })
 
+  test('a late nft is the reason only while no other reason is known', async () => {
+    const { rounds, nft, renewer, lease } = await serving()
+    nft.isLate = true
+    renewer.says = { gateTrouble: 'missing' }
+    await rounds(13)
+    expect(lease.whyBroken()).toBe('nft did not answer')
+    Object.assign(nft, { isLate: false, isBroken: true })
+    await rounds(1)
+    nft.isLate = true
+    await rounds(1)
+    expect(lease.whyBroken()).toBe('nft: it is broken')
+  })
+
   test('tables that were flushed are made again at the next renewal, and the log says so', async () => {
     const { rounds, nft, renewer, notes } = await serving()
     renewer.says = { gateTrouble: 'missing' }
