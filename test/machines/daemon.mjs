@@ -187,7 +187,7 @@ function startNode(node) {
     {
       cwd: nodeDir,
       stdio: ['pipe', 'pipe', consoleLog],
-      env: { PATH: process.env.PATH, TMPDIR: '/dev/shm' },
+      env: { PATH: process.env.PATH, TMPDIR: '/dev/shm', LD_PRELOAD: config.preload },
     },
   )
   node.child = child

@@ -53,10 +53,13 @@ const TOOLS = [
 const SEARCH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
 /** @param {string} tool */
 const which = tool => SEARCH.map(d => path.join(d, tool)).find(f => fs.existsSync(f))
+/** On such a processor, the kernel of the guests needs wholeRegisters.c. */
+const hasAmx = () => /\bamx_tile\b/.test(fs.readFileSync('/proc/cpuinfo', 'utf8'))
 
 function setup() {
   const missing = new Set(TOOLS.filter(([tool]) => !which(tool)).map(([, pkg]) => pkg))
   if (process.env.LAB_KERNEL) missing.delete('user-mode-linux')
+  if (hasAmx() && !(which('gcc') && fs.existsSync('/usr/include/dlfcn.h'))) missing.add('gcc').add('libc6-dev')
   if (!missing.size) return
   const apt = (...args) =>
     spawnSync('apt-get', args, {
@@ -73,6 +76,16 @@ function kernel() {
   const modules = path.join(process.env.LAB_MODULES || '/usr/lib/uml/modules', release)
   if (!fs.existsSync(modules)) throw new LabError(`no kernel modules in ${modules}`)
   return { kernel: file, modules }
+}
+
+/** @param {string} library */
+function buildPreload(library) {
+  const source = path.join(import.meta.dirname, 'wholeRegisters.c')
+  // "now": to bind a function at its first call saves all registers on the small stack of the kernel.
+  const gcc = spawnSync(which('gcc'), ['-O2', '-shared', '-fPIC', '-Wl,-z,now', '-o', library, source], {
+    encoding: 'utf8',
+  })
+  if (gcc.status !== 0) throw new LabError(`cannot compile ${source}: ${gcc.error?.message ?? gcc.stderr}`)
 }
 
 // ------------------------------------------------------------------------ up
@@ -144,6 +157,7 @@ async function up(args) {
 
   const config = {
     ...kernel(),
+    preload: hasAmx() ? path.join(dir, 'wholeRegisters.so') : undefined,
     networks: Number(values.networks),
     memory: Number(values.memory),
     disks: values.disk.map(bytes),
@@ -155,6 +169,7 @@ async function up(args) {
   }
   fs.mkdirSync(path.join(dir, 'share'), { recursive: true })
   fs.writeFileSync(path.join(dir, 'lab.json'), JSON.stringify(config, null, 1))
+  if (config.preload) buildPreload(config.preload)
   await Promise.all(
     names.map(async name => {
       const nodeDir = path.join(dir, name)
