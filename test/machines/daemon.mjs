@@ -204,6 +204,11 @@ function startNode(node) {
     line = lines.pop().slice(-2000)
     for (const l of lines) {
       if (/reboot: (Power down|System halted)/.test(l)) poweredOff = true
+      // After a panic the kernel does not end by itself.
+      if (node.state === 'booting' && l.includes('Kernel panic')) {
+        node.failure = l
+        child.kill('SIGKILL')
+      }
       const m = /LAB-(BOOT|READY|FAIL) (.*)/.exec(l)
       if (!m) continue
       if (m[1] === 'BOOT') node.boots++
