@@ -115,10 +115,14 @@ describe('a line that does not run', () => {
   test('after SIGHUP too, and the service that was stopped for it starts again', async () => {
     await start()
     misbehave(alpha, 'extra.start-fails')
+    misbehave(alpha, 'web.start-slow')
     edit(alpha, 'svc::extra svc::web')
     signal(pidOf(alpha, 'tandemd')!, 'SIGHUP')
     await until('the way back', patienceMs, () => calls(alpha).length >= 4)
     expect(calls(alpha)).toEqual(['stop web', 'start extra', 'stop extra', 'start web'])
+    // Until the way back has ended, another reload is refused.
+    await untilStatus(alpha, 'shop runs again', runs('shop', 'alpha'))
+    await outlast(alpha, 500)
     edit(alpha, 'svc::web')
     expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
     await untilWell()
