@@ -322,6 +322,23 @@ describe('a process that fails', withNft, () => {
     await renewed(v4.address)
     expect(await pings(v4.address)).toBe(true)
   })
+
+  // A child knows such an address only if it has seen it with Tandem's tag. A new child, or that of a new address, has not.
+  test.for([
+    ['forever', 'an exact lease', timing],
+    ['3600', 'an exact lease', timing],
+    ['forever', 'a lease by lifetime', timesWithLifetime(5)],
+  ] as const)('an address that gets the lifetime %s while the child is away has %s again', async ([valid, , times]) => {
+    await newManager([], times)
+    await startBriefly(v4)
+    keepRenewing()
+    const [child] = childrenOf(renewerPid()) as [number]
+    process.kill(child, 'SIGSTOP')
+    await onServer(`ip addr replace ${v4.address}/32 dev eth0 valid_lft ${valid} preferred_lft ${valid}`)
+    process.kill(child, 'SIGKILL')
+    await expect.poll(() => shown(v4.address)).toContain('deprecated dynamic')
+    await renewed(v4.address)
+  })
 })
 
 describe('a lease by lifetime', withNft, () => {

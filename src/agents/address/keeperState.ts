@@ -63,6 +63,7 @@ export interface Held {
   readonly wanted: ServiceAddress
   readonly placed: PlacedAddress
   readonly footing: Footing
+  /** See `hasLeaseLifetime`. */
   readonly hasLifetime: boolean
   /** The logged reason why the address is missing from its interface; undefined if it is not missing. */
   readonly gone: string | undefined
@@ -80,6 +81,10 @@ export interface Handicap {
 }
 
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
+
+/** Whether the address expires, and has the tag by which the renewer knows it. Another program can take both away. */
+export const hasLeaseLifetime = ({ marked, validSeconds }: ShownAddress): boolean =>
+  marked === true && validSeconds !== undefined
 
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'lease' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
@@ -198,11 +203,12 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       }
       return shown
     },
-    hold(wanted, planned, { validSeconds, device }, footing) {
+    hold(wanted, planned, shown, footing) {
+      const { device } = shown
       const placed = onDevice(planned, device)
       const { key, address } = placed
       const sinceMs = held.get(key)?.goneSinceMs
-      held.set(key, { wanted, placed, footing, hasLifetime: validSeconds !== undefined, gone: undefined })
+      held.set(key, { wanted, placed, footing, hasLifetime: hasLeaseLifetime(shown), gone: undefined })
       if (sinceMs === undefined) return
       state.waitingSinceMs.delete(key)
       const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
@@ -237,8 +243,10 @@ function placeOf(
   return { device, index, mac, up, carrier, family, address, prefix, validSeconds: undefined, own: false }
 }
 
+/** Another program may have added a copy with another mask beside the address. */
 export function whereItIs({ placed }: Pick<Held, 'placed'>, interfaces: Iterable<Interface>): ShownAddress | undefined {
-  return find(placed, interfaces)[0]
+  const all = find(placed, interfaces)
+  return all.find(({ prefix }) => prefix === placed.prefix) ?? all[0]
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Reacts to `ip monitor`: when another program changes an interface, an address or a route that a service address depends on. */
 import { isLinkLocal, scoped, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { type NetworkEvent, readAdded, readEvent } from './ipOutput.ts'
-import { isHere, type KeeperState, whereItIs } from './keeperState.ts'
+import { hasLeaseLifetime, isHere, type KeeperState, whereItIs } from './keeperState.ts'
 import { checkNow, correctLateOrder } from './repair.ts'
 import { find } from './serviceAddress.ts'
 import { upkeepNow } from './upkeep.ts'
@@ -61,15 +61,21 @@ export function watchAddresses(state: KeeperState): AddressWatch {
     const cancel = clock.after(delayMs, async () => {
       upkeep = undefined
       upkeepIn((await queued(() => upkeepNow(state))) ? upkeepEveryMs : againMs)
-      suspectUnseen()
+      suspectChanged()
     })
     upkeep = { atMs, cancel }
   }
 
-  /** `ip monitor` misses a removal while it starts, which takes a while on a busy host, and when the kernel drops events. */
-  function suspectUnseen(): void {
-    const unseen = [...held.values()].filter(one => isHere(one) && whereItIs(one, interfaces.values()) === undefined)
-    suspect(unseen.map(({ placed }) => placed.key))
+  /**
+   * `ip monitor` misses a removal while it starts, which takes a while on a busy host, and when the kernel drops events. And the
+   * renewer misses an address that another program has made permanent before the renewer first saw it.
+   */
+  function suspectChanged(): void {
+    const unlike = [...held.values()].filter(one => {
+      const shown = whereItIs(one, interfaces.values())
+      return isHere(one) && (shown === undefined || (one.hasLifetime && !hasLeaseLifetime(shown)))
+    })
+    suspect(unlike.map(({ placed }) => placed.key))
   }
 
   // After the length of a lease, the one that a late order gave is over anyway.

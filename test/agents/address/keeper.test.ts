@@ -18,6 +18,19 @@ describe('changes by other programs', () => {
     expect(fake.announced).toEqual([['10.9.0.9']])
   })
 
+  test.each([
+    ['at once', '2: eth0    inet 10.9.0.9/32 scope global eth0', 1],
+    ['later, if ip monitor has missed that', '', 31],
+  ])('an address that was made permanent before the renewer saw it gets a lease %s', async (_, line, seconds) => {
+    fake.kernel.entries.push({ address: '10.9.0.1', prefix: 24, device: 'eth0', expiresMs: undefined })
+    await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 500)
+    Object.assign(fake.kernel.entries[1]!, { expiresMs: undefined, deprecated: false })
+    fake.keeper.monitorLine(line)
+    await fake.clock.advance(seconds * 1_000)
+    await fake.soon(fake.keeper.renew(fake.inMs(60_000)), 0)
+    expect(fake.kernel.entries[1]).toMatchObject({ deprecated: true, expiresMs: expect.any(Number) })
+  })
+
   test('a removed address is added again and announced at once', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(60_000)), 0)
     fake.kernel.entries.length = 0
