@@ -130,7 +130,7 @@ export async function openGuests({ disks, keep, tree, networks = 1 }) {
     return texts.join('\n\n')
   }
 
-  /** The time of the first log line since `sinceS` that matches the pattern. Both machines have the same clock. */
+  /** The time of the first log line since `sinceS` that matches the pattern. The clocks of both machines begin with that of the host. */
   async function instant(node, unit, sinceS, pattern) {
     const log = await sh(node, `journalctl -u ${unit} --no-pager -o short-unix --since=@${Math.floor(sinceS)}`)
     const line = log.split('\n').find(one => pattern.test(one) && Number(one.split(' ')[0]) >= sinceS)

@@ -1,5 +1,8 @@
 /** If the daemons cannot be started again, the node releases its resources before the peer takes them over. */
 
+/** The clocks of two guests differ a little, and journald stamps a line only when it reads it. The stops take over two seconds. */
+const stampErrorS = 0.05
+
 /** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function lastResort(guests, scene) {
   const { sh, pid, until, bothUp, runsOn, instant, must } = guests
@@ -40,7 +43,7 @@ export async function lastResort(guests, scene) {
       const released = await instant('beta', 'tandem-last-resort', begunS, /all resources are stopped/)
       const taken = await instant('alpha', 'tandemd', begunS, /Running .* start/)
       // The heartbeats report the release, so the peer does not wait for a deadtime.
-      must(released < taken && taken < released + 5, `released at ${released}, taken over at ${taken}`)
+      must(released - stampErrorS < taken && taken < released + 5, `released at ${released}, taken over at ${taken}`)
       must((await sh('beta', 'cat /run/web.pid', { allow: true })).includes('No such file'), 'the resource still runs')
       figures.set(
         'kill -9 of tandemd without a restart: released after',
