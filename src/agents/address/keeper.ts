@@ -12,7 +12,14 @@ import { failed, isProblem, type ResourceProblem, type Seen } from '../base/resu
 import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
-import { isHere, type KeeperOptions, type KeeperState, keepSecondaries, newKeeperState } from './keeperState.ts'
+import {
+  hasLeaseLifetime,
+  isHere,
+  type KeeperOptions,
+  type KeeperState,
+  keepSecondaries,
+  newKeeperState,
+} from './keeperState.ts'
 import type { Lease } from './lease.ts'
 import { needsRepair, repairNow, reportSilent } from './repair.ts'
 import { find, findAnywhere, otherInterfaceText, ownAddressText, place } from './serviceAddress.ts'
@@ -250,11 +257,9 @@ async function resumeNow(state: KeeperState, lease: Lease, wanted: readonly Serv
   const around = await aroundNow(state, [])
   if ('noAnswer' in around) return around
   const present = wanted.flatMap(one =>
-    findAnywhere(one, around.interfaces).flatMap(({ marked, validSeconds, ...shown }) =>
-      marked && validSeconds !== undefined
-        ? { ...shown, validSeconds, key: scoped(one), lasts: one.lasts === true }
-        : [],
-    ),
+    findAnywhere(one, around.interfaces)
+      .filter(hasLeaseLifetime)
+      .map(({ marked: _, ...shown }) => ({ ...shown, key: scoped(one), lasts: one.lasts === true })),
   )
   for (const one of present) keepSecondaries(state, one)
   const failure = await lease.resume(present)

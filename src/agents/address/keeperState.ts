@@ -83,8 +83,8 @@ export interface Handicap {
 export const isHere = (one: Held | undefined): boolean => one !== undefined && one.gone === undefined
 
 /** Whether the address expires, and has the tag by which the renewer knows it. Another program can take both away. */
-export const hasLeaseLifetime = ({ marked, validSeconds }: ShownAddress): boolean =>
-  marked === true && validSeconds !== undefined
+export const hasLeaseLifetime = <T extends ShownAddress>(shown: T): shown is T & { readonly validSeconds: number } =>
+  shown.marked === true && shown.validSeconds !== undefined
 
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'lease' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {

@@ -5,7 +5,16 @@ import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
 import { hostAddresses, newPlaceOf } from './footing.ts'
 import { changeAndShow, deleteLine } from './ipBatch.ts'
-import { type Held, isHere, type KeeperState, keepSecondaries, unguard, whereItIs, write } from './keeperState.ts'
+import {
+  type Held,
+  hasLeaseLifetime,
+  isHere,
+  type KeeperState,
+  keepSecondaries,
+  unguard,
+  whereItIs,
+  write,
+} from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
 
 /** Whether the address was found here without a lease, or with one that the renewer does not know. */
@@ -113,10 +122,9 @@ export async function correctLateOrder(
   if ('noAnswer' in looked) return looked
   const overdue = placed
     .flatMap(one => findAnywhere(one, looked.interfaces).map(shown => ({ ...shown, key: one.key })))
-    .filter(({ marked, validSeconds, key }) => {
-      // `ip` rounds the lifetime up to whole seconds.
-      return marked && validSeconds !== undefined && validSeconds - 1 > (state.leaseSecondsNow(key) ?? 0)
-    })
+    .filter(hasLeaseLifetime)
+    // `ip` rounds the lifetime up to whole seconds.
+    .filter(({ validSeconds, key }) => validSeconds - 1 > (state.leaseSecondsNow(key) ?? 0))
   const lost = overdue.filter(({ key }) => !isHere(state.held.get(key)) || !state.lease?.knows(key))
   for (const one of lost) keepSecondaries(state, one)
   if (lost.length > 0) await changeAndShow(state.ip, lost.map(deleteLine).join(''))
