@@ -17,6 +17,7 @@ import {
   rebuild,
   reports,
   restart,
+  restoreByHand,
   rowsOn,
   stateOf,
   tidy,
@@ -243,6 +244,22 @@ export const stories: readonly Story[] = [
       await assertBoth(pair, /NOT/, /rows of the database app.*accept_filters = replicate_ignore_db=app/)
       await typeCures(pair)
       await tidy(pair)
+    },
+  },
+  {
+    name: 'new copy: it does not make up for a setting that comes right after it',
+    async run(pair) {
+      // The second of the clock turns at another point of each round.
+      for (let round = 0; round < 4; round++) {
+        await rebuild(pair)
+        await pair.primary.server.run('SET GLOBAL binlog_format=STATEMENT')
+        await reports(pair)
+        await pair.primary.server.run('SET GLOBAL binlog_format=ROW')
+        await untilSettled(pair)
+        await assertBoth(pair, /NOT/, /may lack .*binlog_format/)
+        await restoreByHand(pair)
+        await tidy(pair)
+      }
     },
   },
   {

@@ -179,6 +179,8 @@ async function rebuild(
       }
     })
     if ('why' in copied) return { ...copied, isBegun: true }
+    // `copyTime` has whole seconds. Rows that go missing later in the same second would count as copied.
+    await executeSlowly(pair, session, ['DO SLEEP(1 - MICROSECOND(NOW(6)) / 1000000)'])
     await forgetGaps(pair)
     tell({ doing: 'starting replication' })
     const after = await readState(session)
