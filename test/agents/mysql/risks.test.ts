@@ -1,5 +1,5 @@
 /** Settings and unknown replicas that can keep rows from a replica. `npm run suite -- mysql --only settings` plays them on real servers. */
-import { describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { wholeProblem } from '../../../src/agents/base/agent.ts'
 import { memoryFiles } from '../../../src/agents/mysql/pair/memory.ts'
 import type { Gap } from '../../../src/agents/mysql/pair/missingRows.ts'
@@ -165,21 +165,40 @@ test('a binary log that hangs is not asked again, and nothing is promised', asyn
   expect(statusOf(beside({ ...primary(), unread }), 'not-held').lacking).toContain('SHOW MASTER STATUS hangs')
 })
 
-test('a filter of the binary log is found on a server that has started twice in one second', async () => {
-  const filterOf = async (ignored: string) => {
+describe('a server that is started again as soon as it has been read', () => {
+  beforeEach(() => void vi.useFakeTimers())
+  afterEach(() => void vi.useRealTimers())
+
+  async function startAndRead(hostname: string, ignored = '') {
+    const nowS = () => Math.floor(Date.now() / 1_000)
+    const startedAtS = nowS()
     const session: Session = {
       close: () => undefined,
       async query(text) {
         if (text.startsWith('SHOW GLOBAL VARIABLES'))
-          return Object.entries(goodVariables).map(([Variable_name, Value]) => ({ Variable_name, Value }))
-        if (text.startsWith('SHOW GLOBAL STATUS')) return [{ Variable_name: 'Uptime', Value: '0' }]
+          return Object.entries({ ...goodVariables, hostname }).map(([Variable_name, Value]) => ({
+            Variable_name,
+            Value,
+          }))
+        if (text.startsWith('SHOW GLOBAL STATUS')) return [{ Variable_name: 'Uptime', Value: nowS() - startedAtS }]
         if (text === 'SHOW MASTER STATUS') return [{ Binlog_Ignore_DB: ignored }]
-        return text.includes('started_at') ? [{ started_at: 1_000 }] : []
+        return text.includes('started_at') ? [{ started_at: startedAtS }] : []
       },
     }
-    return (await readInDepth(session, work => work(session))).values.get('binlog_ignore_db')
+    const reading = readInDepth(session, work => work(session))
+    await vi.runAllTimersAsync()
+    return reading
   }
-  expect([await filterOf(''), await filterOf('other')]).toEqual(['', 'other'])
+
+  test('is known to have restarted', async () => {
+    const [first, second] = [await startAndRead('restarted'), await startAndRead('restarted')]
+    expect(second.startedAtS).toBeGreaterThan(first.startedAtS!)
+  })
+
+  test('shows its new filter of the binary log', async () => {
+    const states = [await startAndRead('filtered'), await startAndRead('filtered', 'other')]
+    expect(states.map(({ values }) => values.get('binlog_ignore_db'))).toEqual(['', 'other'])
+  })
 })
 
 describe('the records', () => {

@@ -1,4 +1,5 @@
 /** The state that one database reports: version, read-only or not, transactions, replication and semi-sync. */
+import { monotonicClock, pause } from '../../../system/clock.ts'
 import { type Gtids, parseGtids, union } from '../sql/gtids.ts'
 import { riskyNames } from '../sql/riskySettings.ts'
 import type { Row, Session } from '../sql/session.ts'
@@ -13,7 +14,7 @@ export interface DatabaseState {
   readonly readOnly: boolean
   /** MySQL with super_read_only off: privileged accounts can write although the server is read-only. */
   readonly letsPrivilegedWrite: boolean
-  /** When the server process started, by its own clock. Only compared for equality, to notice a restart. */
+  /** When the server process started, by its own clock. No two runs that `readState` has seen have the same value. */
   readonly startedAtS: number | undefined
   readonly uptimeS: number | undefined
   /** relay_log_recovery: at its start, the server gives up the transactions that it had received but not applied. */
@@ -131,6 +132,14 @@ const variableNames = [
 
 /** Asks a database for its state. Throws a DatabaseError if that fails. */
 export async function readState(session: Session): Promise<DatabaseState> {
+  const state = await queryState(session)
+  if (state.uptimeS !== 0) return state
+  // A restart shows only in `startedAtS`. Until that second is over, the next run of the server could get the same value.
+  await pause(monotonicClock, 1_000)
+  return queryState(session)
+}
+
+async function queryState(session: Session): Promise<DatabaseState> {
   const names = variableNames.map(name => `'${name}'`).join(', ')
   const variables = byName(await session.query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN (${names})`))
   const { longValues, replicaStatus } = statementsFor(variables.get('version') ?? '')

@@ -42,7 +42,7 @@ async function logFilters(
   state: DatabaseState,
   inSecondSession: InSecondSession,
 ): Promise<Values | string> {
-  const { startedAtS, uptimeS, values } = state
+  const { startedAtS, values } = state
   const key = ['hostname', 'socket'].map(name => values.get(name)).join(' ')
   const known = knownFilters.get(key)
   if (known !== undefined && known.startedAtS === startedAtS) return known.values
@@ -54,8 +54,7 @@ async function logFilters(
     const found = ['Binlog_Do_DB', 'Binlog_Ignore_DB'].map(
       name => [name.toLowerCase(), String(row[name] ?? '')] as const,
     )
-    // Until the second of its start is over, the next run of the server could get the same startedAtS.
-    if (startedAtS !== undefined && uptimeS !== 0) knownFilters.set(key, { startedAtS, values: found })
+    if (startedAtS !== undefined) knownFilters.set(key, { startedAtS, values: found })
     return found
   } catch (error) {
     if (error instanceof DatabaseError) return error.kind === 'error' ? error.message : `${statement} hangs`
