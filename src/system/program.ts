@@ -125,7 +125,7 @@ export const filesHere = { isExecutable, exists: existsSync }
  * The command that starts a program with the default umask, priority and limits. The manager runs with different ones, which its
  * children would otherwise inherit.
  *
- * @param keepsNice the caller uses `resetNice` instead, which saves a process.
+ * @param keepsNice the priority stays, or the caller uses `resetNice`, which saves a process.
  */
 export function withDefaultLimits(
   file: string,

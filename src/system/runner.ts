@@ -98,7 +98,8 @@ async function untilEnd(
   began: (pid: number) => () => void,
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
-  const [program, args] = withDefaultLimits(...asUser(request.user, file, request.args), isCheck)
+  const keepsNice = request.keepsNice === true
+  const [program, args] = withDefaultLimits(...asUser(request.user, file, request.args), isCheck || keepsNice)
   // A node with only addresses never needs it, and its restart costs clients time.
   const { execa } = await import('execa')
   const child = execa(program, args, {
@@ -118,7 +119,7 @@ async function untilEnd(
     const { shortMessage, code } = (await child) as unknown as { shortMessage?: string; code?: string }
     return { by: 'refused', why: code ?? shortMessage ?? 'no reason given' }
   }
-  if (isCheck) resetNice(pid)
+  if (isCheck && !keepsNice) resetNice(pid)
   void child.catch(() => {})
   const exited = new Promise<End>(resolve => {
     child.once('exit', (code, signal) => resolve(signal ? { by: 'signal', signal } : { by: 'exit', code: code ?? -1 }))
@@ -277,6 +278,8 @@ export interface RunRequest {
   readonly timeoutMs: number
   /** That time is counted all the same, because the program would do harm if it ran on. */
   readonly isDeadline?: boolean | undefined
+  /** It runs with the priority of the manager. Only for a program that leaves no service behind. */
+  readonly keepsNice?: boolean | undefined
   /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
   readonly graceMs?: number
   /** Refuse to run the program if another user than root can change or replace its file. */

@@ -47,7 +47,8 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
       const limits = { timeoutMs, isDeadline, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
-      const ran = await run({ ...request, file: device.program, args: [], input, ...limits })
+      // On a busy host, the usual priority would let the turn end before the program has answered.
+      const ran = await run({ ...request, file: device.program, args: [], input, keepsNice: isDeadline, ...limits })
       rmSync(join(logDir, logName(request.resource, request.action)), { force: true }) // it may contain the password
       const output = withoutNoise(withoutSecrets(ran.output, device, parameters))
       return { code: codeOf(ran), text: explain({ ...ran, command, output }) }

@@ -1,6 +1,6 @@
 /** A node is fenced through fence_dummy of Debian, which switches a "plug": a file with its state. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { getPriority, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { FenceDevice } from '../../../src/config/settings.ts'
@@ -45,4 +45,22 @@ test('fence_dummy of Debian', needs('fence-agents'), async () => {
   }
   expect(await attempt(device)).toBe('fenced')
   expect(plug()).toBe('off')
+})
+
+test('an attempt has the priority of the manager, and a regular test the usual one', needs('root'), async () => {
+  const program = join(dir, 'fence_nice')
+  const script = `cd ${dir}; action=$(sed -n s/^action=//p); sleep 0.5; echo $action $(nice) >>calls
+[ $action != off ] || echo off >plug; [ $action != status ] || [ $(cat plug) = on ] || exit 2`
+  writeFileSync(program, `#!/bin/sh\n${script}\n`, { mode: 0o700 })
+  const device: FenceDevice = { program, parameters: new Map() }
+  const before = getPriority()
+  setPriority(-10)
+  try {
+    const proven = openProvenFile(join(dir, 'tested.json'), () => undefined)
+    await openPowerSwitch(beta, [device], { call, proven, clock }).ask('b', {})
+    expect(await attempt(device)).toBe('fenced')
+  } finally {
+    setPriority(before)
+  }
+  expect(readFileSync(join(dir, 'calls'), 'utf8')).toBe('status 0\nstatus -10\noff -10\nstatus -10\n')
 })
