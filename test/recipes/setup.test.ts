@@ -78,6 +78,8 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     expect(said).toMatch(
       /fencing of n2 is proven.*after a power loss took.*to PostgreSQL were confirmed, and none is missing/,
     )
+    const advised = /"(fence_turn \d+)" is long enough/.exec(said)?.[1] ?? '' // a slow power switch gets no line
+    expect(await lab.sh('n2', "sed -n 's/^\\(fence_turn [0-9]*\\).*/\\1/p' /etc/ha.d/ha.cf")).toBe(advised)
     expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
   })
 

@@ -18,15 +18,26 @@ export interface Measured {
   readonly fenceTurnMs: number | undefined
 }
 
-const slowestMs = ({ off }: Proof): number | undefined => off && Math.max(off.tookMs, ...(off.earlierMs ?? []))
+export interface AdvisedTurn {
+  readonly offMs: number
+  readonly turnMs: number
+}
+
+/** The slowest "off" of the node, and the turn that suits it. Undefined if the node was never switched off. */
+export function advisedTurn({ proof: { off }, lines, keepaliveMs }: Measured): AdvisedTurn | undefined {
+  if (off === undefined) return undefined
+  const offMs = Math.max(off.tookMs, ...(off.earlierMs ?? []))
+  return { offMs, turnMs: advisedTurnMs(offMs, lines, keepaliveMs) }
+}
 
 const inFile = (ms: number): string => `"fence_turn ${ms / 1_000}"`
 
 /** Undefined if the node was never switched off. */
-export function turnAdvice({ node, proof, lines, keepaliveMs, fenceTurnMs }: Measured): string | undefined {
-  const offMs = slowestMs(proof)
-  if (offMs === undefined) return undefined
-  const turnMs = advisedTurnMs(offMs, lines, keepaliveMs)
+export function turnAdvice(measured: Measured): string | undefined {
+  const advised = advisedTurn(measured)
+  if (advised === undefined) return undefined
+  const { node, fenceTurnMs } = measured
+  const { offMs, turnMs } = advised
   const slowest = `the slowest "off" of ${node} took ${tenths(offMs / 1_000)}`
   if (turnMs === usualTurnMs)
     return `${slowest}, so it needs the whole turn of ${sayDuration(usualTurnMs)}: ${fenceTurnMs === undefined ? 'write no' : 'remove'} fence_turn`
@@ -36,11 +47,12 @@ export function turnAdvice({ node, proof, lines, keepaliveMs, fenceTurnMs }: Mea
 }
 
 /** A warning if the turn is too short for the power switch of that node. */
-export function turnTooShort({ node, proof, lines, keepaliveMs, fenceTurnMs }: Measured): StatusProblem[] {
-  const offMs = slowestMs(proof)
-  if (offMs === undefined || fenceTurnMs === undefined) return []
+export function turnTooShort(measured: Measured): StatusProblem[] {
+  const { node, lines, keepaliveMs, fenceTurnMs } = measured
+  const advised = advisedTurn(measured)
+  if (advised === undefined || fenceTurnMs === undefined) return []
+  const { offMs, turnMs } = advised
   if (fenceTurnMs >= neededTurnMs(offMs, lines, keepaliveMs)) return []
-  const turnMs = advisedTurnMs(offMs, lines, keepaliveMs)
   const text = `a fence_turn of ${sayDuration(fenceTurnMs)} is too short for the power switch of ${node}, which has needed ${tenths(offMs / 1_000)} for an "off": if the links fail, both nodes may be switched off`
   const change = `in ha.cf of both nodes, ${turnMs === usualTurnMs ? 'remove fence_turn' : `write ${inFile(turnMs)}`}`
   return [
@@ -48,16 +60,24 @@ export function turnTooShort({ node, proof, lines, keepaliveMs, fenceTurnMs }: M
   ]
 }
 
-/** For `tandem check --live`: the same warnings, for files that need not be in force yet. */
-export async function shortTurnProblems(
+/** For commands: what tandemd has saved in the state folder about each node with a fence line. */
+export async function readMeasured(
   { fences, timing: { keepaliveMs }, fenceTurnMs }: Settings,
   stateDir: string,
-): Promise<readonly StatusProblem[]> {
+): Promise<readonly Measured[]> {
   const proofs = await readProofs(stateDir)
-  return [...fences].flatMap(([node, ways]) =>
-    turnTooShort({ node, proof: proofs[proofKey(node, ways)] ?? {}, lines: ways.length, keepaliveMs, fenceTurnMs }),
-  )
+  return [...fences].map(([node, ways]) => ({
+    node,
+    proof: proofs[proofKey(node, ways)] ?? {},
+    lines: ways.length,
+    keepaliveMs,
+    fenceTurnMs,
+  }))
 }
+
+/** For `tandem check --live`: the same warnings, for files that need not be in force yet. */
+export const shortTurnProblems = async (settings: Settings, stateDir: string): Promise<readonly StatusProblem[]> =>
+  (await readMeasured(settings, stateDir)).flatMap(turnTooShort)
 
 /** A warning if the living peer does not state the turn of this node. */
 export function turnNotShared(c: Cluster): StatusProblem[] {

@@ -3,20 +3,23 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { askAndShow } from '../../cli/frame/client.ts'
 import { tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
-import { advisedTurnMs, servesUnheardMs, usualTurnMs } from '../../common/fenceTurn.ts'
+import { servesUnheardMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { readSettings } from '../../config/readSettings.ts'
+import type { Settings } from '../../config/settings.ts'
+import { type AdvisedTurn, advisedTurn, readMeasured } from '../../daemon/fencing/turnAdvice.ts'
 import { longestGapMs } from '../../features/drill/clientProbe.ts'
 import { drillCommand } from '../../features/drill/command.ts'
+import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import { confirm } from '../../remote/questions.ts'
 import { notFinished, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { databaseClient, semiSyncLine } from './database.ts'
 import { type Client, recipesOf } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { askStatus, waitStep } from './start.ts'
+import { waitStep } from './start.ts'
 import { carryOut, type Problem, printedLines, readTexts, type Step, script, writeStep } from './steps.ts'
-import { timesOf } from './times.ts'
 
 export interface Offer {
   readonly here: Remote
@@ -71,27 +74,41 @@ async function proveFencing({ here, other, outline, terminal }: Offer): Promise<
 }
 
 /**
- * This command would not outlive the proof for its own host. So the time of the other power switch counts for both, if they are
- * of one kind; `tandem status` warns if a later proof finds one too slow.
+ * The turn that `tandem fence prove` advises for the other node. Undefined if the usual turn must stay. This command would not
+ * outlive the proof for its own host. So the time of the other power switch counts for both, if they are of one kind;
+ * `tandem status` warns if a later proof finds one too slow.
  */
+export async function turnToWrite(
+  settings: Settings,
+  other: string,
+  stateDir: string,
+): Promise<AdvisedTurn | undefined> {
+  const measured = (await readMeasured(settings, stateDir)).find(({ node }) => node === other)
+  const advised = measured && advisedTurn(measured)
+  const programs = new Set([...settings.fences.values()].flat(2).map(({ program }) => program))
+  return advised?.turnMs === usualTurnMs || programs.size > 1 ? undefined : advised
+}
+
 async function writeTurn({ here, other, reach, terminal }: Offer): Promise<Problem> {
-  const status = await askStatus(here)
-  if (typeof status === 'string') return status
-  const offS = status.nodes.find(({ name }) => name === other)?.fence?.proven?.tookS
-  const paths = ['ha.cf', 'agents.ini'].map(name => `${usualFolders.configDir}/${name}`)
+  const { configDir, stateDir } = usualFolders
+  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  if (settings === undefined) return `the files in ${configDir} have errors; to see them, type: tandem check`
+  const paths = ['ha.cf', 'agents.ini'].map(name => `${configDir}/${name}`)
   const texts = await readTexts(here, paths)
   if (typeof texts === 'string') return texts
   const [haCf = '', agentsIni] = texts
-  const { keepaliveMs, deadtimeMs } = timesOf.usual
-  const turnMs = offS === undefined ? usualTurnMs : advisedTurnMs(offS * 1_000, 1, keepaliveMs)
-  const programs = new Set([...haCf.matchAll(/^fence \S+ (\S+)/gm)].map(([, program]) => program))
-  if (turnMs === usualTurnMs || programs.size > 1 || /^fence_turn/m.test(haCf)) return undefined
+  const advised = await turnToWrite(settings, other, stateDir)
+  if (advised === undefined || /^fence_turn/m.test(haCf)) return undefined
+  const { offMs, turnMs } = advised
   const line = `fence_turn ${turnMs / 1_000}`
-  const newIni = agentsIni?.replace(/^semi_sync_timeout.*/m, semiSyncLine(servesUnheardMs(deadtimeMs, turnMs)))
+  const newIni = agentsIni?.replace(
+    /^semi_sync_timeout.*/m,
+    semiSyncLine(servesUnheardMs(settings.timing.deadtimeMs, turnMs)),
+  )
   const files = [
     {
       path: paths[0]!,
-      text: `${haCf}${line.padEnd(27)} # the power switch of ${other} has needed ${tenths(offS!)}\n`,
+      text: `${haCf}${line.padEnd(27)} # the power switch of ${other} has needed ${tenths(offMs / 1_000)}\n`,
       mode: '644',
     },
     ...(newIni === agentsIni ? [] : [{ path: paths[1]!, text: newIni!, mode: '600' }]),
