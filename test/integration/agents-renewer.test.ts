@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
+import { descendantsOf } from '../../src/system/processes.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
 import { sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { outlastKeeper } from './keeperLab.ts'
 import {
   changes,
-  childrenOf,
   crash,
   isAlive,
   isThere,
@@ -138,7 +138,7 @@ describe('without a manager', withNft, () => {
 
   test('the renewer ends with its children when it has nothing to keep', async () => {
     const untilMs = await startBriefly(v4)
-    const all = [renewerPid(), ...childrenOf(renewerPid())]
+    const all = [renewerPid(), ...descendantsOf(renewerPid())]
     lab.host.close()
     await past(untilMs)
     await expect.poll(() => all.map(isAlive)).toEqual([false, false, false])
@@ -228,7 +228,7 @@ describe('a process that fails', withNft, () => {
     const untilMs = whole()
     await lab.host.addresses.add([v4], untilMs)
     keepRenewing()
-    const all = [renewerPid(), ...childrenOf(renewerPid())]
+    const all = [renewerPid(), ...descendantsOf(renewerPid())]
     process.kill(all[0]!, signal)
     await past(untilMs)
     await renewed(v4.address)
@@ -254,7 +254,7 @@ describe('a process that fails', withNft, () => {
   test('a frozen child dies with the renewer, so that it cannot add an address again', async () => {
     await startBriefly(v4)
     lab.host.close()
-    const [child] = childrenOf(renewerPid()) as [number]
+    const [child] = descendantsOf(renewerPid()) as [number]
     process.kill(child, 'SIGSTOP')
     process.kill(renewerPid(), 'SIGKILL')
     try {
@@ -271,7 +271,7 @@ describe('a process that fails', withNft, () => {
     lab.host.close()
     await onServer('nft flush ruleset')
     await sleep(500)
-    process.kill(childrenOf(renewerPid())[0]!, 'SIGSTOP')
+    process.kill(descendantsOf(renewerPid())[0]!, 'SIGSTOP')
     await expect.poll(() => isThere(v4.address), { timeout: 10_000 }).toBe(false)
   })
 
@@ -318,7 +318,7 @@ describe('a process that fails', withNft, () => {
 
   test('a killed child is replaced', async () => {
     await leaveToBeat(v4)
-    process.kill(childrenOf(renewerPid())[0]!, 'SIGKILL')
+    process.kill(descendantsOf(renewerPid())[0]!, 'SIGKILL')
     await renewed(v4.address)
     expect(await pings(v4.address)).toBe(true)
   })
@@ -330,12 +330,14 @@ describe('a process that fails', withNft, () => {
     ['forever', 'a lease by lifetime', timesWithLifetime(5)],
   ] as const)('an address that gets the lifetime %s while the child is away has %s again', async ([valid, , times]) => {
     await newManager([], times)
-    await startBriefly(v4)
-    keepRenewing()
-    const [child] = childrenOf(renewerPid()) as [number]
-    process.kill(child, 'SIGSTOP')
+    await lab.host.addresses.add([v4], whole())
+    const [child] = descendantsOf(renewerPid()) as [number]
+    // The renewer waits too: it would replace a frozen child before the change.
+    for (const pid of [renewerPid(), child]) process.kill(pid, 'SIGSTOP')
     await onServer(`ip addr replace ${v4.address}/32 dev eth0 valid_lft ${valid} preferred_lft ${valid}`)
     process.kill(child, 'SIGKILL')
+    process.kill(renewerPid(), 'SIGCONT')
+    keepRenewing()
     await expect.poll(() => shown(v4.address)).toContain('deprecated dynamic')
     await renewed(v4.address)
   })
@@ -374,7 +376,7 @@ describe('memory', withNft, () => {
   test('that of the renewer and the files of tandem-beat are locked', async () => {
     await start([])
     await expect.poll(() => lab.host.addresses.lockedMemory()?.lockedKiB).toBeGreaterThan(20_000)
-    const locked = [renewerPid(), ...childrenOf(renewerPid())].map(lockedKiB)
+    const locked = [renewerPid(), ...descendantsOf(renewerPid())].map(lockedKiB)
     // Nothing waits for the child that writes the list.
     expect(locked.map(kiB => kiB > 0)).toEqual([true, true, false, true])
     expect(Math.max(...locked)).toBeGreaterThan(20_000)

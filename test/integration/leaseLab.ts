@@ -184,12 +184,6 @@ export async function standInForBeat(onConnection: (socket: Socket) => void = ()
 }
 
 export const renewerPid = () => Number(readFileSync(join(lab.dir, 'lease.pid'), 'utf8'))
-/** The oldest first. */
-export const childrenOf = (pid: number) =>
-  execFileSync('sh', ['-c', `grep -ls '^PPid:.${pid}$' /proc/[0-9]*/status || true`], { encoding: 'utf8' })
-    .split('\n')
-    .flatMap(path => Number(path.split('/')[2]) || [])
-    .sort((one, another) => one - another)
 export const isAlive = (pid: number) => /^State:\s+[^ZX\s]/m.test(readIfThere(`/proc/${pid}/status`) ?? '')
 
 /** Asks the renewer for its state, as a second manager would. */
