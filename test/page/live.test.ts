@@ -1,7 +1,7 @@
 /** The status view in Chromium, while a real pair goes through its states. Each test begins where the one before it has ended. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import {
   killAll,
   misbehave,
@@ -92,8 +92,11 @@ describe('the page of beta', needs(forPages), () => {
 
   test('/status.json is what "tandem status --json" prints', async () => {
     const timeless = (text: string): string => text.replace(/("(\w+(S|Ms)|time|received)": ).*/g, '$1')
-    const [served, printed] = await Promise.all([get(server, '/status.json'), type(beta, 'status', '--json')])
-    expect(timeless(served.text)).toBe(timeless(printed.out))
+    // The page may be a second behind, and the status still changes after a start: it gains the locked memory.
+    await vi.waitFor(async () => {
+      const [served, printed] = await Promise.all([get(server, '/status.json'), type(beta, 'status', '--json')])
+      expect(timeless(served.text)).toBe(timeless(printed.out))
+    }, patienceMs)
   })
 
   /** Opens the address in a new profile, with an empty cache. Returns when its largest text was painted, inside `selector`. */
