@@ -122,13 +122,22 @@ export interface Process {
   readonly command: string
 }
 
+/** PF_FORKNOEXEC among the flags of a process. */
+const hasOnlyForked = 0x40
+
+/** Between fork and exec, a child of Node.js still has the command line of its parent. */
+function isForkOfNode(pid: string): boolean {
+  const flags = Number(peek(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ')[6])
+  return (flags & hasOnlyForked) !== 0 && readlinkSync(`/proc/${pid}/exe`).endsWith('/node')
+}
+
 /** The running processes of the host, with process 1 and the helper processes. The numbers are those outside of the host. */
 export function processesOf(host: Host): Process[] {
   const found: Process[] = []
   for (const entry of readdirSync('/proc')) {
     if (!/^\d+$/.test(entry) || !host.power) continue
     try {
-      if (readlinkSync(`/proc/${entry}/ns/pid`) !== host.power.pidns) continue
+      if (readlinkSync(`/proc/${entry}/ns/pid`) !== host.power.pidns || isForkOfNode(entry)) continue
     } catch {
       continue // the process has ended
     }

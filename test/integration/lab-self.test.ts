@@ -6,7 +6,7 @@ import { crash, cut, forget, heal, type Lab, openLab, reboot } from '../hosts/la
 import { answeredByTwo, longestGap, overlapMs, steady } from '../hosts/observer.ts'
 import { inNetwork } from '../hosts/place.ts'
 import type { Product } from '../hosts/product.ts'
-import { nowMs, patienceMs, run, sleep, until } from '../hosts/shell.ts'
+import { nowMs, patienceMs, run, signal, sleep, until } from '../hosts/shell.ts'
 import type { Testbed } from '../hosts/testbed.ts'
 
 const address = '10.77.0.100'
@@ -113,6 +113,15 @@ describe('the observer', () => {
     await until('the last heartbeat', patienceMs, () => lab.observer.beats.some(({ from }) => from === 'beta'))
     expect(lab.observer.beats.map(({ from, to }) => `${from} ${to}`)).toEqual(['alpha beta', 'beta alpha'])
   })
+})
+
+test('a program that Node.js is just starting does not count as a second Node.js', async () => {
+  const found = () => processesOf(beta).filter(({ command }) => command.startsWith(`${process.execPath} -e`))
+  spawnIn(beta, [process.execPath, '-e', "for (;;) require('node:child_process').spawnSync('true')"], 'node.log')
+  await until('Node.js', patienceMs, () => found().length > 0)
+  const looks = Array.from({ length: 300 }, found)
+  for (const { pid } of found()) signal(pid, 'SIGKILL')
+  expect(new Set(looks.map(one => one.length))).toEqual(new Set([1]))
 })
 
 test('a host has its own name and files; a power loss ends its processes and leaves its address configured', async () => {

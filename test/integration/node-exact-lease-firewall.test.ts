@@ -1,6 +1,5 @@
 /** The exact lease beside a firewall with 100 000 blocked networks, which `nft` needs most of a second to read. */
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -8,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { silences, unanswered, withTwoHolders } from '../hosts/holders.ts'
 import { processesOf } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { nowMs, run } from '../hosts/shell.ts'
+import { nowMs, peek, run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { powerLoss, sleep, type TestNode, type } from './nodeLab.ts'
@@ -26,7 +25,7 @@ const block = (node: TestNode): Promise<string> =>
 /** The processor time of all processes of the host and their ended children, in ticks. */
 const ticksOf = ({ host }: TestNode): number =>
   processesOf(host)
-    .flatMap(({ pid }) => readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ').slice(11, 15))
+    .flatMap(({ pid }) => peek(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ').slice(11, 15) ?? [])
     .reduce((sum, ticks) => sum + Number(ticks), 0)
 
 /** Counts the transactions of nftables on the host. */
