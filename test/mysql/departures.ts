@@ -19,7 +19,7 @@ import {
   status,
   untilStatus,
 } from '../integration/nodeLab.ts'
-import { latestRelease, withRelease } from '../released/releases.ts'
+import { type Release, withRelease } from '../released/releases.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer, untilReplicated, writeHosts } from './member.ts'
 import { connectAsRoot } from './variations.ts'
@@ -40,11 +40,12 @@ export interface Departure {
   readonly name: string
   /** Lines for agents.ini. */
   readonly keys?: string
-  readonly needsRelease?: true
+  readonly needsRelease?: Release
   /** Returns what was measured. */
   run(pair: WholePair, times: number): Promise<object>
 }
 
+const releaseWithoutDepartures = 'b628d2e5'
 const longestWaitMs = 2_000
 /** Two checks of the databases, in which the primary could begin to wait again. */
 const checkedMs = 4_500
@@ -301,11 +302,11 @@ export const departures: readonly Departure[] = [
     },
   },
   {
-    name: 'with the last release, only a new replica ends the wait, and after a downgrade it takes nothing over',
-    needsRelease: true,
+    name: 'with release 0.2.0, only a new replica ends the wait, and after a downgrade it takes nothing over',
+    needsRelease: releaseWithoutDepartures,
     async run(pair) {
       const { lab, primary, replica } = pair
-      const old = withRelease(lab, latestRelease)
+      const old = withRelease(lab, releaseWithoutDepartures)
       await shortenInitdead(pair)
       await stopTandem(pair, replica)
       startDaemon(old, replica.node)

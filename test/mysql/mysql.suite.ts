@@ -114,7 +114,7 @@ const parts: typeof usualParts = {
   },
   departures() {
     for (const scene of departures.filter(({ name }) => words.some((word: string) => name.includes(word))))
-      test(scene.name, needs('root', ...(scene.needsRelease ? [history(latestRelease)] : [])), async () => {
+      test(scene.name, needs('root', ...(scene.needsRelease ? [history(scene.needsRelease)] : [])), async () => {
         const pair = await openWholePair(scene.keys)
         try {
           shown(await scene.run(pair, times))
