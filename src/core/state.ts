@@ -366,13 +366,18 @@ export const keyOnBoot = (group: GroupName, { node, boot }: Peer): string => `${
 export const acceptanceOf = (damage: Risk, group: GroupName, peer: Peer): string =>
   `${damage}/${keyOnBoot(group, peer)}` // rule: acceptance-ends-when-peer-returns
 
+/** Counters that are multiples of this number are kept for the moves that a node cannot save. */
+const unsavedStep = 100
+
 /**
  * The counter of the next move of a group; undefined: that number is not reserved on disk yet. A node that cannot reserve any may
- * still take a group itself. If it uses the number again after a restart, `newer` decides, as after the loss of a state folder.
+ * still take a group itself. After a restart it has forgotten that move, so it takes a counter that no move to another node gets.
  */
 export function nextCounter(c: Cluster, now: Assignment, to?: NodeId): number | undefined {
-  const counter = Math.max(now.epoch.counter, c.disk.epochFloor) + 1 // rule: epochs-only-grow
-  if (to === c.config.self && !c.disk.writable) return counter // rule: last-node-needs-no-reserve
+  const next = Math.max(now.epoch.counter, c.disk.epochFloor) + 1 // rule: epochs-only-grow
+  const counter = next % unsavedStep === 0 ? next + 1 : next
+  const unsaved = Math.ceil(next / unsavedStep) * unsavedStep // rule: unsaved-move-has-own-counter
+  if (to === c.config.self && !c.disk.writable && counter > c.disk.saved.epochCeiling) return unsaved // rule: last-node-needs-no-reserve
   return counter <= c.disk.saved.epochCeiling ? counter : undefined // rule: epoch-is-reserved-on-disk
 }
 

@@ -43,6 +43,11 @@ export const dirtyFlagMutants: readonly Mutant[] = [
   },
   { name: 'the last node waits for a reserved epoch', rule: 'last-node-needs-no-reserve', becomes: '' },
   {
+    name: 'a move that is not saved gets a usual counter',
+    rule: 'unsaved-move-has-own-counter',
+    becomes: 'const unsaved = next',
+  },
+  {
     name: 'a node forgets the newest data that it could not save',
     rule: 'unsaved-claim-is-kept',
     part: '!c.disk.writable',

@@ -287,7 +287,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'an epoch from before a restart is used again',
     rule: 'epochs-only-grow',
-    becomes: 'const counter = now.epoch.counter + 1',
+    becomes: 'const next = now.epoch.counter + 1',
   },
   {
     name: 'epochs are used before they are reserved on disk',
