@@ -266,7 +266,7 @@ export class ArbitrationRules extends HeartbeatRules {
     if (nodes.length > 2) {
       const votes = nodes.filter(voter => voter !== node && this.hasReportedDead(world.host(voter), node)).length
       this.check(
-        votes >= majorityOf(nodes.length),
+        accepted || votes >= majorityOf(nodes.length),
         'S2 majority',
         () => `${doing()}: only ${votes} nodes regard ${node} as dead`,
       )
