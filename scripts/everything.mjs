@@ -15,7 +15,7 @@ const names = Object.keys(everything)
 /** Far more than a step needs. It ends one that hangs, so that the other suites still run. */
 const limitSeconds = 5 * 3600
 
-/** The simulator counts on from the seed, and from a million on it has other families of faults. */
+/** The simulator counts on from the seed in each of its families of faults, which have a million seeds each. */
 const newSeed = () => randomInt(2, 900_000)
 
 const recall = () => (existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : nothing)

@@ -3,9 +3,9 @@
  * is violated, the simulator reports it, finds the few faults that cause it, and writes them as a story.
  */
 import { describe, expect, test } from 'vitest'
-import { families } from './simulator/changes.ts'
+import { families, familyOf } from './simulator/changes.ts'
 import type { Fault } from './simulator/faults.ts'
-import { nothing, play, playSeed, ruleOf, shrink } from './simulator/main.ts'
+import { mixedSeed, nothing, play, playSeed, ruleOf, shrink } from './simulator/main.ts'
 import { type Schedule, scheduleOf, settingOf } from './simulator/schedule.ts'
 import { storyOf } from './simulator/story.ts'
 import { isLong } from './size.ts'
@@ -24,6 +24,13 @@ describe('seeds', () => {
     for (let seed = 1; seed <= 4; seed++) playSeed(families.exact + seed, sum)
     expect(sum.violations).toEqual([])
     expect(sum.tally['moves']).toBeGreaterThan(0)
+  })
+
+  test.for([1, 123_456, 999_900, 554_533_416])('of 400 mixed ones from %i on come from every family', first => {
+    const seeds = Array.from({ length: 400 }, (_, at) => mixedSeed(first + at))
+    expect(new Set(seeds.map(familyOf))).toEqual(new Set(Object.keys(families)))
+    expect(new Set(seeds).size).toBe(400)
+    expect(seeds).not.toContain(mixedSeed(first + 400))
   })
 
   test('give the same events in each run', () => {

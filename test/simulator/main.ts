@@ -81,7 +81,10 @@ export function storyOfFailure(seed: number): string {
 
 export { retell, scheduleOf }
 
-/** The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. Every eighth seed has health checks instead. `exact` is left out: its short keepalive makes a seed five times slower. */
+/**
+ * The families (kinds of fault schedules) from which a mixed run picks. Repeated entries are picked more often. Every eighth seed has
+ * health checks instead, and only every 61st the exact lease: its short keepalive makes a seed five times slower.
+ */
 const mixture = [
   ...Object.values(families).filter(first => first !== families.health && first !== families.exact),
   families.mishaps,
@@ -89,9 +92,14 @@ const mixture = [
   families.files,
 ]
 
-/** The nth seed of a run that mixes all families of schedules. `nth` must be below a million, the size of a family's seed range. */
-export const mixedSeed = (nth: number): number =>
-  (nth % 8 === 3 ? families.health : pick(randomFor(nth, 'family'), mixture)) + nth
+/** How many seeds each family has at least. */
+const familySize = 1e6
+
+/** The nth seed of a run that mixes all families of schedules. */
+export function mixedSeed(nth: number): number {
+  const first = nth % 61 === 0 ? families.exact : nth % 8 === 3 ? families.health : undefined
+  return (first ?? pick(randomFor(nth, 'family'), mixture)) + (nth % familySize)
+}
 
 /** Returns the code of the violated rule: `S1 lease` for `63.782 S1 lease: ...`. */
 export const ruleOf = (violation: string | undefined): string | undefined =>
