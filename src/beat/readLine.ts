@@ -78,6 +78,7 @@ const termsChecks: FieldChecks<LeaseTerms> = {
   deadtimeMs: isPositive,
   needsPing: isBoolean,
   hasWitness: isBoolean,
+  lost: isMissingOr(isList(isText, mostNodes)),
 }
 
 /** The highest number of links: enough for one `ucast` line for each node on each of 16 interfaces. */

@@ -5,6 +5,7 @@
  * allowed to take over from a silent peer, it says so in its heartbeats (`startsNothing`). If the network has failed in one
  * direction only, the peer still receives these heartbeats, and knows that it can keep its groups.
  */
+
 import { stopMarginMs } from '../common/lease.ts'
 import type { Isolation } from '../common/reasons.ts'
 import type { Next, NodeId, Timing } from '../common/types.ts'
@@ -14,6 +15,7 @@ import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import { adoptNewTimes, holdingTimes, mayPromise, obeysPings } from './changedFiles.ts'
 import { updateConnectivity } from './connectivity.ts'
 import type { ClusterConfig, Effect, Known } from './events.ts'
+import { keepLost, withoutNewDeadtime } from './lostNodes.ts'
 import type { Note } from './note.ts'
 import {
   answerAgeMs,
@@ -42,7 +44,7 @@ import {
 } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
-  const [judged, notes] = judgeStanding(before, adoptNewTimes(keepPromises(before, c)), nowMs)
+  const [judged, notes] = judgeStanding(before, adoptNewTimes(keepPromises(before, keepLost(before, c))), nowMs)
   return [updateConnectivity(judged, before, nowMs), notes]
 }
 
@@ -56,6 +58,7 @@ function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
     c.disk.writable === before.disk.writable &&
     c.members === before.members &&
     c.outside === before.outside &&
+    c.lost === before.lost &&
     !isSuspensionChanged(before, c)
   const mayExpire = byMajority(c) && c.standing.silences.size > 0 // reports that a node is dead expire without an event
   if (isSame && !mayExpire) return [c, noEffects]
@@ -63,7 +66,7 @@ function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
   if (standing === c.standing) return [c, suspensionNotes(before, c)]
   // When this node is no longer cut off, it distrusts the old reports of its peers: they may have taken its groups meanwhile.
   const back = c.standing.isolated !== false && standing.isolated === false // rule: distrust-reports-after-isolation
-  const awake = back ? { ...c, members: afterIsolation(c.members) } : c
+  const awake = back ? { ...c, members: withoutNewDeadtime(c, afterIsolation(c.members)) } : c
   const next = { ...awake, standing: back ? judge(awake, nowMs) : standing }
   return [next, [...suspensionNotes(before, next), ...notesOf(c, next)]]
 }

@@ -70,8 +70,9 @@ export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'confi
   }
 }
 
-/** Do the other nodes expect this node to release its groups when it reaches neither them nor a ping node? */
-export const obeysPings = ({ config, known }: Cluster): boolean => config.pings.length > 0 || known.pings
+/** Do the other nodes expect this node to release its groups when it reaches neither them nor a ping node? Lost ones do not. */
+export const obeysPings = ({ config, known, lost, members }: Cluster): boolean =>
+  (config.pings.length > 0 || known.pings) && (lost.size === 0 || lost.size < members.peers.size)
 
 /** The manager sends the new settings to the heartbeat process within this time after its start. */
 const settingsMs = 1_000

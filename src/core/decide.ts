@@ -18,6 +18,7 @@ import { isHeardThere, leavesToOthers, successors } from './hosting.ts'
 import { type IdleTest, idleIn } from './idleGroups.ts'
 import { updateDirtyFlags } from './lastNode.ts'
 import { forgetReadiness, namesOf } from './learn.ts'
+import { lostToSave } from './lostNodes.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
@@ -200,6 +201,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const exempt = exemptToSave(c)
   const noData = noDataToSave(c)
   const dirty = dirtyFlagsToSave(c)
+  const lost = lostToSave(c)
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
@@ -207,6 +209,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     newestData: newestToSave(c),
     ...(noData && { noData }),
     ...(dirty && { marked: dirty }),
+    ...(lost && { lost }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -220,6 +223,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     want.newestData !== disk.saved.newestData ||
     noData !== disk.saved.noData ||
     dirty !== disk.saved.marked ||
+    lost !== disk.saved.lost ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

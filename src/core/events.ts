@@ -37,8 +37,13 @@ export const damages = ['two-holders', 'stale-disk', 'outage'] as const
 export type Risk = (typeof damages)[number]
 
 export type Order =
-  /** This node takes these groups. If a safety check forbids that, `accept` must name the risk. */
-  | { readonly verb: 'takeover'; readonly scope: Scope; readonly accept?: Risk; readonly reason?: string }
+  /** This node takes these groups. If a safety check forbids that, `accept` must name the risk; see also `lostNodes.ts`. */
+  | {
+      readonly verb: 'takeover'
+      readonly scope: Scope
+      readonly accept?: Risk | 'lost-nodes'
+      readonly reason?: string
+    }
   /**
    * Moves the group to node `to`. `accept` overrides the safety checks on this node only: if `to` is another node, that node still
    * makes its own checks before it starts the group.
@@ -127,6 +132,15 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   readonly partner?: string | undefined
 }
 
+/** An operator has declared that a node is gone; see `lostNodes.ts`. */
+export interface Lost {
+  /** When, by the monotonic clock. */
+  readonly sinceMs: number
+  readonly reason: string
+  /** The node counts as a vote for this one. */
+  readonly votes: boolean
+}
+
 /** The state that must be on disk before it takes effect. */
 export interface Saved {
   /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
@@ -148,6 +162,8 @@ export interface Saved {
   readonly moves: ReadonlyMap<GroupName, Assignment>
   /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
   readonly exempt?: readonly NodeId[]
+  /** Void after a reboot. Missing: none. */
+  readonly lost?: ReadonlyMap<NodeId, Lost> | undefined
   /** The current `disarm` or `maintenance` order. Its end times are monotonic times, which the daemon converts after a reboot. */
   readonly suspension?: OwnSuspension
 }

@@ -5,6 +5,7 @@
  * address. So with `split_policy ask`, a node whose peer is dead keeps checking whether another machine answers for its addresses.
  * If one does, the node that is not the home of the group stops the group, and the home announces the addresses again.
  */
+
 import {
   type Contact,
   holdUntil,
@@ -20,6 +21,7 @@ import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes, obeysPings } from './changedFiles.ts'
 import type { Effect, Event } from './events.ts'
+import { lostVoters } from './lostNodes.ts'
 import { acceptanceOf, type Cluster, note } from './state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './suspension.ts'
 import { byMajority, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
@@ -53,7 +55,8 @@ export function takenAtMs(c: Cluster): number | undefined {
 export function leaseTerms(c: Cluster): LeaseTerms | undefined {
   if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
   const { warntimeMs, deadtimeMs } = holdingTimes(c)
-  return { warntimeMs, deadtimeMs, needsPing: obeysPings(c), hasWitness: c.config.witness !== undefined }
+  const lost = c.lost.size > 0 && { lost: lostVoters(c) }
+  return { warntimeMs, deadtimeMs, needsPing: obeysPings(c), hasWitness: c.config.witness !== undefined, ...lost }
 }
 
 /** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */

@@ -1,17 +1,19 @@
 /** Orders of an operator. Each is answered at once: with the groups that will move, or with the reason for the refusal. */
-import { isolatedText } from '../common/reasons.ts'
+
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { closestWord } from '../config/problem.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
+import { judge } from './assess.ts'
 import { holders } from './claims.ts'
 import { movesBetween } from './decision.ts'
-import type { Effect, Order, Scope, SuspensionOrder } from './events.ts'
+import type { Effect, Order, Risk, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
 import { isLessSick, isUnhealthy, sickText } from './health.ts'
 import { canRun, servedBy, successors, whyNotOrdered, whyUnable } from './hosting.ts'
 import { unsavedText } from './lastNode.ts'
+import { declareLost, isOrAre, isolationText, lostWritesText, silentNodes } from './lostNodes.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator, start, stop } from './operatorStops.ts'
@@ -71,7 +73,7 @@ function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Verdict {
   if (suspended !== undefined) return [c, refuse(suspended)] // rule: no-orders-in-maintenance
   switch (order.verb) {
     case 'takeover':
-      return takeover(c, order)
+      return order.accept === 'lost-nodes' ? goOnAlone(c, order) : takeover(c, order.scope, order.accept)
     case 'move':
       return move(c, order)
     case 'give-away':
@@ -125,8 +127,9 @@ function inScope(c: Cluster, group: Group, scope: Scope): boolean {
 }
 
 /** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */
-function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeover' }>): Verdict {
-  if (c.standing.isolated) return [c, refuse(isolatedText(c.standing.isolated))]
+function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Verdict {
+  const isolated = isolationText(c)
+  if (isolated !== undefined) return [c, refuse(isolated)]
   const wanted = c.config.groups.filter(
     group =>
       group.homes.includes(c.config.self) &&
@@ -158,6 +161,42 @@ function takeover(c: Cluster, { scope, accept }: Extract<Order, { verb: 'takeove
     moved.push(group.name)
   }
   return [next, { ok: true, groups: moved, ...warningFor(c, wanted) }]
+}
+
+/** Handles `--accept-lost-nodes`. It is a statement about nodes, so it cannot be limited to some of the groups. */
+function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Order, { verb: 'takeover' }>): Verdict {
+  if (scope !== 'all')
+    return [
+      c,
+      refuse('--accept-lost-nodes applies to all groups; type: tandem takeover all --accept-lost-nodes --reason WHY'),
+    ]
+  const silent = silentNodes(c)
+  if (silent.length === 0)
+    return [
+      c,
+      refuse('no node is silent, so none counts as lost; to see why a group does not start, type: tandem status'),
+    ]
+  const declared = declareLost(c, reason)
+  const { isolated } = judge(declared, c.members.readMarkAtMs)
+  // A promise to a living peer refuses no order with that risk. The start still waits for its end.
+  const [next, answer] = takeover({ ...declared, standing: { ...c.standing, isolated } }, scope, 'two-holders')
+  if (!answer.ok) return [c, answer]
+  const starts = ({ name, resources }: Group): boolean => {
+    const { assignment, run } = next.groups.get(name)!
+    return assignment.owner === c.config.self && run.up < resources.length && !isStoppedByOperator(c, name)
+  }
+  const groups = c.config.groups.filter(group => answer.groups.includes(group.name) || starts(group))
+  const writes = lostWritesText(c)
+  const warning = [
+    `${isOrAre(silent)} taken for lost until heard again, or until ${c.config.self} is shut down or reboots`,
+    ...(writes === undefined ? [] : [`${writes} are given up`]),
+    ...(answer.warning === undefined ? [] : [answer.warning]),
+  ].join('\n')
+  // The next phase ends the isolation, and logs that.
+  return [
+    { ...next, standing: c.standing },
+    { ok: true, groups: groups.map(({ name }) => name), warning },
+  ]
 }
 
 const servedText = (c: Cluster, group: Group): string =>
@@ -276,7 +315,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
     whyBlocked(c, group) ??
     whyNever(c, group, to) ??
     whyNotAlone(c, group, to) ??
-    (c.standing.isolated ? isolatedText(c.standing.isolated) : undefined) ??
+    isolationText(c) ??
     whyNotNow(c, group, to) ?? // rule: move-needs-able-node
     (startsHereFirst(c, group) && to !== c.config.self ? newestHereText(c, group, to) : undefined) ?? // rule: no-move-before-newest-data-ran
     (isThere

@@ -4,20 +4,23 @@
  * Each obstacle to a start is one entry in `constraints`: when it applies, its text, and which `--accept-...` option overrides it.
  * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
+
 import { exactSeconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
-import { deadtimeOf, type Peer } from '../membership/membership.ts'
+import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
+import { hasData } from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
+import { declareLost, lacksMajority, lostAdvice } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
-import { sharersOf } from './sharedDevices.ts'
+import { sharersOf, withSharers } from './sharedDevices.ts'
 import { isGone, silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
@@ -356,17 +359,29 @@ const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
 }
 
 /** Says why the group cannot start, and which command overrides that. `words`: that command without `tandem` and `--accept-...`. */
-export function obstacleText(
-  c: Cluster,
-  group: Group,
-  { says, node, override, isNotOffered }: Obstacle,
-  words = 'takeover all',
-): string {
+export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words = 'takeover all'): string {
+  const { says, node, override, isNotOffered } = obstacle
   const text = says(c, node, group)
+  const advice = needsLostNodes(c, group, obstacle) ? lostAdvice(c) : undefined
+  if (advice !== undefined) return `${text}; ${advice.fix}`
   if (override === undefined || isNotOffered) return text
   if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
     return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
   return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
+}
+
+/** True if `--accept-lost-nodes` would start the group, and the usual remedy for that obstacle would not be enough. */
+function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotOffered, passes }: Obstacle): boolean {
+  const isClear = (tried: Cluster): boolean =>
+    obstacles(tried, group).every(one => one.passes || one.code === 'promised')
+  if (passes || !isClear(declareLost(c, ''))) return false
+  if (code === 'outvoted') return lacksMajority(c)
+  if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
+  // A replicated disk has its own objections to an outdated copy, and to a peer that may go on alone.
+  if (c.outdated.has(group.name) || (code === 'exempt' && hasData(group))) return true
+  if (code === 'not-fenced')
+    return !isClear({ ...c, members: markFenced(c.members, node, { by: 'operator', reason: '' }) })
+  return !isClear({ ...c, accepted: accepting(c, withSharers(c, group), override) })
 }
 
 /** Why an order to run a group here is refused. Undefined if nothing prevents it, or the operator has accepted the risk. */

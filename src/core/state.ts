@@ -21,6 +21,7 @@ import type {
   Effect,
   Halt,
   Known,
+  Lost,
   OwnSuspension,
   Risk,
   Saved,
@@ -56,6 +57,8 @@ export interface Cluster {
   readonly connectivity: Connectivity
   /** Risks that operators have accepted (`--accept-...`) for a group and a silent node. Each key is `risk/group/node/boot`. */
   readonly accepted: ReadonlySet<string>
+  /** The nodes that an operator has declared gone; see `lostNodes.ts`. */
+  readonly lost: ReadonlyMap<NodeId, Lost>
   readonly groups: ReadonlyMap<GroupName, GroupState>
   readonly disk: Disk
   /**

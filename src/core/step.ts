@@ -42,6 +42,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     standing: standingAtStart(config, known, nowMs),
     connectivity: noConnectivity,
     accepted: new Set(),
+    lost: new Map([...(saved.lost ?? [])].filter(([node]) => others.includes(node))), // rule: lost-nodes-survive-restart
     groups: new Map(
       config.groups.map(group => [
         group.name,

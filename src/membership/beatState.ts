@@ -63,12 +63,15 @@ export interface LeaseTerms extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   /** Without its peer, this node keeps its addresses only while a ping node answers. */
   readonly needsPing: boolean
   readonly hasWitness: boolean
+  /** Nodes that count as votes for this one, because an operator has declared them gone. */
+  readonly lost?: readonly NodeId[]
 }
 
 export const sameTerms = (a: LeaseTerms | undefined, b: LeaseTerms | undefined): boolean =>
   a?.warntimeMs === b?.warntimeMs &&
   a?.deadtimeMs === b?.deadtimeMs &&
   a?.needsPing === b?.needsPing &&
+  a?.lost?.join() === b?.lost?.join() &&
   a?.hasWitness === b?.hasWitness
 
 /** See renewal.ts. */

@@ -51,7 +51,10 @@ function byContact(step: Step, terms: LeaseTerms, timing: Timing): number {
   if (state.peers.length > 1) {
     const exempts = ({ lastHeard }: BeatPeer): boolean =>
       terms.hasWitness && lastHeard?.report.exempt?.includes(config.self) === true
-    const counted = state.peers.map(peer => (exempts(peer) ? Number.POSITIVE_INFINITY : countedAtMs(peer)))
+    const isLost = ({ name }: BeatPeer): boolean => terms.lost?.includes(name) === true // rule: renewal-counts-lost-nodes
+    const counted = state.peers.map(peer =>
+      exempts(peer) || isLost(peer) ? Number.POSITIVE_INFINITY : countedAtMs(peer),
+    )
     return holdWhileSupported(supportOf(counted), timing, nowMs) // rule: renewal-needs-majority
   }
   const contacts = state.peers.map(peer => ({

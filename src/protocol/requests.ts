@@ -71,7 +71,7 @@ const scope = v.picklist(scopes)
 const accept = optional(v.picklist(damages))
 
 const order = v.variant('verb', [
-  named('takeover', { scope, accept, reason }),
+  named('takeover', { scope, accept: optional(v.picklist([...damages, 'lost-nodes'])), reason }),
   named('move', { group, to: node, accept, reason }),
   named('give-away', { scope }),
   named('standby', {}),

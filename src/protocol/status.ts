@@ -47,6 +47,7 @@ const node = object({
       'left: shut down. fenced: switched off. believed: its groups can be taken over. doubted: it might be alive. barred: it might be alive, but cannot take over the groups of this node.',
     ),
   ),
+  lost: optional(onlyTrue('An operator has declared it gone, with --accept-lost-nodes.')),
   standby: flag('The node starts no groups.'),
   leaving: flag('The node hands over its groups and shuts down.'),
   generation: optional(number('How often its heartbeat process has been started.')),

@@ -1,12 +1,14 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
+
 import { type Advised, advise, onEach, type Step, toType } from '../common/advice.ts'
 import { exactSeconds } from '../common/duration.ts'
-import { becauseOf, isolatedText } from '../common/reasons.ts'
+import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
+import { isolationAdvice, isolationText, lostAdvice, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
@@ -251,11 +253,12 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
   const afterInitdead = `after initdead (${exactSeconds(c.config.timing.initdeadMs)})`
+  const isolated = isolationText(c)
   if (owner !== self) {
     const peer = c.members.peers.get(owner)
-    if (peer?.health === 'unseen')
+    if (peer?.health === 'unseen' && isolationAdvice(c) === undefined)
       return `it should run on ${owner}, which has not been heard yet; other nodes are allowed to take it over ${afterInitdead}`
-    if (c.standing.isolated) return isolatedText(c.standing.isolated)
+    if (isolated !== undefined) return isolated
     if (isLongSilent(c, owner))
       return `${owner} is silent; this node was cut off or paused, so it listens for another deadtime before it may take over`
     const objection =
@@ -275,7 +278,7 @@ function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): st
   }
   if (c.standby || c.leaving !== undefined)
     return `${self} ${whyUnable(c, group, self)} and no other node can take it: ${unableOnes(c, group, [self])}`
-  if (c.standing.isolated) return isolatedText(c.standing.isolated)
+  if (isolated !== undefined) return isolated
   const [first] = obstacles(c, group)
   if (first === undefined && !mayStartByDisk(c, group))
     return 'waits until this node has saved the order "tandem start" to its disk'
@@ -308,6 +311,9 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
     })
   if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
   if (failedOn.length === 0) return undefined
+  const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
+  const lost = isLastCopy && c.outdated.has(group.name) ? lostAdvice(c) : undefined
+  if (lost !== undefined) return lost
   return advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
 }
 

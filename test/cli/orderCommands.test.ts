@@ -36,6 +36,14 @@ describe('disarm and maintenance', () => {
   })
 })
 
+test.each([
+  [[], 'requires --reason TEXT'],
+  [['--accept-outage', '--reason', 'burnt'], 'only one --accept option'],
+])('takeover --accept-lost-nodes with %j is refused', async (words, told) => {
+  const { code, err } = await type(['tandem', 'takeover', '--accept-lost-nodes', ...words])
+  expect([code, err]).toEqual([2, expect.stringContaining(told)])
+})
+
 test('prints when the suspension ends, and how to end it early', () =>
   withDaemon(says({ done: true, code: 0, text: 'so' }), async ({ runDir }) => {
     const out = async (...words: string[]) => (await type(['tandem', '--run-dir', runDir, ...words])).out

@@ -57,6 +57,14 @@ test('a suspension that is over is stored alike at any time, and stays over afte
   expect(restoredSuspension(over, { ...written, boot: 'two' })).toMatchObject({ disarmedEndMs: 0, boundEndMs: 0 })
 })
 
+test('lost nodes count until the kernel is restarted, or the order has ended', () => {
+  const lost = new Map([[beta, { sinceMs: 5, reason: 'burnt', votes: true }]])
+  const stored = storedOf({ ...nothingSaved, lost }, written)
+  expect(savedOf(stored, written).lost).toEqual(lost)
+  expect(savedOf(stored, { ...written, boot: 'two' }).lost).toBeUndefined()
+  expect(savedOf({ ...stored, ...storedOf(nothingSaved, written) }, written).lost).toBeUndefined()
+})
+
 test('the last moves count until the kernel is restarted', () => {
   const move = { owner: alpha, epoch: { counter: 3, minter: beta }, by: 'operator', because: 'moved' } as const
   const saved = { ...nothingSaved, moves: new Map([[web, move]]) }

@@ -193,7 +193,7 @@ describe('what a group waits for', () => {
     core.obey()
     core.silence(25_000)
     const why = () => group(statusFrom(core), db).why
-    expect(why()).toContain('--accept-two-holders')
+    expect(why()).toContain('--accept-lost-nodes')
     core.post({ type: 'wrong-key', is: true })
     expect(why()).toBe(
       'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on all nodes, then type on each: tandem reload',

@@ -9,6 +9,7 @@ import { dirtyFlagMutants } from './dirtyFlags.ts'
 import { fenceTurnMutants } from './fenceTurn.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
+import { lostNodeMutants } from './lostNodes.ts'
 import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
 import { retryMutants } from './retries.ts'
@@ -42,6 +43,7 @@ export const mutants: readonly Mutant[] = [
   ...versionMutants,
   ...retryMutants,
   ...leaseMutants,
+  ...lostNodeMutants,
   ...fenceTurnMutants,
   ...healthMutants,
   ...dirtyFlagMutants,

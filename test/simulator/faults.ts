@@ -354,6 +354,7 @@ function orderOf(verb: string, what: string | undefined, more: readonly string[]
   const scope = (what ?? 'all') as Scope
   const damage = damages.find(word => more.includes(word))
   const accepting = damage === undefined ? {} : { accept: damage }
+  if (verb === 'takeover' && more.includes('lost-nodes')) return { verb, scope, accept: 'lost-nodes', reason: 'burnt' }
   if (verb === 'takeover') return { verb, scope, ...accepting }
   if (verb === 'move') return { verb, group: what as GroupName, to: more[0] as NodeId, ...accepting }
   if (verb === 'stop' || verb === 'start') return { verb, group: what as GroupName }

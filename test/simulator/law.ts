@@ -329,7 +329,8 @@ export class Law extends DataHistory {
     const record = this.recordOf(host)
     if (ordered.accept !== undefined) {
       for (const { name } of this.world.files.groups)
-        if (ordered.verb !== 'move' || name === ordered.group) record.acceptedRisks.add(`${ordered.accept}/${name}`)
+        for (const risk of ordered.accept === 'lost-nodes' ? ['two-holders', 'stale-disk'] : [ordered.accept])
+          if (ordered.verb !== 'move' || name === ordered.group) record.acceptedRisks.add(`${risk}/${name}`)
     }
     if (answer.warning?.includes('does not start its older data'))
       for (const name of answer.groups) this.tookUnsaved(host, name, true)

@@ -79,6 +79,7 @@ export interface OverrideFlags extends OrderFlags {
   readonly acceptTwoHolders?: boolean
   readonly acceptStaleDisk?: boolean
   readonly acceptOutage?: boolean
+  readonly acceptLostNodes?: boolean
   readonly reason?: string
 }
 
@@ -116,8 +117,9 @@ export function addOrders(program: Command, terminal: Terminal, finish: (code: n
     .description('Move groups from other nodes to this node')
     .argument('[scope]', 'which groups to move (see below): all, local, foreign or failback', scope, 'all')
     .addHelpText('after', aboutTakeover)
+    .option('--accept-lost-nodes', lostNodesText)
   withOrderOptions(withOverrides(takeover)).action((which: Scope, flags: OverrideFlags, command) =>
-    send({ verb: 'takeover', scope: which, ...overrideIn(flags, command) }, flags),
+    send({ verb: 'takeover', scope: which, ...overrideIn(flags, command), ...lostNodesIn(flags, command) }, flags),
   )
   const standby = program
     .command('standby')
@@ -173,6 +175,18 @@ function signed(reason: string | undefined, env: Terminal['env']): string {
 export const twoHoldersText =
   'let Tandem start groups that might still run on a node that has no contact with this one. Tandem cannot check that node: before you use this option, make sure that it is switched off or has stopped these groups'
 
+const lostNodesText =
+  'declare that all silent nodes are gone, and start the groups here: without a majority, without fencing, and without the writes that only those nodes have. Tandem cannot check that: before you use this option, make sure that they are switched off'
+
+function lostNodesIn(flags: OverrideFlags, command: Command): { accept?: 'lost-nodes' } {
+  if (!flags.acceptLostNodes) return {}
+  if (overrideIn(flags, command).accept !== undefined) command.error(onlyOne)
+  if (!flags.reason?.trim()) command.error('error: --accept-lost-nodes requires --reason TEXT')
+  return { accept: 'lost-nodes' }
+}
+
+const onlyOne = 'error: give only one --accept option at a time'
+
 const withOverrides = (command: Command): Command =>
   command
     .option('--accept-two-holders', twoHoldersText)
@@ -194,7 +208,7 @@ export function overrideIn(flags: OverrideFlags, command: Command): { accept?: R
   const { acceptTwoHolders, acceptStaleDisk, acceptOutage, reason } = flags
   const set = { 'two-holders': acceptTwoHolders, 'stale-disk': acceptStaleDisk, outage: acceptOutage }
   const [accept, ...more] = damages.filter(damage => set[damage])
-  if (more.length > 0) command.error('error: give only one --accept option at a time')
+  if (more.length > 0) command.error(onlyOne)
   if (accept !== undefined && !reason?.trim()) command.error(`error: --accept-${accept} requires --reason TEXT`)
   return { ...(accept === undefined ? {} : { accept }), ...given(reason) }
 }

@@ -81,8 +81,8 @@ export function watchHeldGroups(
 export function holdLimit(c: Cluster): HoldLimit {
   if (!byMajority(c)) return { takenAtMs: takenAtMs(c) }
   const { nodes, timing } = c.config
-  // If so many nodes were shut down that no majority is left, no node can take over. So there is no deadline for stopping groups.
-  const shutDown = [...c.members.peers.values()].filter(({ left }) => left).length
+  // If so many nodes were shut down or are lost that no majority is left, no node can take over. So there is no deadline for stopping groups.
+  const shutDown = [...c.members.peers.values()].filter(({ node, left }) => left || c.lost.get(node)?.votes).length
   if (nodes.length - shutDown < majorityOf(nodes.length)) return {}
   const supportMs = holdingTimes(c).deadtimeMs
   const atMs = Math.max(0, supportedAtMs(c) + supportMs, mayHoldOnUntilMs(c) + releaseMs(timing))

@@ -105,12 +105,19 @@ export const savedSchema = {
   /** Only in a cluster with a witness: the nodes that this node has promised not to declare dead; see `updateExempt`. */
   exempt: v.optional(v.array(Name)),
   suspension: v.optional(StoredSuspension),
+  /** The nodes that an operator has declared gone. They are ignored after a reboot. */
+  lost: v.optional(
+    v.object({
+      boot: v.string(),
+      nodes: v.array(v.object({ node: Name, sinceMs: v.number(), reason: v.string(), votes: v.boolean() })),
+    }),
+  ),
 }
 const Kept = v.object(savedSchema)
 export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(
-  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension }: Saved,
+  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension, lost }: Saved,
   now: Clocks,
 ): StoredSaved {
   return {
@@ -125,6 +132,8 @@ export function storedOf(
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
     ...(exempt && { exempt: [...exempt] }),
     ...(suspension && { suspension: storedSuspension(suspension, now) }),
+    // The key is always there: the file keeps the values that a change does not name.
+    lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
 }
 
@@ -144,7 +153,20 @@ const failuresToKeep = ({ failed, blocked, givenUp, failures, retry }: GroupFail
  * reboot, because the reboot has stopped all groups on this node.
  */
 export function savedOf(
-  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension }: StoredSaved,
+  {
+    known,
+    epochCeiling,
+    standby,
+    newestData,
+    noData,
+    marked,
+    halts,
+    failures,
+    moves,
+    exempt,
+    suspension,
+    lost,
+  }: StoredSaved,
   now: Clocks,
 ): Saved {
   const failed = failures?.boot === now.boot ? failures.groups : []
@@ -176,6 +198,7 @@ export function savedOf(
     ),
     ...(exempt && { exempt: exempt as NodeId[] }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
+    ...(lost?.boot === now.boot && { lost: new Map(lost.nodes.map(({ node, ...one }) => [node as NodeId, one])) }),
   }
 }
 

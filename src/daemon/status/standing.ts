@@ -1,7 +1,9 @@
 /** For `tandem status`: network problems of this node (such as silent ping nodes), and whether each group is up or down. Pure. */
+
 import { advise, toType } from '../../common/advice.ts'
-import { confirmAdvice, type Isolation, isolatedText, isolations } from '../../common/reasons.ts'
+import { confirmAdvice, type Isolation, isolations } from '../../common/reasons.ts'
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
+import { isolationAdvice, isolationText } from '../../core/lostNodes.ts'
 import { mustAsk, silenceText } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
@@ -27,19 +29,19 @@ export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
 const duplicateText = (group: string): string =>
   `another host also uses an address of ${group}, which runs here: stop ${group} on one of the two hosts, then repair the heartbeat links between them`
 
-function isolationProblem(why: Isolation): StatusProblem {
-  const found = isolations[why]
+function isolationProblem(c: Cluster, why: Isolation): StatusProblem {
+  const found = isolationAdvice(c) ?? isolations[why]
   return {
     level: 'error',
     code: 'ISOLATED',
-    text: isolatedText(why),
+    text: isolationText(c)!,
     ...('commands' in found && { commands: found.commands }),
   }
 }
 
 export function standingProblems(c: Cluster, nowMs: number): readonly StatusProblem[] {
   const problem = (code: string, text: string): StatusProblem => ({ level: 'error', code, text })
-  const isolated = c.standing.isolated ? [isolationProblem(c.standing.isolated)] : []
+  const isolated = c.standing.isolated ? [isolationProblem(c, c.standing.isolated)] : []
   const unreadable = [...c.members.peers.values()].filter(peer => hasOtherVersion(c.members, peer))
   const versions = unreadable.map(({ node }) => ({
     ...problem(
@@ -50,6 +52,8 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
   }))
   const silences = [...c.standing.silences].flatMap(([node, silence]) => {
     if (unreadable.some(peer => peer.node === node)) return []
+    // Without a majority, `tandem fence confirm` starts nothing.
+    if (silence === 'not-fenced' && isolationAdvice(c) !== undefined) return []
     // Show no problem if the groups of the silent peer may be taken over (`free`), or if no group waits for the check whether that
     // peer is alive. In the second case the state is `asking`, but no check runs.
     const idle = silence === 'free' || (silence === 'asking' && !mustAsk(c, c.members.peers.get(node)!))

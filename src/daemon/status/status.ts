@@ -263,6 +263,7 @@ function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
     here: false,
     ...(why === undefined ? {} : { why }),
     ...(peer.health === 'dead' && { death: deathOf(c, peer) }),
+    ...(c.lost.has(peer.node) && { lost: true as const }),
     standby: peer.report?.standby ?? false,
     leaving: peer.health !== 'dead' && (peer.report?.leaving ?? false),
     ...(peer.gen > 0 ? { generation: peer.gen } : {}),
@@ -274,8 +275,8 @@ function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
 }
 
 function deathOf(c: Cluster, peer: Peer): NonNullable<NodeStatus['death']> {
-  if (peer.left) return 'left'
   if (peer.fenced) return 'fenced'
+  if (peer.left) return 'left'
   if ((c.standing.silences.get(peer.node) ?? 'free') === 'free') return 'believed'
   return isExempt(c, c.config.self) ? 'barred' : 'doubted'
 }

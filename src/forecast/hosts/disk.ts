@@ -28,9 +28,9 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
   })
 }
 
-/** What a node reads from its disk after a reboot. The real manager discards saved failures and moves of groups then. */
+/** What a node reads from its disk after a reboot. The real manager discards saved failures, moves of groups and lost nodes then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
-  saved: saved && { ...saved, failures: new Map(), moves: new Map() },
+  saved: saved && { ...saved, failures: new Map(), moves: new Map(), lost: undefined },
   gen,
 })
 
