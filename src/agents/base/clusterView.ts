@@ -5,6 +5,8 @@ export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
   ownEpoch(group: GroupName): Epoch | undefined
   isAlive(node: NodeId): boolean
+  /** An operator has declared that the node is gone, and has given up its newer data. */
+  isLost(node: NodeId): boolean
   /** The last heartbeat of the node says that it has shut down. It may have started again unheard. */
   hasLeft(node: NodeId): boolean
   /** False if the last heartbeat of the other node says that the group is stopped there, or does not name it. */

@@ -126,7 +126,8 @@ export const drbd: Agent = {
         const names = await namesHere(operation, wanted)
         if ('unknown' in names) return failed(names.unknown)
         const arePeersAlive = (): boolean => peers.length > 0 && peers.every(node => host.cluster?.isAlive(node))
-        return inOrder(names, name => startOne(operation, name, { ...waits, arePeersAlive }))
+        const arePeersLost = (): boolean => peers.length > 0 && peers.every(node => host.cluster?.isLost(node))
+        return inOrder(names, name => startOne(operation, name, { ...waits, arePeersAlive, arePeersLost }))
       },
       async stop(host) {
         const operation = begin(host, 'stop', limits.stopMs)

@@ -25,6 +25,7 @@ import {
   diskOf,
   hasLostDisk,
   isClient,
+  isConnected,
   isLinked,
   isStandAlone,
   lacksQuorum,
@@ -41,6 +42,8 @@ export interface StartWaits {
   readonly syncWaitMs: number
   /** Whether Tandem hears all other nodes of the group. */
   arePeersAlive(): boolean
+  /** Whether an operator has declared all of them gone. */
+  arePeersLost(): boolean
 }
 
 /** Read the state again at least this often, because DRBD does not report every change as an event. */
@@ -51,11 +54,33 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   if ('failed' in up) return failed(up.failed)
   if (up.state.role === 'Primary') return done
   const ready = await waitUntilPromotable(operation, name, up.state, up.fresh, waits)
+  const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
+  if (forced !== undefined) return forced
   if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
   const behind = whyBehind(operation.host, name, ready.state)
   if (behind !== undefined) return failedWith(behind.text, behind)
   if (ready.note) operation.host.note(`${operation.resource}: ${ready.note}`)
   return promote(operation, name, ready.state)
+}
+
+/**
+ * Makes the last copy primary, which DRBD refuses if a peer may have newer data, or without the quorum. DRBD would force even an
+ * incomplete copy, so this function must not. Undefined: the usual rules apply.
+ */
+async function forceLastCopy(operation: DrbdOperation, name: string): Promise<Outcome | undefined> {
+  const seen = await readState(operation, name)
+  const state = 'state' in seen ? seen.state : undefined
+  if (state === undefined || isConnected(state) || whyBehind(operation.host, name, state) !== undefined)
+    return undefined
+  const disks = [...state.volumes.values()].map(({ disk }) => disk)
+  if (!disks.every(disk => /^(UpToDate|Consistent|Outdated)$/.test(disk))) return undefined
+  if (disks.every(disk => disk === 'UpToDate') && !lacksQuorum(state)) return undefined
+  const ran = await runCommand(operation, 'drbdadm', ['primary', '--force', name], Number.POSITIVE_INFINITY)
+  if (!ran.ok) return failed(reasonOf(ran, name))
+  operation.host.note(
+    `${operation.resource}: ${name} was ${diskOf(state)}, and an operator has declared its peers lost; ran drbdadm primary --force`,
+  )
+  return done
 }
 
 /**

@@ -18,6 +18,7 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     const peer = state().members.peers.get(node)
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
   },
+  isLost: node => state().lost.has(node),
   hasLeft: node => state().members.peers.get(node)?.report?.left === true,
   mayRun(node, group) {
     const report = state().members.peers.get(node)?.report

@@ -9,6 +9,30 @@ async function started(more: Partial<FakeDrbd>) {
   return { ...fake, outcome, why: whyOf(outcome), tookMs: fake.clock.nowMs() - beganMs }
 }
 
+describe('start without a connection, when an operator has declared the peer lost', () => {
+  async function forced(more: Partial<FakeDrbd>, isLost = true) {
+    const { host, drbd, runs, finish } = fakeHost({ connection: 'Connecting', ...more })
+    drbd.answers.set('drbdadm primary', () => ({ code: runs.at(-1)!.includes('--force') ? 0 : 17, output: '' }))
+    const cluster = { isLost: () => isLost, isAlive: () => false } as never
+    const bound = bindDrbd(['r0'], { homes: ['alpha', 'beta'] as never })
+    const { ok } = await finish(bound.start({ ...host, cluster }, { holdUntilMs: undefined }))
+    return { ok, isForced: runs.includes('drbdadm primary --force r0') }
+  }
+
+  test.each(['Outdated', 'Consistent'])('%s is forced, but not without that order', async disk => {
+    expect(await forced({ disk })).toEqual({ ok: true, isForced: true })
+    expect(await forced({ disk }, false)).toEqual({ ok: false, isForced: false })
+  })
+
+  test.each(['Inconsistent', 'Failed'])('%s is never forced', async disk => {
+    expect(await forced({ disk })).toEqual({ ok: false, isForced: false })
+  })
+
+  test('nothing is forced if DRBD reaches the peer after all', async () => {
+    expect(await forced({ disk: 'Outdated', connection: 'Connected' })).toEqual({ ok: false, isForced: false })
+  })
+})
+
 describe('start, by the state of the disk', () => {
   test('UpToDate is made primary', async () => {
     const { outcome, drbd } = await started({})
@@ -176,7 +200,7 @@ describe('start, when the resource is down', () => {
     const beganMs = clock.nowMs()
     clock.after(2_000, () => Object.assign(drbd, { connection: 'Connected', disk: 'UpToDate', peerDisk: 'UpToDate' }))
     const bound = bindDrbd(['r0'], { node: 'alpha', homes: ['alpha', 'beta'] })
-    const beside = { ...host, cluster: { isAlive: node => isAlive && node === 'beta' } }
+    const beside = { ...host, cluster: { isLost: () => false, isAlive: node => isAlive && node === 'beta' } }
     expect(await finish(bound.start(beside, { holdUntilMs: undefined }))).toEqual({ ok: true })
     return clock.nowMs() - beganMs
   }
