@@ -31,12 +31,15 @@ export async function removeNode(typed: string, session: Session): Promise<void>
     )
   if (here.name === settings.witness)
     throw new Failure('the witness lacks haresources; type the command on another node')
-  const members = inSafeOrder(await session.members(name))
+  const lost = staying.filter(node => here.status?.nodes.some(one => one.name === node && one.lost))
+  const members = inSafeOrder(await session.members(name, ...lost))
   const leaving = name === here.name ? here : await reach(name, members, session)
 
   const hosts = members.map(({ addresses }) => addresses)
+  // The addresses of lost nodes are not known, so none can be told from that of the node which leaves.
+  const withoutItsAddresses = (text: string): string => (lost.length > 0 ? text : withoutAddresses(text, hosts))
   const edit = ({ 'ha.cf': haCf, haresources, ...others }: FileSet): FileSet => ({
-    ...(haCf && { 'ha.cf': withText(haCf, withoutAddresses(withoutNode(textOf(haCf), name), hosts)) }),
+    ...(haCf && { 'ha.cf': withText(haCf, withoutItsAddresses(withoutNode(textOf(haCf), name))) }),
     ...(haresources && { haresources: withText(haresources, withoutHome(textOf(haresources), name, textOf(haCf))) }),
     ...others,
   })
@@ -51,12 +54,16 @@ export async function removeNode(typed: string, session: Session): Promise<void>
   const rest = leaving
     ? ''
     : `\n${name} still has its files and the key. Before it returns to the network, type there: systemctl disable tandemd\nTo make its key useless, type: tandem key rotate`
+  const untold = lost.map(
+    node =>
+      `\n${node} is lost, so it has not got the new files. To put a new machine in its place, type: tandem node replace ${node}`,
+  )
   await carryOut(
     {
       change: { name: `node remove ${name}`, advice: `type: tandem node remove ${name}`, node: name },
       nodes,
       phases: leaving ? [standby(leaving), reloads, retirement(leaving)] : [reloads],
-      result: `The cluster has the nodes ${listed(staying)}.${rest}`,
+      result: `The cluster has the nodes ${listed(staying)}.${rest}${untold.join('')}`,
     },
     session,
   )

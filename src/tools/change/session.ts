@@ -31,7 +31,7 @@ export interface Session {
   /** Reads the state of a node. */
   meet(remote: Remote): Promise<Member>
   /** All nodes in ha.cf, apart from `except`. Rejects if one cannot be reached. */
-  members(except?: string): Promise<readonly Member[]>
+  members(...except: readonly string[]): Promise<readonly Member[]>
   close(): void
 }
 
@@ -68,9 +68,9 @@ export async function openSession(
     return { ...snapshot, name, ask }
   }
 
-  async function members(except?: string): Promise<readonly Member[]> {
+  async function members(...except: readonly string[]): Promise<readonly Member[]> {
     const found: Member[] = []
-    for (const name of settings!.nodes.filter(node => node !== except)) {
+    for (const name of settings!.nodes.filter(node => !except.includes(node))) {
       const remote = name === here.name ? undefined : await logIn(name)
       if (typeof remote === 'string') throw new Failure(`${remote}\n${adviceWithout(name, here)}`, exit.failed)
       found.push(remote === undefined ? here : await meet(remote))
