@@ -55,6 +55,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
       return answer
     },
     checkCopy: async () => ({ ok: true }),
+    isUnchecked: () => false,
     unknownCopies: () => [],
     hasNoHeir: () => false,
     optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),

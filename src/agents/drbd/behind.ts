@@ -6,13 +6,18 @@ import { type Advised, adviseIn, typed } from '../../common/advice.ts'
 import type { Host } from '../base/host.ts'
 import {
   type Connection,
+  connectionsOf,
   copiesOf,
   type DrbdState,
   diskOf,
   hasGoodPeer,
   hasLostDisk,
+  isClient,
   isEstablished,
   isGood,
+  isLinked,
+  isNine,
+  isSyncTarget,
   isUp,
   primaryPeer,
   reachesAllCopies,
@@ -49,6 +54,13 @@ const causes = {
       `${name} on this node may lack data: DRBD has not said whether blocks are out of sync (${why})`,
     cure: (name: string) =>
       adviseIn`Tandem asks again while the other node is primary; to see why DRBD does not answer, type on this node: ${typed(`drbdsetup status --statistics ${name}`)}`,
+  },
+  reconnected: {
+    isOver: (state: DrbdState) => state.role === 'Primary',
+    says: (name: string, peer: string) =>
+      `${name} on this node has connected to ${peer} again, and is not checked yet for writes that DRBD has not sent`,
+    cure: (name: string) =>
+      adviseIn`the check follows some seconds after the resync, if both nodes stay connected; to see that, type on this node: ${typed(`drbdadm status ${name}`)}`,
   },
 } as const
 
@@ -100,13 +112,15 @@ export function whyBehind(
   host: Files,
   name: string,
   state: DrbdState | undefined,
-): (Advised & { readonly text: string }) | undefined {
+): (Advised & { readonly text: string; readonly level: 'error' | 'warning' }) | undefined {
   // A disk that is still lost has an error and an advice of its own.
   if (state !== undefined && (state.role === 'Primary' || hasLostDisk(state))) return undefined
   for (const cause of causesThat(false, state)) {
     const why = detailsOf(host, name, cause)
-    if (why === undefined) continue
+    // During the resync, DRBD itself refuses the copy.
+    if (why === undefined || (cause === 'reconnected' && state !== undefined && isStale(state))) continue
     return {
+      level: cause === 'reconnected' ? 'warning' : 'error',
       text: `${causes[cause].says(name, why)}, so this node does not take over`,
       ...adviseIn`${causes[cause].cure(name)}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(`drbdadm primary --force ${name}`)}`,
     }
@@ -128,6 +142,28 @@ export async function noteLostDisk(
   forgetBehind(host, name, stateNow()) // the copy may have caught up meanwhile
 }
 
+/**
+ * DRBD 9.3.3 can lose writes when a frozen primary connects again. So a copy is unchecked from each such connect on, also if the
+ * primary dies before the check.
+ * @param before the state before this event; undefined: not known.
+ */
+export async function noteReconnect(
+  host: Files & Pick<Host, 'note'>,
+  name: string,
+  before: DrbdState | undefined,
+  state: DrbdState | undefined,
+): Promise<void> {
+  if (!isUp(state) || !isNine(state) || isClient(state) || state.role === 'Primary') return
+  const primary = primaryPeer(state)
+  if (primary === undefined || reconnectedTo(host, name) === primary.peer) return
+  const wasApart =
+    before !== undefined && !connectionsOf(before).some(one => one.peer === primary.peer && isLinked(one))
+  if (wasApart || isSyncTarget(state)) await rememberBehind(host, name, 'reconnected', primary.peer)
+}
+
+/** The name of the primary to which this copy has connected since its last check. */
+export const reconnectedTo = (host: Files, name: string): string | undefined => detailsOf(host, name, 'reconnected')
+
 /** True if DRBD says that this copy is equal to that of the primary. */
 export function followsPrimary(state: DrbdState): boolean {
   const primary = primaryPeer(state)
@@ -137,12 +173,14 @@ export function followsPrimary(state: DrbdState): boolean {
 /** True if an operator has chosen this copy, DRBD itself refuses it, or it has caught up. */
 function isSettled(state: DrbdState): boolean {
   if (state.role === 'Primary') return diskOf(state) === 'UpToDate'
-  const disks = [...state.volumes.values()].map(({ disk }) => disk)
-  if (disks.length > 0 && disks.every(disk => disk === 'Outdated' || disk === 'Inconsistent')) return true
+  if (isStale(state)) return true
   if (diskOf(state) !== 'UpToDate') return false
   const primary = primaryPeer(state)
   return primary ? isInStep(primary) : reachesAllCopies(state) && copiesOf(state).every(isInStep)
 }
+
+const isStale = ({ volumes }: DrbdState): boolean =>
+  volumes.size > 0 && [...volumes.values()].every(({ disk }) => disk === 'Outdated' || disk === 'Inconsistent')
 
 /** The usual resync copies only the blocks that DRBD has counted, and those are not all. */
 const beginsFullResync = (state: DrbdState): boolean =>
@@ -151,4 +189,4 @@ const beginsFullResync = (state: DrbdState): boolean =>
   )
 
 /** Just after a connect, both disks can still be `UpToDate` although a resync is due. */
-const isInStep = (one: Connection): boolean => isGood(one) && isEstablished(one)
+export const isInStep = (one: Connection): boolean => isGood(one) && isEstablished(one)

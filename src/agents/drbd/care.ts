@@ -1,7 +1,7 @@
 /** What Tandem does about this node's DRBD copies: it outdates those that miss writes, ends freezes, and tells the other nodes. */
 import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
 import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
-import { followsPrimary } from './behind.ts'
+import { followsPrimary, isInStep } from './behind.ts'
 import { isSameHost, type Options } from './config.ts'
 import { votesNeeded } from './quorum.ts'
 import { peerTimeoutMs } from './readiness.ts'
@@ -9,6 +9,7 @@ import { copiesOn } from './report.ts'
 import {
   type Connection,
   connectionsOf,
+  copiesOf,
   type DrbdState,
   diskOf,
   hasLostDisk,
@@ -36,6 +37,8 @@ export interface CopyCareOptions extends CopyWatcher {
   outdate(group: GroupName, name: string): Promise<Outcome>
   /** Bars this node's copy if it differs from that of the primary, or if DRBD does not say. Never rejects. */
   checkCopy(group: GroupName, name: string): Promise<Outcome>
+  /** Whether the copy has connected to a primary since its last check. */
+  isUnchecked(name: string): boolean
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
@@ -76,6 +79,7 @@ const checkAfterMs = 2_000
  * unmounted, so this node lets the writes fail. No client has been told that they were done.
  *
  * 4. DRBD 9 says that a copy follows the primary again, as after a reconnect or a verify. This node checks whether they are equal.
+ * If the primary goes away before that check, this node asks then.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
@@ -91,8 +95,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const outvoted = new Map<string, number>()
   /** When to try again to give up a frozen primary, and why the last attempt failed. */
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
-  /** For each copy that follows a primary: the earliest time for a check, and whether one has got an answer since it follows. */
-  const checks = new Map<string, { readonly atMs: number; readonly isDone: boolean }>()
+  /** For each copy that needs a check: the reason, the earliest time, and whether a check has got an answer since. */
+  const checks = new Map<string, { readonly occasion: string; readonly atMs: number; readonly isDone: boolean }>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -196,13 +200,27 @@ export function watchCopies(options: CopyCareOptions): () => void {
   }
 
   async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
-    if (state === undefined || !isNine(state) || !followsPrimary(state)) return void checks.delete(name)
-    const { atMs, isDone } = checks.get(name) ?? { atMs: clock.nowMs() + checkAfterMs, isDone: false }
-    checks.set(name, { atMs, isDone })
+    if (state === undefined || !isNine(state)) return void checks.delete(name)
+    const isUnchecked = options.isUnchecked(name)
+    const follows = followsPrimary(state)
+    if (!follows && (!isUnchecked || primaryPeer(state))) return void checks.delete(name)
+    const occasion = follows ? `follows ${isUnchecked}` : copiesOf(state).map(isInStep).join()
+    // A primary that has died at once has told nothing, and seems to be connected until DRBD notices its death.
+    const noticeMs = isUnchecked ? peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`)) : 0
+    const last = checks.get(name)
+    const { atMs, isDone } =
+      last?.occasion === occasion
+        ? last
+        : { atMs: clock.nowMs() + (follows ? Math.max(checkAfterMs, noticeMs) : 0), isDone: false }
+    checks.set(name, { occasion, atMs, isDone })
     // The primary may see that it replicates nothing, while DRBD on this node sees no fault.
-    if (clock.nowMs() < atMs || (isDone && !cluster.knowsNoHeir(group))) return
+    if (clock.nowMs() < atMs || (isDone && !(follows && cluster.knowsNoHeir(group)))) return
     const { ok } = await options.checkCopy(group, name)
-    checks.set(name, { atMs: clock.nowMs() + (ok ? checkAfterMs : retryMs), isDone: ok })
+    checks.set(name, {
+      occasion: follows ? `follows ${options.isUnchecked(name)}` : occasion,
+      atMs: clock.nowMs() + (ok ? checkAfterMs : retryMs),
+      isDone: ok,
+    })
   }
 
   /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */

@@ -4,7 +4,7 @@ import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
-import { forgetBehind, noteLostDisk, whyBehind } from './behind.ts'
+import { forgetBehind, noteLostDisk, noteReconnect, reconnectedTo, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure } from './commands.ts'
 import type { Options } from './config.ts'
@@ -41,6 +41,8 @@ export function drbdCopies(
   /** For each frozen primary that should have given way: why it could not. */
   const stuck = new Map<string, string>()
   const { optionsOf, lastOptionsOf } = configuredOptions(host)
+  /** For each DRBD resource, its state at the last event. */
+  const last = new Map<string, DrbdState | undefined>()
   // Subscribe to the events of all DRBD resources, because `status` shows DRBD even if no agent has subscribed.
   if (all.length > 0)
     events.follow(everything, name => {
@@ -50,12 +52,14 @@ export function drbdCopies(
       if (!isFrozen(events.states().get(name))) stuck.delete(name)
       forgetBehind(host, name, currentState(events, name))
       void noteLostDisk(host, name, () => currentState(events, name))
+      void noteReconnect(host, name, last.get(name), currentState(events, name))
+      last.set(name, events.states().get(name))
     })
 
   const behindOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>
     namesOf(some, known).flatMap(name => {
       const behind = whyBehind(host, name, currentState(events, name))
-      return behind === undefined ? [] : { level: 'error', code: 'DRBD', ...behind }
+      return behind === undefined ? [] : { code: 'DRBD', ...behind }
     })
 
   const problemsOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] => [
@@ -151,6 +155,7 @@ export function drbdCopies(
         unknownCopies: group => (events.following ? [] : namesOf(under(group), known)),
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
+        isUnchecked: name => reconnectedTo(host, name) !== undefined,
         resume,
         giveUp,
         hasNoHeir,

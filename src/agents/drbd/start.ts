@@ -6,7 +6,15 @@ import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
-import { followsPrimary, forgetBehind, forgetCause, rememberBehind, whyBehind } from './behind.ts'
+import {
+  followsPrimary,
+  forgetBehind,
+  forgetCause,
+  isInStep,
+  reconnectedTo,
+  rememberBehind,
+  whyBehind,
+} from './behind.ts'
 import {
   type DrbdOperation,
   exitCodeOf,
@@ -57,6 +65,7 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
   if (forced !== undefined) return forced
   if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
+  if (reconnectedTo(operation.host, name) !== undefined && !primaryPeer(ready.state)) await checkCopy(operation, name)
   const behind = whyBehind(operation.host, name, ready.state)
   if (behind !== undefined) return failedWith(behind.text, behind)
   if (ready.note) operation.host.note(`${operation.resource}: ${ready.note}`)
@@ -330,8 +339,12 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
     await rememberBehind(host, name, 'unchecked', seen.unknown)
     return failed(seen.unknown)
   }
-  const primary = seen.state && followsPrimary(seen.state) ? primaryPeer(seen.state) : undefined
-  if (primary === undefined) return done
+  const { state } = seen
+  if (state === undefined || state.role === 'Primary' || diskOf(state) !== 'UpToDate') return done
+  // The count outlasts the connection, but not the next resync.
+  const former = connectionsOf(state).find(({ peer }) => peer === reconnectedTo(host, name))
+  const primary = followsPrimary(state) ? primaryPeer(state) : former
+  if (primary === undefined || (isLinked(primary) && !isInStep(primary))) return done
   if ([...primary.volumes.values()].some(({ differs }) => differs)) {
     const why = `DRBD has counted blocks that differ from those of ${primary.peer}, and does not copy them`
     if (await rememberBehind(host, name, 'differs', why))
@@ -339,7 +352,7 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
         `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
       )
   }
-  forgetCause(host, name, 'unchecked')
+  if (isLinked(primary)) for (const cause of ['unchecked', 'reconnected'] as const) forgetCause(host, name, cause)
   return done
 }
 

@@ -1,5 +1,5 @@
 /** The outdating of a copy, against answers of the real DRBD 9.3.3 in `recorded/`. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import { drbdCopies } from '../../../src/agents/drbd/copies.ts'
 import { drbdEvents } from '../../../src/agents/drbd/events.ts'
@@ -325,4 +325,92 @@ describe('a copy that has connected again', () => {
     const node = await afterReconnect(missed.replace('out-of-sync:24', 'out-of-sync:0'), apart, true)
     expect(node.asked()).toBeGreaterThan(3)
   })
+})
+
+describe('a copy that has just connected to the primary', () => {
+  const missed = recorded('statistics-missed-writes', 'drbdsetup events2 --now --statistics r0').output
+  const equal = missed.replace('out-of-sync:24', 'out-of-sync:0')
+  const apart = (state: string): string =>
+    state
+      .replace('connection:Connected role:Primary', 'connection:Connecting role:Unknown')
+      .replace('replication:Established peer-disk:UpToDate', 'replication:Off peer-disk:DUnknown')
+  const demoted = (state: string): string => state.replace('role:Primary', 'role:Secondary')
+  const unchecked = /has connected to n1 again, and is not checked yet/
+  const differs = /lacks data although DRBD calls it UpToDate/
+
+  /** Only the answer with `--statistics` has the counts. */
+  function seeing(...states: string[]) {
+    const node = waitingNode(states[0]!)
+    let now = ''
+    const shown = (): string => now.replace(/ out-of-sync:\d+/g, '')
+    node.answers.set('drbdsetup events2', () => ({
+      code: 0,
+      output: node.runs.at(-1)!.includes('--statistics') ? now : shown(),
+    }))
+    function show(next: string): void {
+      now = next
+      node.show(shown())
+    }
+    for (const state of states) show(state)
+    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => false } as never
+    onTestFinished(node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} }))
+    return { ...node, show }
+  }
+
+  test('promises no take-over until it is checked', async () => {
+    const node = seeing(apart(equal), equal)
+    await node.clock.advance(1)
+    expect(node.copies.lacking(web)).toMatch(unchecked)
+    expect(node.copies.problems()).toMatchObject([{ level: 'warning' }])
+    await node.clock.advance(20_000)
+    expect([node.copies.lacking(web), node.copies.problems()]).toEqual([undefined, []])
+    node.show(apart(equal))
+    expect(await node.start()).toBe('it succeeded')
+  })
+
+  // A primary that dies at once never tells what it has not sent. With DRBD's default times, it seems to be there for 10.5 s.
+  test.each([0, 1_400, 5_000, 11_000])('does not take over if the connection ends after %i ms', async ms => {
+    const node = seeing(apart(equal), equal)
+    await node.clock.advance(ms)
+    node.show(apart(equal))
+    await node.clock.advance(20_000)
+    expect(await node.start()).toMatch(unchecked)
+    expect(await waitingNode(apart(equal), { lasting: node.host.lasting }).start()).toMatch(unchecked)
+  })
+
+  test('is also unchecked if the daemon first sees it during the resync', async () => {
+    const node = seeing(equal.replaceAll('replication:Established', 'replication:WFBitMapT'), equal, apart(equal))
+    expect(await node.start()).toMatch(unchecked)
+  })
+
+  test('stays barred if the count was there when the connection ended, although the next one clears it', async () => {
+    const node = seeing(apart(equal), missed, apart(missed))
+    await node.clock.advance(1_000)
+    node.show(equal)
+    await node.clock.advance(20_000)
+    expect(node.copies.lacking(web)).toMatch(differs)
+  })
+
+  test('is free when the lost primary is back as a secondary', async () => {
+    const node = seeing(apart(equal), equal, apart(equal))
+    await node.clock.advance(1_000)
+    node.show(demoted(equal))
+    await node.clock.advance(1_000)
+    expect(node.copies.problems()).toEqual([])
+  })
+
+  test.each([
+    ['equal', equal, /^it succeeded$/],
+    ['not equal', missed, differs],
+  ])('is checked by a start if the primary has made way: %s', async (_what, state, start) =>
+    expect(await seeing(apart(equal), state, demoted(state)).start()).toMatch(start),
+  )
+
+  test.each([
+    ['the start of the daemon', [equal]],
+    ['the promotion of a connected peer', [apart(equal), demoted(equal), equal]],
+    ['a verify', [equal, equal.replaceAll('replication:Established', 'replication:VerifyT'), equal]],
+  ])('is not what %s makes of a copy', async (_what, states) =>
+    expect(await seeing(...states, apart(equal)).start()).toBe('it succeeded'),
+  )
 })
