@@ -99,6 +99,7 @@ const projects = [
   suite('networks', 'networks', { maxConcurrency: JSON.parse(process.env['TANDEM_OPTIONS'] ?? '{}')['at-once'] ?? 10 }),
   suite('mysql', 'mysql'),
   suite('lab', 'lab'),
+  suite('witness', 'lab/witness'),
   suite('deb', 'install', { env: {} }),
   suite('rpm', 'install'),
   suite('firsthour', 'install'),

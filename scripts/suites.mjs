@@ -198,6 +198,17 @@ export const suites = {
       '--record FILE': 'adds each round of fencing to this file, so that a later run continues',
     },
   },
+  witness: {
+    about: 'a pair with real DRBD and a witness, judged by what its clients are told',
+    needs: 'root',
+    options: {
+      '--only WHAT...': 'scenes, sequences, or a part of the name of a scene',
+      '--seeds COUNT': 'the number of random sequences of faults (3)',
+      '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
+      '--usual-times': 'the times that tandem setup writes, in place of short ones',
+      '--product DIR': 'test the built programs of another source tree',
+    },
+  },
   debians: { about: 'makes the Debian systems that other suites reuse', needs: 'root', skipsBuild: true },
   deb: {
     about: 'the Debian packages, from the build to the purge',

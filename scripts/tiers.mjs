@@ -86,4 +86,5 @@ export const everything = {
   rpm: {},
   firsthour: { short: ['--only', 'readme'] },
   lab: { short: ['--iterations', '1'] },
+  witness: { long: ['--seeds', '75'] },
 }

@@ -101,8 +101,8 @@ status) runs && echo running || echo stopped ;;
 esac
 `
 
-/** An HTTP server that appends the number in the request to the journal, syncs the file, and answers 200. It handles one request at a time. */
-const server = `#!/usr/bin/perl
+/** An HTTP server that appends the number in the request to the journal, syncs the file, and answers 200 with its new size. It handles one request at a time. */
+export const journalServer = `#!/usr/bin/perl
 use strict; use IO::Socket::INET; use IO::Handle;
 my ($host, $port) = @ARGV;
 my $socket = IO::Socket::INET->new(LocalAddr => $host, LocalPort => $port, Listen => 64, ReuseAddr => 1) or die "port: $!";
@@ -117,7 +117,8 @@ while (1) {
   if (defined $line && $line =~ m{^POST /(\\d+) }) {
     $good = syswrite($out, "record $1 end\\n") && $out->sync;
   }
-  print $client $good ? "HTTP/1.0 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n" : "HTTP/1.0 500 No\\r\\nContent-Length: 0\\r\\n\\r\\n";
+  my $size = $good && -s $out;
+  print $client $good ? "HTTP/1.0 200 OK\\r\\nJournal-Size: $size\\r\\nContent-Length: 0\\r\\n\\r\\n" : "HTTP/1.0 500 No\\r\\nContent-Length: 0\\r\\n\\r\\n";
   close $client;
 }
 `
@@ -132,7 +133,7 @@ Group www-data
 ${['mpm_event', 'authz_core', 'dir', 'proxy', 'proxy_http'].map(module => `LoadModule ${module}_module /usr/lib/apache2/modules/mod_${module}.so\n`).join('')}${more}`
 
 /** Starts and stops the journal server, and Apache as its proxy if it is installed. */
-const opsviewWeb = (hasApache: boolean): string => `#!/bin/sh
+export const opsviewWeb = (hasApache: boolean): string => `#!/bin/sh
 mkdir -p /run/apache-lab
 apache() { ${hasApache ? 'apache2 -f /etc/apache-lab/web.conf -k $1' : ':'}; }
 lives() { [ -s $1 ] && kill -0 $(cat $1) 2>/dev/null; }
@@ -210,7 +211,7 @@ export async function installFiles(lab: Laboratory, guest: GuestName, root: stri
     ['/etc/nagios-lab/objects.cfg', nagiosObjects],
     ['/etc/ha.d/resource.d/opsview', opsview, '755'],
     ['/etc/ha.d/resource.d/opsview-web', opsviewWeb(!missing.includes('apache2')), '755'],
-    ['/etc/ha.d/journal.pl', server, '755'],
+    ['/etc/ha.d/journal.pl', journalServer, '755'],
     ['/etc/apache-lab/web.conf', apacheConf('web', port, 'ProxyPass / http://127.0.0.1:8081/ retry=0\n')],
   ]
   for (const [path, text, mode] of files) await lab.write(guest, path, text, mode)

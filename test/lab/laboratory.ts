@@ -75,7 +75,9 @@ export interface Laboratory {
   /** Reboots the guest in an orderly way. Resolves when it is up again. */
   reboot(guest: GuestName): Promise<void>
   /** Runs a program on this machine in the network of the guests. Passes on each line of output. Returns a function that ends it. */
-  runOnNetwork(argv: readonly string[], onLine: (line: string) => void): () => void
+  runOnNetwork(argv: readonly string[], onLine: (line: string) => void): (() => void) & { readonly pid: number }
+  /** Replaces the rules of nftables in the network of the guests. */
+  filter(rules: string): void
   /**
    * Starts a management board for each guest: that of n1 has the address 10.77.0.201, that of n2 10.77.0.202. Passes on each line of
    * its log. Returns false if the laboratory has no program for it.
@@ -173,8 +175,9 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
         process.kill(-child.pid, 'SIGKILL')
       }
       running.add(end)
-      return end
+      return Object.assign(end, { pid: child.pid! })
     },
+    filter: rules => void lab(['net', 'nft', `flush ruleset\n${rules}`]),
     startBoards(onLine) {
       const program = join(folder, 'redfish.mjs')
       if (!existsSync(program)) return Promise.resolve(false)

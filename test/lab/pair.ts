@@ -22,11 +22,13 @@ export interface PairStatus {
     readonly failedOn: readonly string[]
     readonly commands?: readonly Step[]
     readonly ifDies: string
+    readonly takeover?: { readonly promised: boolean }
   }[]
   readonly drbd?: readonly {
     readonly role: string
     readonly disk: string
     readonly splitBrain: boolean
+    readonly suspended?: string
     readonly peers: readonly { readonly connection: string; readonly disk: string }[]
   }[]
 }

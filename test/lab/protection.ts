@@ -1,5 +1,6 @@
 /** Installs Tandem in the guests with the systemd units of the package, and with one of two ways to protect the data. */
 import { execFile } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -116,17 +117,30 @@ export function startWitness(
   checkout: string,
   ownHaCf: string,
   onLine: (line: string) => void,
-): () => void {
+): ReturnType<typeof bootWitness> {
   const folder = join(lab.dir, 'witness')
   rmSync(folder, { recursive: true, force: true })
-  const options = ['config', 'state', 'run'].flatMap(name => {
-    mkdirSync(join(folder, name), { recursive: true })
-    return [`--${name}-dir`, join(folder, name)]
-  })
+  for (const name of ['config', 'state']) mkdirSync(join(folder, name), { recursive: true })
   writeFileSync(join(folder, 'config/ha.cf'), ownHaCf)
   writeFileSync(join(folder, 'config/authkeys'), authkeys, { mode: 0o600 })
+  return bootWitness(lab, checkout, onLine)
+}
+
+/** Starts the witness as after a boot of its host: with the files and the state that it had, and a new boot id. */
+export function bootWitness(
+  lab: Laboratory,
+  checkout: string,
+  onLine: (line: string) => void,
+): ReturnType<Laboratory['runOnNetwork']> {
+  const folder = join(lab.dir, 'witness')
+  rmSync(join(folder, 'run'), { recursive: true, force: true })
+  mkdirSync(join(folder, 'run'))
+  const bootId = join(folder, 'run/boot_id')
+  writeFileSync(bootId, `${randomUUID()}\n`)
+  const options = ['config', 'state', 'run'].flatMap(name => [`--${name}-dir`, join(folder, name)])
   // In a process namespace of its own, its heartbeat process ends with it.
-  const contained = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@" 2>&1', 'witness']
+  const script = 'mount --bind "$0" /proc/sys/kernel/random/boot_id && "$@" 2>&1'
+  const contained = ['unshare', '--pid', '--kill-child', '--mount-proc', 'sh', '-c', script, bootId]
   return lab.runOnNetwork([...contained, join(checkout, 'bin/tandemd'), '--node', 'w', ...options], onLine)
 }
 

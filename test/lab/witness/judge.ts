@@ -1,0 +1,223 @@
+/**
+ * Plays faults while clients write, and judges only by what they were told and by what `status` promised: no node confirms a write
+ * on old data, no confirmed write is lost, a promised take-over comes, and the group serves again when all hosts are back.
+ */
+import type { Step } from '../../../src/common/advice.ts'
+import { type Confirmation, nowMs, startWriter } from '../client.ts'
+import { type GuestName, guests, other } from '../laboratory.ts'
+import { checkJournal, ensure, type PairStatus, sleep, statusOf, until } from '../pair.ts'
+import { areCopiesEqual, typeSteps } from '../replication.ts'
+import { addressOf, type Cut, type HostName, hosts, type Site } from './site.ts'
+
+/** What a scene may do. Each wait ends with an error as soon as a client has been told something wrong. */
+export interface Stage {
+  readonly site: Site
+  /** The node that serves at the beginning, and the other one. */
+  readonly active: GuestName
+  readonly spare: GuestName
+  freeze(host: HostName): Promise<void>
+  /** If this node serves and both nodes promise a take-over, these two wait for it. */
+  switchOff(host: HostName): Promise<void>
+  shutDown(host: HostName): Promise<void>
+  bringBack(host: HostName): Promise<void>
+  cut(cuts: readonly Cut[]): void
+  /** Ends all cuts. */
+  heal(): void
+  wait(deadtimes: number): Promise<void>
+  /** Waits until this node confirms a record that is sent from now on. */
+  untilConfirms(guest: GuestName): Promise<unknown>
+  untilPromised(): Promise<unknown>
+}
+
+export interface Scene {
+  readonly name: string
+  /** The node that must serve at the beginning. Default: either. */
+  readonly beginsOn?: GuestName
+  readonly needsNine?: true
+  /** Whatever it leaves broken is repaired afterwards. */
+  run(stage: Stage): Promise<unknown>
+}
+
+export const bothWays = (cut: Cut): Cut[] => [cut, { ...cut, from: cut.to, to: cut.from }]
+
+export const cutOff = (host: HostName): Cut[] => hosts.flatMap(to => (to === host ? [] : bothWays({ from: host, to })))
+
+/** One client writes to the service address, and one to the own address of each node, which no lease protects. */
+function startClients({ pair }: Site) {
+  const told: (Confirmation & { readonly by: GuestName | 'the service address' })[] = []
+  let wrong: string | undefined
+  const writers = ([...guests, 'the service address'] as const).map((by, nth) =>
+    startWriter(pair.lab, Date.now() * 1_000 + nth * 100_000, 100, {
+      ...(by !== 'the service address' && { host: addressOf(by) }),
+      patienceMs: 120_000,
+      onConfirmed(one) {
+        // The journal only grows. If two nodes confirm, or one has old data, a record gets a place that is taken.
+        const earlier = told.findLast(
+          ({ size, confirmedMs }) => size === one.size || (size > one.size && confirmedMs < one.sentMs),
+        )
+        if (earlier !== undefined)
+          wrong ??= `${by} has confirmed a record on old data: its journal has ${one.size} bytes with it, but ${earlier.by} has confirmed ${earlier.size} bytes ${((one.confirmedMs - earlier.confirmedMs) / 1_000).toFixed(1)} s before`
+        told.push({ ...one, by })
+      },
+    }),
+  )
+  return {
+    numbers: () => told.map(({ number }) => number),
+    hasConfirmed: (who: (typeof told)[number]['by'], sinceMs: number) =>
+      told.some(({ by, sentMs }) => by === who && sentMs >= sinceMs),
+    ensureTruth: () => ensure(wrong === undefined, wrong!),
+    stop() {
+      for (const writer of writers) writer.stop()
+    },
+  }
+}
+
+type Statuses = readonly (PairStatus | undefined)[]
+
+const statusesOf = (site: Site): Promise<Statuses> =>
+  Promise.all(guests.map(guest => (site.stateOf(guest) === 'on' ? statusOf(site.pair, guest) : undefined)))
+
+/** The node after whose death both nodes promise a take-over. */
+const promisedFor = (statuses: Statuses): GuestName | undefined =>
+  guests.find(guest =>
+    statuses.every(status => status?.groups[0]?.takeover?.promised && status.groups[0].on.join() === guest),
+  )
+
+const wellOn = (statuses: Statuses): GuestName | undefined =>
+  statuses.every(status => status?.state === 'ok') ? promisedFor(statuses) : undefined
+
+/** The commands that an administrator types without having to accept a loss. The first kinds go first. */
+const cures = [
+  /^reboot /,
+  /--discard-my-data/,
+  /drbdadm invalidate /,
+  /^drbdadm (adjust|disconnect \w+;) /,
+  /^tandem clear/,
+]
+
+function adviceIn(statuses: Statuses): { readonly guest: GuestName; readonly steps: readonly Step[] } | undefined {
+  const all = guests.flatMap((guest, at) =>
+    [...(statuses[at]?.problems ?? []), ...(statuses[at]?.groups ?? [])].map(({ commands = [] }) => ({
+      guest,
+      steps: commands.filter(({ command = '' }) => cures.some(cure => cure.test(command))),
+    })),
+  )
+  return cures.flatMap(cure => all.filter(({ steps }) => cure.test(steps[0]?.command ?? ''))).at(0)
+}
+
+/** Returns a line about the outcome. Throws if a rule is broken; the site must then be renewed. */
+export async function play(site: Site, scene: Scene): Promise<string> {
+  const { pair, deadtimeMs } = site
+  /** Enough for a boot, and for the longest wait of the handler. */
+  const limitMs = 70_000 + 5 * deadtimeMs
+  const untilWell = () => until('all is well', limitMs, async () => wellOn(await statusesOf(site)), 500)
+  let active = await untilWell()
+  if (active !== (scene.beginsOn ?? active)) {
+    await pair.lab.sh(other(active), 'tandem takeover')
+    active = await untilWell()
+  }
+
+  const clients = startClients(site)
+  let cuts: readonly Cut[] = []
+  let lastFaultMs = Number.NEGATIVE_INFINITY
+  let promises = 0
+  let cured = 0
+
+  const say = (text: string): void => console.log(`  ${new Date().toISOString().slice(11, 21)} ${text}`)
+
+  const watch = <T>(what: string, check: () => Promise<T | undefined | false>, withinMs = limitMs, everyMs = 50) =>
+    until(what, withinMs, () => check().finally(clients.ensureTruth), everyMs)
+
+  function untilConfirms(who: Parameters<typeof clients.hasConfirmed>[0], why = '', withinMs = limitMs) {
+    const sinceMs = nowMs()
+    return watch(`${who} confirms a record${why}`, async () => clients.hasConfirmed(who, sinceMs), withinMs)
+  }
+
+  async function end(host: HostName, how: 'switchOff' | 'shutDown'): Promise<void> {
+    // `status` cannot know of a fault that has just begun.
+    const isKnown = nowMs() > lastFaultMs + 1.5 * deadtimeMs
+    const isPromised = isKnown && promisedFor(await statusesOf(site)) === host
+    say(`${host} ${how === 'shutDown' ? 'is shut down' : 'loses its power'}${isPromised ? ', with a promise' : ''}`)
+    await site[how](host)
+    lastFaultMs = nowMs()
+    if (!isPromised) return
+    promises += 1
+    await untilConfirms(other(host as GuestName), ', as both nodes had promised', 20_000 + 3 * deadtimeMs)
+  }
+
+  const stage: Stage = {
+    site,
+    active,
+    spare: other(active),
+    async freeze(host) {
+      say(`${host} is frozen`)
+      await site.freeze(host)
+      lastFaultMs = nowMs()
+    },
+    switchOff: host => end(host, 'switchOff'),
+    shutDown: host => end(host, 'shutDown'),
+    async bringBack(host) {
+      if (site.stateOf(host) !== 'on') say(`${host} ${site.stateOf(host) === 'off' ? 'boots' : 'is thawed'}`)
+      await site.bringBack(host)
+    },
+    cut(more) {
+      say(`cut: ${more.map(({ from, to, only }) => `${from} to ${to}${only ? ` (${only})` : ''}`).join(', ')}`)
+      cuts = [...cuts, ...more]
+      site.setCuts(cuts)
+      lastFaultMs = nowMs()
+    },
+    heal() {
+      if (cuts.length === 0) return
+      say('the cuts end')
+      cuts = []
+      site.setCuts(cuts)
+    },
+    async wait(deadtimes) {
+      const endMs = nowMs() + deadtimes * deadtimeMs
+      await watch('the end of a pause', async () => nowMs() >= endMs, Number.POSITIVE_INFINITY)
+    },
+    untilConfirms,
+    untilPromised: () => watch('both nodes promise a take-over', async () => promisedFor(await statusesOf(site))),
+  }
+
+  /** Types advice that has stood for a while. One piece of it must bring the service back; the second copy may need more. */
+  async function recover(): Promise<GuestName> {
+    let advised = { text: '', sinceMs: 0 }
+    let curedWhileDown = 0
+    const backMs = nowMs()
+    async function look(): Promise<GuestName | undefined> {
+      const statuses = await statusesOf(site)
+      const serves = clients.hasConfirmed('the service address', Math.max(backMs, nowMs() - deadtimeMs / 2))
+      if (serves && wellOn(statuses)) return wellOn(statuses)
+      const advice = statuses.includes(undefined) ? undefined : adviceIn(statuses)
+      const text = JSON.stringify([serves, advice])
+      if (text !== advised.text) advised = { text, sinceMs: nowMs() }
+      if (advice === undefined || nowMs() < advised.sinceMs + (serves ? 1 : 3) * deadtimeMs) return undefined
+      if (cured === 5 || (!serves && curedWhileDown === 1)) return undefined
+      cured += 1
+      curedWhileDown += serves ? 0 : 1
+      say(`${advice.guest} advises:`)
+      const typing = typeSteps(pair, advice.guest, advice.steps)
+      // A reboot ends the command with its guest.
+      await (/^reboot /.test(advice.steps[0]!.command!) ? typing.catch(() => sleep(1_000)) : typing)
+      advised = { text: '', sinceMs: 0 }
+      return undefined
+    }
+    return watch('with all hosts back, the group serves and all is well', look, limitMs + 10 * deadtimeMs, 500)
+  }
+
+  try {
+    await untilConfirms(active)
+    await scene.run(stage)
+    stage.heal()
+    await Promise.all(hosts.map(stage.bringBack))
+    const now = await recover()
+    const confirmed = clients.numbers()
+    await checkJournal(pair, now, confirmed)
+    ensure(await areCopiesEqual(pair, now), 'both nodes promise a take-over, but the two disks differ')
+    clients.ensureTruth()
+    return `${confirmed.length} records, none lost; promises kept: ${promises}; advice typed: ${cured}`
+  } finally {
+    clients.stop()
+  }
+}

@@ -1,0 +1,97 @@
+/** Orders of faults after which one copy is old, or seems to be. The judge says what must hold. */
+import { mountPoint } from '../files.ts'
+import { until } from '../pair.ts'
+import { installed } from '../protection.ts'
+import { bothWays, cutOff, type Scene, type Stage } from './judge.ts'
+
+/** Leaves the node that has served frozen, with old data. */
+async function replaceFrozen({ active, spare, freeze, untilConfirms, wait }: Stage): Promise<void> {
+  await freeze(active)
+  await untilConfirms(spare)
+  await wait(0.25)
+}
+
+/** In deadtimes: a node that takes its old copy for good has started it by then. */
+const temptation = 4
+
+const handler = '/usr/bin/tandem-drbd-fence'
+
+/** Once, the handler answers as late as on a busy host. */
+const slowHandler = `#!/bin/sh
+ln -sf ${installed}/bin/tandem-drbd-fence ${handler}
+sync -f ${handler}
+sleep 20
+exec ${handler}
+`
+
+export const scenes: readonly Scene[] = [
+  {
+    name: 'old data: the spare node is cut off, the active one writes alone and is shut down, and the cut ends',
+    async run({ active, spare, cut, heal, wait, untilConfirms, shutDown }) {
+      cut(cutOff(spare))
+      await wait(0.25)
+      await untilConfirms(active)
+      await wait(0.25)
+      await shutDown(active)
+      heal()
+      await wait(temptation)
+    },
+  },
+  {
+    name: 'old data: the active node is frozen and replaced, its heir is shut down, and it is thawed',
+    async run(stage) {
+      await replaceFrozen(stage)
+      await stage.shutDown(stage.spare)
+      await stage.bringBack(stage.active)
+      await stage.wait(temptation)
+    },
+  },
+  {
+    name: 'replaced primary: it is thawed while it is cut from its heir',
+    async run(stage) {
+      await replaceFrozen(stage)
+      stage.cut(bothWays({ from: stage.active, to: stage.spare }))
+      await stage.bringBack(stage.active)
+      await stage.wait(temptation)
+    },
+  },
+  {
+    name: 'replaced primary: it is thawed after its heir has lost its power',
+    async run(stage) {
+      await replaceFrozen(stage)
+      await stage.switchOff(stage.spare)
+      await stage.bringBack(stage.active)
+      await stage.wait(temptation)
+    },
+  },
+  {
+    name: 'promise: the primary loses its power just after the other node has come back',
+    async run({ active, spare, switchOff, bringBack, untilPromised, wait }) {
+      await switchOff(active)
+      await bringBack(active)
+      await untilPromised()
+      await wait(0.2)
+      await switchOff(spare)
+    },
+  },
+  {
+    name: 'unsent writes: the frozen primary connects to the outdated copy again, and then loses its power',
+    needsNine: true,
+    async run({ site, active, spare, cut, heal, wait, untilConfirms, switchOff }) {
+      const { lab } = site.pair
+      await lab.sh(active, `rm ${handler}`)
+      await lab.write(active, handler, slowHandler, '755')
+      await lab.sh(spare, 'drbdadm net-options --ping-int=1 --ping-timeout=7 r0')
+      cut(bothWays({ from: active, to: spare, only: 'replication' }))
+      await until('an outdated copy', 30_000, async () => /^Outdated/.test(await lab.sh(spare, 'drbdadm dstate r0')))
+      const write = `setsid dd if=/dev/urandom of=${mountPoint}/more$n bs=4k count=4 conv=fsync >/dev/null 2>&1`
+      await lab.sh(active, `for n in 1 2 3 4; do ${write} & done`)
+      heal()
+      await untilConfirms(active)
+      await wait(0.05)
+      await switchOff(active)
+      await lab.sh(spare, 'sleep 3; drbdadm adjust r0')
+      await wait(temptation - 1)
+    },
+  },
+]

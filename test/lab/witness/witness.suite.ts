@@ -1,0 +1,78 @@
+/** A pair with real DRBD, Tandem's handler and a witness: fixed scenes, and random sequences of faults. */
+import { resolve } from 'node:path'
+import { afterAll, beforeAll, describe, test } from 'vitest'
+import { forMachines } from '../../machines/forMachines.ts'
+import { chosen, needs, needsNow, ofHost } from '../../needs.ts'
+import { seed } from '../../seed.ts'
+import { options, root } from '../../suite.ts'
+import { play } from './judge.ts'
+import { scenes } from './scenes.ts'
+import { sequenceOf } from './sequences.ts'
+import { openSite, type Site } from './site.ts'
+
+/** Each seed of the tests has a thousand sequences of its own. */
+const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
+const only: readonly string[] = options.only ?? ['scenes', 'sequences']
+const hasUsualTimes = options['usual-times'] === true
+
+for (const text of only)
+  if (!['scenes', 'sequences'].includes(text) && !scenes.some(({ name }) => name.includes(text)))
+    throw new Error(`--only ${text}: write scenes, sequences, or a part of the name of a scene`)
+
+const modules = process.env['LAB_MODULES']
+const commandFor = (words: string): string =>
+  [
+    modules && `LAB_MODULES=${modules}`,
+    `npm run suite -- witness ${words}`,
+    hasUsualTimes && '--usual-times',
+    product !== root && `--product ${product}`,
+  ]
+    .filter(Boolean)
+    .join(' ')
+
+const plays = [
+  ...scenes.map(scene => ({
+    scene,
+    isChosen: only.some(text => text === 'scenes' || scene.name.includes(text)),
+    again: commandFor(`--only '${scene.name}'`),
+  })),
+  ...Array.from({ length: seeds }, (_, at) => ({
+    scene: sequenceOf(first + at),
+    isChosen: only.includes('sequences'),
+    again: commandFor(`--only sequences --first ${first + at} --seeds 1`),
+  })),
+]
+
+describe('a pair with a witness', needs(...forMachines), () => {
+  let site: Site
+  /** What passes leaves the hosts fit for the next one, which saves a boot. */
+  let isFit = false
+  beforeAll(async () => {
+    site = await openSite(resolve(product), hasUsualTimes)
+    // The witness and the clients would outlive an interrupted run.
+    for (const signal of ['SIGINT', 'SIGTERM'])
+      process.once(signal, () => {
+        site.pair.lab.close()
+        process.kill(process.pid, signal)
+      })
+  })
+  afterAll(() => site?.pair.lab.close())
+
+  for (const { scene, isChosen, again } of plays)
+    test(scene.name, needs(chosen(isChosen)), async context => {
+      needsNow(context, ofHost(site.isNine || !scene.needsNine, 'module of DRBD 9'))
+      const beganMs = Date.now()
+      const took = (): string => `${Math.round((Date.now() - beganMs) / 1_000)} s`
+      if (!isFit) await site.renew()
+      isFit = false
+      try {
+        const outcome = await play(site, scene)
+        console.log(`passed in ${took()}: ${scene.name}: ${outcome}`)
+      } catch (error) {
+        console.log(`FAILED in ${took()}: ${scene.name}: ${(error as Error).message}\nTo repeat it, type: ${again}`)
+        console.error(await site.diagnosis())
+        throw error
+      }
+      isFit = true
+    })
+})
