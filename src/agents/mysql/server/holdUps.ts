@@ -113,7 +113,10 @@ export function holdUpsOf(
   const found: HoldUp[] = []
   if (fullFolder !== undefined)
     found.push({ node, who: role, cause: 'disk-space', forMs: lasted('full'), folder: fullFolder })
+  // One session waits for the replica, and the commits behind it look as if they waited for the disk.
+  const isQueue = waits.some(({ who, cause, seconds }) => who === 'commits' && cause === 'replica' && seconds >= 1)
   for (const { who, cause, session, seconds } of waits) {
+    if (cause === 'disk' && isQueue) continue
     // Each commit waits a moment for the disk and the replica, so there it must be one statement all the time.
     const isUsual = cause === 'disk' || cause === 'replica'
     if (who !== role || (isUsual && (who === 'replication' || seconds < 1))) continue
