@@ -26,6 +26,7 @@ import { settingTests } from './settings.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
 import { setups } from './variations.ts'
+import { waitingCommits } from './waitingCommits.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
 
 const { times = 100, first = 1, servers = ['mariadb'], case: words = [''] } = options
@@ -87,7 +88,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
   // A block of its own, so that the shared pair ends with it, and frees its port for the next part.
   settings: server => describe('settings', () => settingTests(server, words)),
   cases(server) {
-    for (const { name, only, run } of [...cases, ...duties, ...mishaps])
+    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }

@@ -22,6 +22,7 @@ import type { Settings } from '../../config/settings.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
 import { runner } from '../../system/runner.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
@@ -252,6 +253,8 @@ function hostOf({ runDir, stateDir }: Folders, terminal: Terminal): PairHost {
     clock: monotonicClock,
     run: runner(logs, monotonicClock),
     use: tool => tool(),
+    read: readIfThere,
+    cutOff: () => new AbortController().signal,
     livedUntilMs: () => undefined,
     lasting: textFiles(join(stateDir, 'agents')),
     sinceBoot: textFiles(logs),

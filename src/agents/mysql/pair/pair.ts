@@ -8,7 +8,10 @@ import { type Statement, systemSchemas } from '../sql/statements.ts'
 import { isAfterBoot, type MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
 
-export type PairHost = Pick<Host, 'clock' | 'run' | 'livedUntilMs' | 'cluster' | 'lasting' | 'sinceBoot' | 'note'> & {
+export type PairHost = Pick<
+  Host,
+  'clock' | 'run' | 'read' | 'cutOff' | 'livedUntilMs' | 'cluster' | 'lasting' | 'sinceBoot' | 'note'
+> & {
   use(tool: typeof databaseClient): OpenDatabase
 }
 

@@ -3,18 +3,24 @@ import type { Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import { done, failed } from '../../base/results.ts'
 import { executeSlowly, type Pair, readOthers, recorded, withOwn } from '../pair/pair.ts'
-import { livingNodes } from '../pair/promotionRule.ts'
+import { findPrimary, livingNodes } from '../pair/promotionRule.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
-import { endClients, readClients, unlessRefused } from '../server/processList.ts'
+import { endClient, endClients, readClients, unlessRefused, waitsForReplica } from '../server/processList.ts'
 import { formatGtids, isWrittenBy } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
-import { type Statements, statementsFor } from '../sql/statements.ts'
+import { statementsFor } from '../sql/statements.ts'
 import { readSchedule, recordOwn, stopEvents } from './events.ts'
+import { killServer, toKillServer } from './killServer.ts'
 
 const checks = 40
 const checkAgainMs = 100
 /** How long running statements of clients can delay the switch to read-only before Tandem kills the sessions of all clients. */
 const patienceMs = 1_000
+/** How long commits may wait for a replica that may be taking over. A replica that is in touch answers sooner. */
+const hurriedMs = 500
+
+/** Commits wait for a replica that does not answer. Each way to end that wait would confirm them, except the death of the server. */
+class CommitsWait extends Error {}
 
 /**
  * Makes the database of this node read-only. Also succeeds if no database server runs. Fails if the server does not answer, because
@@ -27,6 +33,7 @@ export async function demote(pair: Pair): Promise<Outcome> {
     try {
       return await withOwn(pair, session => demoteWith(pair, session))
     } catch (error) {
+      if (error instanceof CommitsWait) return endWithServer(pair)
       if (!(error instanceof DatabaseError) || error.kind === 'error') throw error
       if (error.kind === 'not-running') {
         if (cutOffAtMs !== undefined) host.note(`${resource}: ${endedText(node)}`)
@@ -35,7 +42,7 @@ export async function demote(pair: Pair): Promise<Outcome> {
       if (error.isCutOff) cutOffAtMs ??= ownMs(host.clock)
       if (cutOffAtMs === undefined || ownMs(host.clock) - cutOffAtMs >= settings.answerWithinMs)
         return failed(
-          `${error.message}. The database may accept writes when it answers again, so kill its process on ${node}: systemctl kill -s KILL mariadb (or mysql)`,
+          `${error.message}. The database may accept writes when it answers again, so ${toKillServer(node)}`,
         )
       await pause(host.clock, checkAgainMs)
     }
@@ -45,13 +52,23 @@ export async function demote(pair: Pair): Promise<Outcome> {
 const endedText = (node: string): string =>
   `the database server of ${node} has ended during its demotion. MySQL does that if a commit is ended that waits for room in the binary log (binlog_error_action); no client was told of such a commit`
 
+async function endWithServer(pair: Pair): Promise<Outcome> {
+  const { host, node, resource } = pair
+  const why = `commits on ${node} wait for a replica that does not answer`
+  const failure = await killServer(pair)
+  if (failure !== undefined)
+    return failed(`${why}, and ${failure}. So that no client is told of them, ${toKillServer(node)}`)
+  host.note(`${resource}: ${why}; Tandem has killed the database server, so that no client is told of them`)
+  return finish(pair)
+}
+
 async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
   const before = await readState(session)
   // A read-only replica needs no demotion. A read-only database that is not a replica does: an earlier stop might have failed
   // before it disconnected the privileged clients, which can still write.
   if (before.readOnly && before.replica !== undefined) return done
-  await setReadOnly(pair, statementsFor(before.version))
-  await killClients(pair, session)
+  await pastClients(pair, executeSlowly(pair, session, ...statementsFor(before.version).readOnly(true)))
+  await killClients(pair, session, before)
   const schedule = await readSchedule(session)
   await recordOwn(pair, before, schedule)
   // If that fails, the checks below still find an event that writes.
@@ -61,7 +78,7 @@ async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
     const state = await readState(session)
     const written = writtenHere(state)
     if (state.readOnly && written === last) return finish(pair)
-    if (last !== undefined) await killClients(pair, session)
+    if (last !== undefined) await killClients(pair, session, state)
     last = written
     await pause(pair.host.clock, checkAgainMs)
   }
@@ -85,22 +102,54 @@ async function finish(pair: Pair): Promise<Outcome> {
 }
 
 /**
- * Makes the server read-only. The server first waits for running statements; if they take too long, this kills the client sessions.
+ * Waits for a statement that the server runs only when the statements and commits of clients have ended. If those take too long,
+ * this ends the sessions of the clients. Throws CommitsWait if their commits wait too long for a replica.
  */
-async function setReadOnly(pair: Pair, statements: Statements): Promise<void> {
-  const setting = withOwn(pair, session => executeSlowly(pair, session, ...statements.readOnly(true)))
-  const ended = setting.then(
+async function pastClients(pair: Pair, statement: Promise<void>): Promise<void> {
+  const { host, settings } = pair
+  const ended = statement.then(
     () => true,
-    () => true, // `await setting` below throws the error
+    () => true, // `await statement` below throws the error
   )
-  const inTime = await Promise.race([ended, pause(pair.host.clock, patienceMs).then(() => false)])
-  if (!inTime) await withOwn(pair, session => killClients(pair, session))
-  await setting
+  const hasEnded = (): Promise<boolean> => Promise.race([ended, pause(host.clock, checkAgainMs).then(() => false)])
+  let killAtMs = ownMs(host.clock) + patienceMs
+  let waitingSinceMs: number | undefined
+  let isReplaced: boolean | undefined
+  function askOthers(): void {
+    isReplaced = false
+    // Beside the watch, because the other node may not answer.
+    void readOthers(pair, readState).then(({ others }) => {
+      isReplaced = findPrimary(others) !== undefined
+    })
+  }
+  async function watch(session: Session): Promise<void> {
+    do {
+      const [waits, nowMs] = [await waitsForReplica(session), ownMs(host.clock)]
+      waitingSinceMs = waits ? (waitingSinceMs ?? nowMs) : undefined
+      if (waitingSinceMs !== undefined) {
+        if (isReplaced === undefined) askOthers()
+        const limitMs = isReplaced || host.cutOff().aborted ? hurriedMs : settings.answerWithinMs
+        if (nowMs - waitingSinceMs >= limitMs) throw new CommitsWait()
+      } else if (nowMs >= killAtMs) {
+        await endClients(session, await readClients(session, settings))
+        killAtMs = nowMs + patienceMs
+      }
+    } while (!(await hasEnded()))
+  }
+  if (!(await hasEnded())) await withOwn(pair, watch)
+  await statement
 }
 
 /** Ends the sessions of all clients: privileged accounts can write to a read-only database, and commit open transactions. */
-const killClients = async ({ settings }: Pair, session: Session): Promise<void> =>
-  endClients(session, await readClients(session, settings))
+async function killClients(pair: Pair, session: Session, { flavour, semiSync }: DatabaseState): Promise<void> {
+  const readAll = () => readClients(session, pair.settings)
+  if ((await readAll()).length === 0) return
+  // On MySQL, super_read_only already keeps all accounts from committing. The lock ends with the session, at the latest.
+  const needsLock = flavour === 'MariaDB' && semiSync?.sourceEnabled === true
+  if (needsLock) await pastClients(pair, executeSlowly(pair, session, ['FLUSH TABLES WITH READ LOCK']))
+  for (const client of await readAll()) await endClient(session, client)
+  if (needsLock) await session.query('UNLOCK TABLES')
+}
 
 async function nameClients({ settings }: Pair, session: Session): Promise<string> {
   const names = new Set((await readClients(session, settings)).map(({ account }) => account))

@@ -9,6 +9,7 @@ import {
   readHolders,
   readWaits,
   unlessRefused,
+  waitsForReplica,
 } from '../server/processList.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Flavour, quotedName } from '../sql/statements.ts'
@@ -48,7 +49,7 @@ async function free(pair: Pair, session: Session, looks: number, isOver: () => b
     looks < looksForNamed
       ? await readHolders(session, settings, waits)
       : { clients: await readClients(session, settings), areKnown: false }
-  if (clients.length === 0 || isOver()) return looks + 1
+  if (clients.length === 0 || (await waitsForReplica(session)) || isOver()) return looks + 1
   const which = areKnown
     ? 'the sessions that have it'
     : 'the sessions of all clients, because the server does not tell whose it is'

@@ -3,10 +3,12 @@
 import type { MysqlSettings } from '../config/settings.ts'
 import { DatabaseError, type Row, type Session } from '../sql/session.ts'
 
+const forReplica = /semi-sync ACK/i
+
 /** What a session can wait for. The first row that matches its state counts. */
 const causes = [
   { cause: 'disk-space', state: /for disk space|to free space/i },
-  { cause: 'replica', state: /semi-sync ACK/i },
+  { cause: 'replica', state: forReplica },
   { cause: 'global-lock', state: /for (global read|commit|backup) lock/i },
   { cause: 'table-lock', state: /for (.* metadata lock|table level lock|table flush)/i },
   { cause: 'disk', state: /^(commit|waiting for handler commit|query end|writing to binlog)/i },
@@ -116,9 +118,24 @@ export async function readHolders(session: Session, account: Account, waits: rea
   return { clients: known.length > 0 ? known : others, areKnown: known.length > 0 }
 }
 
+/** Whether a commit waits for the acknowledgement of a replica. */
+export const waitsForReplica = async (session: Session): Promise<boolean> =>
+  (await session.query(busy)).some(row => !isReplication(row) && forReplica.test(String(row['state'])))
+
+/**
+ * Ends sessions, but none while a commit waits for a replica. In MariaDB one session waits for a whole group of commits, and its
+ * end confirms the others to their clients.
+ */
 export async function endClients(session: Session, ended: readonly Client[]): Promise<void> {
-  for (const { id } of ended) await unlessRefused(session.query(`KILL ${id}`), []) // KILL fails if the session has just ended
+  for (const client of ended) {
+    if (await waitsForReplica(session)) return
+    await endClient(session, client)
+  }
 }
+
+/** Only while no commit can wait for a replica. KILL fails if the session has just ended. */
+export const endClient = (session: Session, { id }: Client): Promise<unknown> =>
+  unlessRefused(session.query(`KILL ${id}`), [])
 
 const mostNamed = 5
 
