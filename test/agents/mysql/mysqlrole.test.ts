@@ -166,6 +166,36 @@ test('is promoted as soon as the former primary has become read-only: its node m
   expect(alpha.variables['read_only']).toBe('OFF')
 })
 
+describe('when an operator has declared the other node lost', () => {
+  const hostWith = (isLost: boolean) => ({
+    ...newHost(),
+    clock: quickClock(),
+    cluster: { isLost: () => isLost } as never,
+  })
+  beforeEach(() => {
+    beta.fails = 'silent'
+    Object.assign(alpha.variables, { gtid_binlog_state: '0-1-50', gtid_binlog_pos: '0-1-50', gtid_slave_pos: '0-1-50' })
+  })
+
+  test.for([
+    ['a former primary', undefined],
+    ['a replica that has not seen its primary', { ...orphanRow, Master_Host: 'b' }],
+  ] as const)('%s is promoted without a second order', async ([, replica]) => {
+    alpha.replica = replica
+    expect(await start(hostWith(false))).toMatchObject({ ok: false })
+    expect(await start(hostWith(true))).toEqual({ ok: true })
+    expect(alpha.variables['read_only']).toBe('OFF')
+  })
+
+  test.for(['half rebuilt', 'empty', 'stopped at an error'])('a database that is %s is still refused', async how => {
+    const host = hostWith(true)
+    if (how === 'half rebuilt') await pairOn(host).memory.begin('rebuilding')
+    else if (how === 'empty') alpha = fresh('1')
+    else alpha.replica = { ...orphanRow, Master_Host: 'b', Slave_SQL_Running: 'No', Last_SQL_Errno: 1032 }
+    expect(await start(host)).toMatchObject({ ok: false, why: expect.stringContaining('--accept-data-loss') })
+  })
+})
+
 test('keeps the contract of all agents', async () => {
   expect(await tryContract(bound, newHost())).toMatchObject({ breaches: [], endedBy: undefined, left: 'stopped' })
 })
@@ -828,7 +858,7 @@ describe('a replica that leaves', () => {
 describe('a primary that is alone', () => {
   const tend = (host: Host) => bound.tending!.tend(host, () => 'held')
   const hostWith = (hasLeft: boolean): Host =>
-    ({ ...newHost(), clock: quickClock(), cluster: { hasLeft: () => hasLeft } }) as unknown as Host
+    ({ ...newHost(), clock: quickClock(), cluster: { isLost: () => false, hasLeft: () => hasLeft } }) as unknown as Host
   const hasReceived = (position: string): void => {
     beta.replica = { ...healthyRow, Master_Host: 'a', Gtid_IO_Pos: position }
   }

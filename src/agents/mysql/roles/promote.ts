@@ -2,7 +2,7 @@
 import { advise, toType } from '../../../common/advice.ts'
 import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
-import type { Outcome } from '../../../common/types.ts'
+import type { NodeId, Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import { explain } from '../../../system/ran.ts'
 import { done, failed } from '../../base/results.ts'
@@ -24,6 +24,7 @@ import {
   hasAppliedAll,
   needsRelayFiles,
   type Promotion,
+  type Refusal,
   sourceNode,
   whatIsMissing,
 } from '../pair/promotionRule.ts'
@@ -71,16 +72,32 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
         applyFirst: { ...decision.applyFirst, state: seen.others.get(decision.applyFirst.source)! },
       }
     const why = 'refused' in decision ? decision.refused : undefined
-    const waits = why === 'two-primaries' || (why === 'silent' && pair.memory.accepted() === undefined)
+    const isAccepted = pair.memory.accepted() !== undefined || areOthersLost(pair)
+    const waits = why === 'two-primaries' || (why === 'silent' && !isAccepted)
     if (!waits || ownMs(pair.host.clock) >= untilMs) return decision
     await pause(pair.host.clock, 500)
   }
 }
 
+/** `tandem takeover all --accept-lost-nodes` gives up the writes that only the other nodes have. */
+const areOthersLost = ({ settings, node, host }: Pair): boolean =>
+  [...settings.addresses.keys()].every(one => one === node || host.cluster?.isLost(one as NodeId))
+
+/** Whether the database is a whole copy that may be old. That order does not cover one with gaps, or one that was never filled. */
+const lacksOnlyNewest = ({ memory }: Pair, own: DatabaseState, refusal: Refusal): boolean =>
+  ['silent', 'not-in-sync', 'lagging', 'broken'].includes(refusal) &&
+  own.gtids.size > 0 &&
+  memory.memory().lacks === undefined
+
 async function perform(pair: Pair, session: Session, own: DatabaseState, decision: Promotion): Promise<Outcome> {
   if ('refused' in decision) {
     if (!canBeOverridden(decision.refused)) return failed(decision.why)
-    return promoteIfAccepted(pair, session, own, decision.why)
+    if (!areOthersLost(pair) || !lacksOnlyNewest(pair, own, decision.refused))
+      return promoteIfAccepted(pair, session, own, decision.why)
+    const failure = own.replica && (await applyRelayLog(pair, session, 'received'))
+    if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
+    pair.host.note(`${pair.resource}: promoted although ${decision.why}; an operator has declared the other nodes lost`)
+    return takeRole(pair, session, { mayMissData: true })
   }
   if (decision.do === 'nothing') {
     await recorded(pair, pair.memory.remember({ role: 'primary' }))
