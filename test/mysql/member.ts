@@ -72,8 +72,18 @@ export async function writeHosts(lab: NodeLab, node: TestNode): Promise<void> {
 export const startServer = ({ server }: Member, more: readonly string[] = []): Promise<void> =>
   server.start(['--bind-address=0.0.0.0', ...more])
 
-/** Writes the files of the recipe and starts Tandem. @param folder the recipe, relative to etc-examples */
-export function startTandem(lab: NodeLab, { node, server }: Member, folder: string, keys = ''): void {
+/**
+ * Writes the files of the recipe and starts Tandem.
+ * @param folder the recipe, relative to etc-examples
+ * @param edit changes the text of ha.cf and of agents.ini
+ */
+export function startTandem(
+  lab: NodeLab,
+  { node, server }: Member,
+  folder: string,
+  keys = '',
+  edit = (text: string) => text,
+): void {
   const [haCf, haresources] = ['ha.cf', 'haresources'].map(file => recipe(`${folder}/${file}`)) as [string, string]
   const options = join(node.configDir, 'tandem.cnf')
   const agentsIni = recipe(`${folder}/agents.ini`)
@@ -81,7 +91,7 @@ export function startTandem(lab: NodeLab, { node, server }: Member, folder: stri
     .replace('/etc/mysql/tandem.cnf', options)
     .replace('semi_sync_timeout = 30s', 'semi_sync_timeout = 10s') // several tests wait for its end
   if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
-  configure(node, { haCf: withBoards(lab, haCf), haresources, agentsIni })
+  configure(node, { haCf: withBoards(lab, edit(haCf)), haresources, agentsIni: edit(agentsIni) })
   startDaemon(lab, node)
 }
 

@@ -22,6 +22,7 @@ import { getProduct, productNames, useProduct } from './products.ts'
 import { refusals, returns } from './refusals.ts'
 import { reseeds } from './reseeds.ts'
 import { playRounds } from './rounds.ts'
+import { playSequences } from './sequences/play.ts'
 import { settingTests } from './settings.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
@@ -29,7 +30,7 @@ import { setups } from './variations.ts'
 import { waitingCommits } from './waitingCommits.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
 
-const { times = 100, first = 1, servers = ['mariadb'], case: words = [''] } = options
+const { times = 100, sequences = times, first = 1, servers = ['mariadb'], case: words = [''] } = options
 const print = (line: string): void => console.log(`  ${line}`)
 
 /** Prints what was measured, and returns it. */
@@ -132,6 +133,15 @@ const parts: typeof usualParts = {
     test(`${times} rounds of an administrator's work and a crash or a move keep all laws`, needs('root'), async () => {
       expect(await playRounds(first, times, print)).toEqual([])
     }),
+  sequences: server =>
+    test(
+      `${sequences} random sequences of faults lose no confirmed row, and end with service`,
+      needs('root'),
+      async () => {
+        const { broken } = shown(await playSequences(server, first, sequences, options['at-once'] ?? 2, print))
+        expect(broken).toEqual([])
+      },
+    ),
   'move-times': () =>
     test(
       'planned moves in turns with the last release lose no row',

@@ -139,7 +139,8 @@ export function newServer(
     child = started
     const untilMs = Date.now() + 180_000
     for (;;) {
-      if (started.exitCode !== null) throw new Error(`${name} ended: ${lastLines(join(dir, 'err.log'))}`)
+      if (started.exitCode !== null || started.signalCode !== null)
+        throw new Error(`${name} ended: ${lastLines(join(dir, 'err.log'))}`)
       try {
         return await root(async session => void (await session.query('SELECT 1')))
       } catch (error) {

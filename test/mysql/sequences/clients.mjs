@@ -1,0 +1,60 @@
+/**
+ * Clients that write numbered rows: one through the service address, and three at the own address of each server, so that commits
+ * form groups. They hear an answer however late it comes. Each line of the output is JSON, and says what a client was told.
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createConnection } from 'mysql2/promise'
+
+const [service, ...own] = process.argv.slice(2)
+process.stdin.on('end', () => process.exit(0)).resume()
+const say = fact => console.log(JSON.stringify(fact))
+
+let next = 0
+/** For each server ID, the rows that the other server has confirmed, and that nobody has looked for here yet. */
+const unchecked = { 1: new Set(), 2: new Set() }
+
+async function connect(host) {
+  const connection = await createConnection({ host, user: 'app', password: 'app-secret', connectTimeout: 1_000 })
+  connection.on('error', () => undefined)
+  const [[{ server }]] = await connection.query('SELECT @@server_id AS server')
+  return { connection, server }
+}
+
+/** A server that confirms a row must have all rows that were confirmed before that row was sent. */
+async function write({ connection, server }, host) {
+  const [id, sentMs, earlier] = [++next, Date.now(), [...unchecked[server]]]
+  await connection.query("INSERT INTO app.t VALUES (?, 'x')", [id])
+  say({ id, server, sentMs, atMs: Date.now(), isDirect: host !== service })
+  unchecked[3 - server].add(id)
+  if (earlier.length === 0) return
+  const [rows] = await connection.query('SELECT id FROM app.t WHERE id IN (?)', [earlier])
+  const found = new Set(rows.map(row => row.id))
+  const lacks = earlier.filter(one => unchecked[server].delete(one) && !found.has(one))
+  if (lacks.length > 0) say({ server, lacks })
+}
+
+const readOnly = 1290
+
+/** Leaves a connection that hangs, but goes on listening to it. */
+async function lane(host, patienceMs) {
+  let link
+  for (; ; await sleep(100)) {
+    const attempt = (async () => {
+      const used = link ?? (await connect(host))
+      try {
+        await write(used, host)
+      } catch (error) {
+        if (error.errno === readOnly) return used
+        used.connection.destroy()
+        return undefined
+      }
+      return used
+    })().catch(() => undefined)
+    const result = await Promise.race([attempt, sleep(patienceMs, 'late')])
+    if (result === 'late') void attempt.then(left => left?.connection.destroy())
+    link = result === 'late' ? undefined : result
+  }
+}
+
+void lane(service, 2_000)
+for (const host of own) for (let count = 0; count < 3; count++) void lane(host, 6_000)

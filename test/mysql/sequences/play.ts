@@ -1,0 +1,183 @@
+/** Plays random sequences of faults, each on a new pair, and judges by what the clients were told. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { group, log, powerLoss, status } from '../../integration/nodeLab.ts'
+import { seed, seeded } from '../../seed.ts'
+import { until } from '../course.ts'
+import { name } from '../member.ts'
+import { tallyOf } from '../tally.ts'
+import { typeOn } from '../wholePair.ts'
+import { suffer } from './faults.ts'
+import { generate, type Sequence, tell } from './generate.ts'
+import { type Confirmed, isUp, openSite, type Site } from './site.ts'
+
+interface Verdict {
+  readonly rows: number
+  readonly directRows: number
+  /** How often the clients of the service address were answered by another server than before. */
+  readonly moves: number
+  /** The command that a person had to type. */
+  readonly order: string | undefined
+  /** Why rows may be lost, if any are. */
+  readonly excuse: string | undefined
+  readonly broken: readonly string[]
+}
+
+export async function playSequences(
+  server: string,
+  first: number,
+  count: number,
+  atOnce: number,
+  print: (line: string) => void,
+) {
+  const verdicts: (Verdict & { readonly tookS: number })[] = []
+  let next = first
+  async function work(): Promise<void> {
+    while (next < first + count) {
+      const [number, beganMs] = [next++, Date.now()]
+      const sequence = generate(seeded(`sequence ${number} of ${server}`))
+      const verdict = await playOnNewPair(sequence, print)
+      const { rows, moves, order, excuse, broken } = verdict
+      const tookS = Math.round((Date.now() - beganMs) / 1_000)
+      const notes = [
+        `${rows} rows, ${moves} moves`,
+        order && `typed ${order}`,
+        excuse && `EXCUSED: ${excuse}`,
+        ...broken,
+      ]
+      print(`sequence ${number}, ${tookS} s: ${tell(sequence)} => ${notes.filter(Boolean).join('; ')}`)
+      const again = `TANDEM_SEED=${seed} npm run suite -- mysql --servers ${server} --only sequences --first ${number} --times 1`
+      if (broken.length > 0 || excuse !== undefined) print(`  to repeat it: ${again}`)
+      verdicts.push({ ...verdict, tookS, broken: broken.map(text => `${text} (${again})`) })
+    }
+  }
+  print(`seed ${seed}; to repeat sequence N, add: --first N --times 1`)
+  await Promise.all(Array.from({ length: atOnce }, work))
+  const sum = (of: (one: (typeof verdicts)[number]) => number): number =>
+    verdicts.reduce((all, one) => all + of(one), 0)
+  return {
+    sequences: verdicts.length,
+    secondsEach: Math.round(sum(one => one.tookS) / verdicts.length),
+    rows: sum(one => one.rows),
+    directRows: sum(one => one.directRows),
+    moves: sum(one => one.moves),
+    orders: sum(one => Number(one.order !== undefined)),
+    excused: sum(one => Number(one.excuse !== undefined)),
+    broken: verdicts.flatMap(one => one.broken),
+  }
+}
+
+async function playOnNewPair(sequence: Sequence, print: (line: string) => void): Promise<Verdict> {
+  let site: Site | undefined
+  try {
+    site = await openSite()
+    const verdict = await play(site, sequence).catch((error: Error) => failure(error))
+    if (verdict.broken.length > 0)
+      for (const { node } of site.machines)
+        print(`log of ${node.name}:\n${log(node).split('\n').slice(-80).join('\n')}`)
+    return verdict
+  } catch (error) {
+    return failure(error as Error)
+  } finally {
+    await site?.close()
+  }
+}
+
+const failure = ({ message }: Error): Verdict => ({
+  rows: 0,
+  directRows: 0,
+  moves: 0,
+  order: undefined,
+  excuse: undefined,
+  broken: [message],
+})
+
+async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
+  const { lab, machines, confirmed, forks } = site
+  await until('rows at both addresses', async () => new Set(confirmed.map(row => row.isDirect)).size === 2)
+  const ends = await Promise.allSettled(faults.map(fault => sleep(fault.atMs).then(() => suffer(site, fault))))
+  for (const end of ends) if (end.status === 'rejected') throw end.reason
+  const dead = machines.find(({ node }) => node.name === gone)
+  if (dead !== undefined) {
+    dead.holds++
+    await until('the end of a boot', async () => !dead.isStarting)
+    await powerLoss(lab, dead.node)
+  }
+  const { order, server } = await untilService(site, dead === undefined ? 90_000 : 25_000)
+  const rows = confirmed.slice()
+  const ids = rows.map(({ id }) => id)
+  const { lost } = await tallyOf(machines[server - 1]!.server, ids)
+  const lacked = new Set(forks.flatMap(({ lacks }) => lacks))
+  // An order gives up only what was confirmed before it, and by a server that does not serve afterwards.
+  const isGivenUp = (row: Confirmed): boolean =>
+    order !== undefined &&
+    /--accept-(data-loss|lost-nodes|stale-disk)/.test(order.command) &&
+    row.atMs < order.atMs &&
+    row.server !== server
+  const kept = rows.filter(row => !isGivenUp(row))
+  const keptIds = kept.map(({ id }) => id)
+  const unexcused = (await tallyOf(machines[server - 1]!.server, keptIds)).lost
+  const forked = kept.filter(({ id }) => lacked.has(id))
+  const served = rows.filter(row => !row.isDirect).sort((a, b) => a.sentMs - b.sentMs)
+  return {
+    moves: served.filter((row, at) => at > 0 && row.server !== served[at - 1]!.server).length,
+    rows: rows.length,
+    directRows: rows.filter(row => row.isDirect).length,
+    order: order?.command,
+    excuse: lost > unexcused ? `${lost - unexcused} rows are lost by that order` : undefined,
+    broken: [
+      ...(unexcused > 0 ? [`${unexcused} confirmed rows are lost`] : []),
+      ...(forked.length > 0 ? [`two histories: a server confirmed rows without ${describe(forked)}`] : []),
+      ...site.errors,
+    ],
+  }
+}
+
+function describe(rows: readonly Confirmed[]): string {
+  const [{ id, server, sentMs, atMs }, direct] = [rows[0]!, rows.filter(row => row.isDirect).length]
+  return `${rows.length} earlier ones (${direct} at an own address), first ${id}, which db${server} confirmed at ${new Date(atMs).toISOString()} after ${atMs - sentMs} ms`
+}
+
+const steadyS = 4
+
+/** The server that has confirmed a row through the service address in each of the last seconds. */
+function steadyServer({ confirmed }: Site, sinceMs: number): number | undefined {
+  const nowMs = Date.now()
+  const recent = confirmed.filter(row => !row.isDirect && row.sentMs > Math.max(sinceMs, nowMs - steadyS * 1_000))
+  const seconds = new Set(recent.map(row => Math.floor((nowMs - row.sentMs) / 1_000)))
+  return seconds.size === steadyS && new Set(recent.map(row => row.server)).size === 1 ? recent[0]!.server : undefined
+}
+
+/** What `status` says to type for a group that is down. */
+async function namedCommand({ machines }: Site): Promise<{ on: string; command: string } | undefined> {
+  for (const { node } of machines.filter(isUp)) {
+    const seen = await status(node)
+    if (seen?.state !== 'down') continue
+    const { why, fix } = group(seen, name)
+    const [, on = node.name, command] =
+      /type(?: on (\w+))?: (tandem [^;]*?)(?:;|\. |$)/.exec([why, fix].join('; ')) ?? []
+    if (command !== undefined) return { on, command: command.replace('WHY', 'test') }
+  }
+  return undefined
+}
+
+/** @param patienceMs how long the pair may try by itself before a person types the command that `status` names. */
+async function untilService(site: Site, patienceMs: number) {
+  const beganMs = Date.now()
+  let order: { readonly command: string; readonly atMs: number } | undefined
+  for (let upSinceMs = beganMs; ; await sleep(250)) {
+    if (site.machines.some(machine => machine.holds === 0 && !isUp(machine))) upSinceMs = Date.now()
+    const server = steadyServer(site, upSinceMs)
+    if (server !== undefined) return { order, server }
+    const waitedMs = Date.now() - beganMs
+    const step = order === undefined && waitedMs > patienceMs ? await namedCommand(site) : undefined
+    if (step !== undefined) {
+      order = { command: step.command, atMs: Date.now() }
+      const { code, out } = await typeOn(site, step.on, step.command)
+      if (code !== 0) throw new Error(`on ${step.on}, "${step.command}" has ended with ${code}: ${out}`)
+    }
+    if (waitedMs > patienceMs + 60_000) {
+      const said = await Promise.all(site.machines.map(async ({ node }) => (await status(node))?.groups[0]?.why))
+      throw new Error(`no service${order ? ` after "${order.command}"` : ''}; status says: ${said.join(' | ')}`)
+    }
+  }
+}
