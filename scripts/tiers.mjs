@@ -45,7 +45,7 @@ export const change = [
 ]
 
 const databaseParts =
-  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,nodes,administration,departures,rounds,move-times,standstill,four-nodes,compare'
+  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,nodes,administration,departures,rounds,sequences,move-times,standstill,four-nodes,compare'
 const short = ['--short']
 
 /**
@@ -75,8 +75,8 @@ export const everything = {
   referee: { short },
   busy: { short: ['--minutes', '1'] },
   mysql: {
-    long: ['--servers', 'all', '--times', '10', '--only', databaseParts],
-    short: ['--servers', 'mariadb,mysql-8.4', '--times', '1', '--only', databaseParts],
+    long: ['--servers', 'all', '--times', '10', '--sequences', '20', '--only', databaseParts],
+    short: ['--servers', 'mariadb,mysql-8.4', '--times', '1', '--sequences', '6', '--only', databaseParts],
   },
   nodes: { short: ['18', 'newest'] },
   mutants: { short: ['--sample', '15'] },
