@@ -75,3 +75,20 @@ export function stampAtStart(base: Stamp | undefined, group: Epoch | undefined, 
     return { ...first, epoch: group }
   return base?.writer === writer ? nextStamp(base, nowMs) : first
 }
+
+/** No host name begins with this, and it sorts before all that one can begin with. */
+const provisionalMark = '-'
+
+/**
+ * The stamp of a node that starts without a copy, and does not know whether another node has one. It may be the first node of a new
+ * cluster, or a reinstalled one. So the stamp is older than any other, also for earlier releases, and its folder replaces no copy.
+ */
+export const provisionalStamp = (writer: NodeId, madeAtMs: number): Stamp => ({
+  epoch: { counter: 0, minter: `${provisionalMark}${writer}` as NodeId },
+  number: 1,
+  writer,
+  madeAtMs,
+})
+
+export const isProvisional = (stamp: Version | undefined): boolean =>
+  stamp?.epoch.minter.startsWith(provisionalMark) === true

@@ -46,9 +46,14 @@ export async function installSshd(lab: NodeLab): Promise<void> {
   }
 }
 
-/** Gives each host its sshd, and exchanges the keys with `tandem keep key` and `tandem keep trust`. */
+/** Gives each host its sshd, and exchanges the keys. */
 export async function setUpKeep(lab: NodeLab): Promise<void> {
   await installSshd(lab)
+  await exchangeKeys(lab)
+}
+
+/** What `tandem keep setup` does, without its login. */
+export async function exchangeKeys(lab: NodeLab): Promise<void> {
   const nodes = [...lab.nodes.values()]
   const lines = await Promise.all(nodes.map(node => keepIn(lab, node, 'key', ...keyOptions(node))))
   const file = join(lab.dir, 'keys')

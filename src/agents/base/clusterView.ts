@@ -4,6 +4,8 @@ import type { Epoch, GroupName, NodeId } from '../../common/types.ts'
 export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
   ownEpoch(group: GroupName): Epoch | undefined
+  /** True if another node owns the group, or may have run it with its present line before it came here. */
+  mayHaveRunElsewhere(group: GroupName): boolean
   isAlive(node: NodeId): boolean
   /** An operator has declared that the node is gone, and has given up its newer data. */
   isLost(node: NodeId): boolean

@@ -2,7 +2,7 @@
 
 import { type Advised, endingWith } from '../../common/advice.ts'
 import type { NodeId } from '../../common/types.ts'
-import { type Holding, isNewer, type Stamp } from '../../resources/keptCopy.ts'
+import { type Holding, isNewer, isProvisional, type Stamp } from '../../resources/keptCopy.ts'
 import type { DataReport } from '../base/agent.ts'
 import { cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { type Kept, whyUnusable } from './folder.ts'
@@ -10,7 +10,7 @@ import { foreignProblem } from './receiver.ts'
 import { scan } from './scan.ts'
 import { isAlive, type PeerCopy, type Sender } from './sender.ts'
 import { whyNoSsh } from './ssh.ts'
-import { askPeers } from './start.ts'
+import { askPeers, blindProblem, isBlind } from './start.ts'
 import { isEmptyFolder, readHolding } from './store.ts'
 
 /** A failure counts as a problem after this time. Shorter ones are normal while a node starts or dies. */
@@ -31,6 +31,7 @@ export const lastingFailure = (kept: Kept, { peer, failure }: PeerCopy): string 
 function copyText({ peer, holding }: PeerCopy, own: Stamp | undefined): string {
   if (holding === undefined) return `${peer} has not answered`
   if (holding.stamp === undefined) return `${peer} has no copy`
+  if (isProvisional(own)) return `${peer} has another copy, which is ${ageText(holding.stamp.madeAtMs)} old`
   const state = isNewer(own, holding.stamp) ? 'lacks later changes' : 'current'
   return `the copy on ${peer} is ${ageText(holding.stamp.madeAtMs)} old (${state})`
 }
@@ -73,10 +74,14 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   if (unusable !== undefined) return [cannot(unusable)]
   const refused = await whyRefused(kept)
   if (refused !== undefined) return [(await readHolding(kept)).isForeign ? cannot(refused) : might(refused)]
-  const noSsh = kept.peers.length > 0 ? whyNoSsh(kept) : undefined
-  if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   const states = await askPeers(kept, 'check')
   const own = await readHolding(kept)
+  if (isBlind(kept, own.stamp, states) && lacksFiles(kept, own)) {
+    const { text, fix, commands } = blindProblem(kept, states)
+    return [fix && commands ? cannotWith(text, { fix, commands }) : cannot(text)]
+  }
+  const noSsh = kept.peers.length > 0 ? whyNoSsh(kept) : undefined
+  if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannotWith(...foreign(kept, kept.self))]
   return states.flatMap(({ peer, why, holding, undelivered }) => {
     if (holding === undefined) return might(`copies cannot reach ${peer}: ${why}`)
@@ -85,6 +90,12 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
       ? cannot(`${peer} has a newer copy of ${kept.path}, and cannot deliver it to ${kept.self}: ${undelivered}`)
       : []
   })
+}
+
+/** A provisional folder is good enough for the node that has the group, but no reason to take the group from another. */
+function lacksFiles({ host: { cluster }, group }: Kept, { stamp }: Holding): boolean {
+  if (cluster === undefined) return false
+  return stamp === undefined ? cluster.mayHaveRunElsewhere(group) : cluster.ownEpoch(group) === undefined
 }
 
 async function whyRefused({ path }: Kept): Promise<string | undefined> {

@@ -1,7 +1,16 @@
 /** On the node that runs the group: gives each change of the folder a new stamp, and delivers it to the other nodes. */
 
+import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
-import { type Holding, isNewer, nextStamp, type Stamp, stampAbove } from '../../resources/keptCopy.ts'
+import {
+  type Holding,
+  isNewer,
+  isProvisional,
+  nextStamp,
+  type Stamp,
+  stampAbove,
+  stampAtStart,
+} from '../../resources/keptCopy.ts'
 import { monotonicClock, ownTime } from '../../system/clock.ts'
 import type { Kept } from './folder.ts'
 import type { KeepAnswer } from './requests.ts'
@@ -75,9 +84,12 @@ export function startSender(kept: Kept): Sender {
       const found = await scan(kept.path)
       files = found.files
       if (!cancel.aborted && watcher.cover(found.folders)) isTouched = true
-      if (restamp !== undefined || found.fingerprint !== fingerprint) {
+      const isFirst = isProvisional(stamp) && hasNoRival()
+      if (isFirst || restamp !== undefined || found.fingerprint !== fingerprint) {
         const last = stamp ?? (await readRecord(kept))?.stamp ?? stampAbove(undefined, kept.self, Date.now())
-        const next = restamp?.(last) ?? nextStamp(last, Date.now())
+        const next = isFirst
+          ? stampAtStart(undefined, kept.host.cluster?.ownEpoch(kept.group), kept.self, Date.now())
+          : (restamp?.(last) ?? nextStamp(last, Date.now()))
         await stampFolder(kept, next, true)
         ;[stamp, fingerprint] = [next, found.fingerprint]
       }
@@ -86,7 +98,11 @@ export function startSender(kept: Kept): Sender {
       refusal = error.message
     })
 
-  const lacksCopy = ({ holding }: Lane): boolean => isNewer(stamp, holding?.stamp)
+  const living = (): Lane[] => lanes.filter(({ peer }) => isAlive(kept, peer))
+  /** A provisional folder becomes that of the cluster when the living nodes have said that they have none. Until then it stays here. */
+  const hasNoRival = (): boolean =>
+    living().length > 0 && living().every(({ holding }) => holding) && lanes.every(({ holding }) => !holding?.stamp)
+  const lacksCopy = ({ holding }: Lane): boolean => !isProvisional(stamp) && isNewer(stamp, holding?.stamp)
 
   function attempt(lane: Lane, byContent: boolean): Promise<void> {
     const { peer, failure, holding } = lane
@@ -111,10 +127,13 @@ export function startSender(kept: Kept): Sender {
     const { sinceMs = clock.nowMs(), count = 0 } = (isOtherRefusal ? undefined : lane.failure) ?? {}
     lane.holding = holding ?? lane.holding
     lane.failure = why === undefined ? undefined : { why, sinceMs, count: count + 1 }
+    if (isProvisional(stamp) && hasNoRival()) isTouched = true
   }
 
-  const whyAhead = (holding: Holding | undefined): string | undefined =>
-    isNewer(holding?.stamp, stamp) ? hasNewerCopy : undefined
+  function whyAhead(holding: Holding | undefined): string | undefined {
+    if (isProvisional(stamp)) return holding?.stamp && rivalText(kept)
+    return isNewer(holding?.stamp, stamp) ? hasNewerCopy : undefined
+  }
 
   /**
    * The group may have started here while the node with the newest copy was off. That node refuses our copies when it returns,
@@ -176,13 +195,17 @@ export function startSender(kept: Kept): Sender {
       if (!has(lane) && isAlive(kept, lane.peer)) await attempt(lane, true)
     }
     const work = look(last => nextStamp(last, Date.now())).then(async () => {
-      if (refusal !== undefined) return
+      if (refusal === undefined && isProvisional(stamp))
+        await Promise.all(living().map(lane => lane.work ?? attempt(lane, true))).then(() => look())
+      if (refusal !== undefined || isProvisional(stamp)) return
       wanted = stamp
-      await Promise.all(lanes.filter(({ peer }) => isAlive(kept, peer)).map(send))
+      await Promise.all(living().map(send))
     })
     await Promise.race([work, late]).finally(endWait)
-    const whyNot = ({ peer, failure }: Lane): string =>
-      refusal ?? (isAlive(kept, peer) ? (failure?.why ?? 'it did not answer in time') : 'it is not up')
+    const whyLate = ({ holding }: Lane): string =>
+      holding && isProvisional(stamp) ? 'another node may have other files' : 'it did not answer in time'
+    const whyNot = (lane: Lane): string =>
+      refusal ?? (isAlive(kept, lane.peer) ? (lane.failure?.why ?? whyLate(lane)) : 'it is not up')
     return new Map(lanes.filter(lane => !has(lane) || lane.failure).map(lane => [lane.peer, whyNot(lane)]))
   }
 
@@ -202,3 +225,8 @@ export function startSender(kept: Kept): Sender {
 }
 
 export const hasNewerCopy = 'it has a newer copy'
+
+function rivalText({ group, path, self }: Kept): string {
+  const [stop, start] = ['stop', 'start'].map(verb => `tandem ${verb} ${shellWord(group)}`)
+  return `it has a copy that ${self} lacked when it started ${group}; to go on with that copy, type: ${stop}; ${start}; to replace it by the folder of ${self}, type there between the two: tandem keep restore ${shellWord(path)} current`
+}

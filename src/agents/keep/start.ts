@@ -1,8 +1,19 @@
 /** Chooses the copy with which the group starts: the newest one on a living node, or a saved one that an operator names. */
 import { mkdir } from 'node:fs/promises'
+import { type Advised, advise, toType, withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
-import { isNewer, newest, type Stamp, stampAbove, stampAtStart } from '../../resources/keptCopy.ts'
+import { listed } from '../../common/words.ts'
+import {
+  isNewer,
+  isProvisional,
+  newest,
+  nextStamp,
+  provisionalStamp,
+  type Stamp,
+  stampAbove,
+  stampAtStart,
+} from '../../resources/keptCopy.ts'
 import type { Kept } from './folder.ts'
 import { foreignText, type Receiver } from './receiver.ts'
 import type { KeepAnswer } from './requests.ts'
@@ -29,9 +40,31 @@ export const askPeers = (kept: Kept, purpose: Call['purpose']): Promise<readonly
 
 const newestOf = (states: readonly PeerState[]): Stamp | undefined => newest(states.map(one => one.holding?.stamp))
 
+/** True if this node knows of no copy of the cluster's folder, and a node that has not answered may have one. */
+export function isBlind({ peers }: Kept, own: Stamp | undefined, states: readonly PeerState[]): boolean {
+  const best = newest([own, newestOf(states)])
+  return (best === undefined || isProvisional(best)) && states.filter(({ holding }) => holding).length < peers.length
+}
+
+const restoreCurrent = ({ path }: Kept): string => `tandem keep restore ${shellWord(path)} current`
+
+/** Why a node that `isBlind` does not get the group. The order that gives up the files is named only if no living node may have them. */
+export function blindProblem(kept: Kept, states: readonly PeerState[]): Partial<Advised> & { readonly text: string } {
+  const { path, self, peers } = kept
+  const lacks = `${self} has no copy of ${path}`
+  const silent = states.find(({ holding }) => holding === undefined)
+  if (silent !== undefined) return { text: `${lacks}, and cannot ask ${silent.peer} for one: ${silent.why}` }
+  const away = listed(peers.filter(peer => !states.some(one => one.peer === peer)))
+  return {
+    text: `${lacks}, and a node that is not up may have one: ${away}`,
+    ...advise(`start ${away}`, toType('or, to give up those files for good', restoreCurrent(kept), self)),
+  }
+}
+
 /**
  * Gets the newest copy, stamps the folder with the epoch of the group, and marks the resource as running. Rejects if a living node
- * has a newer copy that does not arrive. Returns warnings for the operator.
+ * has a newer copy that does not arrive, or if this node has no copy and cannot ask those that may have run the group. Returns
+ * warnings for the operator.
  */
 export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly string[]> {
   const { host, path, self } = kept
@@ -45,15 +78,21 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
     const own = await recover(kept)
     if (isNewer(wanted, own.stamp))
       throw new Error(
-        `${source} has a newer copy of ${path}, and cannot deliver it to ${self}: ${fetched?.why ?? 'no reason given'}; to start with the older copy, type on ${self}: tandem keep restore ${shellWord(path)} current`,
+        `${source} has a newer copy of ${path}, and cannot deliver it to ${self}: ${fetched?.why ?? 'no reason given'}; to ${own.stamp ? 'start with the older copy' : 'give up those files and start without them'}, type on ${self}: ${restoreCurrent(kept)}`,
       )
+    const blind = isBlind(kept, own.stamp, states)
+    if (blind && own.stamp === undefined && host.cluster?.mayHaveRunElsewhere(kept.group))
+      throw new Error(withFix(blindProblem(kept, states)))
     await mkdir(path, { recursive: true, mode: 0o755 })
     // Only this first start refuses unsuitable content. If later starts did, a folder that has grown would start on no node.
     if (own.isForeign) await saveCopy(kept, 'original')
     const last = (await readRecord(kept))?.stamp
     const stamp = stampAtStart(last, host.cluster?.ownEpoch(kept.group), self, Date.now())
     // Without a base, the other nodes save their copies before this one replaces them.
-    await stampFolder(kept, own.stamp || !last ? stamp : stampAbove(stamp, self, Date.now()), true)
+    const known = own.stamp || !last ? stamp : stampAbove(stamp, self, Date.now())
+    const provisional =
+      own.stamp?.writer === self ? nextStamp(own.stamp, Date.now()) : provisionalStamp(self, Date.now())
+    await stampFolder(kept, blind ? provisional : known, true)
     await host.sinceBoot.write(runningFile(kept), 'running\n')
     if (source !== undefined) host.note(`${kept.resource}: starts with the newer copy from ${source}`)
     const unasked = states.filter(({ holding }) => holding === undefined)
@@ -87,8 +126,11 @@ export async function restore(kept: Kept, name: string, receiver: Receiver): Pro
     if (user !== undefined)
       return { why: `${group} runs on ${user} and uses ${path}; first type: tandem stop ${shellWord(group)}` }
     const stamp = stampAbove(newest([(await readRecord(kept))?.stamp, newestOf(states)]), self, Date.now())
-    if (saved === undefined) await scan(path).then(() => stampFolder(kept, stamp, false))
-    else {
+    if (saved === undefined) {
+      await mkdir(path, { recursive: true, mode: 0o755 })
+      await scan(path)
+      await stampFolder(kept, stamp, false)
+    } else {
       if (own.isForeign) return { why: foreignText(kept, self) }
       await receiver.abort()
       await copyHere(kept, saved.path, incomingOf(kept))
@@ -98,7 +140,7 @@ export async function restore(kept: Kept, name: string, receiver: Receiver): Pro
       lines: [
         `the copy "${name}" of ${path} on ${self} is now the newest copy`,
         ...states.flatMap(({ peer, why }) => (why === undefined ? [] : `${peer} was not asked for its copy: ${why}`)),
-        `to start the group with it, type: tandem start ${shellWord(group)}`,
+        `if the group does not start with it by itself, type: tandem start ${shellWord(group)}`,
       ],
     }
   })

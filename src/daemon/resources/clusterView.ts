@@ -14,6 +14,11 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     const { owner, epoch } = groups.get(group)!.assignment
     return owner === config.self ? epoch : undefined
   },
+  mayHaveRunElsewhere(group) {
+    const { groups, config } = state()
+    const { assignment, run } = groups.get(group)!
+    return assignment.owner !== config.self || (assignment.epoch.counter > 0 && run.trial === undefined)
+  },
   isAlive(node) {
     const peer = state().members.peers.get(node)
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
