@@ -120,6 +120,7 @@ const isClaim = hasFields<Claim>({
   repairs: isMissingOr(isBoolean),
   looseFilter: isMissingOr(isBoolean),
   strictFilter: isMissingOr(isBoolean),
+  unchecked: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })

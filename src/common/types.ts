@@ -212,6 +212,8 @@ export const claimFlags = [
   /** The group runs here, but its disk is frozen, so its programs hang. */
   'frozen',
   ...addressFlags,
+  /** The group has data, and the manager has not yet checked whether it could start here. Earlier releases never say so. */
+  'unchecked',
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
 export type CopyFlag = 'outdated' | 'noHeir' | 'frozen'

@@ -46,6 +46,7 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     noCarrier: c.connectivity.noCarrier.has(name),
     newest: c.newest.has(name),
     unready: c.unready.has(name),
+    unchecked: c.unchecked.has(name),
     outdated: c.outdated.has(name),
     unhealthy: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
@@ -84,6 +85,7 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   set(was.connectivity.noCarrier, now.connectivity.noCarrier)
   set(was.newest, now.newest)
   set(was.unready, now.unready)
+  set(was.unchecked, now.unchecked)
   set(was.outdated, now.outdated)
   set(was.noHeir, now.noHeir)
   set(was.frozen, now.frozen)

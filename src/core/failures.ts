@@ -34,6 +34,7 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
     return undefined
   const [best] = successors(c, group)
   const claim = best && claimOf(c, group, best)
+  if (live > 0 && claim?.unchecked) return undefined // rule: part-stops-only-for-checked-node
   // Stop the resources that still run here only if the other node is ready to start the group.
   return live > 0 && (claim?.unready || claim?.outdated) ? undefined : best // rule: part-stops-only-for-ready-node
 }

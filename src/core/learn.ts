@@ -9,6 +9,7 @@ import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
 import { confirmedOff, foundOff } from './fencing.ts'
+import { checked } from './firstCheck.ts'
 import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
@@ -89,7 +90,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [withStrayCopy(c, event.group), []]
     case 'unready': {
       const isGood = !event.is && c.groups.has(event.group)
-      return [withFlag(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), []]
+      return [checked(withFlag(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), event.group), []]
     }
     case 'outdated':
     case 'noHeir':
@@ -285,6 +286,7 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   )
     told.push(note({ code: 'group-stuck', group: name, resource: group.resources[run.givenUp!]!.name }))
   if (job.op === 'start' && run.up === group.resources.length) next = forgetReadiness(next, name)
+  if (run.up === group.resources.length) next = checked(next, name)
   if (!holds(run)) next = withFlag(next, { type: 'lapsed', group: name, is: false })
   if (job.op === 'stop' && !holds(run)) told.push(note({ code: 'group-stopped', group: name }))
   for (const { node, report } of c.members.peers.values())

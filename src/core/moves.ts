@@ -12,6 +12,7 @@ import { betterThere, isAsGood, isCutOffUnlike, lacksCarrier, pingsReachedBy } f
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
+import { uncheckedText } from './firstCheck.ts'
 import { hasJustRecovered, isHealthy, isKnownWell, isLessSick, isNoSicker, isUnhealthy, sickText } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
 import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors, whyUnable } from './hosting.ts'
@@ -276,6 +277,7 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
 function isReady(c: Cluster, group: Group, node: NodeId): boolean {
   const claim = claimOf(c, group, node)
   if (claim?.outdated) return false // rule: no-optional-move-to-outdated-data
+  if (claim?.unchecked) return false // rule: no-optional-move-to-unchecked-node
   return !claim?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
 }
 
@@ -303,6 +305,7 @@ function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined
   if (mayRecoverToo) return `has only just recovered, and ${owner} may do so at its next check`
   if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'
   if (claim?.unready) return 'could not start it' // rule: refuge-must-be-ready
+  if (claim?.unchecked) return uncheckedText // rule: refuge-must-be-checked
   if (claim?.outdated) return 'has an outdated copy of the data'
   if (peer !== undefined && describesOtherwise(c, group, peer)) return 'has another line for it in haresources'
   // The carrier counts before the checks, here and in `servedBetter`. Otherwise the two rules would pass the group back and forth.

@@ -6,6 +6,7 @@ import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
 import type { OrderAnswer, Risk } from './events.ts'
+import { awaitsFirstCheck, uncheckedText } from './firstCheck.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
 export type Verdict = readonly [Cluster, OrderAnswer]
@@ -66,11 +67,14 @@ export function noGroup({ config }: Cluster, name: string): string {
 }
 
 /**
- * Why a running group is not moved to a node where it could not start. Undefined: it may move, for example because the operator
- * accepts the outage.
+ * Why a running group is not moved to a node where it could not start, or that does not know that yet. Undefined: it may move, for
+ * example because the operator accepts the outage.
  */
 export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): string | undefined {
   const { self } = c.config
+  const mustWait = accept !== 'outage' && awaitsFirstCheck(c, group, to) // rule: no-order-to-unchecked-node
+  if (mustWait)
+    return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} ${uncheckedText}; try again in a few seconds`
   if (accept === 'outage' || !claimOf(c, group, to)?.unready || holders(c, group).length === 0) return undefined // rule: no-order-to-unready-node
   const told = `"tandem status"${to === self ? '' : ` on ${to}`} shows what is missing`
   return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} could not start it (${told}); to try it anyway, type: tandem move ${shellWord(group.name)} --to ${to} --accept-outage --reason WHY`

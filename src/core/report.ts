@@ -108,6 +108,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.newest === before.newest &&
     c.dirtyFlags === before.dirtyFlags &&
     c.unready === before.unready &&
+    c.unchecked === before.unchecked &&
     c.verdicts === before.verdicts &&
     c.answers === before.answers &&
     c.found === before.found &&

@@ -85,6 +85,8 @@ export interface Cluster {
   readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */
   readonly unready: ReadonlySet<GroupName>
+  /** Groups with data that have neither run here nor had a readiness check since this manager started. */
+  readonly unchecked: ReadonlySet<GroupName>
   /** Groups with outdated data on this node. */
   readonly outdated: ReadonlySet<GroupName>
   /** Groups with the claim flags of these names. The core only passes them on. */

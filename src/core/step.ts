@@ -16,6 +16,7 @@ import { decide, mustDecide } from './decide.ts'
 import { dirtyFlagsAtStart } from './dirtyFlags.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { runAtStart } from './failures.ts'
+import { uncheckedAtStart } from './firstCheck.ts'
 import { nextDuplicateLookMs, nextHoldTickMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
 import { settledAtMs } from './moves.ts'
@@ -71,6 +72,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     dirtyFlags: dirtyFlagsAtStart(saved),
     noData: noDataAtStart(config, saved),
     unready: new Set(),
+    unchecked: uncheckedAtStart(config),
     outdated: new Set(),
     noHeir: new Set(),
     frozen: new Set(),

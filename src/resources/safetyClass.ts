@@ -28,6 +28,10 @@ const storage: readonly string[] = [
 /** Does the group contain a disk, a file system, DRBD or a replicated database? Scripts do not count, whatever they write. */
 export const hasData = ({ resources }: Pick<Group, 'resources'>): boolean => resources.some(isStorage)
 
+/** Like `hasData`, but a kept folder counts too: two nodes cannot damage it, but one may lack it. */
+export const needsCopy = (group: Pick<Group, 'resources'>): boolean =>
+  hasData(group) || group.resources.some(({ agent }) => agent === 'keep')
+
 export const isStorage = (resource: Resource): boolean =>
   resource.facts?.holdsData === true || storage.includes(typeOf(resource))
 

@@ -4,6 +4,7 @@ import { span } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
+import { uncheckedText } from '../core/firstCheck.ts'
 import { hasChecks } from '../core/health.ts'
 import { isHomeward } from '../core/moves.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
@@ -25,7 +26,8 @@ export function failbackOf(c: Cluster, group: Group, nowMs: number): GroupStatus
   const { shortStays = 0 } = c.travels.get(name) ?? {}
   const inS = Math.ceil((returnAtMs(c, group) - nowMs) / 1000)
   if (!Number.isFinite(inS)) return undefined
-  const { rising, wavering } = claimOf(c, group, home)!
+  const { rising, wavering, unchecked } = claimOf(c, group, home)!
+  if (inS <= 0 && unchecked) return { why: `waits to go back to ${home}, which ${uncheckedText}`, shortStays }
   if (inS <= 0)
     return rising || wavering
       ? { why: `goes back to ${home} when its checks have passed there "rise" times in a row; ${order}`, shortStays }

@@ -1,5 +1,5 @@
 /** web runs on alpha, this node, and db on beta: whether db could start here is looked at now and then. */
-import { expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { cannot, type Hindrance, might } from '../../src/agents/base/results.ts'
 import {
   type Shortage,
@@ -167,6 +167,63 @@ test.each([
   looked.length = 0
   await clock.advance(4 * minute)
   expect(looked).toEqual([])
+  looks.end()
+})
+
+describe('a group with a kept folder', () => {
+  const keep = { name: 'keep::/srv/db', agent: 'keep', args: ['/srv/db'], address: false }
+  const withData = groups.map(group => (group.name === db ? { ...group, resources: [keep] } : group))
+
+  function started(hindrances: readonly Hindrance[]) {
+    const core = newCore([], { groups: withData })
+    core.obey()
+    const clock = fakeClock()
+    const looks = startReadinessChecks({
+      groups: withData,
+      clock,
+      state: () => core.cluster(),
+      ready: async () => hindrances,
+      say: () => {},
+      post: event => core.post(event),
+    })
+    onTestFinished(looks.end)
+    return { core, clock, looks, told: () => core.cluster().lastReport?.claims.get(db) }
+  }
+
+  test.each([
+    ['a warning, which waits for the regular check', might('no key'), false],
+    ['an error', cannot('no copy'), true],
+  ])('is reported as unchecked until its owner is heard, and checked at once then: %s', async (_, found, unready) => {
+    const { core, clock, looks, told } = started([found])
+    await clock.advance(5_000)
+    expect(told()).toMatchObject({ unchecked: true, unready: false })
+    core.hear()
+    await clock.advance(250)
+    expect(told()).toMatchObject({ unchecked: false, unready })
+    expect(looks.problems()).toHaveLength(unready ? 1 : 0)
+    await clock.advance(30_000)
+    expect(looks.problems()).toHaveLength(1)
+  })
+
+  test('is not reported as unchecked if it runs here', () => {
+    const core = newCore([], { groups: withData })
+    core.finish(db, { ok: true, statuses: ['running'] })
+    expect(core.cluster().lastReport?.claims.get(db)?.unchecked).toBe(false)
+  })
+})
+
+test('an order waits for the first check of another node', async () => {
+  const { core, clock, looks } = around()
+  core.hear({ web: { unchecked: true } })
+  let over = false
+  void looks.checkNow([groups[0]!]).then(() => {
+    over = true
+  })
+  await clock.advance(2_000)
+  expect(over).toBe(false)
+  core.hear()
+  await clock.advance(200)
+  expect(over).toBe(true)
   looks.end()
 })
 

@@ -260,6 +260,11 @@ const actions: Readonly<Record<string, Action>> = {
   },
   /** `unready NODE GROUP yes`: a check reports that the node would be unable to start the group. `no`: it would be able to. */
   unready: (world, words) => setReadiness(world, 'unready', words),
+  /** `first-check NODE 20s`: from now on, a new manager there needs that long for its first readiness check. */
+  'first-check'(world, [name, time]) {
+    for (const host of hostsOf(world, name)) host.agents.firstCheckMs = 1000 * Number.parseFloat(time!)
+    return true
+  },
   /** `outdated NODE GROUP yes`: the data of the group on this node are outdated. `no`: they are up to date. */
   outdated: (world, words) => setReadiness(world, 'outdated', words),
   /** `unanswered NODE GROUP yes`: the node gets no answer from an address of the group. `no`: it does. */

@@ -8,6 +8,7 @@ import type { Hindrance } from '../../agents/base/results.ts'
 import type { Group, GroupName, NodeFlag } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Event } from '../../core/events.ts'
+import { awaitsFirstCheck } from '../../core/firstCheck.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
@@ -35,13 +36,13 @@ export interface ReadinessChecks {
   problems(isTold?: (resource: string) => boolean): readonly StatusProblem[]
   /**
    * Checks these groups now. If one runs here and another node reports that it could not start there, waits for the next check of
-   * that node. Resolves within a time limit even if a check hangs.
+   * that node; also for the first check of a node. Resolves within a time limit even if a check hangs.
    */
   checkNow(groups: readonly Group[]): Promise<void>
   end(): void
 }
 
-/** The first checks begin this long after tandemd starts or reloads, when the node is less busy. */
+/** The regular checks begin this long after tandemd starts or reloads, when the node is less busy. */
 const firstMs = 30_000
 const everyMs = 300_000
 /** Time limit of `checkNow`: an order of an operator waits for its result. */
@@ -53,6 +54,8 @@ const soonMs = 5_000
 
 /** How often to see whether a check is due before its time: after a failed start, or because the last one found a problem. */
 const watchMs = 1_000
+/** Moves of a group with data wait for its first check. So that begins as soon as it can. */
+const firstWatchMs = 200
 /** A problem must not be shown for long after its repair. An error also refuses moves to this node, so it is checked more often. */
 const errorAgainMs = 2_000
 const warningAgainMs = 20_000
@@ -75,6 +78,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
   const checkedFailure = new Map<GroupName, number>()
   const mine = groups.filter(({ homes }) => homes.includes(state().config.self))
   const { ended, end } = ending()
+  const startedAtMs = clock.nowMs()
 
   const isIdle = ({ name }: Group): boolean => {
     const now = state()
@@ -83,20 +87,30 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     return run.known && run.live === 0 && run.job === undefined && !comes && !isInMaintenance(now, name)
   }
 
-  /** @param only the problems to check again; missing: check all resources. */
-  async function look(group: Group, only?: readonly Found[]): Promise<void> {
+  /** Agents compare their copy with that of the owner. So the first check counts only once the owner is heard, or dead. */
+  function needsFirst({ name }: Group): boolean {
+    const { unchecked, members, groups } = state()
+    return unchecked.has(name) && members.peers.get(groups.get(name)!.assignment.owner)?.health !== 'unseen'
+  }
+
+  /**
+   * @param only the problems to check again; missing: check all resources.
+   * @param isEarly leave out warnings: just after a start, most are about connections that are still being made.
+   */
+  async function look(group: Group, only?: readonly Found[], isEarly = false): Promise<void> {
     checkedAtMs.set(group.name, Number.POSITIVE_INFINITY)
-    await check(group, name => only?.some(({ resource }) => resource === name) ?? true)
+    await check(group, name => only?.some(({ resource }) => resource === name) ?? true, isEarly)
     checkedAtMs.set(group.name, clock.nowMs())
   }
 
-  async function check(group: Group, isWanted: (resource: string) => boolean): Promise<void> {
+  async function check(group: Group, isWanted: (resource: string) => boolean, isEarly: boolean): Promise<void> {
     const problems: Found[] = []
+    const isFirst = needsFirst(group)
     const { failedAtMs } = state().groups.get(group.name)!.run.retry
     for (const [at, { name }] of group.resources.entries()) {
       if (ended.aborted || !isIdle(group)) return
       if (!isWanted(name)) continue
-      const hindrances = await ready(group, at)
+      const hindrances = (await ready(group, at)).filter(({ level }) => !isEarly || level === 'error')
       problems.push(
         ...hindrances.map(({ level, text, commands, startsAnyway }) => ({
           level,
@@ -116,7 +130,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     if (failedAtMs !== undefined) checkedFailure.set(group.name, failedAtMs)
     // After a failed start the core needs a good result too: it may show that the cause is gone.
     const is = hasError(problems)
-    if (state().unready.has(group.name) !== is || failedAtMs !== undefined)
+    if (state().unready.has(group.name) !== is || failedAtMs !== undefined || isFirst)
       options.post({ type: 'unready', group: group.name, is })
   }
 
@@ -128,6 +142,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
   }
 
   function watch(): number {
+    const isEarly = clock.nowMs() - startedAtMs < firstMs
     for (const group of mine) {
       const { failedAtMs, startOf } = state().groups.get(group.name)!.run.retry
       const problems = found.get(group.name) ?? []
@@ -136,21 +151,28 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       // The interface may be one that no start could use. Then moves must be refused at once.
       const isUnplugged =
         state().connectivity.noCarrier.has(group.name) && problems.length === 0 && ageMs >= errorAgainMs
-      if ((!hasFailed && !isUnplugged && problems.length === 0) || ageMs < 0 || !isIdle(group)) continue
+      const isFirst = needsFirst(group)
+      if ((!hasFailed && !isUnplugged && !isFirst && problems.length === 0) || ageMs < 0 || !isIdle(group)) continue
       if (hasFailed || isUnplugged) void look(group)
+      else if (isFirst) void look(group, undefined, isEarly)
       else if (ageMs >= (hasError(problems) ? errorAgainMs : warningAgainMs)) void look(group, problems)
     }
-    return watchMs
+    return isEarly && state().unchecked.size > 0 ? firstWatchMs : watchMs
   }
 
-  const isUnreadyElsewhere = ({ name }: Group): boolean =>
-    [...state().members.peers.values()].some(
-      ({ health, report }) => health === 'up' && report?.claims.get(name)?.unready,
+  function awaitsPeer(group: Group): boolean {
+    const now = state()
+    const runsHere = now.groups.get(group.name)!.run.live > 0
+    return [...now.members.peers.values()].some(
+      ({ node, health, report }) =>
+        health === 'up' &&
+        ((runsHere && report?.claims.get(group.name)?.unready) || awaitsFirstCheck(now, group, node)),
     )
+  }
 
-  async function awaitPeers(leaving: readonly Group[]): Promise<void> {
+  async function awaitPeers(moving: readonly Group[]): Promise<void> {
     const untilMs = clock.nowMs() + peerLimitMs
-    while (!ended.aborted && clock.nowMs() < untilMs && leaving.some(isUnreadyElsewhere)) await pause(clock, peerPollMs)
+    while (!ended.aborted && clock.nowMs() < untilMs && moving.some(awaitsPeer)) await pause(clock, peerPollMs)
   }
 
   async function round(): Promise<number> {
@@ -177,7 +199,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
   }
 
   repeat(clock, ended, firstMs, round)
-  repeat(clock, ended, watchMs, watch)
+  repeat(clock, ended, state().unchecked.size > 0 ? firstWatchMs : watchMs, watch)
   mine.forEach(followChanges)
   return {
     problems: (isTold = () => false) =>
@@ -188,7 +210,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
         .map(({ resource: _, ...problem }) => problem),
     async checkNow(wanted) {
       const idle = wanted.filter(group => mine.includes(group) && isIdle(group))
-      await awaitPeers(wanted.filter(({ name }) => state().groups.get(name)!.run.live > 0))
+      await awaitPeers(wanted)
       if (idle.length === 0) return
       let cancel = (): void => {}
       const limit = new Promise<void>(resolve => {

@@ -1,8 +1,9 @@
-/** Simulates the `healthy::` checks of one host, which run whether or not their group runs there. */
+/** Simulates the `healthy::` checks of one host, which run whether or not their group runs there, and its first readiness check. */
 import { type Group, isHealthCheck } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { failingOn, hasChecks } from '../../core/health.ts'
-import type { Host } from './types.ts'
+import { learn } from '../../core/learn.ts'
+import type { Host, Manager } from './types.ts'
 
 /** How long a new manager waits for its first verdict. */
 const firstVerdictMs = 40
@@ -41,4 +42,17 @@ export function undecidedLater(host: Host, group: Group, afterMs: number): void 
 
 export function beginChecks(host: Host): void {
   for (const group of host.files.groups) judgeLater(host, group, firstVerdictMs)
+}
+
+/** The first readiness check of a new manager, which finds nothing. If it takes no time, the first report has its result. */
+export function checkReadiness(host: Host, manager: Manager): void {
+  const { firstCheckMs } = host.agents
+  for (const group of manager.cluster.unchecked) {
+    const result = { type: 'unready', group, is: false } as const
+    if (firstCheckMs === 0) manager.cluster = learn(manager.cluster, result, host.localMs)[0]
+    else
+      host.world.after(firstCheckMs, () => {
+        if (host.manager === manager && manager.cluster.unchecked.has(group)) host.feed(result)
+      })
+  }
 }

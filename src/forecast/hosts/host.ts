@@ -6,7 +6,7 @@ import { boot } from '../../core/step.ts'
 import { type BeatConfig, type BeatEvent, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
 import { codebookOf, resumeBeat, sendToBeat } from './beat.ts'
-import { beginChecks } from './checks.ts'
+import { beginChecks, checkReadiness } from './checks.ts'
 import { afterBoot, savedState } from './disk.ts'
 import { begin, endAll, isLive, newMachine } from './machine.ts'
 import { feed, tellTerms } from './manager.ts'
@@ -28,6 +28,7 @@ export class SimulatedHost implements Host {
     only: undefined,
     failing: new Set(),
     sick: new Set(),
+    firstCheckMs: 0,
     jobs: new Map(),
   }
   readonly disk: Disk = { saved: undefined, gen: 0, writable: true, unwritableSinceMs: 0 }
@@ -171,6 +172,7 @@ export class SimulatedHost implements Host {
       busy: false,
       next: [],
     }
+    checkReadiness(this, this.manager)
     world.rules.managerStarted(this)
     serviceNetwork.managerStarted(this)
     beginChecks(this)

@@ -160,6 +160,8 @@ export interface AgentState {
   readonly failing: Set<string>
   /** The `healthy::` checks that fail on this host, by name. */
   readonly sick: Set<string>
+  /** How long the first readiness check of a new manager takes. */
+  firstCheckMs: number
   /** The running jobs: starts, stops and status checks of resources. */
   readonly jobs: Map<GroupName, Job>
 }
