@@ -7,6 +7,7 @@
 
 import { dirtyFlagMutants } from './dirtyFlags.ts'
 import { fenceTurnMutants } from './fenceTurn.ts'
+import { firstCheckMutants } from './firstCheck.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
 import { lostNodeMutants } from './lostNodes.ts'
@@ -46,6 +47,7 @@ export const mutants: readonly Mutant[] = [
   ...lostNodeMutants,
   ...fenceTurnMutants,
   ...healthMutants,
+  ...firstCheckMutants,
   ...dirtyFlagMutants,
   ...promiseMutants,
   ...sharedDeviceMutants,
