@@ -199,7 +199,7 @@ describe('what a group waits for', () => {
       'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on all nodes, then type on each: tandem reload',
     )
     core.post({ type: 'wrong-key', is: false })
-    expect(why()).toContain('--accept-two-holders')
+    expect(why()).toContain('--accept-lost-nodes')
   })
 
   test('the owner has to start it, and knows what it waits for', () => {
