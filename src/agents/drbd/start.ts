@@ -73,21 +73,21 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
 }
 
 /**
- * Makes the last copy primary, which DRBD refuses if a peer may have newer data, or without the quorum. DRBD would force even an
- * incomplete copy, so this function must not. Undefined: the usual rules apply.
+ * Makes the last copy primary, which is refused if a peer may have newer data, or without the quorum. DRBD would force even an
+ * Inconsistent copy, so this function must not. Undefined: the usual rules apply.
  */
 async function forceLastCopy(operation: DrbdOperation, name: string): Promise<Outcome | undefined> {
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
-  if (state === undefined || isConnected(state) || whyBehind(operation.host, name, state) !== undefined)
-    return undefined
+  if (state === undefined || isConnected(state)) return undefined
   const disks = [...state.volumes.values()].map(({ disk }) => disk)
   if (!disks.every(disk => /^(UpToDate|Consistent|Outdated)$/.test(disk))) return undefined
-  if (disks.every(disk => disk === 'UpToDate') && !lacksQuorum(state)) return undefined
+  const isBarred = lacksQuorum(state) || whyBehind(operation.host, name, state) !== undefined
+  if (disks.every(disk => disk === 'UpToDate') && !isBarred) return undefined
   const ran = await runCommand(operation, 'drbdadm', ['primary', '--force', name], Number.POSITIVE_INFINITY)
   if (!ran.ok) return failed(reasonOf(ran, name))
   operation.host.note(
-    `${operation.resource}: ${name} was ${diskOf(state)}, and an operator has declared its peers lost; ran drbdadm primary --force`,
+    `${operation.resource}: an operator has declared the peers of ${name} lost, and its disk was ${diskOf(state)}; ran drbdadm primary --force`,
   )
   return done
 }

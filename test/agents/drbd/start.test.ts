@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { rememberBehind } from '../../../src/agents/drbd/behind.ts'
 import { usualOperations } from '../../../src/config/operations.ts'
 import { bindDrbd, type FakeDrbd, fakeHost, whyOf } from './fakeDrbd.ts'
 
@@ -10,8 +11,9 @@ async function started(more: Partial<FakeDrbd>) {
 }
 
 describe('start without a connection, when an operator has declared the peer lost', () => {
-  async function forced(more: Partial<FakeDrbd>, isLost = true) {
+  async function forced(more: Partial<FakeDrbd>, isLost = true, isBarred = false) {
     const { host, drbd, runs, finish } = fakeHost({ connection: 'Connecting', ...more })
+    if (isBarred) await rememberBehind(host, 'r0', 'unchecked', 'no answer')
     drbd.answers.set('drbdadm primary', () => ({ code: runs.at(-1)!.includes('--force') ? 0 : 17, output: '' }))
     const cluster = { isLost: () => isLost, isAlive: () => false } as never
     const bound = bindDrbd(['r0'], { homes: ['alpha', 'beta'] as never })
@@ -22,6 +24,11 @@ describe('start without a connection, when an operator has declared the peer los
   test.each(['Outdated', 'Consistent'])('%s is forced, but not without that order', async disk => {
     expect(await forced({ disk })).toEqual({ ok: true, isForced: true })
     expect(await forced({ disk }, false)).toEqual({ ok: false, isForced: false })
+  })
+
+  test('a copy that only Tandem bars is forced too', async () => {
+    expect(await forced({}, true, true)).toEqual({ ok: true, isForced: true })
+    expect(await forced({}, false, true)).toEqual({ ok: false, isForced: false })
   })
 
   test.each(['Inconsistent', 'Failed'])('%s is never forced', async disk => {
