@@ -208,6 +208,7 @@ export const suites = {
       '--seeds COUNT': 'the number of random sequences of faults (3)',
       '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
       '--usual-times': 'the times that tandem setup writes, in place of short ones',
+      '--service-watchdogs': 'let systemd kill the daemons of a thawed guest for having hung',
       '--product DIR': 'test the built programs of another source tree',
     },
   },

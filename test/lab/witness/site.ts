@@ -53,6 +53,17 @@ const shortened = (text: string): string =>
     .replace(/^initdead .*/m, 'initdead 20')
     .replace(/ping-int .*/, 'ping-int 1; ping-timeout 15; timeout 25; connect-int 1;')
 
+export interface SiteOptions {
+  /** A built source tree on this machine. */
+  readonly product: string
+  readonly hasUsualTimes: boolean
+  /**
+   * The clock of a frozen guest goes on, so after a thaw systemd would kill the daemons for having hung. Without this option it does
+   * not, as on a host whose clock stands still in a pause: then the daemons go on with what they knew before.
+   */
+  readonly hasServiceWatchdogs: boolean
+}
+
 function filesOf(isNine: boolean, hasUsualTimes: boolean) {
   const timed = (text: string): string => (hasUsualTimes ? text : shortened(text))
   const haCf = haCfFor({
@@ -68,7 +79,12 @@ function filesOf(isNine: boolean, hasUsualTimes: boolean) {
 /** As with setup, the address is last. */
 const haResources = `n1 name=web drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview-web ${group}\n`
 
-async function install(lab: Laboratory, product: string, { haCf, drbd }: ReturnType<typeof filesOf>): Promise<void> {
+async function install(
+  lab: Laboratory,
+  { product, hasServiceWatchdogs }: SiteOptions,
+  { haCf, drbd }: ReturnType<typeof filesOf>,
+): Promise<void> {
+  const watchdogs = `[Service]\nExecStartPre=systemctl service-watchdogs ${hasServiceWatchdogs ? 'yes' : 'no'}\n`
   const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
   const files: readonly (readonly [string, string, string?])[] = [
     ['/etc/ha.d/ha.cf', `${haCf}logfile /var/log/ha-log\n`],
@@ -78,6 +94,7 @@ async function install(lab: Laboratory, product: string, { haCf, drbd }: ReturnT
     ['/etc/ha.d/journal.pl', journalServer],
     ['/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n'],
     ['/etc/drbd.d/r0.res', drbd],
+    ['/etc/systemd/system/tandemd.service.d/lab.conf', watchdogs],
   ]
   await Promise.all(guests.flatMap(guest => files.map(([path, text, mode]) => lab.write(guest, path, text, mode))))
   await onBoth(`${installPackage(product)}
@@ -134,8 +151,9 @@ function signal(pids: readonly number[], name: NodeJS.Signals): void {
     } catch {} // it has just ended
 }
 
-/** @param product a built source tree on this machine. Call `renew` first. */
-export async function openSite(product: string, hasUsualTimes: boolean): Promise<Site> {
+/** The hosts are off until `renew`. */
+export async function openSite(options: SiteOptions): Promise<Site> {
+  const { product, hasUsualTimes } = options
   const lab = await openLaboratory(labFolder, { disk: '32M' })
   const isNine = await hasNine(lab)
   const files = filesOf(isNine, hasUsualTimes)
@@ -203,14 +221,14 @@ export async function openSite(product: string, hasUsualTimes: boolean): Promise
     },
     async diagnosis() {
       const command =
-        '(timeout 5 drbdsetup events2 --now --statistics; tandem status; tail -50 /var/log/ha-log; dmesg | tail -30) 2>&1; :'
+        '(timeout 5 drbdsetup events2 --now --statistics; tandem status; tail -50 /var/log/ha-log; journalctl -u tandem-last-resort -n 10 --no-pager; dmesg | tail -30) 2>&1; :'
       const ofGuest = async (guest: GuestName): Promise<string> =>
         `--- ${guest}\n${states[guest] === 'on' ? await lab.sh(guest, command, 30_000).catch(String) : states[guest]}`
       return [...(await Promise.all(guests.map(ofGuest))), '--- w', ...witnessLog.slice(-30)].join('\n')
     },
   }
   console.log(`DRBD ${await lab.sh('n1', 'modinfo -F version drbd')}, the programs of ${product}`)
-  await install(lab, product, files)
+  await install(lab, options, files)
   await Promise.all(guests.map(site.switchOff))
   copyDisks('img', 'new')
   return site

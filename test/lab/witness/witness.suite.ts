@@ -14,6 +14,7 @@ import { openSite, type Site } from './site.ts'
 const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
 const only: readonly string[] = options.only ?? ['scenes', 'sequences']
 const hasUsualTimes = options['usual-times'] === true
+const hasServiceWatchdogs = options['service-watchdogs'] === true
 
 for (const text of only)
   if (!['scenes', 'sequences'].includes(text) && !scenes.some(({ name }) => name.includes(text)))
@@ -25,6 +26,7 @@ const commandFor = (words: string): string =>
     modules && `LAB_MODULES=${modules}`,
     `npm run suite -- witness ${words}`,
     hasUsualTimes && '--usual-times',
+    hasServiceWatchdogs && '--service-watchdogs',
     product !== root && `--product ${product}`,
   ]
     .filter(Boolean)
@@ -48,7 +50,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   /** What passes leaves the hosts fit for the next one, which saves a boot. */
   let isFit = false
   beforeAll(async () => {
-    site = await openSite(resolve(product), hasUsualTimes)
+    site = await openSite({ product: resolve(product), hasUsualTimes, hasServiceWatchdogs })
     // The witness and the clients would outlive an interrupted run.
     for (const signal of ['SIGINT', 'SIGTERM'])
       process.once(signal, () => {
