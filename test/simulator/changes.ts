@@ -7,6 +7,7 @@ import type { Fault } from './faults.ts'
 import { withTimeToStop } from './randomSetting.ts'
 import { shuffled } from './shuffled.ts'
 import { withChecks } from './sickness.ts'
+import { withData } from './writes/schedule.ts'
 
 /** The first seed of each family. */
 export const families = {
@@ -30,6 +31,8 @@ export const families = {
   exact: 12e6,
   /** The last node cannot write its state folder. Every third seed has any other faults too. */
   unwritable: 13e6,
+  /** A client writes to the data of a pair with a witness, while hosts freeze, shut down, are cut off or rebuilt. */
+  writes: 14e6,
 } as const
 type Family = keyof typeof families
 
@@ -69,6 +72,7 @@ export function adaptedSetting(random: Setting): Setting {
     return setting.seed % 5 === 0 ? withWitness(fenced) : fenced
   }
   if (family === 'witness') return withWitness(setting)
+  if (family === 'writes') return withData(withWitness(setting))
   if (family === 'health') return withChecks(setting.seed % 5 === 0 ? withWitness(setting) : setting)
   const plain = { ...setting, fencing: false }
   if (family === 'unfenced') return { ...plain, unfencedTakeover: false, groups: setting.groups.map(withStorage) }

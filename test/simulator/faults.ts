@@ -25,6 +25,7 @@ import {
 import { holdToPromises } from './promises.ts'
 import { setChecks } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
+import { holdToTakeovers } from './writes/returns.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
 export interface Fault {
@@ -77,8 +78,34 @@ const actions: Readonly<Record<string, Action>> = {
   crash(world, [name]) {
     const affected = hostsOf(world, name).filter(host => host.powered)
     if (affected.length === 1) holdToPromises(world, affected[0]!, world.formerActionMs)
+    if (affected.length === 1) holdToTakeovers(world, affected[0]!, world.faultAtMs)
     for (const host of affected) host.powerOff()
     return affected.length > 0
+  },
+  /** `shutdown NODE`: tandemd ends in order, and then the host switches itself off. */
+  shutdown(world, [name]) {
+    const host = world.host(name as NodeId)
+    const { manager } = host
+    const wait = (): void => {
+      if (host.manager === manager) world.after(300, wait)
+      else if (!host.restarts) host.powerOff()
+    }
+    host.feed({ type: 'leave' })
+    if (manager !== undefined) wait()
+    return manager !== undefined
+  },
+  /** `rebuild NODE`: the host is switched off and installed anew, without its state and its data. */
+  rebuild(world, [name]) {
+    const host = world.host(name as NodeId)
+    if (!world.data.every(data => data.mayRebuild(host))) return false
+    host.powerOff()
+    for (const data of world.data) data.rebuild(host)
+    return changeDisk(host, 'gone', undefined)
+  },
+  /** `replication cut`, `replication mend`: the links of the data, but not those of the heartbeats. */
+  replication(world, [how]) {
+    for (const data of world.data) data.isCut = how === 'cut'
+    return how === 'cut'
   },
   start(world, [name]) {
     for (const host of hostsOf(world, name)) host.powerOn()
@@ -330,7 +357,9 @@ export function act(world: SimulatedWorld, words: string): boolean {
   world.formerActionMs = world.lastActionMs
   if (verb !== 'clock') world.lastActionMs = world.nowMs
   if (rest[0] !== 'manager' && verb !== 'reload' && verb !== 'order') world.troubledAtMs = world.nowMs
-  return action(world, rest)
+  const hasEffect = action(world, rest)
+  if (hasEffect && !['start', 'resume', 'mend', 'plug'].includes(verb)) world.faultAtMs = world.nowMs
+  return hasEffect
 }
 
 /** Reads `disarm 60`, `arm`, `maintenance-on web 60`, `maintenance-on * 60` or `maintenance-off web`. */

@@ -14,6 +14,7 @@ import { faultsEndMs, type Schedule, scheduleOf } from './schedule.ts'
 import { watchServing } from './serving.ts'
 import { retell, storyOf } from './story.ts'
 import { SimulatedWorld } from './world.ts'
+import { checkReturns } from './writes/returns.ts'
 
 export interface Sum {
   seeds: number
@@ -86,7 +87,7 @@ export { retell, scheduleOf }
  * health checks instead, and only every 61st the exact lease: its short keepalive makes a seed five times slower.
  */
 const mixture = [
-  ...Object.values(families).filter(first => first !== families.health && first !== families.exact),
+  ...Object.values(families).filter(first => ![families.health, families.exact, families.writes].includes(first)),
   families.mishaps,
   families.mishaps,
   families.files,
@@ -164,7 +165,8 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
   let violation: string | undefined
   try {
     plan(world, faults, words => countAction(kindOf(words)))
-    watchServing(world)
+    const writes = world.data.length > 0
+    if (!writes) watchServing(world)
     watchAnswering(world)
     world.run(faultsEndMs - 20_000)
     // A schedule with fewer than 3 faults tests too little: add some.
@@ -174,8 +176,8 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
         countAction(kill)
     }
     world.run(faultsEndMs)
-    checkRecovery(world)
-    checkPromises(world)
+    if (writes) checkReturns(world)
+    else for (const check of [checkRecovery, checkPromises]) check(world)
   } catch (error) {
     if (!(error instanceof Violation)) throw error
     violation = `${(world.nowMs / 1000).toFixed(3)} ${error.message}`

@@ -37,7 +37,7 @@ export function statusOn(host: Host, group: Group): GroupStatus & Readonly<Recor
 }
 
 /** Is there a fault that no node can know of, or only by a rehearsal, which the simulation lacks? */
-function hasHiddenFault(world: SimulatedWorld): boolean {
+export function hasHiddenFault(world: SimulatedWorld): boolean {
   const { network, serviceNetwork, machines, powerSwitches } = world
   const settleMs = 8 * world.files.timing.keepaliveMs // until the partner has confirmed its dirty flag
   const isOdd = ({ node, label, manager, beat, agents, disk, localMs }: SimulatedHost): boolean =>

@@ -22,7 +22,7 @@ import { checkFollowsHealth } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
 
 /** Ends all faults and starts all nodes. */
-function endAllFaults(world: SimulatedWorld): void {
+export function endAllFaults(world: SimulatedWorld): void {
   world.onNote = undefined
   world.network.conditions = normalConditions
   heal(world)
@@ -269,7 +269,7 @@ function checkAgreement(world: SimulatedWorld): void {
 }
 
 /** The state of the group on each node, for the message of a violation. */
-function views(world: SimulatedWorld, group: Group): string {
+export function views(world: SimulatedWorld, group: Group): string {
   return world.hosts
     .map(host => {
       const c = clusterOf(host)

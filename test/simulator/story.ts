@@ -19,7 +19,7 @@ import type { Setting } from '../../src/forecast/hosts/setting.ts'
 import { sickProblems } from '../../src/views/sickness.ts'
 import { restlessProblems } from '../../src/views/travels.ts'
 import { watchAnswering } from './answering.ts'
-import { adaptedSetting } from './changes.ts'
+import { adaptedSetting, familyOf } from './changes.ts'
 import { act, plan, readFault, writeFault } from './faults.ts'
 import { Violation } from './law.ts'
 import { checkPromises, statusOn } from './promises.ts'
@@ -27,6 +27,8 @@ import { randomSetting } from './randomSetting.ts'
 import { checkRecovery } from './recovery.ts'
 import type { Schedule } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
+import { dataResource } from './writes/kinds.ts'
+import { checkReturns, writers } from './writes/returns.ts'
 
 const divider = '----'
 
@@ -59,6 +61,8 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     if (fault !== undefined) plan(world, [fault], () => {})
     else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
     else if (line === 'recover') checkRecovery(world)
+    else if (line === 'returns') checkReturns(world)
+    else if (line === 'writes') lines.push(...writers(world))
     else if (line === 'watch leases') watchAnswering(world)
     else if (line === 'promises') checkPromises(world)
     else if (line === 'status') lines.push(...status(world))
@@ -139,6 +143,7 @@ export function readSetting(line: string): Setting {
   const groups = (words.get('groups') ?? 'web:10.0.0.9,disk::r0')
     .split(';')
     .map((text, index) => withFailureLimits(readGroup(text, homes, index), words))
+    .map(group => (words.get('writes') === 'on' ? withWrites(group) : group))
   const links = number('links', 1) === 1 ? ['eth0'] : ['eth0', 'eth1']
   return {
     seed: number('seed', 1),
@@ -200,6 +205,12 @@ function readGroup(text: string, nodes: readonly NodeId[], _index: number): Grou
   }
 }
 
+/** `writes=on`: a client writes to the resources that `writes/kinds.ts` knows. */
+const withWrites = (group: Group): Group => ({
+  ...group,
+  resources: group.resources.map(one => (one.address ? one : dataResource(one.name))),
+})
+
 /** Reads `retries=1 limit=3 forget=3600` and applies it to all resources. */
 function withFailureLimits(group: Group, words: ReadonlyMap<string, string>): Group {
   const retries = words.get('retries')
@@ -219,8 +230,7 @@ export function storyOf({ setting, faults }: Schedule, violation: string): strin
       `world of seed ${setting.seed}${setting.timing.exactLease ? ' lease=exact' : ''}`,
       ...faults.map(writeFault),
       'run 110s',
-      'recover',
-      'promises',
+      ...(familyOf(setting.seed) === 'writes' ? ['returns'] : ['recover', 'promises']),
     ].join('\n'),
   )
 }

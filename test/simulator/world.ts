@@ -3,6 +3,7 @@
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../src/common/types.ts'
 import type { Note } from '../../src/core/note.ts'
 import { textOf } from '../../src/core/noteText.ts'
+import { runJob } from '../../src/forecast/hosts/agents.ts'
 import { receive } from '../../src/forecast/hosts/beat.ts'
 import { afterBoot } from '../../src/forecast/hosts/disk.ts'
 import { SimulatedHost } from '../../src/forecast/hosts/host.ts'
@@ -10,11 +11,13 @@ import { Network } from '../../src/forecast/hosts/network.ts'
 import { between } from '../../src/forecast/hosts/random.ts'
 import { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
 import { type Files, filesOf, type Setting } from '../../src/forecast/hosts/setting.ts'
-import type { Host, OutsideEffect, SentDatagram, World } from '../../src/forecast/hosts/types.ts'
+import type { Host, Manager, OutsideEffect, SentDatagram, World } from '../../src/forecast/hosts/types.ts'
 import { VirtualTime } from '../../src/forecast/hosts/virtualTime.ts'
 import { edited } from './editedFiles.ts'
 import { Law } from './law.ts'
 import { PowerSwitches } from './powerSwitches.ts'
+import { startData } from './writes/kinds.ts'
+import type { Replication } from './writes/replication.ts'
 
 export class SimulatedWorld extends VirtualTime implements World {
   readonly setting: Setting
@@ -42,6 +45,11 @@ export class SimulatedWorld extends VirtualTime implements World {
   actions = 0
   /** True after a running resource has failed. Managers notice that only at their next check, so recovery takes longer. */
   resourcesFailed = false
+  /** When the last action happened that was no repair. */
+  faultAtMs = 0
+  /** The data to which a client writes, and for each host those that it writes without replication. */
+  readonly data: readonly Replication[]
+  readonly unreplicated = new Map<Host, Set<Replication>>()
   readonly older = new Set<NodeId>()
   private readonly byName: Map<NodeId, SimulatedHost>
 
@@ -64,6 +72,15 @@ export class SimulatedWorld extends VirtualTime implements World {
       (to, link, sent) => receive(this.host(to as NodeId), link as LinkName, this.asRead(to as NodeId, sent)),
     )
     this.rules = new Law(this)
+    this.data = startData(this)
+  }
+
+  runJob = (host: Host, manager: Manager, job: Job): void => {
+    const data = this.data.find(
+      ({ group, resource }) => group.name === job.group && group.resources[job.first] === resource,
+    )
+    if (data !== undefined && job.op === 'start') data.beginStart(host, manager, job)
+    else runJob(host, manager, job)
   }
 
   /** An older node neither writes nor reads the flag of the long grace. */

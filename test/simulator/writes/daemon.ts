@@ -1,0 +1,43 @@
+/** How the simulated agents and DRBD's handler speak with the real code of a manager. */
+import type { ClusterView } from '../../../src/agents/base/clusterView.ts'
+import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
+import { clusterView, copiesInCluster } from '../../../src/daemon/resources/clusterView.ts'
+import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
+import { type FenceAnswer, fenceAnswer, fenceCodes } from '../../../src/features/drbd/fencePeer.ts'
+import type { Host } from '../../../src/forecast/hosts/types.ts'
+import type { Copy, Replication } from './replication.ts'
+
+export function clusterOn(host: Host): CopiesInCluster & ClusterView {
+  const state = () => host.manager!.cluster
+  return { ...clusterView(state), ...copiesInCluster(host.node, state, event => host.feed(event)) }
+}
+
+/** @param writes the copy is primary, and nothing but the other copy could hold its writes up. */
+export function reportCopy(data: Replication, copy: Copy, writes: boolean): void {
+  const { host } = copy
+  const { world } = data
+  const lone = world.unreplicated.get(host) ?? new Set()
+  world.unreplicated.set(host, lone)
+  lone[writes && copy.link === undefined ? 'add' : 'delete'](data)
+  if (lone.size > 0 !== host.manager!.cluster.flags.has('unreplicated'))
+    host.feed({ type: 'flags', flags: lone.size > 0 ? ['unreplicated'] : [] })
+}
+
+const none = () => undefined
+
+/** One question of `tandem-drbd-fence`. */
+export function handlerAnswer(data: Replication, copy: Copy, waitedMs: number): FenceAnswer {
+  const { host } = copy
+  if (host.manager?.paused !== false) return { later: fenceCodes.unknown, why: 'tandemd does not answer' }
+  const resource = data.resource.args[0]!
+  const drbd = [{ resource, group: data.group.name, role: copy.isPrimary ? 'Primary' : 'Secondary', peers: [] }]
+  const around = {
+    nowMs: host.localMs,
+    time: new Date(0),
+    beat: { state: 'unknown', lateMaxMs: 0 },
+    copies: { drbd },
+    links: () => [],
+    ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
+  } as unknown as Surroundings
+  return fenceAnswer(statusOf(host.manager.cluster, around), data.other(copy).host.node, resource, waitedMs, true)
+}

@@ -1,0 +1,61 @@
+/**
+ * What a client was told, and the two laws about that. They know nothing of Tandem.
+ *
+ * - D1: a write that was confirmed is on the node that serves next.
+ * - D2: two nodes never confirm writes on different histories.
+ */
+import type { Host } from '../../../src/forecast/hosts/types.ts'
+import type { SimulatedWorld } from '../world.ts'
+
+/** A write, and through `before` the whole history of a copy. */
+export interface Write {
+  readonly before: Write | undefined
+  readonly count: number
+}
+
+export const after = (before: Write | undefined): Write => ({ before, count: (before?.count ?? 0) + 1 })
+
+export function contains(history: Write | undefined, write: Write | undefined): boolean {
+  let at = history
+  while (at !== undefined && at.count > (write?.count ?? 0)) at = at.before
+  return at === write
+}
+
+export class Ledger {
+  /** The newest write that must not be lost, and the host that confirmed it. */
+  owed: Write | undefined
+  private owedBy: Host | undefined
+  /** When each host last confirmed a write. */
+  readonly confirmedAtMs = new Map<Host, number>()
+  private readonly world: SimulatedWorld
+  private readonly name: string
+
+  constructor(world: SimulatedWorld, name: string) {
+    this.world = world
+    this.name = name
+  }
+
+  serves(host: Host, history: Write | undefined): void {
+    if (contains(history, this.owed)) return
+    this.world.rules.violated(
+      'D1',
+      `${host.node} serves ${this.name} without writes that ${this.owedBy?.node} confirmed`,
+    )
+  }
+
+  /** @param mayBeLost the manual says that this write is not safe yet. */
+  confirms(host: Host, write: Write, mayBeLost: boolean): void {
+    if (!contains(write, this.owed))
+      this.world.rules.violated(
+        'D2',
+        `${host.node} confirms a write of ${this.name} on a history without writes that ${this.owedBy?.node} confirmed`,
+      )
+    this.confirmedAtMs.set(host, this.world.nowMs)
+    if (!mayBeLost) this.owes(host, write)
+  }
+
+  owes(host: Host, write: Write | undefined): void {
+    this.owed = write
+    this.owedBy = host
+  }
+}

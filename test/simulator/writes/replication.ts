@@ -1,0 +1,235 @@
+/** What all kinds of replicated data share: two copies, the link between them, a client that writes, and the start of the resource. */
+import type { Group, Job, Resource } from '../../../src/common/types.ts'
+import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
+import { begin, end, type Instance, instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
+import { between, type Random, randomFor } from '../../../src/forecast/hosts/random.ts'
+import type { Host, Manager } from '../../../src/forecast/hosts/types.ts'
+import type { SimulatedWorld } from '../world.ts'
+import { after, contains, Ledger, type Write } from './ledger.ts'
+
+export const tickMs = 100
+/** As in `agents/drbd/care.ts`. */
+const careEveryMs = 500
+
+export interface Copy {
+  readonly host: SimulatedHost
+  history: Write | undefined
+  /** The disk is new, or a resync has begun. Such a copy cannot serve. */
+  isPartial: boolean
+  isPrimary: boolean
+  /** It confirms writes without the other copy. */
+  isAlone: boolean
+  /** The connection, as this side believes it to be. */
+  link: object | undefined
+  /** For how long this side has had no answer over that connection. */
+  silentMs: number
+  start: Start | undefined
+  /** The boot that these values are of. */
+  bootMs: number
+}
+
+export interface Start {
+  readonly manager: Manager
+  readonly job: Job
+  readonly sinceMs: number
+}
+
+/** A paused virtual machine. */
+export const isFrozen = ({ manager, beat }: Host): boolean => manager?.paused === true && beat?.paused === true
+
+export const isAwake = (host: Host): boolean => host.powered && !isFrozen(host)
+
+export abstract class Replication {
+  readonly world: SimulatedWorld
+  readonly group: Group
+  readonly resource: Resource
+  readonly ledger: Ledger
+  readonly copies: readonly Copy[]
+  /** Only the link of the replication is cut. */
+  isCut = false
+  /** How long a side needs to notice that the other one is gone. */
+  readonly noticeMs: number
+  protected readonly random: Random
+  /** When the next step of the link is done: its connect, or its resync. */
+  private dueMs: number | undefined
+  private ticks = 0
+
+  constructor(world: SimulatedWorld, group: Group, resource: Resource) {
+    this.world = world
+    this.group = group
+    this.resource = resource
+    this.ledger = new Ledger(world, resource.name)
+    this.random = randomFor(world.setting.seed, resource.name)
+    this.noticeMs = between(this.random, 1_000, 6_000)
+    this.copies = group.homes.map(node => ({
+      host: world.host(node),
+      history: undefined,
+      isPartial: false,
+      isPrimary: false,
+      isAlone: false,
+      link: undefined,
+      silentMs: 0,
+      start: undefined,
+      bootMs: 0,
+    }))
+  }
+
+  /** Tries to make the copy primary. Returns true if it is, why that has failed, or undefined to try again. */
+  protected abstract promote(copy: Copy, waitedMs: number): true | string | undefined
+  /** A primary has no link, and its writes wait. */
+  protected abstract waits(copy: Copy): void
+  /** What the agent on that host tells its manager, and does to its copy. */
+  protected abstract care(copy: Copy): void
+  protected booted(_copy: Copy): void {}
+  protected linked(): void {}
+  protected synced(): void {}
+  protected mayBeLost(_copy: Copy): boolean {
+    return false
+  }
+  protected mayWrite(_copy: Copy): boolean {
+    return true
+  }
+
+  copyOn(host: Host): Copy | undefined {
+    return this.copies.find(copy => copy.host === host)
+  }
+
+  other(copy: Copy): Copy {
+    return this.copies.find(one => one !== copy)!
+  }
+
+  /** The other copy has every write, and writes wait for it; as far as this side can see. */
+  isInStep(copy: Copy): boolean {
+    return copy.link !== undefined && !copy.isAlone && !this.other(copy).isPartial
+  }
+
+  isComplete({ history, isPartial }: Copy): boolean {
+    return !isPartial && contains(history, this.ledger.owed)
+  }
+
+  /** False if the host has the only complete copy. No program could make good its loss. */
+  mayRebuild(host: Host): boolean {
+    const copy = this.copyOn(host)
+    return copy === undefined || this.isComplete(this.other(copy))
+  }
+
+  /** Gives the host an empty disk. */
+  rebuild(host: Host): void {
+    const copy = this.copyOn(host)
+    if (copy !== undefined) Object.assign(copy, { history: undefined, isPartial: true })
+  }
+
+  beginStart(host: Host, manager: Manager, job: Job): void {
+    const copy = this.copyOn(host)!
+    host.agents.jobs.set(job.group, job)
+    copy.start = { manager, job, sinceMs: this.world.nowMs }
+  }
+
+  tick(): void {
+    for (const copy of this.copies) this.followHost(copy)
+    this.keepLink()
+    const cares = ++this.ticks % (careEveryMs / tickMs) === 0
+    for (const copy of this.copies) {
+      if (!isAwake(copy.host)) continue
+      this.goOnStarting(copy)
+      if (copy.isPrimary) this.write(copy)
+      if (cares && copy.host.manager?.paused === false) this.care(copy)
+    }
+  }
+
+  protected passes(a: Host, b: Host): boolean {
+    const { network, setting } = this.world
+    const link = setting.links[0]!
+    return isAwake(a) && isAwake(b) && !network.isCut(a.node, b.node, link) && !network.isCut(b.node, a.node, link)
+  }
+
+  /** A stop always succeeds: writes that still wait then fail. */
+  private followHost(copy: Copy): void {
+    const { host } = copy
+    if (!host.powered || copy.bootMs !== host.clockZeroMs) {
+      Object.assign(copy, { link: undefined, bootMs: host.clockZeroMs })
+      this.booted(copy)
+    }
+    if (host.manager !== copy.start?.manager) copy.start = undefined
+    if (copy.isPrimary && !isLive(this.instanceOn(host), this.world.nowMs)) copy.isPrimary = copy.isAlone = false
+  }
+
+  private instanceOn({ machine }: Host): Instance {
+    return instancesOf(machine, this.group)[this.group.resources.indexOf(this.resource)]!
+  }
+
+  private goOnStarting(copy: Copy): void {
+    const { host, start } = copy
+    if (start === undefined || start.manager.paused) return
+    const result = copy.isPrimary || this.promote(copy, this.world.nowMs - start.sinceMs)
+    if (result === undefined) return
+    copy.start = undefined
+    host.agents.jobs.delete(start.job.group)
+    if (result === true) {
+      if (!copy.isPrimary) this.ledger.serves(host, copy.history)
+      copy.isPrimary = true
+      begin(this.instanceOn(host), this.world.nowMs)
+      this.world.rules.resourceAppeared(host, this.group.name)
+    } else end(this.instanceOn(host))
+    host.feed({ type: 'done', job: start.job.id, outcome: result === true ? { ok: true } : { ok: false, why: result } })
+  }
+
+  /** The client reaches each host at its own address, so it writes wherever a copy is primary. */
+  private write(copy: Copy): void {
+    if (copy.link === undefined && !copy.isAlone) this.waits(copy)
+    const other = this.other(copy)
+    const isShared = copy.link !== undefined && copy.link === other.link && copy.silentMs === 0
+    if (!(isShared || copy.isAlone) || !this.mayWrite(copy)) return
+    copy.history = after(copy.history)
+    const reaches = isShared && !other.isPartial && other.history === copy.history.before
+    if (reaches) other.history = copy.history
+    this.ledger.confirms(copy.host, copy.history, !reaches && this.mayBeLost(copy))
+  }
+
+  private keepLink(): void {
+    const [a, b] = this.copies as readonly [Copy, Copy]
+    const passes = !this.isCut && this.passes(a.host, b.host)
+    for (const copy of this.copies) {
+      if (copy.link === undefined || !isAwake(copy.host)) continue
+      copy.silentMs = passes ? 0 : copy.silentMs + tickMs
+      const isReset = passes && a.link !== b.link
+      if (isReset || copy.silentMs >= this.noticeMs) copy.link = undefined
+    }
+    const isLinked = a.link !== undefined && a.link === b.link
+    const source = passes && (isLinked || a.link === b.link) ? this.sourceOf(a, b) : undefined
+    if (source === undefined || (isLinked && this.isInStep(a) && this.isInStep(b))) {
+      this.dueMs = undefined
+      return
+    }
+    this.dueMs ??= this.world.nowMs + between(this.random, 200, isLinked ? 4_000 : 2_000)
+    if (this.world.nowMs < this.dueMs) return
+    this.dueMs = undefined
+    if (isLinked) this.sync(source)
+    else this.link(source)
+  }
+
+  /** The copy that the other one can follow. Undefined: two primaries, a primary with older data, or different histories. */
+  private sourceOf(a: Copy, b: Copy): Copy | undefined {
+    const leads = (one: Copy, other: Copy): boolean =>
+      !one.isPartial && !other.isPrimary && (other.isPartial || this.mayOverwrite(one, other))
+    return leads(a, b) ? a : leads(b, a) ? b : undefined
+  }
+
+  protected mayOverwrite(source: Copy, target: Copy): boolean {
+    return contains(source.history, target.history)
+  }
+
+  protected link(source: Copy): void {
+    const target = this.other(source)
+    const link = {}
+    for (const copy of this.copies) Object.assign(copy, { link, silentMs: 0 })
+    this.linked()
+    if (source.history === target.history && !target.isPartial) this.sync(source)
+  }
+
+  private sync(source: Copy): void {
+    Object.assign(this.other(source), { history: source.history, isPartial: false })
+    source.isAlone = false
+    this.synced()
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * The laws about the return of a service, judged by the writes that its client gets confirmed.
+ *
+ * - D3: a take-over that `tandem status` has promised comes.
+ * - D4: a group serves again once the hosts are back, without an order.
+ */
+import { longestPauseMs } from '../../../src/core/retries.ts'
+import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
+import { instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
+import { between, pick, randomFor } from '../../../src/forecast/hosts/random.ts'
+import { hasHiddenFault, statusOn } from '../promises.ts'
+import { endAllFaults, views } from '../recovery.ts'
+import type { SimulatedWorld } from '../world.ts'
+import { type Replication, tickMs } from './replication.ts'
+
+/** The host on which the whole group runs, and that has just confirmed a write. */
+function serverOf({ world, group, ledger, copies }: Replication): SimulatedHost | undefined {
+  const serves = (host: SimulatedHost): boolean =>
+    (ledger.confirmedAtMs.get(host) ?? Number.NEGATIVE_INFINITY) >= world.nowMs - tickMs &&
+    instancesOf(host.machine, group).every(instance => isLive(instance, world.nowMs))
+  return copies.map(({ host }) => host).find(serves)
+}
+
+/** For a story: where writes are confirmed now. */
+export const writers = ({ data }: SimulatedWorld): readonly string[] =>
+  data.map(
+    one => `${' '.repeat(8)} writes to ${one.resource.name} are confirmed by ${serverOf(one)?.node ?? 'no node'}`,
+  )
+
+/** What the nodes promise for the death of that host. */
+const promisesFor = ({ group, copies }: Replication, dying: SimulatedHost) =>
+  copies.flatMap(({ host }) => {
+    if (host.manager === undefined) return []
+    const { on, takeover, ifDies } = statusOn(host, group)
+    return on.join() === dying.node && takeover?.promised ? { by: host.node, takeover, ifDies } : []
+  })
+
+/**
+ * Call this just before the host loses its power. The nodes get time to notice a fault, but none after a repair: they must not
+ * promise before they are ready. Returns when the last check is due.
+ */
+export function holdToTakeovers(world: SimulatedWorld, dying: SimulatedHost, faultAtMs: number): number {
+  const { nowMs, actions, rules, setting } = world
+  const { deadtimeMs, keepaliveMs } = setting.timing
+  let lastMs = nowMs
+  for (const data of world.data) {
+    const isNoticed = nowMs - faultAtMs > 2 * Math.max(deadtimeMs, data.noticeMs) + 4 * keepaliveMs
+    if (!isNoticed || data.isCut || hasHiddenFault(world)) continue
+    for (const { by, takeover, ifDies } of promisesFor(data, dying)) {
+      const dueMs = nowMs + 1_000 * takeover.afterS! + deadtimeMs + data.noticeMs + 5_000
+      lastMs = Math.max(lastMs, dueMs)
+      world.at(dueMs, () => {
+        if (world.actions !== actions || dying.powered) return
+        rules.count('promised write checked')
+        if (serverOf(data)?.node !== takeover.node)
+          rules.violated('D3', `${by} said "${ifDies}", but no write is confirmed: ${views(world, data.group)}`)
+      })
+    }
+  }
+  return lastMs
+}
+
+function runUntil(world: SimulatedWorld, limitMs: number, isDone: () => boolean): boolean {
+  const endMs = world.nowMs + limitMs
+  while (!isDone() && world.nowMs < endMs) {
+    for (const host of world.members) if (!host.powered || !host.restarts) host.powerOn() // a shutdown may end only now
+    world.run(world.nowMs + 2 * tickMs)
+  }
+  return isDone()
+}
+
+/** Ends all faults. As soon as a take-over is promised again, the node that serves loses its power. */
+export function checkReturns(world: SimulatedWorld): void {
+  const random = randomFor(world.setting.seed, 'returns')
+  const limitMs = 4 * longestPauseMs
+  const faultAtMs = world.faultAtMs
+  endAllFaults(world)
+  for (const data of world.data) data.isCut = false
+  world.actions++
+  const isProtected = (data: Replication): boolean => {
+    const server = serverOf(data)
+    return server !== undefined && promisesFor(data, server).length > 0
+  }
+  for (const data of world.data)
+    if (!runUntil(world, limitMs, () => serverOf(data) !== undefined))
+      world.rules.violated('D4', `all hosts are back, but no write is confirmed: ${views(world, data.group)}`)
+  const data = pick(random, world.data)
+  if (!runUntil(world, limitMs, () => isProtected(data))) return world.rules.count('no take-over promised in the end')
+  world.run(world.nowMs + between(random, 0, 5 * world.setting.timing.keepaliveMs))
+  const server = serverOf(data)
+  if (server === undefined) return
+  world.log(`crash ${server.node}`)
+  const dueMs = holdToTakeovers(world, server, faultAtMs)
+  server.powerOff()
+  world.run(dueMs + 1)
+}
