@@ -150,6 +150,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   poorPings: isMissingOr(isBoolean),
   asksMark: isMissingOr(isBoolean),
   longGrace: isMissingOr(isBoolean),
+  hiddenPromise: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

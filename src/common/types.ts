@@ -305,6 +305,8 @@ export const nodeFlags = [
   'asksMark',
   /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
   'longGrace',
+  /** The node has a promise not to call a peer dead that `exempt` does not list: it is not saved yet, or is being withdrawn. */
+  'hiddenPromise',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

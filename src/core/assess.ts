@@ -41,6 +41,7 @@ import {
   supportedAtMs,
   voteAgeMs,
   votesAgainst,
+  wokeReplaced,
 } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
@@ -221,6 +222,7 @@ function cutOff(c: Cluster): Isolation | false {
     const lostMs = members.readMarkAtMs - Math.max(sinceMs, listeningMs)
     return lostMs >= warntimeMs && lostMs >= isolationMs(c)
   }
+  if (wokeReplaced(c)) return 'outvoted' // rule: replaced-node-stops
   // A peer acknowledges our heartbeat only in its own next one, so allow one keepalive more before the contact counts as lost.
   if (byMajority(c)) return lost(supportedAtMs(c) + config.timing.keepaliveMs) && 'outvoted' // rule: minority-is-isolated
   const [peer] = members.peers.values()

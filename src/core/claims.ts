@@ -1,4 +1,5 @@
 /** What each node reports of itself and of its groups. The state of this node is available in the same form. */
+
 import {
   type AddressFlag,
   addressFlags,
@@ -15,6 +16,7 @@ import { claimState, holds } from '../resources/run.ts'
 import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
 import type { Cluster } from './state.ts'
+import { hasHiddenPromise } from './votes.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
   ...noNodeFlags,
@@ -25,6 +27,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksMark: !c.disk.writable,
   longGrace: true,
+  hiddenPromise: hasHiddenPromise(c),
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,

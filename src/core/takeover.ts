@@ -146,7 +146,7 @@ function expected({ c, from, to, peer, flags }: Case): Evidence {
     byMajority: byMajority(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: pings.length > 0 && pingsReachedBy(c, to) === 0,
-    isExempt: isExempt(c, from),
+    isExempt: isExempt(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPromise), // rule: no-promise-while-exemption-may-return
     isUnproven: false,
     policy: policyTowards(c, peer),
     probes: () => (flags.noTakeover ? 'unable-to-ask' : flags.takesOnlyAddresses ? 'alive' : 'free'),

@@ -6,7 +6,8 @@
  * promises, and saves on disk, not to call it dead. It keeps the promise until the exempt node has heard that it is withdrawn.
  *
  * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
- * then cannot take over with old data, so DRBD may go on writing.
+ * then cannot take over with old data, so DRBD may go on writing. While one node has its promise, the other one may have been
+ * replaced, and gets none for groups that it still runs.
  */
 import { majorityOf, supportOf } from '../common/lease.ts'
 import type { NodeId, Report, Timing } from '../common/types.ts'
@@ -94,6 +95,23 @@ function writesAlone({ config, exempt }: Cluster, { node, health, isReportOld, r
   return health === 'up' && !isReportOld && [...report.dead].some(one => one !== config.self)
 }
 
+/** Used by the witness: true if that node runs a group, although its partner was allowed to go on without it. */
+function mayBeReplaced({ config }: Cluster, exempt: Cluster['exempt'], { report }: Peer): boolean {
+  if (config.self !== config.witness || exempt.size === 0) return false
+  return [...(report?.claims.values() ?? [])].some(({ state }) => state !== 'stopped')
+}
+
+/** True if this node has woken from a pause with its groups, and hears only the witness, which has let its partner go on without it. */
+export function wokeReplaced(c: Cluster): boolean {
+  const { config, members } = c
+  const exempt = (config.witness && members.peers.get(config.witness)?.report?.exempt) ?? []
+  const isUnheardSince = ({ node, fenced }: Peer): boolean =>
+    fenced === undefined && members.traces.get(node)!.arrivedAtMs < members.wokeAtMs
+  if (exempt.includes(config.self) || !partners(c).some(peer => exempt.includes(peer.node) && isUnheardSince(peer)))
+    return false
+  return [...c.groups.values()].some(({ run }) => run.live > 0)
+}
+
 /** Makes and withdraws this node's promises not to declare a peer dead. Such a promise lets the peer keep its groups alone. */
 export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c
@@ -106,6 +124,8 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const endedAtMs = exempt.get(node)
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
     if (left) exempt.delete(node)
+    else if (endedAtMs === undefined && mayBeReplaced(c, exempt, peer))
+      continue // rule: no-promise-to-replaced-node
     else if (isLast && health === 'up' && !isReportOld && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
     else if (writesAlone(c, peer))
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: witness-exempts-sole-writer
@@ -132,6 +152,12 @@ export const knowsSince = ({ members, config }: Cluster, node: NodeId, sinceMs: 
 export function exemptToReport({ exempt, disk }: Cluster): Report['exempt'] {
   const nodes = disk.saved.exempt?.filter(node => exempt.get(node) === Number.POSITIVE_INFINITY) // rule: exemption-is-saved-first
   return nodes?.length ? nodes : undefined
+}
+
+/** Is there a promise that the heartbeats of this node do not list? It would hold if its node died now. */
+export function hasHiddenPromise(c: Cluster): boolean {
+  const standing = [...c.exempt.keys(), ...(c.disk.saved.exempt ?? [])]
+  return standing.some(node => !exemptToReport(c)?.includes(node))
 }
 
 /** The nodes that this node has promised not to declare dead, to be saved. Returns the list that is on disk if it is the same. */
