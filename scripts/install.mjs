@@ -20,7 +20,7 @@ export const forChange = {
     ...forDaemons,
     ...words(`nftables haproxy nginx resource-agents fence-agents mariadb-server shellcheck libcrypt-rijndael-perl curl openssl jq rpm
       user-mode-linux drbd-utils kmod e2fsprogs systemd systemd-sysv dbus xfsprogs btrfs-progs nagios4-core rsync
-      mmdebstrap lintian dpkg-dev debhelper chromium fonts-inter fonts-dejavu-core`),
+      mmdebstrap lintian dpkg-dev debhelper chromium fonts-inter fonts-dejavu-core spin gcc libc6-dev`),
   ],
   unpacked: [
     { variable: 'TANDEM_HEARTBEAT_WRAPPERS', path: 'etc/ha.d/resource.d', names: () => ['heartbeat'] },

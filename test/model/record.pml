@@ -1,0 +1,177 @@
+/*
+ * The record of who has the data (src/core/records.ts), for the model checker spin: two nodes, a witness, and a client that writes.
+ *
+ * The record is one register of CASPaxos (Rystsov, 2018). Hosts send their saved state, not requests, so one report is prepare,
+ * promise, accept and acknowledgement at once. Each host copies the highest promise and the newest record that it hears. That is
+ * an acceptance in the sense of Paxos only while it has promised no later ballot.
+ *
+ * - Lost and late messages: a host may hear any report that another has ever sent, at any time, again and again, or never.
+ * - Freezes: there is no clock, and no host has to take a step. Either node may ask to write alone at any time.
+ * - Restarts: a manager loses all that it has not saved, at any time. One host may also lose its state folder, once.
+ *
+ * The law: a node that is allowed to write alone has every confirmed write. A write that both copies get cannot break it.
+ *
+ * `-DWITHOUT=N` removes rule N. `-DBALLOTS=N` bounds the search: a node stops proposing when its next ballot would exceed N.
+ */
+#ifndef WITHOUT
+#define WITHOUT 0
+#endif
+#ifndef BALLOTS
+#define BALLOTS 4
+#endif
+
+#define ALONE_NEEDS_RECORD   (WITHOUT != 1)  /* a node confirms a write alone only if the record names it alone */
+#define SAFE_ON_TWO_HOSTS    (WITHOUT != 2)  /* and only after a second host has saved that record */
+#define ONLY_COMPLETE_COPY   (WITHOUT != 3)  /* a node that the record leaves out cannot change it */
+#define RETURN_NEEDS_LOOK    (WITHOUT != 4)  /* the partner returns into the record only after a look has found its copy complete */
+#define LOOK_NEEDS_WAITING   (WITHOUT != 5)  /* that look counts only if writes wait for the partner again */
+#define QUESTION_ENDS_LOOK   (WITHOUT != 6)  /* and only if the node has not asked to write alone since the look began */
+#define HAND_OVER_NEEDS_LOOK (WITHOUT != 7)  /* a node agrees to a record without itself only after such a look */
+#define PROMISE_BINDS        (WITHOUT != 8)  /* a host that has promised a later ballot does not count as one that has saved the record */
+#define PROPOSER_READS       (WITHOUT != 9)  /* a change waits until a second host has promised its ballot, and told its record */
+#define BALLOT_IS_USED_ONCE  (WITHOUT != 10) /* each change has a new ballot */
+#define SAVED_BEFORE_SENT    (WITHOUT != 11) /* a host reports only what it has saved */
+#define LEARN_FROM_BOTH      (WITHOUT != 12) /* a host that has lost its state counts only after it has learned from both others */
+
+#define WITNESS 2
+#define NOBODY  3
+#define BOTH    2 /* the other values of the record are 0 and 1: only that node has every confirmed write */
+#define other(n) (1 - n)
+
+/* What each host has saved. Node 0 has the odd ballots, node 1 the even ones. */
+byte promised[3], accepted[3], record[3] = BOTH;
+bit isSafe[3] = 1; /* it knows that a second host has the record; always 1 on the witness, which does not need that */
+
+/* The reports that are on their way: for each sender and pair of ballots, the record plus 1. */
+#define SIDE (BALLOTS + 1)
+byte sent[3 * SIDE * SIDE];
+#define report(host, p, a) sent[(host * SIDE + p) * SIDE + a]
+
+/* What a manager has in memory. */
+bit isProposing[3], hasPromise[3];
+bit isInStep[2] = 1; /* its agent has found that the partner has every write */
+
+/* The host that has lost its state, and the hosts that it has learned from since. */
+byte newcomer = NOBODY;
+bit hasLost, hasTaught[3];
+
+/* The world. */
+bit hasAll[2] = 1; /* the copy has every confirmed write */
+bit isAlone[2];    /* the node confirms writes without its partner */
+
+/* The values of one step. They are 0 between steps. */
+byte h, from, p, a;
+
+#define mayWriteAlone(n) (!ALONE_NEEDS_RECORD || (n != newcomer && record[n] == n && (isSafe[n] || !SAFE_ON_TWO_HOSTS)))
+#define mayChange(n) (isProposing[n] && (hasPromise[n] || !PROPOSER_READS) && (record[n] != other(n) || !ONLY_COMPLETE_COPY))
+#define nextBallot(n) (promised[n] + 1 + (promised[n] + n) % 2)
+
+#define confirms(r) (a == accepted[r] && ((p == a && promised[r] == a) || !PROMISE_BINDS))
+
+/* Whether the report (p, a) can change host r, now or later. The others are dropped, which keeps the search small. */
+#define isNews(r) (p > promised[r] || a > accepted[r] || \
+  (confirms(r) && !isSafe[r]) || (p == promised[r] && isProposing[r] && !hasPromise[r]))
+
+/* Ends a step: each host repeats its state in its heartbeats. */
+inline send() {
+  for (h : 0 .. 2) {
+    if :: h != newcomer -> report(h, promised[h], accepted[h]) = record[h] + 1 :: else fi;
+    for (p : 0 .. BALLOTS) {
+      for (a : 0 .. p) {
+        if :: report(h, p, a) && !isNews((h + 1) % 3) && !isNews((h + 2) % 3) -> report(h, p, a) = 0 :: else fi
+      }
+    }
+  }
+  h = 0; from = 0; p = 0; a = 0
+}
+
+inline promise(n, ballot) { promised[n] = ballot; isProposing[n] = 0; hasPromise[n] = 0 }
+
+inline accept(n, ballot, value) { record[n] = value; accepted[n] = ballot; isSafe[n] = (n == WITNESS) }
+
+inline change(n, value) {
+  accept(n, promised[n], value);
+  if :: BALLOT_IS_USED_ONCE -> promise(n, promised[n]) :: else fi;
+  send()
+}
+
+/* Host h hears that host `from` has promised the ballot p, and has accepted its record with the ballot a. */
+inline hear() {
+  if :: a > accepted[h] -> accept(h, a, report(from, p, a) - 1) :: else fi;
+  if :: p > promised[h] -> promise(h, p) :: else fi;
+  if :: confirms(h) -> isSafe[h] = 1 :: else fi;
+  if :: isProposing[h] && p == promised[h] -> hasPromise[h] = 1 :: else fi;
+  send()
+}
+
+/* The newcomer h learns from a report that was sent after its loss. That host refuses its older heartbeats from now on. */
+inline learn(teacher) {
+  h = newcomer;
+  if :: promised[teacher] > promised[h] -> promised[h] = promised[teacher] :: else fi;
+  if :: accepted[teacher] > accepted[h] -> accept(h, accepted[teacher], record[teacher]) :: else fi;
+  hasTaught[teacher] = 1;
+  if
+  :: hasTaught[0] + hasTaught[1] + hasTaught[2] == 2 || !LEARN_FROM_BOTH ->
+     for (p : 0 .. SIDE * SIDE - 1) { sent[h * SIDE * SIDE + p] = 0 }
+     newcomer = NOBODY; hasTaught[0] = 0; hasTaught[1] = 0; hasTaught[2] = 0
+  :: else
+  fi;
+  send()
+}
+
+inline lose(n) { hasLost = 1; promise(n, 0); accept(n, 0, BOTH) }
+
+/* The agents look after each step of the world, and no restart ends their finding. That allows all that slower agents could do. */
+#define findsInStep(n) (isInStep[n] || (hasAll[other(n)] && (!isAlone[n] || !LOOK_NEEDS_WAITING)))
+inline look() { isInStep[0] = findsInStep(0); isInStep[1] = findsInStep(1) }
+
+inline stepOfNode(n) {
+  if
+  /* The manager. It may make any change that the rules allow. */
+  :: d_step { n != newcomer && nextBallot(n) <= BALLOTS -> promise(n, nextBallot(n)); isProposing[n] = 1; send() }
+  :: d_step { mayChange(n) -> change(n, n) }
+  :: d_step { mayChange(n) && (isInStep[n] || !RETURN_NEEDS_LOOK) -> change(n, BOTH) }
+  :: d_step { mayChange(n) && (isInStep[n] || !HAND_OVER_NEEDS_LOOK) -> change(n, other(n)) }
+  :: d_step { isProposing[n] -> promise(n, promised[n]); send() } /* it restarts */
+  /* DRBD's handler, or the agent of a database, asks the core: for a primary that has lost its partner, or for a take-over. */
+  :: d_step { mayWriteAlone(n) -> isInStep[n] = isInStep[n] && !QUESTION_ENDS_LOOK; isAlone[n] = 1; assert(hasAll[n]); look() }
+  /* The replication makes writes wait for the partner again, or brings the partner up to date. */
+  :: d_step { isAlone[n] -> isAlone[n] = 0; look() }
+  :: d_step { hasAll[n] && !hasAll[other(n)] -> hasAll[other(n)] = 1; look() }
+  /* The client. */
+  :: d_step { isAlone[n] -> assert(hasAll[n]); hasAll[other(n)] = 0 }
+  fi
+}
+
+inline stepOfHost(n) {
+  if
+  :: d_step { !hasLost -> lose(n); newcomer = n; send() }
+  :: d_step { newcomer != NOBODY && newcomer != n && !hasTaught[n] -> learn(n) }
+  :: atomic {
+       n != newcomer ->
+       h = n;
+       if :: from = (n + 1) % 3 :: from = (n + 2) % 3 fi;
+       do :: p < promised[from] || (from == newcomer && p < BALLOTS) -> p++ :: break od;
+       do :: a < p -> a++ :: break od;
+       d_step {
+         if
+         :: report(from, p, a) && isNews(h) && !(from == newcomer && hasTaught[h]) -> hear()
+         :: else -> h = 0; from = 0; p = 0; a = 0
+         fi;
+         skip
+       }
+     }
+  fi
+}
+
+active proctype cluster() {
+  do
+  :: stepOfNode(0)
+  :: stepOfNode(1)
+  :: stepOfHost(0)
+  :: stepOfHost(1)
+  :: stepOfHost(WITNESS)
+  /* A witness that has reported before it saved returns from a restart with an earlier state. */
+  :: d_step { !SAVED_BEFORE_SENT && !hasLost -> lose(WITNESS); send() }
+  od
+}
