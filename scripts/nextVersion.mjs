@@ -5,23 +5,23 @@
 import { mutation } from './mutate.mjs'
 
 /** The version of the state on disk, in this version of Tandem and in the imaginary one. */
-export const stateFormat = { now: 3, next: 4 }
+export const stateFormat = { now: 4, next: 5 }
 
 const changes = [
   {
     file: 'src/membership/datagram.ts',
-    replacements: [['wire: Wire = { oldest: 1, newest: 1 }', 'wire: Wire = { oldest: 1, newest: 2 }']],
+    replacements: [['wire: Wire = { oldest: 1, newest: 2 }', 'wire: Wire = { oldest: 2, newest: 3 }']],
   },
   {
     file: 'src/membership/packet.ts',
     replacements: [
       [
         '  writeUint(to, 1, book.nodes.length)\n',
-        '  if (datagram.version > 1) writeUint(to, 1, 77)\n  writeUint(to, 1, book.nodes.length)\n',
+        '  if (datagram.version > 2) writeUint(to, 1, 77)\n  writeUint(to, 1, book.nodes.length)\n',
       ],
       [
         '  const nodes = readNodeList(from, book)\n',
-        "  if (version > 1 && readByte(from) !== 77) from.fault ??= 'malformed'\n  const nodes = readNodeList(from, book)\n",
+        "  if (version > 2 && readByte(from) !== 77) from.fault ??= 'malformed'\n  const nodes = readNodeList(from, book)\n",
       ],
     ],
   },

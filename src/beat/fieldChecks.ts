@@ -2,6 +2,7 @@
  * Checks for the fields of the JSON messages between the manager and the heartbeat process. The type `FieldChecks` requires a check
  * for each field, so a new field in `types.ts` does not compile without one.
  */
+
 import {
   type Assignment,
   type Claim,
@@ -14,9 +15,11 @@ import {
   nodeFlags,
   type Suspension,
   splitPolicies,
+  type ToldRecord,
 } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'
+import { mostRecords } from '../membership/records.ts'
 import { isFenceTurn, isPeerRequest } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
 
@@ -137,6 +140,14 @@ const isSuspension = hasFields<Suspension>({
   groups: isList(isText, mostGroups),
 })
 
+const isRecord = hasFields<ToldRecord>({
+  id: isDigest,
+  promised: isEpoch,
+  ballot: isEpoch,
+  only: isMissingOr(isText),
+  isInStep: isBoolean,
+})
+
 export const reportChecks: FieldChecks<WireReport> = {
   ...areFlags(nodeFlags),
   // After an upgrade, the other process of this node may still be of a version without these flags.
@@ -151,6 +162,8 @@ export const reportChecks: FieldChecks<WireReport> = {
   asksMark: isMissingOr(isBoolean),
   longGrace: isMissingOr(isBoolean),
   hiddenPromise: isMissingOr(isBoolean),
+  keepsRecords: isMissingOr(isBoolean),
+  lacksRecords: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),
@@ -160,6 +173,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   idle: isList(isText, mostNodes),
   exempt: isMissingOr(isList(isText, mostNodes)),
   suspension: isMissingOr(isSuspension),
+  records: isMissingOr(isList(isRecord, mostRecords)),
   pings: isWhole(10_000),
   claims: isMissingOr(areClaims),
   changed: isMissingOr(areClaims),

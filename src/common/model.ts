@@ -104,12 +104,15 @@ export interface ModelResource {
 
 /** A resource of the model as the core sees it. */
 export function resourceIn(one: ModelResource): Resource {
-  const { name, agent, ocfType, network, failureLimits, holdsData } = one
+  const { name, agent, ocfType, network, failureLimits, holdsData, drbd } = one
   const resource = { name, agent, args: ocfType === undefined ? [] : [ocfType], address: network !== undefined }
   // The format tandem/model/v1 has no flag for the data of this agent.
   const isData = holdsData || typeOf(resource) === 'mysqlrole'
   const isReplaced = agent === 'notify' || (agent === 'healthy' && !isCheck(one)) // a model has no hooks
-  const facts: ResourceFacts | false = isData ? { holdsData: true } : isReplaced && { isReplaced }
+  const facts: ResourceFacts | false =
+    isData || drbd
+      ? { ...(isData && { holdsData: true }), ...(drbd && { replicates: true }) }
+      : isReplaced && { isReplaced }
   return { ...resource, ...(failureLimits && { failureLimits }), ...(facts && { facts }) }
 }
 

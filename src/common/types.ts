@@ -251,6 +251,37 @@ export interface Suspension {
   readonly groups: readonly GroupName[]
 }
 
+/** Who has every confirmed write of a group, as one host has saved it; see `core/records.ts`. */
+export interface DataRecord {
+  /** A hash of the name of the replicated resource. */
+  readonly id: number
+  /** The highest ballot that this host knows of. It confirms no record with a lower one. */
+  readonly promised: Epoch
+  /** The ballot of the record. Its counter is 0 while there is none yet. */
+  readonly ballot: Epoch
+  /** The only node that surely has every confirmed write; undefined: both have. */
+  readonly only?: NodeId | undefined
+}
+
+export interface ToldRecord extends DataRecord {
+  /** The sender is that only node, and its agent has found that the partner has every write again. */
+  readonly isInStep: boolean
+}
+
+/**
+ * What an agent has found about the copies of a group. alone: this node confirms writes without its partner, or waits to do so.
+ * in-step: writes wait for the partner, and it has all of them. `atMs`: when that look began.
+ */
+export interface Finding {
+  readonly is: 'alone' | 'in-step'
+  readonly atMs: number
+}
+
+/** The answer to an agent or to DRBD's handler. `unrecorded`: the group has no record, so the state of the partner decides. */
+export type AloneAnswer =
+  | { readonly is: 'allowed' | 'unrecorded' }
+  | { readonly is: 'pending' | 'refused'; readonly why: string }
+
 /** Flags of a node: one bit each in a heartbeat, in this order, at most 31. Add new ones at the end; older nodes ignore them. */
 export const nodeFlags = [
   /** An operator has ordered that the node takes no groups. */
@@ -307,6 +338,10 @@ export const nodeFlags = [
   'longGrace',
   /** The node has a promise not to call a peer dead that `exempt` does not list: it is not saved yet, or is being withdrawn. */
   'hiddenPromise',
+  /** The node has a witness or is one, and its release keeps records of who has the data; see `core/records.ts`. */
+  'keepsRecords',
+  /** It has lost its records, or never had any, and has not yet learned them from both other hosts. */
+  'lacksRecords',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>
@@ -337,6 +372,8 @@ export interface Report extends NodeFlags {
    * confirmation that it obeys the order. Missing if there never was such an order.
    */
   readonly suspension?: Suspension | undefined
+  /** Only with a witness, and only in version 2 of the heartbeats: the records that the sender has saved. */
+  readonly records?: readonly ToldRecord[] | undefined
   /** How many ping nodes the sender reaches. */
   readonly pings: number
   readonly claims: ReadonlyMap<GroupName, Claim>

@@ -15,6 +15,7 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { claimState, holds } from '../resources/run.ts'
 import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
+import { lacksRecords, leavesUnreplicated } from './records.ts'
 import type { Cluster } from './state.ts'
 import { hasHiddenPromise } from './votes.ts'
 
@@ -28,6 +29,9 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   asksMark: !c.disk.writable,
   longGrace: true,
   hiddenPromise: hasHiddenPromise(c),
+  keepsRecords: c.records !== undefined,
+  lacksRecords: lacksRecords(c),
+  unreplicated: c.flags.has('unreplicated') || leavesUnreplicated(c), // rule: shutdown-tells-of-lone-writes
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
   fences: c.config.fencing,

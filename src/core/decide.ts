@@ -22,6 +22,8 @@ import { lostToSave } from './lostNodes.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
+import { updateRecords } from './recordKeeping.ts'
+import { isBehind, leftOutGroups } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
@@ -50,6 +52,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
     ({ node, health }) => health === 'up' && !isHeardThere(c, node),
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
+  next = updateRecords(next, nowMs, effects)
   next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
   const isIdle = idleTest(next)
@@ -77,6 +80,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
 export function wanted(c: Cluster, group: Group): Want {
   const { run, assignment } = c.groups.get(group.name)!
   if (c.standby || c.leaving !== undefined || c.standing.isolated || isStoppedByOperator(c, group.name)) return 'stop' // rule: stop-on-standby-isolation-or-order
+  if (isBehind(c, group, c.config.self)) return 'stop' // rule: old-copy-stops
   if (isReleased(c, group)) return 'stop' // rule: release-without-carrier
   if (assignment.owner === c.config.self && run.givenUp !== undefined)
     return !c.lagging && successorAfterFailures(c, group) ? 'stop' : 'stay' // rule: failed-group-stops-only-for-successor
@@ -200,7 +204,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { known } = c
   const exempt = exemptToSave(c)
   const noData = noDataToSave(c)
-  const dirty = dirtyFlagsToSave(c)
+  const dirty = dirtyFlagsToSave(c, leftOutGroups(c)) // rule: record-bars-in-earlier-release
   const lost = lostToSave(c)
   const want: Saved = {
     known,
@@ -210,6 +214,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ...(noData && { noData }),
     ...(dirty && { marked: dirty }),
     ...(lost && { lost }),
+    ...(c.records && { records: c.records }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -224,6 +229,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     noData !== disk.saved.noData ||
     dirty !== disk.saved.marked ||
     lost !== disk.saved.lost ||
+    c.records !== disk.saved.records ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

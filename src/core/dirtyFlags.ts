@@ -18,9 +18,14 @@ export const dirtyFlagsAtStart = ({ marked }: Saved): DirtyFlags => ({
   recalled: new Set(),
 })
 
-/** The dirty groups, to be saved; the saved list itself if nothing changed. */
-export const dirtyFlagsToSave = ({ dirtyFlags, disk: { saved } }: Cluster): Saved['marked'] =>
-  isSameSet(dirtyFlags.dirty, saved.marked ?? []) ? saved.marked : [...dirtyFlags.dirty]
+/** The dirty groups and `more`, to be saved; the saved list itself if nothing changed. */
+export function dirtyFlagsToSave(
+  { dirtyFlags, disk: { saved } }: Cluster,
+  more: readonly GroupName[],
+): Saved['marked'] {
+  const dirty = more.length === 0 ? dirtyFlags.dirty : new Set([...dirtyFlags.dirty, ...more])
+  return isSameSet(dirty, saved.marked ?? []) ? saved.marked : [...dirty]
+}
 
 /** Would the dirty flag hold this node back after a reboot? Its own record of the newest data would outweigh it. */
 export function isDirtyFlagSaved({ dirtyFlags, disk }: Cluster, name: GroupName): boolean {

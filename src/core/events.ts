@@ -6,7 +6,9 @@ import type {
   AddressFlag,
   Assignment,
   CopyFlag,
+  DataRecord,
   Epoch,
+  Finding,
   Group,
   GroupName,
   Halts,
@@ -141,6 +143,20 @@ export interface Lost {
   readonly votes: boolean
 }
 
+export interface KeptRecord extends DataRecord {
+  /** A second host has saved the record too, or an operator has ordered it. */
+  readonly isSafe: boolean
+}
+
+/** The records of who has the data; see `records.ts`. */
+export interface Records {
+  /** The two nodes that they are about. */
+  readonly pair: readonly NodeId[]
+  /** False until this host has learned the records from both others. */
+  readonly isWhole: boolean
+  readonly list: readonly KeptRecord[]
+}
+
 /** The state that must be on disk before it takes effect. */
 export interface Saved {
   /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
@@ -162,6 +178,8 @@ export interface Saved {
   readonly moves: ReadonlyMap<GroupName, Assignment>
   /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
   readonly exempt?: readonly NodeId[]
+  /** Only with a witness. */
+  readonly records?: Records | undefined
   /** Void after a reboot. Missing: none. */
   readonly lost?: ReadonlyMap<NodeId, Lost> | undefined
   /** The current `disarm` or `maintenance` order. Its end times are monotonic times, which the daemon converts after a reboot. */
@@ -240,6 +258,7 @@ export type Event =
   | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
   /** What this node knows about the copies of the group's data, such as that its own is outdated. */
   | { readonly type: CopyFlag; readonly group: GroupName; readonly is: boolean }
+  | ({ readonly type: 'finding'; readonly group: GroupName } & Finding)
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.

@@ -5,6 +5,7 @@
  * entry that applies counts. Automatic moves, orders, `tandem status` and `tandem explain` all use this list. `starting.ts` decides
  * whether the group may start now.
  */
+
 import { shellWord } from '../common/shellWord.ts'
 import {
   type Claim,
@@ -22,6 +23,7 @@ import { claimOf, flagsHere, holders } from './claims.ts'
 import { isUnchecked } from './health.ts'
 import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
+import { isBehind } from './records.ts'
 import type { Cluster } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
@@ -35,6 +37,8 @@ interface Host {
   readonly claim: Claim | undefined
   /** No other node is left to serve, so this one does even if it cannot save that. */
   readonly isLast: boolean
+  /** By the record of the group, its copy may lack confirmed writes. */
+  readonly isBehind: boolean
 }
 
 interface Reason {
@@ -70,6 +74,7 @@ const reasons: readonly Reason[] = [
   { when: host => host.unresponsive, says: 'does not respond: tandemd hangs or is down there' },
   { when: host => host.claim === undefined, says: 'does not list this group in its haresources' },
   { when: host => host.claim?.state === 'blocked', says: 'could not stop the group, so it may still run there' },
+  { when: host => host.isBehind, says: 'may lack confirmed writes, until its copy has caught up' }, // rule: no-move-to-old-copy
   {
     when: host => host.claim?.failed,
     says: 'failed to run it',
@@ -84,7 +89,16 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
     // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
     const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
     const isLast = flags.unwritable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, node))
-    return { health: 'up', left: false, unresponsive: false, flags, claim, isLast }
+    // An order is refused by `starting.ts`, unless it accepts the loss.
+    return {
+      health: 'up',
+      left: false,
+      unresponsive: false,
+      flags,
+      claim,
+      isLast,
+      isBehind: !isOrder && isBehind(c, group, node),
+    }
   }
   const peer = c.members.peers.get(node)
   return (
@@ -95,6 +109,7 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
       flags: peer.report,
       claim,
       isLast: false,
+      isBehind: isBehind(c, group, node),
     }
   )
 }

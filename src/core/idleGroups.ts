@@ -4,10 +4,12 @@
  * Each condition here only says that no rule of `failures.ts`, `retries.ts`, `moves.ts` or `wanted` can apply. A new rule there may
  * need a new condition here. `test/core/idleGroups.slow.test.ts` decides with and without this file, and compares the results.
  */
+
 import type { Group } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { noRetry, type Run } from '../resources/run.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
+import { recordOf } from './records.ts'
 import { obstacles } from './starting.ts'
 import { type Cluster, isUnmoved } from './state.ts'
 
@@ -20,7 +22,7 @@ export const idleIn: IdleTest = c => {
   return group => {
     const { name } = group
     const { run, assignment } = c.groups.get(name)!
-    if (group.sharesDevice !== undefined || hasTrouble(run)) return false
+    if (group.sharesDevice !== undefined || hasTrouble(run) || recordOf(c, group)?.only !== undefined) return false
     if (!run.known) return run.job !== undefined && isUnmoved(c, group)
     const isStopped = run.job === undefined && run.live === 0 && run.had === 0
     if (assignment.owner !== self)

@@ -2,10 +2,12 @@
  * A node that cannot write its state folder asks its partner for a dirty flag (`dirtyFlags.ts`). With that flag saved, it takes over
  * by itself from nodes that are certainly off. In all other cases it needs an order.
  */
+
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from './claims.ts'
 import { hasStarted, isInContact, withData } from './newestData.ts'
+import { recordOf } from './records.ts'
 import { isGone } from './silence.ts'
 import { type Cluster, type DirtyFlags, isSameSet } from './state.ts'
 import { knowsSince, partners } from './votes.ts'
@@ -41,7 +43,7 @@ export function updateDirtyFlags(c: Cluster): Cluster {
 
 /** If `to` runs the group without a record, is its partner `from` kept from starting older data later? */
 function isCovered(c: Cluster, group: Group, from: NodeId, to: NodeId): boolean {
-  if (!withData(c).includes(group)) return true
+  if (!withData(c).includes(group)) return recordOf(c, group) === undefined
   // A report from before this fault may be of a dirty flag that has been removed since.
   const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: dirty-flag-must-be-current
   return isCurrent && claimOf(c, group, from)?.markSaved === true // rule: no-unsaved-takeover-without-dirty-flag

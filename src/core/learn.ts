@@ -1,4 +1,5 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
+
 import type { Claim, CopyFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
 import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
@@ -14,6 +15,7 @@ import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
+import { learnFinding } from './recordKeeping.ts'
 import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
 import { comparable, isOtherList } from './silence.ts'
 import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
@@ -100,6 +102,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       const next = withFlag(c, event)
       return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
     }
+    case 'finding':
+      return [learnFinding(c, event), []]
     case 'found':
       return [learnFound(c, event), []]
     case 'answers':

@@ -3,16 +3,19 @@
  *
  * A node that kept running after the other one died or was shut down saves that fact, and reports it when both are back. A group
  * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
- * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here.
+ * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here. A group that
+ * has a record (`records.ts`) is left to that.
  *
  * The word `data=none` takes a group out of these rules, if the other node has it too. A node that boots alone cannot ask, so it
  * saves what it has last heard.
  */
+
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { mayHaveForgotten } from './dirtyFlags.ts'
 import type { ClusterConfig, Saved } from './events.ts'
+import { isBehind, recordOf } from './records.ts'
 import { withSharers } from './sharedDevices.ts'
 import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster, isSameSet } from './state.ts'
@@ -26,8 +29,8 @@ export const countsAsNoData = ({ noData }: Facts, { name }: Group): boolean => n
 export const mayHaveData = (c: Facts, group: Group): boolean =>
   safetyClass(group) === 'at-most-one' && !countsAsNoData(c, group)
 
-export const withData = (c: Facts): readonly Group[] =>
-  isPair(c.config) ? c.config.groups.filter(group => mayHaveData(c, group)) : [] // rule: newest-data-only-for-data-groups
+export const withData = (c: Facts & Pick<Cluster, 'records'>): readonly Group[] =>
+  isPair(c.config) ? c.config.groups.filter(group => mayHaveData(c, group) && !recordOf(c, group)) : [] // rule: newest-data-only-for-data-groups
 
 /** At its very first start a node has only its files to go by. A word that is added later waits for the other nodes. */
 export function noDataAtStart({ groups }: ClusterConfig, saved: Saved): Cluster['noData'] {
@@ -56,10 +59,16 @@ export function noDataToSave({ noData, disk: { saved } }: Cluster): Saved['noDat
 }
 
 /** The groups of which this node has the newest data when its manager starts, by the saved state. */
-export const newestAtStart = (config: ClusterConfig, saved: Saved): ReadonlySet<GroupName> =>
+export const newestAtStart = (
+  config: ClusterConfig,
+  saved: Saved,
+  records: Cluster['records'],
+): ReadonlySet<GroupName> =>
   new Set(
     groupNames(
-      withData({ config, noData: noDataAtStart(config, saved) }).filter(({ name }) => saved.newestData.includes(name)),
+      withData({ config, records, noData: noDataAtStart(config, saved) }).filter(({ name }) =>
+        saved.newestData.includes(name),
+      ),
     ),
   )
 
@@ -117,12 +126,13 @@ export const startsHereFirst = (c: Cluster, group: Group): boolean =>
 const isOrdered = (c: Cluster, group: Group): boolean => c.groups.get(group.name)!.assignment.by === 'operator'
 
 /**
- * May this node take the group, because it has the newest data? Only if no node runs the group, no operator moved it, and all
- * other nodes have reported.
+ * May this node take the group, because it has the newest data? Only if no node runs the group, and all other nodes have
+ * reported. Without a record, the move of an operator comes first.
  */
 export function mayTakeNewest(c: Cluster, group: Group): boolean {
   const { run } = c.groups.get(group.name)!
-  if (!startsHereFirst(c, group) || isOrdered(c, group) || !run.known || run.live > 0) return false
+  const isAhead = partners(c).some(({ node }) => isBehind(c, group, node)) // rule: group-goes-to-complete-copy
+  if (!(isAhead || (startsHereFirst(c, group) && !isOrdered(c, group))) || !run.known || run.live > 0) return false
   return partners(c).every(
     ({ health, isReportOld, report }) =>
       (health === 'up' || health === 'late') && !isReportOld && report?.claims.get(group.name)?.state === 'stopped',
@@ -151,8 +161,14 @@ export function newestToSave(c: Cluster): readonly GroupName[] {
   const two = isPair(c.config)
   const peers = partners(c)
   const mayBeHere = !peers.some(isInContact) && (saved.length > 0 || peers.every(({ health }) => health === 'dead'))
-  const groups = c.newest.size > 0 || mayBeHere ? c.config.groups : []
-  const names = groupNames(groups.filter(group => two && (c.newest.has(group.name) || isNewestHere(c, group)))) // rule: newest-data-claim-is-saved-per-group
+  const mayBeSaved = c.newest.size > 0 || mayBeHere
+  // An earlier release knows no records, so it must find what they say in this list.
+  const isSaved = (group: Group): boolean =>
+    recordOf(c, group) === undefined
+      ? mayBeSaved && (c.newest.has(group.name) || isNewestHere(c, group)) // rule: newest-data-claim-is-saved-per-group
+      : recordOf(c, group)!.only === c.config.self
+  const groups = mayBeSaved || c.records !== undefined ? c.config.groups : []
+  const names = groupNames(groups.filter(group => two && isSaved(group)))
   return names.length === saved.length && names.every((name, at) => name === saved[at]) ? saved : names
 }
 

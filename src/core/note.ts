@@ -54,6 +54,8 @@ export type Note =
   | { readonly code: 'mute'; readonly group: GroupName; readonly cause: InabilityCause }
   | { readonly code: 'not-saved'; readonly why: string }
   | { readonly code: 'saved-again' }
+  /** A new record of who has the data is safe. `only`: the one node that has every confirmed write; undefined: both have. */
+  | { readonly code: 'recorded'; readonly group: GroupName; readonly only: NodeId | undefined }
   | { readonly code: 'config-differs'; readonly node: NodeId; readonly what: 'settings' | 'groups' | 'files' | 'nodes' }
   | { readonly code: 'config-agrees'; readonly node: NodeId }
   | {

@@ -152,6 +152,11 @@ export function textOf(note: Note): Line {
         level: 'CRIT',
         text: `the state folder cannot be written (${note.why}): until that is repaired, this node takes over no groups from a node that may be alive`,
       }
+    case 'recorded':
+      return {
+        level: 'info',
+        text: `${note.group}: ${note.only === undefined ? 'both nodes have all data' : `from now on only ${note.only} counts as having all data`}`,
+      }
     case 'saved-again':
       return { level: 'info', text: 'the state folder can be written again' }
     case 'config-differs':

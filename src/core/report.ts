@@ -1,4 +1,5 @@
 /** Last phase of a step: report changes to the other nodes, renew the leases, and end the daemon when everything is stopped. */
+
 import { contentsOf } from '../common/digest.ts'
 import type { Claim, GroupName, Next, NodeId, Report } from '../common/types.ts'
 import { sameClaim } from '../membership/claims.ts'
@@ -14,6 +15,8 @@ import { heldLonger, heldUntilMs, isShortLease, nextHoldAtMs } from './heldAddre
 import { keptReport } from './learn.ts'
 import type { Note } from './note.ts'
 import { claimsOfFormerGroups } from './operatorStops.ts'
+import { owesRecord } from './recordKeeping.ts'
+import { recordsToReport } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { listsOtherNodes, silence } from './silence.ts'
 import type { Cluster } from './state.ts'
@@ -42,6 +45,7 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
     dead: deadOf(c),
     idle: idleOf(c),
     exempt: exemptToReport(c),
+    ...(c.records !== undefined && { records: recordsToReport(c) }),
     suspension: c.disk.saved.suspension, // rule: confirm-suspension-after-saving
     pings: c.connectivity.pings,
     claims,
@@ -107,6 +111,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.disk === before.disk &&
     c.newest === before.newest &&
     c.dirtyFlags === before.dirtyFlags &&
+    c.records === before.records &&
+    c.findings === before.findings &&
     c.unready === before.unready &&
     c.unchecked === before.unchecked &&
     c.verdicts === before.verdicts &&
@@ -203,7 +209,7 @@ function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ({ node, health }) =>
       health === 'dead' || health === 'unseen' || (c.members.traces.get(node)!.echoedSentAtMs ?? 0) >= leftAtMs,
   )
-  if (heardByAll || nowMs >= giveUpAtMs) effects.push({ type: 'exit' })
+  if ((heardByAll && !owesRecord(c, nowMs)) || nowMs >= giveUpAtMs) effects.push({ type: 'exit' })
   return c
 }
 

@@ -20,6 +20,15 @@ import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
 import { declareLost, lacksMajority, lostAdvice } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
+import {
+  isBehind,
+  isLeftOut,
+  leftUnreplicated,
+  mayWriteAlone,
+  recordIdOf,
+  recordOf,
+  whyNoRecordFor,
+} from './records.ts'
 import { sharersOf, withSharers } from './sharedDevices.ts'
 import { isGone, silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
@@ -79,6 +88,21 @@ const stale: Constraint = {
   override: 'stale-disk',
 }
 
+const loneLeaver: Constraint = {
+  code: 'stale',
+  when: ({ c, group, peer }) =>
+    c.records !== undefined && recordIdOf(group) !== undefined && !recordOf(c, group) && leftUnreplicated(peer), // rule: no-start-after-lone-writer-left
+  says: (_, node) => `${node} had written without replication before it was shut down, and may have newer data`,
+  override: 'stale-disk',
+}
+
+const noRecord: Constraint = {
+  code: 'no-record',
+  when: ({ c, group, peer }) => peer.node !== c.config.witness && !!whyNoRecordFor(c, group, c.config.self), // rule: start-alone-needs-second-host
+  says: (c, _, group) => whyNoRecordFor(c, group, c.config.self)!,
+  override: 'stale-disk',
+}
+
 const otherNodes: Constraint = {
   code: 'other-nodes',
   when: ({ c, group, peer }) => isOnUnlistedNode(c, group, peer), // rule: group-may-run-on-unlisted-node
@@ -109,6 +133,13 @@ const constraints: readonly Constraint[] = [
       `this node has no carrier for its addresses and does not hear ${node}, so it leaves the group to ${node} for some seconds`,
     passes: true,
   },
+  {
+    code: 'old-copy',
+    always: true,
+    when: ({ c, group, peer }) => peer.node !== c.config.witness && isBehind(c, group, c.config.self), // rule: no-start-on-old-copy
+    says: (c, node) => `${node} has gone on alone, and may have confirmed writes that ${c.config.self} lacks`,
+    override: 'stale-disk',
+  },
   // The entries below advise an override, which does not lift a failed stop. A fence does, so with fence lines they come first.
   { ...blockedOnDead, when: x => !x.c.config.fencing && blockedOnDead.when(x) },
   ...Object.entries(silences).map(([code, text]) => ({
@@ -135,6 +166,9 @@ const constraints: readonly Constraint[] = [
   },
   { ...stale, of: 'dead' },
   { ...stale, of: 'gone', when: x => x.peer.fenced?.by === 'switch' && stale.when(x) }, // rule: off-node-may-have-newer-data
+  { ...loneLeaver, of: 'gone' },
+  { ...noRecord, of: 'dead' },
+  { ...noRecord, of: 'gone' },
   blockedOnDead,
   { ...blocked('there'), of: 'alive', always: true, when: ({ claim }) => claim?.state === 'blocked' },
   {
@@ -144,6 +178,13 @@ const constraints: readonly Constraint[] = [
     when: ({ claim }) => claim !== undefined && claim.state !== 'stopped', // rule: peer-has-stopped
     says: (c, node, group) =>
       `waits until ${node} has stopped the group (state there: ${claimOf(c, group, node)?.state})`,
+    passes: true,
+  },
+  {
+    code: 'left-out',
+    of: 'alive',
+    when: ({ c, group, peer }) => peer.node !== c.config.witness && isLeftOut(c, group, c.config.self),
+    says: (_, node) => `waits until ${node} has saved that this node has all data`,
     passes: true,
   },
   { ...silences.promised, code: 'promised', of: 'alive', when: ({ c, peer }) => mayTakeOurs(c, peer) },
@@ -307,7 +348,7 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */
 export function mayBeStale(c: Cluster, group: Group, peer: Peer): boolean {
   const { splitPolicy, witness } = c.config
-  if (!isPair(c.config) || peer.node === witness || peer.gen > 0) return false
+  if (!isPair(c.config) || peer.node === witness || peer.gen > 0 || mayWriteAlone(c, group)) return false
   if (splitPolicy === 'take' && witness === undefined) return false // rule: witness-keeps-old-data-from-starting
   if (c.disk.saved.newestData.includes(group.name) && isRecordCurrent(c, group)) return false
   return mayHaveData(c, group) && !c.groups.get(group.name)?.run.up
@@ -417,7 +458,10 @@ export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | u
       const { name } = group
       const mayBeNewer =
         damage === 'stale-disk' &&
-        (peer.gen === 0 || peer.report?.claims.get(name)?.newest || mayHaveForgotten(c, group, peer))
+        (peer.gen === 0 ||
+          isBehind(c, group, c.config.self) ||
+          peer.report?.claims.get(name)?.newest ||
+          mayHaveForgotten(c, group, peer))
       if (peer.health === 'dead' || mayBeNewer) accepted.add(acceptanceOf(damage, name, peer))
     }
   }

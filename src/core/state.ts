@@ -5,6 +5,7 @@ import type {
   Assignment,
   Claim,
   Epoch,
+  Finding,
   Group,
   GroupName,
   NodeFlag,
@@ -23,6 +24,7 @@ import type {
   Known,
   Lost,
   OwnSuspension,
+  Records,
   Risk,
   Saved,
 } from './events.ts'
@@ -81,6 +83,11 @@ export interface Cluster {
   /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
   readonly newest: ReadonlySet<GroupName>
   readonly dirtyFlags: DirtyFlags
+  /** Who has the data; see `records.ts`. Undefined: the cluster has no witness. */
+  readonly records: Records | undefined
+  readonly findings: ReadonlyMap<GroupName, Finding>
+  /** For the id of a record: the ballot that this manager has begun, and has not used for a change yet. */
+  readonly proposals: ReadonlyMap<number, { readonly ballot: Epoch; readonly atMs: number }>
   /** Groups for which `data=none` counts, because all nodes have the word. */
   readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */

@@ -6,6 +6,7 @@
  * take groups from silent nodes. `decide` turns the stored state into actions, without looking at the event. So a lost message
  * can delay a decision, but cannot change it. `report` tells the other nodes what changed.
  */
+
 import type { Next } from '../common/types.ts'
 import { join } from '../membership/membership.ts'
 import { forgetAtMs, withTrial } from '../resources/run.ts'
@@ -22,6 +23,7 @@ import { learn } from './learn.ts'
 import { settledAtMs } from './moves.ts'
 import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
+import { recordsAtStart } from './recordKeeping.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
 import { nextBanEndMs } from './silentAddresses.ts'
@@ -35,6 +37,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
   const others = config.nodes.filter(node => node !== config.self)
   const silent = [...(config.onTrial?.values() ?? [])].flatMap(trial => trial.silent)
   const known = knownAtStart(config, saved)
+  const records = recordsAtStart(config, saved)
   const cluster: Cluster = {
     config,
     members: join(takingTimes(config.timing, known), others, nowMs, silent),
@@ -68,8 +71,11 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     standby: saved.standby && config.self !== config.witness, // rule: standby-survives-restart
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
-    newest: newestAtStart(config, saved),
+    newest: newestAtStart(config, saved, records),
     dirtyFlags: dirtyFlagsAtStart(saved),
+    records,
+    findings: new Map(),
+    proposals: new Map(),
     noData: noDataAtStart(config, saved),
     unready: new Set(),
     unchecked: uncheckedAtStart(config),

@@ -3,6 +3,7 @@
  * that will decide (`verdictBy` of `silence.ts`), with the evidence that the waiting node expects by its rehearsal. That result
  * travels in the heartbeats, so both nodes give the same answer.
  */
+
 import { type Group, type NodeFlags, type NodeId, noNodeFlags } from '../common/types.ts'
 import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
@@ -11,6 +12,7 @@ import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { turnBeginsMs } from './fenceTurn.ts'
 import { askAfterMs, firstTurn } from './fencing.ts'
 import { isNoSicker } from './health.ts'
+import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
 import { byMajority, isExempt, isPair, majorityOf } from './votes.ts'
@@ -80,6 +82,16 @@ const refusals: readonly Refusal[] = [
     when: (_, __, evidence) => evidence.isExempt,
     says: ({ from }) => `${from} was allowed to continue alone, so no node calls it dead`,
     isChosen: true,
+  },
+  {
+    when: ({ c, group, to }) => isLeftOut(c, group, to), // rule: no-promise-against-record
+    says: ({ from, to }) =>
+      `only ${from} is recorded to have all data, until ${to} and the witness have saved otherwise`,
+    isChosen: true,
+  },
+  {
+    when: ({ c, group, to }) => whyNoRecordFor(c, group, to) !== undefined, // rule: no-promise-without-second-host
+    says: ({ c, group, to }) => whyNoRecordFor(c, group, to)!,
   },
   { when: ({ c, to }) => isLongSilent(c, to), says: ({ to }) => `${to} is silent` },
   {

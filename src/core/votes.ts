@@ -123,7 +123,9 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const others = peers.filter(one => one !== peer)
     const endedAtMs = exempt.get(node)
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
-    if (left) exempt.delete(node)
+    if (left && config.self === config.witness && peer.report?.unreplicated)
+      exempt.set(node, Number.POSITIVE_INFINITY) // rule: promise-outlives-shutdown-of-lone-writer
+    else if (left) exempt.delete(node)
     else if (endedAtMs === undefined && mayBeReplaced(c, exempt, peer))
       continue // rule: no-promise-to-replaced-node
     else if (isLast && health === 'up' && !isReportOld && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)

@@ -1,10 +1,12 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
+
 import type { LockedMemory } from '../agents/base/addresses.ts'
-import type { GroupName } from '../common/types.ts'
+import type { AloneAnswer, GroupName } from '../common/types.ts'
 import { mayBatch } from '../core/batching.ts'
 import { leaseTerms } from '../core/heldAddresses.ts'
 import type { Note } from '../core/note.ts'
 import { textOf } from '../core/noteText.ts'
+import { replicatesAs } from '../core/records.ts'
 import type { Cluster } from '../core/state.ts'
 import { boot } from '../core/step.ts'
 import type { Status } from '../protocol/status.ts'
@@ -20,6 +22,7 @@ import { nodeStatus } from './nodeStatus.ts'
 import type { NodeOnTrial } from './reload/newLines.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { peersLostBy } from './reload/trial.ts'
+import { recordAccess } from './resources/clusterView.ts'
 import type { LocalResources } from './resources/localResources.ts'
 import { startPeriodicChecks } from './resources/periodicChecks.ts'
 import type { Startup } from './startup.ts'
@@ -33,6 +36,8 @@ export interface Node extends ReloadableNode, NodeOnTrial, RunningNode, NodeOrde
   quickStatus(): Status
   /** Carries out `tandem fence test`, `off` and `prove`. */
   readonly fence: OperatorFencing['answer']
+  /** Answers DRBD's handler, which asks whether the replicated disk of that name may go on without the partner. */
+  goAlone(name: string): AloneAnswer
   leave(): void
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined
@@ -149,6 +154,10 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     endLineTrial: (group, staysHere = false) => post({ type: 'trial-over', group, staysHere }),
     whyLeaseFails: resources.leases.whyLeaseFails,
     lockedMemory: resources.leases.lockedMemory,
+    goAlone(name) {
+      const group = settings.groups.find(({ resources }) => resources.some(one => replicatesAs(one, name)))
+      return group === undefined ? { is: 'unrecorded' } : recordAccess(state, post, nowMs).goAlone(group.name)
+    },
     leave: () => post({ type: 'leave' }),
     poke: () => post({ type: 'tick' }),
     detach,

@@ -129,7 +129,7 @@ export class ForecastWorld extends VirtualTime implements World {
     const isSame =
       before.groups === after.groups && before.standing === after.standing && before.verdicts === after.verdicts
     if (!isSame || before.members.peers !== after.members.peers) this.watcher.changed()
-    this.tellUnreplicated(host, after)
+    this.tellCopies(host, after)
     // A node that shuts down switches itself off when tandemd has ended.
     if (after.leaving !== undefined) this.after(1, () => host.manager === undefined && this.host(host.node).powerOff())
   }
@@ -143,17 +143,26 @@ export class ForecastWorld extends VirtualTime implements World {
     }
   }
 
-  /** Tells the manager whether it writes to a DRBD device that reaches no other copy. A witness acts on that. */
-  private tellUnreplicated(host: Host, { groups, flags }: Cluster): void {
-    if (this.model.witness === undefined) return
-    const is = this.model.groups.some(({ name, homes, resources }) => {
-      const at = resources.findIndex(({ drbd }) => drbd)
-      const hasCopy = (node: string): boolean =>
-        node !== host.node && this.host(node).powered && this.wiring.connects(host.node, node)
-      return at >= 0 && (groups.get(name as GroupName)?.run.up ?? 0) > at && !homes.some(hasCopy)
-    })
-    if (is !== flags.has('unreplicated'))
-      this.after(1, () => host.feed({ type: 'flags', flags: is ? ['unreplicated'] : [] }))
+  /** Tells the manager what its agent would find about the copies on DRBD. A pair with a witness acts on that. */
+  private tellCopies(host: Host, { groups, flags, findings }: Cluster): void {
+    const { witness, present } = this.model
+    if (witness === undefined || host.node === witness) return
+    let isUnreplicated = false
+    for (const { name, homes, resources } of this.model.groups) {
+      const [group, at] = [name as GroupName, resources.findIndex(({ drbd }) => drbd)]
+      if (at < 0) continue
+      const outdatedOn = present?.groups.find(one => one.name === name)?.outdatedOn ?? []
+      const linked = homes.filter(
+        node => node !== host.node && this.host(node).powered && this.wiring.connects(host.node, node),
+      )
+      const writes = groups.get(group)!.run.up > at
+      isUnreplicated ||= writes && linked.length === 0
+      const is = linked.some(node => !outdatedOn.includes(node)) ? 'in-step' : writes ? 'alone' : undefined
+      if (is !== undefined && is !== findings.get(group)?.is && homes.length > 1)
+        this.after(1, () => host.feed({ type: 'finding', group, is, atMs: host.localMs }))
+    }
+    if (isUnreplicated !== flags.has('unreplicated'))
+      this.after(1, () => host.feed({ type: 'flags', flags: isUnreplicated ? ['unreplicated'] : [] }))
   }
 }
 

@@ -117,8 +117,8 @@ export interface BeatPeer {
   readonly session: PeerSession | undefined
   readonly former: FormerStart | undefined
   readonly candidate: Candidate | undefined
-  /** The newest protocol version that the peer is known to read. */
-  readonly reads: number
+  /** The newest protocol version that the peer is known to read; undefined: it has not been heard. */
+  readonly reads: number | undefined
   readonly trip: RoundTrip
   /** The newest heartbeat of this node that the peer has counted as a sign of life, and when it was sent. */
   readonly countedSeq: number

@@ -61,7 +61,7 @@ export const managerAgeMs = (seenAtMs: number, nowMs: number): number =>
  *
  * A cluster can contain two consecutive versions while its nodes are upgraded one by one. Each heartbeat contains the newest
  * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet is
- * assumed to read only the oldest one.
+ * assumed to read only the oldest one, unless the sender has records: it has them only after all hosts have shown that they read them.
  */
 export interface Wire {
   readonly oldest: number
@@ -69,12 +69,19 @@ export interface Wire {
 }
 
 /** When you change the format of heartbeats, increase `newest` by one, and set `oldest` to the version before it. */
-export const wire: Wire = { oldest: 1, newest: 1 }
+export const wire: Wire = { oldest: 1, newest: 2 }
+
+/** The first version with the records of who has the data. */
+export const versionWithRecords = 2
 
 /** The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`. */
-export function versionToSend({ oldest, newest }: Wire, peers: readonly { readonly reads: number }[]): number {
+export function versionToSend(
+  { oldest, newest }: Wire,
+  peers: readonly { readonly reads: number | undefined }[],
+  hasRecords = false,
+): number {
   let version = newest
-  for (const { reads } of peers) if (reads < version) version = reads
+  for (const { reads = hasRecords ? versionWithRecords : oldest } of peers) if (reads < version) version = reads
   return Math.max(oldest, version)
 }
 

@@ -20,7 +20,6 @@ import {
   type Step,
   tell,
 } from './beatState.ts'
-import { wire } from './datagram.ts'
 import { memoryMs, newPath, noRoundTrip, silentFor } from './path.ts'
 import { receive } from './reception.ts'
 import { beginBridge, finishBridge, renew, renewalAfter, withNews } from './renewal.ts'
@@ -179,9 +178,7 @@ function reportSilentLinks(step: Step): void {
 function configure(before: BeatState, config: BeatConfig, boot: string, nowMs: number): Next<BeatState, BeatEffect> {
   const known = new Map(before.peers.map(peer => [peer.name, peer]))
   const others = config.nodes.filter(node => node !== config.self)
-  const peers = others.map(node =>
-    withLinks(known.get(node) ?? newPeer(node, (config.wire ?? wire).oldest), config.links),
-  )
+  const peers = others.map(node => withLinks(known.get(node) ?? newPeer(node), config.links))
   const first = before.config === undefined
   const nextSendMs = Math.min(before.nextSendMs, nowMs + config.timing.keepaliveMs)
   const start = first ? { boot, gen: config.gen } : {}
@@ -189,10 +186,10 @@ function configure(before: BeatState, config: BeatConfig, boot: string, nowMs: n
   return [{ ...before, ...start, config, peers, nextSendMs, renewal }, nothing]
 }
 
-function newPeer(name: NodeId, reads: number): BeatPeer {
+function newPeer(name: NodeId): BeatPeer {
   return {
     name,
-    reads,
+    reads: undefined,
     session: undefined,
     former: undefined,
     candidate: undefined,

@@ -3,10 +3,11 @@
  * only if it repeats (echoes) `boot`, a random number that this node chooses at each start. Other heartbeats are only answered, so
  * that their sender learns `boot`.
  */
+
 import type { LinkName, NodeId } from '../common/types.ts'
 import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
-import { bootTag, type Datagram, type Echo } from './datagram.ts'
+import { bootTag, type Datagram, type Echo, versionWithRecords } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
@@ -27,7 +28,7 @@ export function receive(step: Step, datagram: Datagram, link: LinkName): void {
  * otherwise this node might send a version that the peer cannot read.
  */
 function withOlderVersion(step: Step, index: number, peer: BeatPeer, reads: number): BeatPeer {
-  if (reads >= peer.reads) return peer
+  if (reads >= (peer.reads ?? versionWithRecords)) return peer
   const lowered = { ...peer, reads }
   setPeer(step, index, lowered)
   return lowered

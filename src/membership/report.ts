@@ -1,4 +1,5 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
+
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../common/types.ts'
 import {
@@ -14,6 +15,7 @@ import {
 } from './bytes.ts'
 import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
+import { readRecords, sameRecords, writeRecords } from './records.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
 /** `fenceTurnMs` is written above the 32 bits for flags, in the same number. Older versions ignore it there, as unknown flags. */
@@ -24,6 +26,8 @@ const turnValues = 2 ** 15
  * declare dead.
  */
 const exemptFlag = 16
+/** Another one: the report has records of who has the data. A reader of version 1 refuses that. */
+const recordsFlag = 32
 
 /** A node sends the same report in many heartbeats, so it is encoded only once. */
 const encoded = new WeakMap<Report, { readonly book: Codebook; readonly bytes: Uint8Array }>()
@@ -46,12 +50,14 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined })
   writeVarint(to, bits + (report.fenceTurnMs ?? 0) * turnScale)
   const exempt = new Set(report.exempt)
-  writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + (exempt.size > 0 ? exemptFlag : 0))
+  const parts = (exempt.size > 0 ? exemptFlag : 0) + (report.records === undefined ? 0 : recordsFlag)
+  writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + parts)
   writeUint(to, 4, report.configDigest)
   writeUint(to, 4, report.groupsDigest)
   writeUint(to, 2, maskOf(book, report.dead))
   writeUint(to, 2, maskOf(book, report.idle))
   if (exempt.size > 0) writeUint(to, 2, maskOf(book, exempt))
+  if (report.records !== undefined) writeRecords(to, book, report.records)
   writeUint(to, 1, Math.min(report.pings, 255))
   if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
@@ -114,13 +120,14 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const policy = readByte(from)
   const splitPolicy = splitPolicies[policy % exemptFlag]
-  if (policy >= 2 * exemptFlag) from.fault ??= 'malformed'
+  if (policy >= 2 * recordsFlag) from.fault ??= 'malformed'
   if (splitPolicy === undefined) from.fault ??= 'malformed'
   const configDigest = readUint(from, 4)
   const groupsDigest = readUint(from, 4)
   const dead = readNodes(from, nodes)
   const idle = readNodes(from, nodes)
-  const exempt = policy < exemptFlag ? {} : { exempt: [...readNodes(from, nodes)] }
+  const exempt = policy & exemptFlag ? { exempt: [...readNodes(from, nodes)] } : {}
+  const records = policy & recordsFlag ? { records: readRecords(from, nodes) } : {}
   const pings = readByte(from)
   const suspended = isSuspended ? readSuspension(from, nodes) : undefined
   const { claims, maintained } = readClaims(from, book, nodes, before?.claims)
@@ -128,7 +135,19 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
   const peerRequest = states.readsAsides && from.at < from.bytes.length ? { aside: readPeerRequest(from) } : {}
-  return { ...states, ...rules, ...turn, dead, idle, ...exempt, pings, claims, ...suspension, ...peerRequest }
+  return {
+    ...states,
+    ...rules,
+    ...turn,
+    dead,
+    idle,
+    ...exempt,
+    ...records,
+    pings,
+    claims,
+    ...suspension,
+    ...peerRequest,
+  }
 }
 
 /** A set of nodes as 16 bits. The lowest bit is the first node of the list. */
@@ -192,6 +211,7 @@ export function sameReport(a: Report, b: Report): boolean {
     sameNodes(a.dead, b.dead) &&
     sameNodes(a.idle, b.idle) &&
     sameList(a.exempt ?? [], b.exempt ?? []) &&
+    sameRecords(a.records, b.records) &&
     sameSuspension(a.suspension, b.suspension) &&
     sameClaims(a.claims, b.claims)
   )

@@ -2,7 +2,16 @@
 import { hasShortTimes } from '../common/lease.ts'
 import type { Report } from '../common/types.ts'
 import { type BeatPeer, type News, reportsOf, type Step } from './beatState.ts'
-import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, versionToSend, wire } from './datagram.ts'
+import {
+  ageMs,
+  bootTag,
+  type Datagram,
+  type Echo,
+  managerAgeMs,
+  versionToSend,
+  versionWithRecords,
+  wire,
+} from './datagram.ts'
 import { ownGraceMs } from './grace.ts'
 import { send } from './path.ts'
 import { announcedDeadtimeMs } from './renewal.ts'
@@ -18,8 +27,11 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   if (!proves && hasShortTimes(config.timing) && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
+  const hasRecords = state.report.records !== undefined
+  const version = versionToSend(known, state.peers, hasRecords)
+  const report = hasRecords && version < versionWithRecords ? { ...state.report, records: undefined } : state.report
   const datagram: Datagram = {
-    version: versionToSend(known, state.peers),
+    version,
     reads: known.newest,
     from: config.self,
     gen: state.gen,
@@ -30,7 +42,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     deadtimeMs: announcedDeadtimeMs(step),
     keepaliveMs: config.timing.keepaliveMs,
     echoes: [...echoes(state.peers, nowMs, answerTo), ...twinEcho(step)],
-    report: withRemainingTimes(state.report, nowMs),
+    report: withRemainingTimes(report, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
 }

@@ -2,9 +2,10 @@
  * What a command can ask tandemd over its sockets. The command sends one line of JSON. tandemd sends lines with a `note` about its
  * progress, and then the answer, in a line with `done`.
  */
+
 import * as v from 'valibot'
 import type { Model } from '../common/model.ts'
-import type { GroupName, NodeId } from '../common/types.ts'
+import type { AloneAnswer, GroupName, NodeId } from '../common/types.ts'
 import { damages, type Order, scopes } from '../core/events.ts'
 import { type DrillAnswer, drillKinds, drillMs, longestDrillMs } from './drill.ts'
 import { optional, type TypeOf } from './fields.ts'
@@ -133,6 +134,12 @@ const table = [
       limitMs: ({ wait, timeoutMs }) => (wait ? timeoutMs + 3_000 : holderSearchMs + 15_000),
       answer: shape<Outcome & { moved: readonly Moved[] }>(),
     },
+  ),
+  // For DRBD's handler: may the replicated disk `name` confirm writes without the partner? The question begins a change of its record.
+  row(
+    'go-alone',
+    { name: v.string() },
+    { from: 'root', limitMs: () => 5_000, answer: shape<{ alone: AloneAnswer }>() },
   ),
   // What a forecast must know of the running cluster, without any secret.
   row('model', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ model: Model }>() }),

@@ -100,6 +100,9 @@ const group = object({
   sinceS: optional(number('The time in this state. Absent: since before the start of this tandemd.')),
   failedOn: names(),
   outdatedOn: names('The nodes with an outdated copy of its data.'),
+  allDataOn: optional(
+    names('The nodes that have every confirmed write, by the record of a pair with a witness. Absent: no record.'),
+  ),
   couldStartOn: names('The other nodes that could start it, and where its healthy:: checks pass.'),
   healthyOn: optional(names('The nodes where all its healthy:: checks pass. Absent if it has none.')),
   sickOn: optional(names('The nodes where one of them fails. A node in neither list has no present result.')),

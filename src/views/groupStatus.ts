@@ -12,6 +12,7 @@ import { isolationAdvice, isolationText, lostAdvice, silentNodes } from '../core
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
+import { recordOf } from '../core/records.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
@@ -72,6 +73,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     (state === 'alone' && unproven !== undefined
       ? `no healthy node could take it: ${unproven}`
       : whyGroup(c, group, state, on, successor, lacking))
+  const record = recordOf(c, group)
   const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
@@ -113,6 +115,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     }),
     ...(failback && { failback }),
     outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
+    ...(record && { allDataOn: record.only === undefined ? [...group.homes] : [record.only] }),
     couldStartOn:
       still !== undefined
         ? []

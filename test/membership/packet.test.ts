@@ -334,8 +334,9 @@ describe('refused', () => {
   test('an error in each part of the header', () => {
     expect(decode(book, with_(0, 0))).toEqual({ refused: 'not-tandem' })
     expect(decode(book, with_(3, 0x10))).toEqual({ refused: 'version' })
-    expect(decode(book, with_(3, 0x22))).toEqual({ refused: 'next-version' })
-    expect(decode(book, with_(3, 0x33))).toEqual({ refused: 'version' })
+    expect(decode(book, with_(3, 0x22))).toEqual({ ...sample, version: 2, reads: 2 })
+    expect(decode(book, with_(3, 0x33))).toEqual({ refused: 'next-version' })
+    expect(decode(book, with_(3, 0x44))).toEqual({ refused: 'version' })
     expect(decode(book, with_(3, 0x21))).toEqual({ ...sample, reads: 2 })
     expect(decode(book, with_(4, 0, 0, 0, 0))).toEqual({ refused: 'wrong-cluster' })
     expect(decode(book, with_(9, 0, 0, 0, 0))).toEqual({ refused: 'unknown-node' })

@@ -13,6 +13,7 @@ import { leaseMutants } from './leases.ts'
 import { lostNodeMutants } from './lostNodes.ts'
 import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
+import { recordMutants } from './records.ts'
 import { retryMutants } from './retries.ts'
 import { sharedDeviceMutants } from './sharedDevices.ts'
 import { silentAddressMutants } from './silentAddresses.ts'
@@ -50,6 +51,7 @@ export const mutants: readonly Mutant[] = [
   ...firstCheckMutants,
   ...dirtyFlagMutants,
   ...promiseMutants,
+  ...recordMutants,
   ...sharedDeviceMutants,
   ...silentAddressMutants,
   {

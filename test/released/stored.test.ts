@@ -49,7 +49,7 @@ describe.each(releases)('of %s', release => {
     const folder = stateOf(release)
     const before = json(folder, 'state.json')
     await (await openStateFile(folder)).save({})
-    expect(json(folder, 'state.json')).toMatchObject({ ...before, version: 3 })
+    expect(json(folder, 'state.json')).toMatchObject({ ...before, version: 4 })
     expect((await openStateFile(folder)).trouble).toBeUndefined()
   })
 

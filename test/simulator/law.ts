@@ -4,6 +4,7 @@ import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from 
 import type { Event, OrderAnswer } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
+import { isLeftOut } from '../../src/core/records.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { isInMaintenance } from '../../src/core/suspension.ts'
@@ -48,9 +49,12 @@ export class Law extends DataHistory {
         cluster.leaving !== undefined ||
         isStoppedByOperator(cluster, job.group) ||
         run.failed !== undefined ||
+        isLeftOut(cluster, host.groupOf(job.group), host.node) ||
         run.blocked !== undefined ||
         run.toRestart !== undefined ||
         this.isCutOff(host) ||
+        // The witness has let the partner go on while this node was paused.
+        (cluster.standing.isolated && this.world.hosts.some(one => one !== host && this.exemptedByWitness(one))) ||
         // The group runs only in part, and this node has announced that it starts nothing, so that its peer may take the group.
         (cluster.standing.startsNothing && instances.some((_, at) => at >= run.up || !liveAt(at))) ||
         // No resource of the group is known to run here, and a peer has newer data and must start the group first.
@@ -114,6 +118,11 @@ export class Law extends DataHistory {
       const isSilent = peer.health === 'dead' && !peer.left && !peer.fenced && peer.node !== host.files.witness
       if (isSilent && !this.world.setting.fencing) this.checkTakeover(host, job.group, peer.node)
     }
+  }
+
+  private exemptedByWitness(host: Host): boolean {
+    const { witness } = host.files
+    return witness !== undefined && this.exempts(this.world.host(witness), host)
   }
 
   /** Rule S10: each decision to move a group (identified by `epoch`) leads to a start on at most one node. */

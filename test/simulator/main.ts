@@ -87,7 +87,7 @@ export { retell, scheduleOf }
  * health checks instead, and only every 61st the exact lease: its short keepalive makes a seed five times slower.
  */
 const mixture = [
-  ...Object.values(families).filter(first => ![families.health, families.exact, families.writes].includes(first)),
+  ...Object.values(families).filter(first => first !== families.health && first !== families.exact),
   families.mishaps,
   families.mishaps,
   families.files,

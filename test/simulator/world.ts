@@ -83,11 +83,17 @@ export class SimulatedWorld extends VirtualTime implements World {
     else runJob(host, manager, job)
   }
 
-  /** An older node neither writes nor reads the flag of the long grace. */
+  /** An older node neither writes nor reads the flag of the long grace, or records. */
   private asRead(to: NodeId, sent: SentDatagram): SentDatagram {
     const { datagram } = sent
     if (!this.older.has(to) && !this.older.has(datagram.from)) return sent
-    return { ...sent, datagram: { ...datagram, report: { ...datagram.report, longGrace: false } } }
+    return {
+      ...sent,
+      datagram: {
+        ...datagram,
+        report: { ...datagram.report, longGrace: false, keepsRecords: false, records: undefined },
+      },
+    }
   }
 
   // --- hosts and files ----------------------------------------------------------------------------------------------

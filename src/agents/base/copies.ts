@@ -2,7 +2,7 @@
  * Local copies of data that something else than Tandem replicates between the nodes. An agent that works with such copies tells the
  * manager about them through this interface.
  */
-import type { CopyFlag, GroupName, NodeId } from '../../common/types.ts'
+import type { AloneAnswer, CopyFlag, Finding, GroupName, NodeId } from '../../common/types.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 
@@ -44,8 +44,23 @@ export interface CopiesInCluster {
   replacedBy(group: GroupName): NodeId | undefined
   /** Another node that would get the group if it failed here, and has reported after this time that its copy could take over. */
   heirAfter(group: GroupName, afterMs: number): NodeId | undefined
+  /** Only in a pair with a witness. */
+  readonly records?: RecordAccess | undefined
   /** Tells the manager, and through it the other nodes, what this node knows about the copies. */
   report(group: GroupName, flag: CopyFlag, is: boolean): void
+}
+
+/** How an agent takes part in the record of who has the data. It reports facts about the copies, and the core decides. */
+export interface RecordAccess {
+  /**
+   * Tells the manager that this node confirms writes of the group without its partner, or waits to do so, and asks whether it may.
+   * The first answer is usually `pending`. An answer `allowed` holds until `foundInStep` is called.
+   */
+  goAlone(group: GroupName): AloneAnswer
+  /** A look that began at this time has found that writes wait for the partner, and that the partner has all of them. */
+  foundInStep(group: GroupName, atMs: number): void
+  /** Which of the two counts now; undefined: this manager has been told neither. */
+  finding(group: GroupName): Finding['is'] | undefined
 }
 
 /** The copies of several agents as one. */

@@ -15,6 +15,7 @@ import {
   hasLostDisk,
   isDisklessPeer,
   isFrozen,
+  isGood,
   isLinked,
   isNine,
   lacksQuorum,
@@ -39,6 +40,8 @@ export interface CopyCareOptions extends CopyWatcher {
   checkCopy(group: GroupName, name: string): Promise<Outcome>
   /** Whether the copy has connected to a primary since its last check. */
   isUnchecked(name: string): boolean
+  /** Asks the kernel, because its events may be late. Undefined: the resource is down, or its state is unknown. Never rejects. */
+  readNow(name: string): Promise<DrbdState | undefined>
   /** Lets programs write again to a copy that DRBD has frozen. */
   resume(name: string): Promise<Outcome>
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
@@ -67,12 +70,13 @@ const handlerMs = 5_000
 const checkAfterMs = 2_000
 
 /**
- * Checks the DRBD copies on this node regularly, and handles four cases. Returns a function that ends the checks.
+ * Checks the DRBD copies on this node regularly, tells the manager what it finds, and handles four cases. Returns a function that
+ * ends the checks.
  *
  * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
  * later take-over by this node would silently lose those data.
  *
- * 2. DRBD has frozen writes until its peer is fenced, but DRBD's fence-peer handler gave up before the fencing succeeded. This node
+ * 2. DRBD has frozen writes until it may go on alone, but DRBD's fence-peer handler gave up before that was so. This node
  * then unfreezes the writes.
  *
  * 3. DRBD has frozen writes, and another node has the group or is the only one that can go on. A frozen file system cannot be
@@ -97,6 +101,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
   /** For each copy that needs a check: the reason, the earliest time, and whether a check has got an answer since. */
   const checks = new Map<string, { readonly occasion: string; readonly atMs: number; readonly isDone: boolean }>()
+  /** For each group: when to ask the kernel again whether the copies are in step. */
+  const nextReads = new Map<GroupName, number>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -114,6 +120,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
         'frozen',
         copies.some(([, state]) => isFrozen(state)),
       )
+      await tellFinding(one, copies)
       for (const [name, state] of copies) {
         await judge(group, name, state)
         await resume(one, name, state)
@@ -125,6 +132,29 @@ export function watchCopies(options: CopyCareOptions): () => void {
       cluster.report(group, 'outdated', is)
     }
     if (!ended) cancel = clock.after(lookEveryMs, look)
+  }
+
+  async function tellFinding(
+    { name: group, homes }: Group,
+    copies: ReturnType<CopyCareOptions['copies']>,
+  ): Promise<void> {
+    const { records } = cluster
+    if (records === undefined || copies.length === 0) return
+    const finding = records.finding(group)
+    const isAlone = (state: DrbdState | undefined): boolean =>
+      state?.role === 'Primary' && !lacksQuorum(state) && !copiesOn(state, homes).some(isGood)
+    const hasAll = (state: DrbdState | undefined): boolean =>
+      state !== undefined && copiesOn(state, homes).length > 0 && copiesOn(state, homes).every(isInStep)
+    if (copies.some(([, state]) => isAlone(state)) && finding !== 'alone') records.goAlone(group)
+    const atMs = clock.nowMs()
+    if (finding === 'in-step' || !copies.every(([, state]) => hasAll(state)) || atMs < (nextReads.get(group) ?? atMs))
+      return
+    for (const [name] of copies) {
+      const state = await options.readNow(name)
+      if (state === undefined) nextReads.set(group, clock.nowMs() + retryMs)
+      if (!hasAll(state)) return
+    }
+    records.foundInStep(group, atMs)
   }
 
   async function judge(group: GroupName, name: string, state: DrbdState | undefined, isUnknown = false): Promise<void> {
@@ -163,7 +193,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
 
   async function resume(group: Group, name: string, state: DrbdState | undefined): Promise<void> {
     // Only if fencing is the sole reason: `resume-io` also ends a freeze for lack of quorum.
-    if (state?.suspended !== 'fencing' || !isPeerFenced(cluster, group, state)) {
+    if (state?.suspended !== 'fencing' || !mayGoOn(cluster, group, state)) {
       frozen.delete(name)
       return
     }
@@ -173,13 +203,16 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const outcome = await options.resume(name)
     const why = outcome.ok ? '' : outcome.why
     frozen.set(name, { atMs: clock.nowMs() + retryMs, why })
+    const isOff = group.homes.some(cluster.isFenced)
     const hasNoDisk = lostOf(state).every(isDisklessPeer)
     if (outcome.ok)
       options.say(
-        `DRBD had frozen ${name} until its peer was fenced; the peer ${hasNoDisk ? 'has no disk' : 'is off now'}, so programs can write again`,
+        `DRBD had frozen ${name} until its peer was fenced; the peer ${hasNoDisk ? 'has no disk' : isOff ? 'is off now' : 'is left out now'}, so programs can write again`,
       )
     else if (why !== before.why)
-      options.say(`DRBD keeps ${name} frozen, although its peer ${hasNoDisk ? 'has no disk' : 'is off'}: ${why}`)
+      options.say(
+        `DRBD keeps ${name} frozen, although its peer ${hasNoDisk ? 'has no disk' : isOff ? 'is off' : 'is left out'}: ${why}`,
+      )
   }
 
   async function giveWay(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
@@ -254,13 +287,15 @@ const reaches = (state: DrbdState, node: string): boolean =>
   connectionsOf(state).some(one => isLinked(one) && isSameHost(one.peer, node))
 
 /**
- * True if no peer that DRBD has lost can write: it is fenced, has no disk by configuration, or DRBD knows that its copy is of no
- * use. DRBD 8.4 gives no host name for its only peer, which appears as `peer`.
+ * True if no peer that DRBD has lost can write: the record leaves it out or, without a record, it is fenced; it has no disk by
+ * configuration; or DRBD knows that its copy is of no use. DRBD 8.4 gives no host name for its only peer, which appears as `peer`.
  */
-function isPeerFenced(cluster: CopiesInCluster, { homes }: Group, state: DrbdState): boolean {
+function mayGoOn(cluster: CopiesInCluster, { name, homes }: Group, state: DrbdState): boolean {
   const isFenced = ({ peer }: Connection): boolean => {
     const nodes = homes.filter(node => node !== cluster.self && (peer === 'peer' || isSameHost(node, peer)))
-    return nodes.length > 0 && nodes.every(cluster.isFenced)
+    if (nodes.length === 0) return false
+    const is = cluster.records?.goAlone(name).is ?? 'unrecorded'
+    return is === 'unrecorded' ? nodes.every(cluster.isFenced) : is === 'allowed'
   }
   const isStale = ({ volumes }: Connection): boolean =>
     volumes.size > 0 && [...volumes.values()].every(({ disk }) => disk === 'Outdated' || disk === 'Inconsistent')

@@ -1,12 +1,14 @@
 /** This node's copies of the DRBD devices that the groups use: their state and their problems. */
+
 import type { Group, GroupName, Outcome } from '../../common/types.ts'
+import { ownMs } from '../../system/clock.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { forgetBehind, noteLostDisk, noteReconnect, reconnectedTo, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
-import { drbdPackage, explainFailure } from './commands.ts'
+import { drbdPackage, explainFailure, readState } from './commands.ts'
 import type { Options } from './config.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
@@ -99,6 +101,12 @@ export function drbdCopies(
     return ran.ok ? done : failed(explainFailure(ran, name))
   }
 
+  async function readNow(name: string): Promise<DrbdState | undefined> {
+    const operation = { host, resource: `drbd ${name}`, action: 'monitor', untilMs: ownMs(host.clock) + 5_000 } as const
+    const seen = await readState(operation, name).catch(() => ({ state: undefined }))
+    return 'state' in seen ? seen.state : undefined
+  }
+
   const resume = (name: string): Promise<Outcome> => thaw(name, 'drbdadm', 'resume-io', name)
 
   async function giveUp(name: string, state: DrbdState): Promise<Outcome> {
@@ -156,6 +164,7 @@ export function drbdCopies(
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
         isUnchecked: name => reconnectedTo(host, name) !== undefined,
+        readNow,
         resume,
         giveUp,
         hasNoHeir,

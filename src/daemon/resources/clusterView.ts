@@ -1,12 +1,15 @@
 /** What agents may know about the cluster. */
+
 import type { ClusterView } from '../../agents/base/clusterView.ts'
-import type { CopiesInCluster } from '../../agents/base/copies.ts'
+import type { CopiesInCluster, RecordAccess } from '../../agents/base/copies.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Event } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
+import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
+import type { Peer } from '../../membership/membership.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {
@@ -31,7 +34,12 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
   },
 })
 
-export const copiesInCluster = (self: NodeId, state: () => Cluster, post: (event: Event) => void): CopiesInCluster => ({
+export const copiesInCluster = (
+  self: NodeId,
+  state: () => Cluster,
+  post: (event: Event) => void,
+  nowMs: () => number,
+): CopiesInCluster => ({
   self,
   holderAfter: (group, afterMs) => holderAfter(state(), group, afterMs),
   writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
@@ -42,15 +50,31 @@ export const copiesInCluster = (self: NodeId, state: () => Cluster, post: (event
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
   replacedBy: group => replacedBy(state(), group),
   heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),
+  records: state().records && recordAccess(state, post, nowMs),
   report(group, type, is) {
     if (state()[type].has(group) !== is) post({ type, group, is })
   },
 })
 
+export const recordAccess = (
+  state: () => Cluster,
+  post: (event: Event) => void,
+  nowMs: () => number,
+): RecordAccess => ({
+  goAlone(group) {
+    post({ type: 'finding', group, is: 'alone', atMs: nowMs() })
+    return aloneAnswer(state(), groupOf(state(), group))
+  },
+  foundInStep: (group, atMs) => post({ type: 'finding', group, is: 'in-step', atMs }),
+  finding: group => state().findings.get(group)?.is,
+})
+
 function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {
+  if (isInMaintenance(c, group)) return undefined
+  if (isBehind(c, groupOf(c, group), c.config.self)) return recordOf(c, groupOf(c, group))!.only
   const owner = c.members.peers.get(c.groups.get(group)!.assignment.owner)
   const runs = owner?.health === 'up' && owner.report?.claims.get(group)?.state === 'running'
-  return runs && !isInMaintenance(c, group) ? owner.node : undefined
+  return runs ? owner.node : undefined
 }
 
 function heirAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undefined {
@@ -64,20 +88,28 @@ function heirAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undef
 
 /**
  * Finds another node that might have written data of the group after `afterMs`. That is a node that has reported since then that it
- * runs the group. It can also be the group's owner that seems dead from here, if the witness allows it to continue alone.
+ * runs the group. Without a record, it can also be the group's owner that seems dead from here, if the witness allows it to continue
+ * alone. A record that has this node says that nothing was confirmed without it, as long as a change could have been saved.
  */
-function holderAfter({ config, members, groups }: Cluster, group: GroupName, afterMs: number): NodeId | undefined {
+function holderAfter(c: Cluster, group: GroupName, afterMs: number): NodeId | undefined {
+  const { config, members, groups } = c
+  const record = recordOf(c, groupOf(c, group))
+  const mayHaveWritten = ({ node, report }: Peer): boolean =>
+    record === undefined ||
+    record.only === node ||
+    (!report?.claims.get(group)?.frozen && [node, config.self].some(one => whyNotSaving(c, one) !== undefined))
   const { run, assignment } = groups.get(group)!
   if (run.live > 0) return undefined
-  const witness = config.witness && members.peers.get(config.witness)
+  const witness = record === undefined && config.witness && members.peers.get(config.witness)
   const owner = members.peers.get(assignment.owner)
   // Skip an owner that this node has never heard (`gen` is 0): it might have replicated all its data before it died.
   if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
     return owner.node
-  for (const { node, health, unresponsive, report } of members.peers.values()) {
+  for (const peer of members.peers.values()) {
+    const { node, health, unresponsive, report } = peer
     const trace = members.traces.get(node)!
     if (health !== 'up' || unresponsive || trace.saidAtMs <= afterMs) continue
-    if (report?.claims.get(group)?.state === 'running') return node
+    if (report?.claims.get(group)?.state === 'running' && mayHaveWritten(peer)) return node
   }
   return undefined
 }

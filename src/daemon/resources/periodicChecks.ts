@@ -92,7 +92,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     readiness.end,
     copies.watch({
       clock: monotonicClock,
-      cluster: copiesInCluster(settings.self, state, post),
+      cluster: copiesInCluster(settings.self, state, post, monotonicClock.nowMs),
       say,
       unreplicated(is) {
         if (is === isUnreplicated) return

@@ -5,10 +5,12 @@
  * the file also contains the boot ID and the wall-clock time of the write. After a reboot, the wall clock shows how much of the
  * suspension is left. If the wall clock is now earlier than at the write, no time counts as passed.
  */
+
 import * as v from 'valibot'
 import { reasons } from '../../common/reasons.ts'
 import { type Assignment, type GroupName, type NodeId, type Suspension, splitPolicies } from '../../common/types.ts'
-import type { GroupFailures, Halt, OwnSuspension, Saved } from '../../core/events.ts'
+import type { GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
+import { loneNodes } from '../../core/records.ts'
 import type { Clocks } from '../../system/clock.ts'
 
 const Name = v.pipe(v.string(), v.minLength(1))
@@ -44,6 +46,8 @@ const StoredRetry = v.object({
   repaired: v.optional(v.boolean()),
   returnTo: v.optional(Name),
 })
+
+const StoredBallot = v.object({ counter: Count, minter: Name })
 
 export const savedSchema = {
   /** The ha.cf settings of this node as the other nodes last received them. After a change of ha.cf, these are the old values. */
@@ -103,7 +107,28 @@ export const savedSchema = {
     }),
   ),
   /** Only in a cluster with a witness: the nodes that this node has promised not to declare dead; see `updateExempt`. */
+  promises: v.optional(v.array(Name)),
+  /**
+   * The name of `promises` up to version 3. It also lists each node that alone has some data: an earlier release knows no records,
+   * and must not take over from that node either.
+   */
   exempt: v.optional(v.array(Name)),
+  /** Only in a cluster with a witness: who has every confirmed write; see `core/records.ts`. */
+  records: v.optional(
+    v.object({
+      pair: v.array(Name),
+      isWhole: v.boolean(),
+      list: v.array(
+        v.object({
+          id: Count,
+          promised: StoredBallot,
+          ballot: StoredBallot,
+          only: v.optional(Name),
+          isSafe: v.boolean(),
+        }),
+      ),
+    }),
+  ),
   suspension: v.optional(StoredSuspension),
   /** The nodes that an operator has declared gone. They are ignored after a reboot. */
   lost: v.optional(
@@ -116,10 +141,9 @@ export const savedSchema = {
 const Kept = v.object(savedSchema)
 export type StoredSaved = v.InferOutput<typeof Kept>
 
-export function storedOf(
-  { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves, exempt, suspension, lost }: Saved,
-  now: Clocks,
-): StoredSaved {
+export function storedOf(saved: Saved, now: Clocks): StoredSaved {
+  const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
+  const { exempt, records, suspension, lost } = saved
   return {
     ...(known && { known }),
     epochCeiling,
@@ -130,9 +154,11 @@ export function storedOf(
     halts: storedHalts(halts),
     failures: { boot: now.boot, groups: [...failures].map(([group, one]) => ({ group, ...failuresToKeep(one) })) },
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
-    ...(exempt && { exempt: [...exempt] }),
     ...(suspension && { suspension: storedSuspension(suspension, now) }),
-    // The key is always there: the file keeps the values that a change does not name.
+    // These keys are always there: the file keeps the values that a change does not name.
+    promises: records && [...(exempt ?? [])],
+    exempt: (exempt || records) && [...new Set([...(exempt ?? []), ...loneNodes(saved)])],
+    records: records && { ...records, pair: [...records.pair], list: [...records.list] },
     lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
 }
@@ -164,6 +190,8 @@ export function savedOf(
     failures,
     moves,
     exempt,
+    promises = exempt,
+    records,
     suspension,
     lost,
   }: StoredSaved,
@@ -196,7 +224,8 @@ export function savedOf(
         { owner: owner as NodeId, epoch: { counter, minter: minter as NodeId }, by, because },
       ]),
     ),
-    ...(exempt && { exempt: exempt as NodeId[] }),
+    ...(promises && { exempt: promises as NodeId[] }),
+    ...(records && { records: records as unknown as Records }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
     ...(lost?.boot === now.boot && { lost: new Map(lost.nodes.map(({ node, ...one }) => [node as NodeId, one])) }),
   }

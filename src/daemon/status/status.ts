@@ -30,6 +30,7 @@ import type {
 } from '../../protocol/status.ts'
 import { type AddressFacts, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
+import { recordProblems } from '../../views/records.ts'
 import { groupsSickOn, sicknessOf, sickProblems } from '../../views/sickness.ts'
 import { silenceProblems } from '../../views/silentAddresses.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
@@ -99,6 +100,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...silenceProblems(c, silent),
     ...c.config.groups.flatMap(group => addressProblems(c, group, facts.get(group.name)!)),
     ...liveProblems(c, around),
+    ...recordProblems(c),
     ...sickProblems(c),
     ...restlessProblems(c, around.nowMs),
     ...cutProblems(hearing),

@@ -3,11 +3,13 @@
  * Until the program exits, DRBD freezes the I/O of the resource, or does not make it primary. Replaces Heartbeat's
  * drbd-peer-outdater and dopd.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { defaultRunDir } from '../../cli/frame/client.ts'
+import { ask, defaultRunDir } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { wholeSeconds } from '../../common/duration.ts'
+import type { AloneAnswer } from '../../common/types.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { askAboutDisk } from './peerDisk.ts'
@@ -39,6 +41,9 @@ Exit codes, as defined by DRBD:
 
 /** Pause between two status requests to the daemon. */
 const retryMs = 250
+/** A new record takes four writes to disk. Writes wait meanwhile, so the first pauses are short. */
+const soonMs = 30
+const soonForMs = 1_500
 /** The longest time that this program waits. It is just below the 600 s after which its caller, drbdadm, gives up. */
 const longestMs = 590_000
 
@@ -67,17 +72,36 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
     say(`the files of DRBD and the running DRBD disagree whether ${peer} has a disk; type: drbdadm adjust ${resource}`)
   for (;;) {
     const read = await readStatus(runDir)
+    const alone =
+      read.ok && needsRecord(read.status, peer, resource) ? await askRecord(runDir, read.status, resource) : undefined
     const answer: FenceAnswer = read.ok
-      ? fenceAnswer(read.status, peer, resource, performance.now() - sinceMs, disk !== 'unknown')
+      ? fenceAnswer(read.status, peer, resource, performance.now() - sinceMs, disk !== 'unknown', alone)
       : { later: fenceCodes.unknown, why: `tandemd does not answer: ${read.why}` }
     if ('code' in answer) return end(answer.code, answer.why)
     const nowMs = performance.now()
     if (answer.untilOff) untilMs = Math.min(sinceMs + longestMs, Math.max(untilMs, nowMs + seconds * 1_000))
-    if (answer.untilOff && !hasTold) say(`${answer.why}; waits until it is off or heard again`)
-    hasTold ||= answer.untilOff === true
+    const isPending = alone?.is === 'pending'
+    const tells: boolean = answer.untilOff === true && !hasTold && (!isPending || nowMs - sinceMs >= soonForMs)
+    if (tells) say(`${answer.why}; ${isPending ? 'writes wait' : 'waits until it is off or heard again'}`)
+    hasTold ||= tells
     if (nowMs + retryMs >= untilMs) return end(answer.later, `${answer.why} (waited ${wholeSeconds(nowMs - sinceMs)})`)
-    await sleep(retryMs)
+    await sleep(isPending && nowMs - sinceMs < soonForMs ? soonMs : retryMs)
   }
+}
+
+/** True if the peer is the partner in a pair with a witness. A node without the quorum of DRBD must not take the record from it. */
+export function needsRecord(status: Status, peer: string, resource: string): boolean {
+  const node = nodeNamed(status, peer)
+  if (node === undefined || node.here || node.witness || !status.nodes.some(({ witness }) => witness)) return false
+  return status.drbd?.find(one => one.resource === resource)?.quorum !== false || node.death === 'fenced'
+}
+
+/** A tandemd of an earlier release, as during an upgrade, knows neither the request nor records. */
+async function askRecord(runDir: string, { groups }: Status, name: string): Promise<AloneAnswer> {
+  const reply = await ask(runDir, { verb: 'go-alone', name })
+  if (reply.ok && reply.answer.alone !== undefined) return reply.answer.alone
+  if (reply.ok && groups.every(({ allDataOn }) => allDataOn === undefined)) return { is: 'unrecorded' }
+  return { is: 'pending', why: `tandemd does not answer: ${reply.ok ? reply.answer.text : reply.why}` }
 }
 
 function readOptions(words: readonly string[], env: Terminal['env']) {
@@ -141,6 +165,7 @@ const noDisk = (peer: string): string => `${peer} has "disk none", so it has no 
  * @param resource name of the DRBD resource.
  * @param waitedMs the time since DRBD started this program.
  * @param hasDisk DRBD has just said that the peer has a disk, which outweighs what tandemd remembers.
+ * @param alone the answer of tandemd, if `needsRecord`.
  */
 export function fenceAnswer(
   status: Status,
@@ -148,6 +173,7 @@ export function fenceAnswer(
   resource: string,
   waitedMs: number,
   hasDisk = false,
+  alone?: AloneAnswer,
 ): FenceAnswer {
   const peers = status.drbd?.find(one => one.resource === resource)?.peers ?? []
   if (!hasDisk && peers.some(({ name, diskless }) => diskless && name === peer))
@@ -159,10 +185,17 @@ export function fenceAnswer(
       why: `${peer} is not a node of ha.cf: use the same host name in ha.cf and in the configuration of DRBD`,
     }
   if (node.here) return { code: fenceCodes.unknown, why: `${peer} is this node itself` }
-  if (status.problems.some(({ code }) => code === 'ISOLATED'))
-    return { later: fenceCodes.unknown, why: 'this node is isolated and has to stop its groups' }
   const here = status.drbd?.find(one => one.resource === resource)
   const isPrimary = here?.role === 'Primary'
+  if (alone?.is === 'allowed')
+    return {
+      code: codeOfLeftOut(node, here?.disk),
+      why: `it is saved that only this node has all data, and not ${node.name}`,
+    }
+  if (alone?.is === 'refused') return { code: fenceCodes.unknown, why: alone.why }
+  if (alone?.is === 'pending') return { later: fenceCodes.unknown, why: alone.why, untilOff: isPrimary }
+  if (status.problems.some(({ code }) => code === 'ISOLATED'))
+    return { later: fenceCodes.unknown, why: 'this node is isolated and has to stop its groups' }
   // DRBD leaves a peer that it takes for dead out of its count, and so would have the quorum again. But the peer may have it too.
   if (here?.quorum === false && node.death !== undefined && node.death !== 'fenced') {
     const why = `${node.name} sends no heartbeats, but may have the quorum that this node lacks`
@@ -192,6 +225,12 @@ export function fenceAnswer(
         ? answerForLive(node, groupWith(status, resource), waitedMs)
         : { later: fenceCodes.unknown, why: `"tandem status" shows ${node.name} as ${node.state}` }
   }
+}
+
+/** DRBD takes `dead` only beside an UpToDate disk. A copy that has not met its peer since a boot is only Consistent. */
+function codeOfLeftOut({ death }: NodeStatus, disk: string | undefined): number {
+  if (death === 'fenced') return fenceCodes.fenced
+  return death !== undefined && disk === 'UpToDate' ? fenceCodes.dead : fenceCodes.outdated
 }
 
 function answerForLive(node: NodeStatus, group: GroupStatus | undefined, waitedMs: number): FenceAnswer {

@@ -1,4 +1,5 @@
 /** The answer to the request `model`: the settings, the measured times and the present state, for the simulator. Pure. */
+
 import type { Model, Present, PresentGroup } from '../../common/model.ts'
 import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -6,6 +7,7 @@ import { type Measurements, toModel } from '../../config/toModel.ts'
 import { claimOf } from '../../core/claims.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
 import { countsAsNoData } from '../../core/newestData.ts'
+import { isBehind } from '../../core/records.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../core/takeover.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
@@ -86,7 +88,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
     failedOn: status.failedOn,
     blockedOn: where(({ state }) => state === 'blocked'),
     unreadyOn: where(({ unready }) => unready),
-    outdatedOn: status.outdatedOn,
+    outdatedOn: group.homes.filter(node => status.outdatedOn.includes(node) || isBehind(c, group, node)),
     noCarrierOn: where(({ noCarrier }) => noCarrier),
     ...(sickOn.length > 0 && { sickOn }),
     ...(group.noData && !countsAsNoData(c, group) && { mayHaveData: true }),

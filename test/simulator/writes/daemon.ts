@@ -3,13 +3,21 @@ import type { ClusterView } from '../../../src/agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
 import { clusterView, copiesInCluster } from '../../../src/daemon/resources/clusterView.ts'
 import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
-import { type FenceAnswer, fenceAnswer, fenceCodes } from '../../../src/features/drbd/fencePeer.ts'
+import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord } from '../../../src/features/drbd/fencePeer.ts'
 import type { Host } from '../../../src/forecast/hosts/types.ts'
 import type { Copy, Replication } from './replication.ts'
 
 export function clusterOn(host: Host): CopiesInCluster & ClusterView {
   const state = () => host.manager!.cluster
-  return { ...clusterView(state), ...copiesInCluster(host.node, state, event => host.feed(event)) }
+  return {
+    ...clusterView(state),
+    ...copiesInCluster(
+      host.node,
+      state,
+      event => host.feed(event),
+      () => host.localMs,
+    ),
+  }
 }
 
 /** @param writes the copy is primary, and nothing but the other copy could hold its writes up. */
@@ -19,6 +27,13 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
   const lone = world.unreplicated.get(host) ?? new Set()
   world.unreplicated.set(host, lone)
   lone[writes && copy.link === undefined ? 'add' : 'delete'](data)
+  const cluster = clusterOn(host).records!
+  const finding = cluster.finding(data.group.name)
+  if (!data.isInStep(copy) && writes && finding !== 'alone') cluster.goAlone(data.group.name)
+  // The answer of the kernel takes a moment, and the handler may ask meanwhile.
+  const { localMs, manager } = host
+  if (data.isInStep(copy) && finding !== 'in-step')
+    world.after(data.lookMs(), () => host.manager === manager && cluster.foundInStep(data.group.name, localMs))
   if (lone.size > 0 !== host.manager!.cluster.flags.has('unreplicated'))
     host.feed({ type: 'flags', flags: lone.size > 0 ? ['unreplicated'] : [] })
 }
@@ -26,11 +41,11 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
 const none = () => undefined
 
 /** One question of `tandem-drbd-fence`. */
-export function handlerAnswer(data: Replication, copy: Copy, waitedMs: number): FenceAnswer {
+export function handlerAnswer(data: Replication, copy: Copy, waitedMs: number, disk: string): FenceAnswer {
   const { host } = copy
   if (host.manager?.paused !== false) return { later: fenceCodes.unknown, why: 'tandemd does not answer' }
   const resource = data.resource.args[0]!
-  const drbd = [{ resource, group: data.group.name, role: copy.isPrimary ? 'Primary' : 'Secondary', peers: [] }]
+  const drbd = [{ resource, group: data.group.name, role: copy.isPrimary ? 'Primary' : 'Secondary', disk, peers: [] }]
   const around = {
     nowMs: host.localMs,
     time: new Date(0),
@@ -39,5 +54,7 @@ export function handlerAnswer(data: Replication, copy: Copy, waitedMs: number): 
     links: () => [],
     ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
   } as unknown as Surroundings
-  return fenceAnswer(statusOf(host.manager.cluster, around), data.other(copy).host.node, resource, waitedMs, true)
+  const [status, peer] = [statusOf(host.manager.cluster, around), data.other(copy).host.node]
+  const alone = needsRecord(status, peer, resource) ? clusterOn(host).records!.goAlone(data.group.name) : undefined
+  return fenceAnswer(status, peer, resource, waitedMs, true, alone)
 }

@@ -121,7 +121,10 @@ abstract class Drbd extends Replication {
 
 export class DrbdWithHandler extends Drbd {
   protected waits(copy: Copy): void {
-    if (this.mayGoAlone(copy) === true) this.goAlone(copy)
+    // The agent ends a freeze that has outlasted the handler.
+    const hasGivenUp = this.marksOf(copy).calledAtMs === Number.POSITIVE_INFINITY && copy.host.manager?.paused === false
+    const isAllowed = hasGivenUp && clusterOn(copy.host).records!.goAlone(this.group.name).is === 'allowed'
+    if (isAllowed || this.mayGoAlone(copy) === true) this.goAlone(copy)
   }
 
   protected mayGoAlone(copy: Copy): true | string | undefined {
@@ -132,7 +135,7 @@ export class DrbdWithHandler extends Drbd {
     marks.calledAtMs ??= nowMs
     const waitedMs = nowMs - marks.calledAtMs
     if (waitedMs < handlerStartMs) return undefined
-    const answer = handlerAnswer(this, copy, waitedMs)
+    const answer = handlerAnswer(this, copy, waitedMs, marks.isUnsure ? 'Consistent' : 'UpToDate')
     if (!('code' in answer) && (waitedMs < handlerMs || answer.untilOff)) return undefined
     const code = 'code' in answer ? answer.code : answer.later
     if (code === fenceCodes.outdated || code === fenceCodes.fenced) return true

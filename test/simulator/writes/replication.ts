@@ -2,7 +2,7 @@
 import type { Group, Job, Resource } from '../../../src/common/types.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { begin, end, type Instance, instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
-import { between, type Random, randomFor } from '../../../src/forecast/hosts/random.ts'
+import { between, pick, type Random, randomFor } from '../../../src/forecast/hosts/random.ts'
 import type { Host, Manager } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { after, contains, Ledger, type Write } from './ledger.ts'
@@ -101,6 +101,11 @@ export abstract class Replication {
   /** The other copy has every write, and writes wait for it; as far as this side can see. */
   isInStep(copy: Copy): boolean {
     return copy.link !== undefined && !copy.isAlone && !this.other(copy).isPartial
+  }
+
+  /** How long the agent needs for a look at the copies. */
+  lookMs(): number {
+    return between(this.random, 5, pick(this.random, [50, 50, 50, 400, 8_000]))
   }
 
   isComplete({ history, isPartial }: Copy): boolean {

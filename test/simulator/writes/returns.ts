@@ -85,7 +85,14 @@ export function checkReturns(world: SimulatedWorld): void {
     if (!runUntil(world, limitMs, () => serverOf(data) !== undefined))
       world.rules.violated('D4', `all hosts are back, but no write is confirmed: ${views(world, data.group)}`)
   const data = pick(random, world.data)
-  if (!runUntil(world, limitMs, () => isProtected(data))) return world.rules.count('no take-over promised in the end')
+  // A node on which a start has failed is promised nothing until `tandem clear`.
+  for (const { host } of data.copies)
+    if (host.manager?.cluster.groups.get(data.group.name)?.run.failed)
+      host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
+  if (!runUntil(world, limitMs, () => isProtected(data))) {
+    const told = data.copies.map(({ host }) => statusOn(host, data.group).ifDies)
+    world.rules.violated('D4', `all hosts are back, but no take-over is promised: ${told.join('; ')}`)
+  }
   world.run(world.nowMs + between(random, 0, 5 * world.setting.timing.keepaliveMs))
   const server = serverOf(data)
   if (server === undefined) return

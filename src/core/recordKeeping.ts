@@ -1,0 +1,243 @@
+/**
+ * Changes the records of `records.ts`. Each is one register of CASPaxos on the three hosts; `test/model/record.pml` is the model.
+ *
+ * A host reports what it has saved, and copies the highest promise and the newest record that it hears. A node that wants a change
+ * promises a new ballot. When a second host reports that promise, the node has heard the newest record of a majority, and saves the
+ * change with its ballot. The change is safe once a second host reports it, and neither has promised a later ballot. No step
+ * depends on a clock, so a frozen host may wake at any time.
+ */
+import type { DataRecord, Epoch, Group, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
+import type { ClusterConfig, Effect, Event, KeptRecord, Records, Saved } from './events.ts'
+import { isStoppedByOperator } from './operatorStops.ts'
+import {
+  isHeard,
+  isLeftOut,
+  leftOutGroups,
+  loneNodes,
+  mayWriteAlone,
+  recordIdOf,
+  recordOf,
+  savedList,
+  whyNotSaving,
+  withId,
+} from './records.ts'
+import { isOtherList } from './silence.ts'
+import { acceptanceOf, type Cluster, note } from './state.ts'
+import { partners } from './votes.ts'
+
+/** A record says nothing about another pair, as after `tandem node replace` with a new name. */
+export function recordsAtStart({ nodes, witness }: ClusterConfig, { records }: Saved): Records | undefined {
+  if (witness === undefined) return undefined
+  const pair = nodes.filter(node => node !== witness)
+  return records?.pair.join() === pair.join() ? records : { pair, isWhole: false, list: [] } // rule: records-survive-restart
+}
+
+/** Stores what an agent has found. A look that began before the last wish to write alone may not show what came of that wish. */
+export function learnFinding(c: Cluster, { group, is, atMs }: Extract<Event, { type: 'finding' }>): Cluster {
+  const before = c.findings.get(group)
+  if (c.records === undefined || !c.groups.has(group)) return c
+  if (is === 'in-step' && before !== undefined && atMs <= before.atMs) return c // rule: question-ends-look
+  return { ...c, findings: new Map(c.findings).set(group, { is, atMs }) }
+}
+
+export function updateRecords(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
+  if (before.records === undefined) return before
+  const peers = [...before.members.peers.values()]
+  // An earlier release moves groups without a record. So a record from before its time would be wrong after it.
+  if (peers.some(({ report }) => report !== undefined && !report.keepsRecords)) return forgotten(before, false) // rule: earlier-release-voids-records
+  let c = withoutUnused(copied(learnedAnew(before, peers)))
+  for (const group of c.config.groups)
+    if (recordIdOf(group) !== undefined) c = propose(overruled(c, group), group, nowMs)
+  c = withList(
+    c,
+    c.records!.list.map(record => (record.isSafe || !isConfirmed(c, record) ? record : { ...record, isSafe: true })),
+  )
+  for (const group of c.records === before.records ? [] : c.config.groups) {
+    const [was, now] = [recordOf(before, group), recordOf(c, group)]
+    if (now?.isSafe && !(was?.isSafe && was.only === now.only))
+      effects.push(note({ code: 'recorded', group: group.name, only: now.only }))
+  }
+  return c
+}
+
+function withList(c: Cluster, list: readonly KeptRecord[]): Cluster {
+  const records = c.records!
+  const isSame = list.length === records.list.length && list.every((one, at) => one === records.list[at])
+  return isSame ? c : { ...c, records: { ...records, list } }
+}
+
+const replaced = (list: readonly KeptRecord[], record: KeptRecord): readonly KeptRecord[] =>
+  withId(list, record.id) === undefined ? [...list, record] : list.map(one => (one.id === record.id ? record : one))
+
+/** The peers that count as a second host. */
+const keepers = (c: Cluster): readonly Peer[] =>
+  [...c.members.peers.values()].filter(({ report }) => report?.records !== undefined && !isOtherList(c, report.nodes))
+
+/** Drops all records. What they forbade goes over to the rules that apply without them: a dirty flag here, a promise on the witness. */
+function forgotten(c: Cluster, isWhole: boolean): Cluster {
+  const { config, dirtyFlags, records } = c
+  if (records!.list.length === 0 && records!.isWhole === isWhole) return c
+  const dirty = new Set([...dirtyFlags.dirty, ...leftOutGroups(c)])
+  const promises = loneNodes(c).map(node => [node, Number.POSITIVE_INFINITY] as const)
+  return {
+    ...c,
+    records: { ...records!, isWhole, list: [] },
+    proposals: new Map(),
+    dirtyFlags: { ...dirtyFlags, dirty },
+    exempt: config.self === config.witness ? new Map([...c.exempt, ...promises]) : c.exempt,
+  }
+}
+
+/**
+ * A host without its records counts only after it has heard both others. If two hosts have lost them, the third cannot tell whether
+ * its own are still true, so all begin anew.
+ */
+function learnedAnew(c: Cluster, peers: readonly Peer[]): Cluster {
+  const isFresh = (peer: Peer): boolean =>
+    isHeard(peer) && !peer.unresponsive && peer.report !== undefined && !isOtherList(c, peer.report.nodes)
+  if (!peers.every(isFresh)) return c // rule: records-are-learned-from-both
+  const lacking = peers.filter(({ report }) => report!.lacksRecords).length
+  const records = c.records!
+  if (records.isWhole) return lacking === 2 ? forgotten(c, true) : c
+  const told = peers.flatMap(({ report }) => (report!.records === undefined ? [] : [report!.records]))
+  if (told.length + lacking < 2 || (lacking > 0 && told.flat().length > 0)) return c
+  // The heartbeats tell what is on disk, so that must not be from before the loss.
+  if (c.disk.saved.records?.isWhole || c.disk.asked?.records?.isWhole) return c
+  return { ...c, records: { ...records, isWhole: true, list: records.list.filter(({ isSafe }) => isSafe) } }
+}
+
+const noBallot = ({ records }: Cluster): Epoch => ({ counter: 0, minter: records!.pair[0]! })
+
+const blank = (c: Cluster, id: number): KeptRecord => ({
+  id,
+  promised: noBallot(c),
+  ballot: noBallot(c),
+  isSafe: false,
+})
+
+const isUsed = ({ config }: Cluster, id: number): boolean => config.groups.some(group => recordIdOf(group) === id)
+
+function copied(c: Cluster): Cluster {
+  let { list } = c.records!
+  for (const { report } of keepers(c))
+    for (const { id, promised, ballot, only } of report!.records!) {
+      const known = withId(list, id)
+      if (known === undefined && c.config.self !== c.config.witness && !isUsed(c, id)) continue
+      let record = known ?? blank(c, id)
+      if (!isPlausible(record.promised.counter, promised.counter)) continue
+      if (compareEpochs(promised, record.promised) > 0) record = { ...record, promised }
+      if (compareEpochs(ballot, record.ballot) > 0) record = { ...record, ballot, only, isSafe: false } // rule: newest-record-is-copied
+      if (record !== known) list = replaced(list, record)
+    }
+  return withList(c, list)
+}
+
+/** A record goes when its resource has gone from the files of both nodes. */
+function withoutUnused(c: Cluster): Cluster {
+  const { config } = c
+  const nodes = partners(c)
+  const isGone = ({ id }: KeptRecord): boolean =>
+    config.self === config.witness
+      ? nodes.every(({ report }) => report?.records !== undefined && withId(report.records, id) === undefined)
+      : !isUsed(c, id) && nodes.every(peer => isHeard(peer) && peer.report?.groupsDigest === config.groupsDigest)
+  return withList(
+    c,
+    c.records!.list.filter(record => !isGone(record)),
+  )
+}
+
+/** Has a second host saved the record, and has neither promised a later ballot? */
+function isConfirmed(c: Cluster, { id, ballot, promised }: KeptRecord): boolean {
+  const has = (list: readonly DataRecord[] | undefined): boolean => {
+    const one = withId(list, id)
+    return one !== undefined && sameEpoch(one.ballot, ballot) && sameEpoch(one.promised, ballot)
+  }
+  if (c.config.self === c.config.witness || ballot.counter === 0 || !sameEpoch(promised, ballot)) return false
+  return has(savedList(c)) && keepers(c).some(({ report }) => has(report!.records)) // rule: second-host-confirms-record
+}
+
+/** More than the ballots of the silent hosts can have grown. */
+const orderedStep = 2 ** 20
+
+/** The order of an operator who gives up the data of the partner takes the place of the second host. It counts once. */
+function overruled(c: Cluster, group: Group): Cluster {
+  const { self } = c.config
+  const partner = partners(c)[0]!
+  const key = c.accepted.size === 0 ? '' : acceptanceOf('stale-disk', group.name, partner)
+  const record = recordOf(c, group)
+  if (record === undefined || !c.accepted.has(key)) return c
+  const takes = c.groups.get(group.name)!.assignment.owner === self && !isStoppedByOperator(c, group.name)
+  const ballot = { counter: record.promised.counter + orderedStep, minter: self }
+  const next =
+    takes && !mayWriteAlone(c, group)
+      ? withList(c, replaced(c.records!.list, { id: record.id, promised: ballot, ballot, only: self, isSafe: true }))
+      : c
+  if (c.lost.has(partner.node) || (!takes && !isHeard(partner))) return next
+  return { ...next, accepted: new Set([...c.accepted].filter(one => one !== key)) } // rule: accepted-loss-counts-once
+}
+
+/** A wish to write alone counts for this long without a start of the group, as for `drbdadm primary` by hand. */
+const wishMs = 2_000
+
+/** What this node wants the record to say; undefined: it has no wish. */
+function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeId | undefined } | undefined {
+  const { self, witness } = c.config
+  const finding = c.findings.get(group.name)
+  if (finding === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
+  const runs = c.groups.get(group.name)!.run.live > 0
+  if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
+  const partner = partners(c)[0]!
+  if (c.lost.has(partner.node)) return undefined
+  // One host is away, or of no use. If the other one goes too, no second host could save a new record.
+  const isExempt = [...c.members.peers.values()].some(({ report }) => report?.exempt?.includes(self))
+  const lacksWitness = whyNotSaving(c, witness!) !== undefined
+  if (runs && (isExempt || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
+  const isHeir =
+    isHeard(partner) && !partner.report!.leaving && partner.report!.claims.get(group.name)?.state === 'stopped'
+  if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over
+  const record = recordOf(c, group)
+  return (record === undefined ? runs : record.only === self) ? { only: undefined } : undefined
+}
+
+/** Takes the next step towards the record that this node wants. */
+function propose(c: Cluster, group: Group, nowMs: number): Cluster {
+  const { self, timing } = c.config
+  const id = recordIdOf(group)!
+  const { list, isWhole } = c.records!
+  const record = withId(list, id) ?? blank(c, id)
+  const wish = wishOf(c, group, nowMs)
+  const hosts = keepers(c).filter(isHeard)
+  const isFirst = record.ballot.counter === 0
+  if (wish === undefined || !isWhole || (isFirst && hosts.length < 2)) return c
+  const isUnderWay = sameEpoch(record.promised, record.ballot)
+  if (!isFirst && record.only === wish.only && (isUnderWay || mayWriteAlone(c, group))) return c
+  const proposal = c.proposals.get(id)
+  const proposals = new Map(c.proposals)
+  if (proposal !== undefined && sameEpoch(proposal.ballot, record.promised)) {
+    const { ballot } = proposal
+    const hasPromised = ({ report }: Peer): boolean =>
+      sameEpoch(withId(report!.records, id)?.promised ?? noBallot(c), ballot)
+    if (!keepers(c).some(hasPromised)) return c // rule: change-waits-for-promise
+    proposals.delete(id) // rule: ballot-is-used-once
+    return withList({ ...c, proposals }, replaced(list, { ...record, ballot, only: wish.only, isSafe: false }))
+  }
+  if (hosts.length === 0 || !c.disk.writable) return c
+  // The partner has a later ballot. It gets time to finish, or the two would outbid each other without end.
+  if (proposal !== undefined && nowMs - proposal.atMs < timing.keepaliveMs) return { ...c, awaitsHeartbeat: true }
+  const promised = { counter: record.promised.counter + 1, minter: self }
+  proposals.set(id, { ballot: promised, atMs: nowMs })
+  return withList({ ...c, proposals }, replaced(list, { ...record, promised }))
+}
+
+/** True while a host that shuts down is still needed as the second one: it leaves a node alone that has no record for that yet. */
+export function owesRecord(c: Cluster, nowMs: number): boolean {
+  if (c.records === undefined) return false
+  const saved = savedList(c) ?? []
+  const isHandedOver = (group: Group): boolean => {
+    const heir = wishOf(c, group, nowMs)?.only ?? recordOf(c, group)?.only
+    return heir === undefined || heir === c.config.self || withId(saved, recordIdOf(group))?.only === heir
+  }
+  return !c.config.groups.every(isHandedOver) || (c.exempt.size > 0 && saved.some(({ only }) => only === undefined))
+}

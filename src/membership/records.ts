@@ -1,0 +1,61 @@
+/** Encodes and compares the records of who has the data (`core/records.ts`). A record has about seven bytes. */
+import { type Epoch, mostGroups, type NodeId, type Report, type ToldRecord } from '../common/types.ts'
+import { type Reader, readByte, readUint, type Writer, writeUint, writeVarint } from './bytes.ts'
+import { readCounter } from './claims.ts'
+import { type Codebook, nodeAt } from './codebook.ts'
+
+/** While haresources is changed, a host has the records of the old lines and of the new ones. */
+export const mostRecords = 2 * mostGroups
+export const longestRecordsBytes = 1 + mostRecords * (4 + 7 + 7 + 1)
+
+/** One byte has three nodes of two bits each, and `isInStep`. A cluster with a witness has three hosts, so the fourth value is free. */
+const bothNodes = 3
+const inStepFlag = 64
+
+/** Skips the records that name a node which a reload has just removed: the manager is about to send new ones. */
+export function writeRecords(to: Writer, book: Codebook, records: readonly ToldRecord[]): void {
+  const indexOf = (node: NodeId): number => book.indexOf.get(node) ?? bothNodes
+  const fits = ({ promised, ballot, only }: ToldRecord): boolean =>
+    [promised.minter, ballot.minter, only ?? ballot.minter].every(node => indexOf(node) < bothNodes)
+  const written = records.filter(fits)
+  writeUint(to, 1, written.length)
+  for (const { id, promised, ballot, only, isInStep } of written) {
+    writeUint(to, 4, id)
+    const nodes = indexOf(promised.minter) + 4 * indexOf(ballot.minter) + 16 * (only ? indexOf(only) : bothNodes)
+    writeUint(to, 1, nodes + (isInStep ? inStepFlag : 0))
+    writeVarint(to, promised.counter)
+    writeVarint(to, ballot.counter)
+  }
+}
+
+/** @param nodes the node list of the sender. */
+export function readRecords(from: Reader, nodes: readonly NodeId[]): readonly ToldRecord[] {
+  const count = readByte(from)
+  if (count > mostRecords) from.fault ??= 'malformed'
+  const records: ToldRecord[] = []
+  while (records.length < count && from.fault === undefined) {
+    const id = readUint(from, 4)
+    const word = readByte(from)
+    const promised = { minter: nodeAt(from, nodes, word % 4), counter: readCounter(from) }
+    const ballot = { minter: nodeAt(from, nodes, (word >> 2) % 4), counter: readCounter(from) }
+    const index = (word >> 4) % 4
+    const only = index === bothNodes ? undefined : nodeAt(from, nodes, index)
+    if (word >= 2 * inStepFlag || ballot.counter > promised.counter) from.fault ??= 'malformed'
+    records.push({ id, promised, ballot, only, isInStep: word >= inStepFlag })
+  }
+  return records
+}
+
+const sameBallot = (a: Epoch, b: Epoch): boolean => a.counter === b.counter && a.minter === b.minter
+
+const sameRecord = (a: ToldRecord, b: ToldRecord): boolean =>
+  a.id === b.id &&
+  a.only === b.only &&
+  a.isInStep === b.isInStep &&
+  sameBallot(a.promised, b.promised) &&
+  sameBallot(a.ballot, b.ballot)
+
+export function sameRecords(a: Report['records'], b: Report['records']): boolean {
+  if (a === b || a === undefined || b === undefined) return a === b
+  return a.length === b.length && a.every((one, at) => sameRecord(one, b[at]!))
+}
