@@ -65,12 +65,17 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'promise: the primary loses its power just after the other node has come back',
-    async run({ active, spare, switchOff, bringBack, untilPromised, wait }) {
+    name: 'promise: the primary loses its power just after the other node has booted',
+    async run({ site, active, spare, cut, heal, switchOff, bringBack, untilPromised, wait }) {
       await switchOff(active)
+      // Otherwise the witness lets the heir go on alone only until the resync begins, and that may be long ago when it ends.
+      cut(bothWays({ from: active, to: 'w' }))
       await bringBack(active)
+      const hasCopy = async () => (await site.pair.lab.sh(spare, 'drbdadm dstate r0')) === 'UpToDate/UpToDate'
+      await until('the end of the resync', 120_000, hasCopy, 1_000)
+      await wait(1.2)
+      heal()
       await untilPromised()
-      await wait(0.2)
       await switchOff(spare)
     },
   },
