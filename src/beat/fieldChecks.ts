@@ -164,6 +164,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   hiddenPromise: isMissingOr(isBoolean),
   keepsRecords: isMissingOr(isBoolean),
   lacksRecords: isMissingOr(isBoolean),
+  reliesOnPromise: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

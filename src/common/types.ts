@@ -342,6 +342,8 @@ export const nodeFlags = [
   'keepsRecords',
   /** It has lost its records, or never had any, and has not yet learned them from both other hosts. */
   'lacksRecords',
+  /** The node has saved, or is about to save, that a peer will not call it dead. Until it has removed that, the promise must hold. */
+  'reliesOnPromise',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -17,7 +17,7 @@ import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
 import { lacksRecords, leavesUnreplicated } from './records.ts'
 import type { Cluster } from './state.ts'
-import { hasHiddenPromise } from './votes.ts'
+import { hasHiddenPromise, reliesOnPromise } from './votes.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
   ...noNodeFlags,
@@ -29,6 +29,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   asksMark: !c.disk.writable,
   longGrace: true,
   hiddenPromise: hasHiddenPromise(c),
+  reliesOnPromise: reliesOnPromise(c),
   keepsRecords: c.records !== undefined,
   lacksRecords: lacksRecords(c),
   unreplicated: c.flags.has('unreplicated') || leavesUnreplicated(c), // rule: shutdown-tells-of-lone-writes

@@ -42,7 +42,7 @@ import {
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { mayNoteTravels, updateTravels } from './travels.ts'
-import { exemptToSave, updateExempt } from './votes.ts'
+import { exemptToSave, updateExempt, updatePromisers } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): Next<Cluster, Effect> {
@@ -52,7 +52,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
     ({ node, health }) => health === 'up' && !isHeardThere(c, node),
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
-  next = updateRecords(next, nowMs, effects)
+  next = updateRecords(updatePromisers(next, nowMs), nowMs, effects)
   next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
   const isIdle = idleTest(next)
@@ -214,6 +214,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ...(noData && { noData }),
     ...(dirty && { marked: dirty }),
     ...(lost && { lost }),
+    ...(c.promisers && { promisers: c.promisers }),
     ...(c.records && { records: c.records }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
@@ -230,6 +231,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     dirty !== disk.saved.marked ||
     lost !== disk.saved.lost ||
     c.records !== disk.saved.records ||
+    c.promisers !== disk.saved.promisers ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||

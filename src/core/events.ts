@@ -178,6 +178,8 @@ export interface Saved {
   readonly moves: ReadonlyMap<GroupName, Assignment>
   /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
   readonly exempt?: readonly NodeId[]
+  /** Peers that have promised not to call this node dead. Void after a reboot. Missing: none. */
+  readonly promisers?: readonly NodeId[] | undefined
   /** Only with a witness. */
   readonly records?: Records | undefined
   /** Void after a reboot. Missing: none. */

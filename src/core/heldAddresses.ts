@@ -55,7 +55,8 @@ export function takenAtMs(c: Cluster): number | undefined {
 export function leaseTerms(c: Cluster): LeaseTerms | undefined {
   if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
   const { warntimeMs, deadtimeMs } = holdingTimes(c)
-  const lost = c.lost.size > 0 && { lost: lostVoters(c) }
+  const voters = [...lostVoters(c), ...(c.promisers ?? [])]
+  const lost = voters.length > 0 && { lost: voters }
   return { warntimeMs, deadtimeMs, needsPing: obeysPings(c), hasWitness: c.config.witness !== undefined, ...lost }
 }
 

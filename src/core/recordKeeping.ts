@@ -25,7 +25,7 @@ import {
 } from './records.ts'
 import { isOtherList } from './silence.ts'
 import { acceptanceOf, type Cluster, note } from './state.ts'
-import { partners } from './votes.ts'
+import { isExempt, partners } from './votes.ts'
 
 /** A record says nothing about another pair, as after `tandem node replace` with a new name. */
 export function recordsAtStart({ nodes, witness }: ClusterConfig, { records }: Saved): Records | undefined {
@@ -191,9 +191,8 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   const partner = partners(c)[0]!
   if (c.lost.has(partner.node)) return undefined
   // One host is away, or of no use. If the other one goes too, no second host could save a new record.
-  const isExempt = [...c.members.peers.values()].some(({ report }) => report?.exempt?.includes(self))
   const lacksWitness = whyNotSaving(c, witness!) !== undefined
-  if (runs && (isExempt || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
+  if (runs && (isExempt(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
   const isHeir =
     isHeard(partner) && !partner.report!.leaving && partner.report!.claims.get(group.name)?.state === 'stopped'
   if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over

@@ -124,6 +124,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.frozen === before.frozen &&
     c.connectivity === before.connectivity &&
     c.exempt === before.exempt &&
+    c.promisers === before.promisers &&
     c.standing === before.standing
   const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
   // `peers` is a new object after each new report of a peer. So compare only the facts about peers that our own report contains.

@@ -128,6 +128,8 @@ export interface Cluster {
   readonly fencing: ReadonlyMap<NodeId, PendingFence>
   /** Nodes that this node has promised not to declare dead, each with the time when it withdrew the promise, or else infinity. */
   readonly exempt: ReadonlyMap<NodeId, number>
+  /** Peers that have made this node such a promise; undefined: none. New daemons cannot hear it again from a peer that is off. */
+  readonly promisers: readonly NodeId[] | undefined
   /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
   readonly declaredStopped: ReadonlySet<string>
   /** Groups that run on this node and on another one at the same time. Each key is `group/node`. */

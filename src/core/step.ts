@@ -97,6 +97,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     isLeaseShort: false,
     fencing: new Map(),
     exempt: new Map(saved.exempt?.filter(node => others.includes(node)).map(node => [node, Number.POSITIVE_INFINITY])), // rule: exemption-survives-restart
+    promisers: config.witness && saved.promisers, // rule: promise-is-remembered
     declaredStopped: new Set(),
     runningTwice: new Set(),
     duplicateAddresses: new Set(),

@@ -3,7 +3,8 @@
  *
  * A pair with a witness is a cluster of three nodes. Its last working node has no majority, but should keep its groups, for example
  * while its partner is under repair and the witness restarts. So a node that hears only one other node exempts that node: it
- * promises, and saves on disk, not to call it dead. It keeps the promise until the exempt node has heard that it is withdrawn.
+ * promises, and saves on disk, not to call it dead. It keeps the promise until the exempt node has heard that it is withdrawn,
+ * and has removed it from its own disk.
  *
  * The witness also exempts a node that has lost its partner and has a writable DRBD copy, even if the witness hears both. The partner
  * then cannot take over with old data, so DRBD may go on writing. While one node has its promise, the other one may have been
@@ -43,9 +44,10 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
  * When this node sent the newest heartbeat that enough peers have acknowledged. Enough means that the remaining peers are too few
  * to form a majority. So for a deadtime after that time, no majority can declare this node dead.
  */
-export function supportedAtMs({ config, members }: Cluster): number {
+export function supportedAtMs({ config, members, promisers }: Cluster): number {
   const { self, witness } = config
-  const isExemptBy = (node: NodeId): boolean => members.peers.get(node)!.report?.exempt?.includes(self) === true
+  const isExemptBy = (node: NodeId): boolean =>
+    members.peers.get(node)!.report?.exempt?.includes(self) === true || promisers?.includes(node) === true
   const counted: number[] = []
   for (const [node, trace] of members.traces)
     counted.push(witness !== undefined && isExemptBy(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs) // rule: exempt-node-needs-no-support
@@ -72,8 +74,10 @@ export const pingedAtMs = ({ outside }: Cluster): number =>
   Math.max(Number.NEGATIVE_INFINITY, ...outside.pings.values())
 
 /** Does this node or another one promise not to call that node dead? */
-export const isExempt = ({ exempt, members }: Cluster, node: NodeId): boolean =>
-  exempt.has(node) || [...members.peers.values()].some(({ report }) => report?.exempt?.includes(node))
+export const isExempt = ({ config, exempt, members, promisers }: Cluster, node: NodeId): boolean =>
+  exempt.has(node) ||
+  (node === config.self && promisers !== undefined) ||
+  [...members.peers.values()].some(({ report }) => report?.exempt?.includes(node))
 
 /** The peers that can run groups: all but the witness. */
 export const partners = ({ config, members }: Cluster): readonly Peer[] =>
@@ -122,6 +126,7 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const { node, health, isReportOld, left } = peer
     const others = peers.filter(one => one !== peer)
     const endedAtMs = exempt.get(node)
+    const isRemembered = peer.report?.reliesOnPromise === true // rule: promise-outlasts-its-copy
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
     if (left && config.self === config.witness && peer.report?.unreplicated)
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: promise-outlives-shutdown-of-lone-writer
@@ -135,13 +140,35 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     else if (endedAtMs === Number.POSITIVE_INFINITY) {
       const isOver = health !== 'dead' && others.some(one => one.health === 'up')
       if (config.witness === undefined || isOver) exempt.set(node, nowMs)
-    } else if (knowsSince(c, node, endedAtMs)) exempt.delete(node)
+    } else if (knowsSince(c, node, endedAtMs) && !isRemembered) exempt.delete(node)
     else if (health === 'dead' && config.witness !== undefined) exempt.set(node, Number.POSITIVE_INFINITY) // rule: exemption-outlives-node
   }
   const same = exempt.size === c.exempt.size && [...exempt].every(([node, atMs]) => c.exempt.get(node) === atMs)
   const awaitsHeartbeat = c.awaitsHeartbeat || [...exempt.values()].some(Number.isFinite)
   return same && awaitsHeartbeat === c.awaitsHeartbeat ? c : { ...c, exempt: same ? c.exempt : exempt, awaitsHeartbeat }
 }
+
+/**
+ * Remembers which peers have promised not to call this node dead. Only a promise that was made a moment ago is taken up: its peer
+ * then hears of that before it can have ended the promise. An earlier release would not wait for this node to forget it.
+ */
+export function updatePromisers(c: Cluster, nowMs: number): Cluster {
+  const { config, members } = c
+  if (config.witness === undefined) return c
+  const stands = ({ node, report }: Peer): boolean => {
+    const { saidAtMs, countedAtMs } = members.traces.get(node)!
+    const promises = report?.exempt?.includes(config.self) === true && report.keepsRecords
+    if (!c.promisers?.includes(node)) return promises && nowMs - saidAtMs < voteAgeMs(config.timing) / 2
+    // After a restart, the first heartbeat of the peer may not acknowledge one of this node yet.
+    return report === undefined || promises || (report.hiddenPromise && countedAtMs < members.bornAtMs)
+  }
+  const nodes = c.leaving === undefined ? [...members.peers.values()].filter(stands).map(({ node }) => node) : []
+  if (nodes.join() === (c.promisers ?? []).join()) return c
+  return { ...c, promisers: nodes.length > 0 ? nodes : undefined }
+}
+
+export const reliesOnPromise = ({ promisers, disk }: Cluster): boolean =>
+  (promisers ?? disk.asked?.promisers ?? disk.saved.promisers) !== undefined
 
 /**
  * True if that node has acknowledged a heartbeat that this node sent well after `sinceMs`, so it knows what changed then. The

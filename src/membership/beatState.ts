@@ -63,7 +63,7 @@ export interface LeaseTerms extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   /** Without its peer, this node keeps its addresses only while a ping node answers. */
   readonly needsPing: boolean
   readonly hasWitness: boolean
-  /** Nodes that count as votes for this one, because an operator has declared them gone. */
+  /** Peers that count as acknowledging: an operator has declared them lost, or they have promised not to call this node dead. */
   readonly lost?: readonly NodeId[]
 }
 

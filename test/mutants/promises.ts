@@ -2,6 +2,17 @@ import type { Mutant } from './list.ts'
 
 export const promiseMutants: readonly Mutant[] = [
   {
+    name: 'new daemons do not know that the witness has promised not to call their node dead',
+    rule: 'promise-is-remembered',
+    part: 'config.witness && saved.promisers',
+    becomes: 'undefined',
+  },
+  {
+    name: 'a promise ends while its node still has it on disk',
+    rule: 'promise-outlasts-its-copy',
+    becomes: 'const isRemembered = false',
+  },
+  {
     name: 'the promise names a node that passes the group on',
     rule: 'promise-follows-ipfail',
     becomes: 'return first',

@@ -113,6 +113,8 @@ export const savedSchema = {
    * and must not take over from that node either.
    */
   exempt: v.optional(v.array(Name)),
+  /** The peers that have promised not to declare this node dead. They are ignored after a reboot. */
+  promisers: v.optional(v.object({ boot: v.string(), nodes: v.array(Name) })),
   /** Only in a cluster with a witness: who has every confirmed write; see `core/records.ts`. */
   records: v.optional(
     v.object({
@@ -143,7 +145,7 @@ export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
-  const { exempt, records, suspension, lost } = saved
+  const { exempt, promisers, records, suspension, lost } = saved
   return {
     ...(known && { known }),
     epochCeiling,
@@ -158,6 +160,7 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     // These keys are always there: the file keeps the values that a change does not name.
     promises: records && [...(exempt ?? [])],
     exempt: (exempt || records) && [...new Set([...(exempt ?? []), ...loneNodes(saved)])],
+    promisers: promisers && { boot: now.boot, nodes: [...promisers] },
     records: records && { ...records, pair: [...records.pair], list: [...records.list] },
     lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
@@ -191,6 +194,7 @@ export function savedOf(
     moves,
     exempt,
     promises = exempt,
+    promisers,
     records,
     suspension,
     lost,
@@ -225,6 +229,7 @@ export function savedOf(
       ]),
     ),
     ...(promises && { exempt: promises as NodeId[] }),
+    ...(promisers?.boot === now.boot && { promisers: promisers.nodes as NodeId[] }),
     ...(records && { records: records as unknown as Records }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
     ...(lost?.boot === now.boot && { lost: new Map(lost.nodes.map(({ node, ...one }) => [node as NodeId, one])) }),
