@@ -3,12 +3,16 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import {
+  calls,
   configure,
+  group,
   hasAddress,
   outlast,
   patienceMs,
   powerLoss,
   powerOn,
+  restartBeat,
+  restartManager,
   runs,
   silentFor,
   startDaemon,
@@ -65,8 +69,29 @@ test('beta is away, and the witness is restarted: alpha keeps its groups', async
   expect(await hasAddress(alpha, address)).toBe(true)
 })
 
+test('both other hosts are away, and both daemons of alpha are restarted: it keeps its groups', async () => {
+  await powerLoss(lab, beta)
+  await untilStatus(gamma, 'the death of beta', seen => seen.nodes.some(({ state }) => state === 'dead'))
+  await outlast([alpha, gamma], 2_000)
+  await powerLoss(lab, gamma)
+  await restartBeat(alpha)
+  await restartManager(lab, alpha)
+  await untilStatus(
+    alpha,
+    'two deaths',
+    seen => seen.nodes.filter(({ state }) => state === 'dead').length === 2,
+    30_000,
+  )
+  expect(await hasAddress(alpha, address)).toBe(true)
+  expect(calls(alpha).join('\n')).not.toContain('stop')
+  await boot(gamma)
+  await boot(beta)
+  for (const node of [alpha, beta, gamma]) await untilStatus(node, 'all well', well, 40_000)
+})
+
 test('alpha is cut off from both others: it stops its groups, and beta takes them over', async () => {
-  await outlast([alpha, beta, gamma], 4_000) // the promises to alpha end
+  // No pause: from the moment of this promise on, the take-over must come.
+  await untilStatus(beta, 'the promise', seen => group(seen, name).takeover?.promised === true)
   await lab.cut('alpha')
   await until('the release of the address', patienceMs, async () => !(await hasAddress(alpha, address)))
   expect(await hasAddress(beta, address)).toBe(false)
