@@ -122,6 +122,9 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
   if (config.witness === undefined && c.exempt.size === 0) return c
   const exempt = new Map(c.exempt)
   const peers = [...members.peers.values()]
+  // A node has records from before the state of this witness, so the witness may have forgotten a promise to either node.
+  const mayHaveForgotten =
+    config.self === config.witness && !c.records?.isWhole && peers.some(({ report }) => report?.records) // rule: rebuilt-witness-promises-both
   for (const peer of peers) {
     const { node, health, isReportOld, left } = peer
     const others = peers.filter(one => one !== peer)
@@ -131,6 +134,7 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     if (left && config.self === config.witness && peer.report?.unreplicated)
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: promise-outlives-shutdown-of-lone-writer
     else if (left) exempt.delete(node)
+    else if (mayHaveForgotten) exempt.set(node, Number.POSITIVE_INFINITY)
     else if (endedAtMs === undefined && mayBeReplaced(c, exempt, peer))
       continue // rule: no-promise-to-replaced-node
     else if (isLast && health === 'up' && !isReportOld && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)

@@ -2,6 +2,12 @@ import type { Mutant } from './list.ts'
 
 export const promiseMutants: readonly Mutant[] = [
   {
+    name: 'a rebuilt witness calls a node dead that still relies on its promise',
+    rule: 'rebuilt-witness-promises-both',
+    part: '!c.records?.isWhole',
+    becomes: 'false',
+  },
+  {
     name: 'new daemons do not know that the witness has promised not to call their node dead',
     rule: 'promise-is-remembered',
     part: 'config.witness && saved.promisers',

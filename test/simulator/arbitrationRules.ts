@@ -129,6 +129,8 @@ export class ArbitrationRules extends HeartbeatRules {
   private mayKeep(host: Host, name: GroupName): boolean {
     const { hosts, nowMs } = this.world
     if (hosts.some(other => this.exempts(other, host))) return true
+    // It cannot know that the host which has made it that promise was rebuilt. S1 still forbids a second holder.
+    if (host.manager?.cluster.promisers?.some(node => this.recordOf(this.world.host(node)).disksLost > 0)) return true
     return hosts.every(other => {
       const suspension = other.manager?.cluster.suspension
       const zeroMs = other.clockZeroMs
