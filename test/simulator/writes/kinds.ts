@@ -1,12 +1,15 @@
 /** The resources whose data the simulator follows. */
+
 import type { Resource } from '../../../src/common/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { DrbdWithHandler, DrbdWithQuorum } from './drbd.ts'
+import { KeptFolder } from './folder.ts'
 import { type Replication, tickMs } from './replication.ts'
 
 const kinds = [
   { begins: 'drbddisk::quorum', Kind: DrbdWithQuorum, facts: { holdsData: true, replicates: true } },
   { begins: 'drbddisk::', Kind: DrbdWithHandler, facts: { holdsData: true, replicates: true } },
+  { begins: 'keep::', Kind: KeptFolder, facts: {} },
 ] as const
 
 const kindOf = (name: string) => kinds.find(({ begins }) => name.startsWith(begins))

@@ -191,7 +191,7 @@ export abstract class Replication {
     this.ledger.confirms(copy.host, copy.history, !reaches && this.mayBeLost(copy))
   }
 
-  private keepLink(): void {
+  protected keepLink(): void {
     const [a, b] = this.copies as readonly [Copy, Copy]
     const passes = !this.isCut && this.passes(a.host, b.host)
     for (const copy of this.copies) {

@@ -10,7 +10,14 @@ import { dataResource } from './kinds.ts'
 export function withData(setting: Setting): Setting {
   const random = randomFor(setting.seed, 'data')
   const groups = setting.groups.slice(0, chance(random, 0.75) ? 1 : 2).map((group, at): Group => {
-    const kind = pick(random, ['drbddisk::r', 'drbddisk::r', 'drbddisk::r', 'drbddisk::quorum'])
+    const kind = pick(random, [
+      'drbddisk::r',
+      'drbddisk::r',
+      'drbddisk::r',
+      'drbddisk::r',
+      'drbddisk::quorum',
+      'keep::/srv/',
+    ])
     const address: Resource = { name: `10.0.${at}.1`, agent: 'IPaddr2', args: [], address: true }
     return { ...group, resources: [dataResource(`${kind}${at}`), ...(chance(random, 0.7) ? [address] : [])] }
   })
