@@ -26,7 +26,7 @@ import { isRival } from './yielding.ts'
 
 export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const effects: Effect[] = []
-  let next = depart(updateSilentHolders(before, c), nowMs, effects)
+  let next = depart(before, updateSilentHolders(before, c), nowMs, effects)
   next = publish(before, next, effects)
   next = hold(next, nowMs, effects)
   return [next, effects]
@@ -186,7 +186,7 @@ const areReportsFresh = ({ members }: Cluster): boolean =>
  * Orderly shutdown: when everything is stopped, report that, and end the daemon as soon as all living peers know it. If they do
  * not confirm it in time, end anyway.
  */
-function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
+function depart(before: Cluster, c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (c.leaving === undefined) return c
   const note = (note: Note): Effect => ({ type: 'note', note })
   const { leftAtMs, giveUpAtMs } = c.leaving
@@ -206,6 +206,9 @@ function depart(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     const lastMs = nowMs + 2 * c.config.timing.keepaliveMs + 1_000
     return { ...c, leaving: { ...c.leaving, leftAtMs: nowMs, giveUpAtMs: lastMs } }
   }
+  // A record is reported only once it is saved, so the peers must confirm a later heartbeat.
+  const hasNews = c.disk.saved.records !== before.disk.saved.records // rule: last-record-is-heard-before-exit
+  if (hasNews) return { ...c, leaving: { ...c.leaving, leftAtMs: nowMs } }
   const heardByAll = [...c.members.peers.values()].every(
     ({ node, health }) =>
       health === 'dead' || health === 'unseen' || (c.members.traces.get(node)!.echoedSentAtMs ?? 0) >= leftAtMs,

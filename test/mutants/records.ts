@@ -138,6 +138,11 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'a node exits before its partner has heard of the record that it hands over',
+    rule: 'last-record-is-heard-before-exit',
+    becomes: 'const hasNews = false',
+  },
+  {
     name: 'a group goes on running on a copy that the record leaves out',
     rule: 'old-copy-stops',
     becomes: '',
