@@ -102,6 +102,20 @@ const actions: Readonly<Record<string, Action>> = {
     for (const data of world.data) data.rebuild(host)
     return changeDisk(host, 'gone', undefined)
   },
+  /** `write-off NODE`: the client can do without the writes that the copy of that node lacks. */
+  'write-off'(world, [name]) {
+    const host = world.host(name as NodeId)
+    for (const data of world.data) data.ledger.owes(host, data.copyOn(host)!.history)
+    return false
+  },
+  /** `downgrade NODE`: the host is switched off, and gets a release that reads no records from its state folder. */
+  downgrade(world, [name]) {
+    const host = world.host(name as NodeId)
+    host.powerOff()
+    host.disk.saved &&= { ...host.disk.saved, records: undefined }
+    world.older.add(host.node)
+    return true
+  },
   /** `replication cut`, `replication mend`: the links of the data, but not those of the heartbeats. */
   replication(world, [how]) {
     for (const data of world.data) data.isCut = how === 'cut'
@@ -142,9 +156,9 @@ const actions: Readonly<Record<string, Action>> = {
         Object.assign(instance, { kept: false, untilMs: world.nowMs + 1_000 * seconds + kernelDelayMs(seconds) })
     return true
   },
-  /** `older NODE`: its heartbeats lack the flag of the long grace, as those of release 0.2.0 do. */
-  older(world, [name]) {
-    world.older.add(name as NodeId)
+  /** `older NODE`: its heartbeats lack records and the flag of the long grace, as those of release 0.2.0 do. `older NODE no` ends that. */
+  older(world, [name, is]) {
+    world.older[is === 'no' ? 'delete' : 'add'](name as NodeId)
     return true
   },
   pause(world, [what, name]) {

@@ -16,6 +16,7 @@
 import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../../src/common/types.ts'
 import { instancesOf } from '../../src/forecast/hosts/machine.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import { recordProblems } from '../../src/views/records.ts'
 import { sickProblems } from '../../src/views/sickness.ts'
 import { restlessProblems } from '../../src/views/travels.ts'
 import { watchAnswering } from './answering.ts'
@@ -109,7 +110,9 @@ function leases({ hosts, nowMs, rules }: SimulatedWorld): readonly string[] {
 function says(world: SimulatedWorld, node: NodeId): readonly string[] {
   const host = world.host(node)
   const c = host.manager!.cluster
-  const problems = [...sickProblems(c), ...restlessProblems(c, host.localMs)].map(({ text }) => text)
+  const problems = [...recordProblems(c), ...sickProblems(c), ...restlessProblems(c, host.localMs)].map(
+    ({ text }) => text,
+  )
   const groups = c.config.groups.flatMap(group => {
     const { name, state, on, why, failback, ifDies } = statusOn(host, group)
     return [`${name} is ${state} on ${on.join(' and ') || 'no node'}`, why, failback?.why, ifDies]
