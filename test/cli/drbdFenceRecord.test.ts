@@ -1,0 +1,84 @@
+/** DRBD's handler in a pair with a witness, where the record of who has the data decides. */
+import { describe, expect, test } from 'vitest'
+import { fenceAnswer, needsRecord } from '../../src/features/drbd/fencePeer.ts'
+import type { Status } from '../../src/protocol/status.ts'
+import { installed } from '../madeUpHost/host.ts'
+import { type, withDaemon } from './fake.ts'
+
+installed({})
+
+const status = (beta = {}, r0 = {}, web = {}): Status =>
+  ({
+    schema: 'tandem/status/v1',
+    nodes: [
+      { name: 'alpha', state: 'up', here: true },
+      { name: 'beta', state: 'up', ...beta },
+      { name: 'gamma', state: 'up', witness: true },
+    ],
+    groups: [{ name: 'web', outdatedOn: [], couldStartOn: [], ...web }],
+    drbd: [{ resource: 'r0', group: 'web', role: 'Primary', disk: 'UpToDate', ...r0 }],
+    problems: [],
+  }) as unknown as Status
+const dead = (death: string) => ({ state: 'dead', death })
+
+test.each([
+  ['the partner', status(), 'beta', true],
+  ['the witness', status(), 'gamma', false],
+  ['this node', status(), 'alpha', false],
+  ['a stranger', status(), 'delta', false],
+  ['a partner without a witness', { ...status(), nodes: status().nodes.slice(0, 2) }, 'beta', false],
+  ['a partner that may have the quorum', status(dead('believed'), { quorum: false }), 'beta', false],
+  ['a fenced partner, without the quorum', status(dead('fenced'), { quorum: false }), 'beta', true],
+])('whether the record is asked about %s', (_who, now, peer, is) => expect(needsRecord(now, peer, 'r0')).toBe(is))
+
+describe('the answer', () => {
+  test.each([
+    ['alive', {}, 'UpToDate', 4],
+    ['silent', dead('doubted'), 'UpToDate', 5],
+    ['dead, after a boot of this node', dead('believed'), 'Consistent', 4],
+    ['fenced', dead('fenced'), 'Consistent', 7],
+  ])('lets DRBD go on if the record leaves out a partner that is %s', (_how, beta, disk, code) =>
+    expect(fenceAnswer(status(beta, { disk }), 'beta', 'r0', 0, true, { is: 'allowed' })).toMatchObject({ code }),
+  )
+
+  test.each(['believed', 'left', 'fenced'])('obeys the record, although the death of the partner is %s', death => {
+    const answer = (is: 'refused' | 'pending' | 'unrecorded', role = 'Primary') =>
+      fenceAnswer(status(dead(death), { role }), 'beta', 'r0', 0, true, { is, why: 'because' } as never)
+    expect(answer('refused')).toEqual({ code: 1, why: 'because' })
+    expect(answer('pending')).toEqual({ later: 1, why: 'because', untilOff: true })
+    expect(answer('pending', 'Secondary')).toMatchObject({ later: 1, untilOff: false })
+    expect(answer('unrecorded')).toMatchObject({ code: death === 'fenced' ? 7 : 5 })
+  })
+})
+
+describe('the program', () => {
+  /** `replies`: what tandemd answers to `go-alone`, one after the other. The last one stays. */
+  const called = (now: Status, ...replies: object[]) =>
+    withDaemon(
+      ({ verb }, socket) => {
+        const reply = verb !== 'go-alone' ? { status: now } : replies.length > 1 ? replies.shift() : replies[0]
+        socket.write(`${JSON.stringify({ done: true, ...reply })}\n`)
+      },
+      async ({ runDir, asked }) => {
+        const words = ['-t', '0.3', '--run-dir', runDir, '-p', 'beta', '-r', 'r0']
+        return { ...(await type(['/usr/bin/tandem-drbd-fence', ...words])), asked }
+      },
+    )
+  const unknownVerb = { ok: false, text: 'unknown request' }
+
+  test('asks again until the record is saved', async () => {
+    const pending = { alone: { is: 'pending', why: 'not yet' } }
+    const { code, err, asked } = await called(status(), pending, pending, { alone: { is: 'allowed' } })
+    expect(asked.filter(({ verb }) => verb === 'go-alone')).toMatchObject(Array(3).fill({ name: 'r0' }))
+    expect([code, err]).toEqual([4, expect.stringContaining('only this node has all data, and not beta; exit code 4')])
+  })
+
+  test('answers without a record if tandemd is of an earlier release', async () => {
+    expect(await called(status(dead('believed')), unknownVerb)).toMatchObject({ code: 5 })
+  })
+
+  test('does not answer without the record if a tandemd that has one refuses the request', async () => {
+    const now = status(dead('believed'), { role: 'Secondary' }, { allDataOn: ['beta'] })
+    expect(await called(now, unknownVerb)).toMatchObject({ code: 1, err: expect.stringContaining('unknown request') })
+  })
+})

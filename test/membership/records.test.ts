@@ -1,0 +1,135 @@
+/** The records of who has the data, in heartbeats. */
+import { fc, test as property } from '@fast-check/vitest'
+import { describe, expect, test } from 'vitest'
+import { fnv1a } from '../../src/common/digest.ts'
+import { type Claim, type GroupName, mostGroups, type NodeId, type Report } from '../../src/common/types.ts'
+import { reader, writer } from '../../src/membership/bytes.ts'
+import { highestCounter } from '../../src/membership/claims.ts'
+import { codebook } from '../../src/membership/codebook.ts'
+import type { Datagram } from '../../src/membership/datagram.ts'
+import { decode, encode, longestBytes, tagBytes } from '../../src/membership/packet.ts'
+import { longestRecordsBytes, mostRecords, readRecords, writeRecords } from '../../src/membership/records.ts'
+import { sameReport } from '../../src/membership/report.ts'
+import { runs } from '../size.ts'
+import { newWorld, plainClaim, quiet } from './beat-world.ts'
+
+const nodes = ['alice', 'bob', 'carol'] as string[] as [NodeId, NodeId, NodeId]
+const [alice, bob] = nodes
+const groups = Array.from({ length: mostGroups }, (_, at) => `group-${at}` as GroupName)
+const book = codebook('tandem', nodes, groups, fnv1a)
+
+const ballot = { counter: 2, minter: bob }
+const record = { id: 0x01020304, promised: { counter: 300, minter: alice }, ballot, only: bob, isInStep: true }
+const heartbeat = (more: Partial<Report>): Datagram => ({
+  ...{ version: 2, reads: 2, from: alice, gen: 5, boot: '00'.repeat(16), seq: 1, managerAgeMs: 0, realtime: true },
+  ...{ deadtimeMs: 10_000, keepaliveMs: 1_000, echoes: [] },
+  report: { ...quiet, nodes, ...more },
+})
+const recordsIn = (bytes: Uint8Array) => {
+  const read = decode(book, bytes)
+  return 'refused' in read ? read.refused : read.report.records
+}
+
+const node = fc.constantFrom(...nodes)
+const counter = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: highestCounter }))
+const anyRecord = fc
+  .tuple(fc.nat(2 ** 32 - 1), node, node, counter, counter, fc.option(node, { nil: undefined }), fc.boolean())
+  .map(([id, promiser, minter, a, b, only, isInStep]) => ({
+    ...{ id, only, isInStep },
+    promised: { minter: promiser, counter: Math.max(a, b) },
+    ballot: { minter, counter: Math.min(a, b) },
+  }))
+
+describe('the encoding', () => {
+  test('does not change between releases', () => {
+    const to = writer(100)
+    writeRecords(to, book, [record])
+    expect(Buffer.from(to.bytes.subarray(0, to.at)).toString('hex')).toBe('010102030454ac0202')
+  })
+
+  property.prop([fc.option(fc.array(anyRecord), { nil: undefined }), fc.boolean()], { numRuns: runs(200) })(
+    'gives back any records, and tells an empty list from none',
+    (records, isExempt) => {
+      const sent = heartbeat({ records, ...(isExempt && { exempt: [bob] }) })
+      const { report } = decode(book, encode(book, 1, sent)) as Datagram
+      expect([report.records, report.exempt]).toEqual([records, sent.report.exempt])
+    },
+  )
+
+  test('skips a record that names an unknown node', () => {
+    const records = [{ ...record, id: 7, only: 'dave' as NodeId }, record]
+    expect(recordsIn(encode(book, 1, heartbeat({ records })))).toEqual([record])
+  })
+
+  test.each([
+    ['too many records', (mostRecords + 1).toString(16) + '01020304140202'.repeat(mostRecords + 1)],
+    ['an unknown flag', '0101020304940202'],
+    ['a ballot above the promise', '0101020304140203'],
+    ['a fourth node as minter', '0101020304170202'],
+  ])('refuses %s', (_what, hex) => {
+    const from = reader(Buffer.from(hex, 'hex'))
+    readRecords(from, nodes)
+    expect(from.fault).toBe('malformed')
+  })
+
+  test('refuses a heartbeat that ends early', () => {
+    const bytes = encode(book, 1, heartbeat({ records: [record, record] }))
+    for (let length = 0; length < bytes.length; length++)
+      expect(recordsIn(bytes.subarray(0, length))).toBeTypeOf('string')
+  })
+
+  test('has room for the most groups and the most records, with the highest counters', () => {
+    const epoch = { counter: highestCounter, minter: bob }
+    const assignment = {
+      owner: bob,
+      epoch: { ...epoch, counter: 2_000_000 },
+      by: 'operator',
+      because: 'takeover',
+    } as const
+    const claim: Claim = { ...plainClaim, assignment, state: 'running', halts: 500, contents: 0xdeadbeef }
+    const records = Array.from({ length: mostRecords }, (_, id) => ({ ...record, id, promised: epoch, ballot: epoch }))
+    const bytes = encode(book, 1, heartbeat({ records, claims: new Map(groups.map(name => [name, claim])) }))
+    expect(bytes.length).toBeGreaterThan(longestRecordsBytes)
+    expect(bytes.length + tagBytes).toBeLessThanOrEqual(longestBytes)
+    expect(recordsIn(bytes)).toEqual(records)
+  })
+})
+
+test.each([
+  { id: 1 },
+  { only: undefined },
+  { isInStep: false },
+  { ballot: { ...ballot, counter: 3 } },
+  { promised: { counter: 300, minter: bob } },
+])('a report is new if a record differs by %o', change => {
+  const before = { ...quiet, records: [record] }
+  expect(sameReport(before, { ...quiet, records: [{ ...record }] })).toBe(true)
+  expect(sameReport(before, { ...quiet, records: [{ ...record, ...change }] })).toBe(false)
+})
+
+describe('the version', () => {
+  function started(records: Report['records']) {
+    const world = newWorld()
+    world.start('alice')
+    world.post('alice', { type: 'report', report: { ...quiet, records } })
+    const sent = () => {
+      world.run(3_000)
+      const { version, report } = world.machine('alice').sent.at(-1)!.datagram
+      return [version, report.records]
+    }
+    return { world, sent }
+  }
+
+  test('for a peer that has not been heard is 2 only if the sender has records', () => {
+    expect(started(undefined).sent()).toEqual([1, undefined])
+    expect(started([record]).sent()).toEqual([2, [record]])
+  })
+
+  test('is 1, without records, once a reader of version 1 is heard', () => {
+    const { world, sent } = started([record])
+    world.passes = (_from, to, _link, { version }) => to === 'alice' || version === 1
+    world.start('bob', { wire: { oldest: 1, newest: 1 } })
+    expect(sent()).toEqual([1, undefined])
+    expect(world.lastHeard('bob')?.report).toMatchObject({ records: undefined })
+  })
+})
