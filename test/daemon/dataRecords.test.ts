@@ -199,9 +199,19 @@ describe('status', () => {
       host.post({ type: 'not-saved', why: 'ENOSPC' })
     }
     expect(recordProblems(primary.c)).toMatchObject([
-      { code: 'RECORD', text: expect.stringMatching(/its writes wait: .* alpha cannot write its state folder$/) },
+      { code: 'RECORD', text: expect.stringMatching(/the writes of web wait: .* alpha cannot write its state folder$/) },
     ])
     expect(recordProblems(secondary.c)).toEqual([])
+  })
+
+  test('calls it an error when the writes do wait', () => {
+    const { primary, secondary, pass } = threeHosts()
+    secondary.disk = 'hangs'
+    pass(11, primary, secondary)
+    primary.goAlone()
+    expect(recordProblems(primary.c)).toMatchObject([
+      { level: 'error', code: 'RECORD', text: expect.stringMatching(/may confirm no write .* gamma is away$/) },
+    ])
   })
 
   test('does not warn a second time of a host that is away', () => {
