@@ -94,7 +94,7 @@ export function threeHosts(home = alpha) {
   pass(1, primary, secondary, witness)
   primary.foundInStep()
   secondary.foundInStep()
-  pass(1, primary, secondary, witness)
+  pass(5, primary, secondary, witness)
   return {
     ...{ primary, secondary, witness, group, clock, talk, pass },
     restarted: ({ self, gen, onDisk }: Host) => started(self, gen + 1, onDisk),
