@@ -1,4 +1,4 @@
-// Tries every order of events in a cluster of two nodes and one group:
+// Tries the orders of events in a cluster of two nodes, perhaps a witness, and one group:
 // npm run exhaustive -- [--states 1500000] [--only NAME] [--mutant NAME] [--workers 2] [--json]
 // --mutant NAME removes a safety rule first (the names are in test/mutants/list.ts). Then the search should find a violation.
 // Exit code 1: a rule was violated. The output shows the events that lead to it: as few faults as possible, then as few steps.

@@ -1,5 +1,5 @@
 /**
- * Tests the exhaustive search, which tries every order of events in a small cluster. It must find no violation in the real code,
+ * Tests the exhaustive search, which tries the orders of events in a small cluster. It must find no violation in the real code,
  * find one if a safety rule is removed, and treat two states as equal only if they continue in the same way.
  */
 import { spawnSync } from 'node:child_process'
@@ -14,6 +14,15 @@ import { isLong } from './size.ts'
 const root = fileURLToPath(new URL('..', import.meta.url))
 
 const size = isLong ? 2_500 : 300
+
+function expectViolation(mutant: string, setting: string, law: RegExp): void {
+  const args = ['scripts/exhaustive.mjs', '--json', '--states', '20000', '--only', setting, '--mutant', mutant]
+  const { status, stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' })
+  expect(status).toBe(1)
+  const [{ text, story }] = (JSON.parse(stdout) as { results: [{ text: string; story: string }] }).results
+  expect(text).toMatch(law)
+  expect(story).toContain(`VIOLATION ${text}`)
+}
 
 describe('the search', () => {
   for (const { name } of searches) {
@@ -38,16 +47,17 @@ describe('the search detects a removed safety rule', needs('long form'), () => {
     ['hand over at the first difference', 'service cables', /^S17: /],
   ]
 
-  for (const [mutant, setting, law] of missing) {
-    test(mutant, () => {
-      const args = ['scripts/exhaustive.mjs', '--json', '--states', '20000', '--only', setting, '--mutant', mutant]
-      const { status, stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' })
-      expect(status).toBe(1)
-      const [{ text, story }] = (JSON.parse(stdout) as { results: [{ text: string; story: string }] }).results
-      expect(text).toMatch(law)
-      expect(story).toContain(`VIOLATION ${text}`)
-    })
-  }
+  for (const [mutant, setting, law] of missing) test(mutant, () => expectViolation(mutant, setting, law))
+})
+
+describe('the search finds a lost write without a rule of the record', () => {
+  const missing: readonly (readonly [mutant: string, setting: string])[] = [
+    ['a node writes alone before a second host has the record', 'broken link and crash'],
+    ['a host reports a record that it has not saved', 'broken link and blackout'],
+    ['a look from before the question of the handler counts', 'late look'],
+  ]
+
+  for (const [mutant, setting] of missing) test(mutant, () => expectViolation(mutant, setting, /^D[12]: /))
 })
 
 describe('states with the same hash', needs('long form'), () => {

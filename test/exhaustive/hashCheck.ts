@@ -27,19 +27,19 @@ export function compareEqualHashes(setting: Setting, walks: number, steps: numbe
     new Map<string, World | string>(
       [...choices(setting, world, false), ...choices(setting, world, true)].map(choice => {
         try {
-          return [wordsOf(choice), happen(setting, world, choice)]
+          return [wordsOf(setting, choice), happen(setting, world, choice)]
         } catch (error) {
           if (!(error instanceof Violation)) throw error
-          return [wordsOf(choice), error.message]
+          return [wordsOf(setting, choice), error.message]
         }
       }),
     )
   const first = new Map<string, World>()
   const unlike: string[] = []
   let pairs = 0
+  const roots = rootsOf(setting)
   for (let walk = 0; walk < walks; walk++) {
     const random = randomFor(walk, setting.name)
-    const roots = rootsOf(setting)
     let { world } = roots[walk % roots.length]!
     for (let step = 0; step < steps; step++) {
       const hash = hashOf(world)
@@ -57,7 +57,7 @@ export function compareEqualHashes(setting: Setting, walks: number, steps: numbe
         if (nextHere.size !== nextThere.size) unlike.push(`walk ${walk}, step ${step}: other choices`)
       }
       const open = [...nextHere].filter((entry): entry is [string, World] => typeof entry[1] === 'object')
-      const free = new Set(choices(setting, world, false).map(wordsOf))
+      const free = new Set(choices(setting, world, false).map(choice => wordsOf(setting, choice)))
       // Prefer normal events, because the number of faults is limited.
       const usual = random() < 0.95 ? open.filter(([words]) => free.has(words)) : open
       const among = usual.length > 0 ? usual : open

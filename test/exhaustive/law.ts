@@ -42,6 +42,15 @@ export function checkOneHolder(setting: Setting, world: World, at: At, index: nu
   check(newHolder.cutFrom || unheard(world, other(at)), 'S1', () => `${what()}, although they hear each other`)
 }
 
+/** D1, D2: a node that starts the data or confirms a write has every confirmed write. With a witness, this is the only law. */
+export function checkComplete(world: World, at: At, rule: 'D1' | 'D2', deed: string): void {
+  check(
+    world.sides[at].copy.isComplete,
+    rule,
+    () => `${nodes[at]} ${deed} without writes that ${nodes[other(at)]} confirmed`,
+  )
+}
+
 /** S17: a node gives the group away for a lost carrier only if it has none, and only to a node that has one or lost it later. */
 export function checkHandOver(world: World, at: At): void {
   const [mine, theirs] = [world.sides[at].noCarrierSinceMs, world.sides[other(at)].noCarrierSinceMs]

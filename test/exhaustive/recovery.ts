@@ -1,31 +1,33 @@
 /** Runs a world without further faults, in which every node works and every job ends, and checks that the cluster recovers. */
 
-import { choiceOf, choices, happen } from './choices.ts'
+import { choiceOf, choices, happen, wordsOf } from './choices.ts'
 import { check } from './law.ts'
-import { type At, groupName, nodes, type Setting } from './setting.ts'
+import { type At, groupName, nodes, pair, type Setting } from './setting.ts'
 import { isLive, type Side, type World } from './world.ts'
 
 /** What still happens without faults, in this order of preference. Timers come last, so that everything else is done before. */
 const actionsWithoutFaults = [
   'the cable is mended',
+  'the stall ends',
   ...nodes.flatMap(node => [`${node}: resumes`, `${node}: the service cable is plugged in`]),
   ...nodes.flatMap(node => [
     `${node}: a new manager starts`,
     `${node}: the state is on disk`,
     `${node}: a datagram arrives`,
     `${node}: the agent succeeds`,
+    `${node}: the agent reports the copies in step`,
   ]),
   'alpha: is switched off by beta',
   'beta: is switched off by alpha',
-].map(choiceOf)
-const power = nodes.map(node => choiceOf(`${node}: power on`))
-const timers = nodes.map(node => choiceOf(`${node}: timer`))
+]
+const power = nodes.map(node => `${node}: power on`)
+const timers = pair.map(at => `${nodes[at]}: timer`)
 
 interface Options {
   readonly log?: ((line: string) => void) | undefined
 }
 
-/** Runs the world for some quanta without faults. With `on`, nodes without power are switched on. */
+/** Runs the world for some quanta without faults. With `on`, nodes without power are switched on, and the copies connect. */
 export function runWithoutFaults(
   setting: Setting,
   before: World,
@@ -37,23 +39,26 @@ export function runWithoutFaults(
   const endMs = world.nowMs + quanta * setting.timing.keepaliveMs
   let steps = 0
   while (world.nowMs < endMs) {
-    const possible = choices(setting, world, false)
+    const possible = [...choices(setting, world, false), ...(setting.witness ? choices(setting, world, true) : [])].map(
+      choice => wordsOf(setting, choice),
+    )
     const next =
-      [...actionsWithoutFaults, ...(on ? powerOn(setting, world) : [])].find(choice => possible.includes(choice)) ??
-      dueTimer(world, possible)
+      [...actionsWithoutFaults, ...(on ? [...powerOn(setting, world), 'the copies connect'] : []), 'time passes'].find(
+        choice => possible.includes(choice),
+      ) ?? dueTimer(world, possible)
     if (next === undefined) return world // no node runs
-    world = happen(setting, world, next, log)
+    world = happen(setting, world, choiceOf(setting, next), log)
     check(++steps < 100 * quanta, 'L4', () => 'the steps without faults do not end')
   }
   return world
 }
 
 /** A request to fence is never withdrawn here. So a node that booted just as its silence reached deadtime would be fenced for ever. */
-const powerOn = ({ fencing, timing }: Setting, { sides, nowMs }: World): readonly number[] =>
+const powerOn = ({ fencing, timing }: Setting, { sides, nowMs }: World): readonly string[] =>
   power.filter((_, at) => !fencing || nowMs - sides[at as At].downAtMs > timing.deadtimeMs)
 
 /** The timer of a node that has not yet fired in this quantum. */
-function dueTimer(world: World, possible: readonly number[]): number | undefined {
+function dueTimer(world: World, possible: readonly string[]): string | undefined {
   const due = timers.filter(choice => possible.includes(choice))
   return due.find(choice => !world.sides[timers.indexOf(choice) as At].timerFired) ?? due[0]
 }

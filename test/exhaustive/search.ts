@@ -3,7 +3,7 @@
 import { choiceOf, choices, happen, wordsOf } from './choices.ts'
 import { Violation } from './law.ts'
 import { checkRecovery, quantaToSettle, runWithoutFaults } from './recovery.ts'
-import type { Setting } from './setting.ts'
+import { hostsOf, nodes, pair, rests, type Setting } from './setting.ts'
 import { StateHash } from './stateHash.ts'
 import { Table } from './table.ts'
 import { allOff, type World } from './world.ts'
@@ -26,7 +26,7 @@ export interface FoundViolation {
 export interface Progress {
   readonly states: number
   readonly transitions: number
-  /** All states with up to so many faults have been visited; -1: not even all states without faults. */
+  /** All states with up to so many faults have been visited; -1: not even all states without faults. With a witness, repairs count too. */
   readonly faults: number
   /** The distance of the current states from a root in steps, and the greatest one so far. */
   readonly depth: number
@@ -52,25 +52,40 @@ export interface Search {
   readonly onProgress?: (progress: Progress) => void
 }
 
-/** Cold start: both nodes were just switched on. Otherwise: alpha runs the group, or beta took it over while alpha was off. */
+/**
+ * Cold start: both nodes were just switched on. Otherwise: alpha runs the group, or beta took it over while alpha was off. With a
+ * witness, alpha runs the group, which has a record.
+ */
 export function rootsOf(setting: Setting): readonly Root[] {
   const run = (before: World, ...words: readonly string[]): World => {
     let world = before
-    for (const word of words) world = { ...happen(setting, world, choiceOf(word)), faultsLeft: setting.bounds }
+    for (const word of words) world = { ...happen(setting, world, choiceOf(setting, word)), faultsLeft: setting.bounds }
     return world
   }
   const settled = (world: World, on: boolean): World => ({
     ...runWithoutFaults(setting, world, quantaToSettle(setting), on),
     faultsLeft: setting.bounds,
   })
-  const cold = run(allOff(setting), 'alpha: power on', 'beta: power on')
+  const cold = run(allOff(setting), ...hostsOf(setting).map(at => `${nodes[at]}: power on`))
   if (setting.begins === 'cold') return [{ name: 'both nodes were just switched on', world: cold }]
   const home = settled(cold, true)
+  if (setting.witness) {
+    const { opening = [] } = setting
+    const world = opening.reduce((before, word) => (word === rests ? atRest(setting, before) : run(before, word)), home)
+    return [{ name: ['alpha runs the group, the copies are in step', ...opening].join('; '), world }]
+  }
   const away = settled(settled(run(home, 'alpha: power off'), false), true)
   return [
     { name: 'alpha runs the group, beta is ready', world: home },
     { name: 'beta took over the group, alpha is back', world: away },
   ]
+}
+
+function atRest(setting: Setting, before: World): World {
+  const endMs = before.nowMs + quantaToSettle(setting) * setting.timing.keepaliveMs
+  let world = before
+  while (world.nowMs < endMs) world = happen(setting, world, choices(setting, world, false)[0]!)
+  return world
 }
 
 /** A state to visit, with its number. */
@@ -200,7 +215,7 @@ class SearchRun {
   private checkRecoveryOf({ state, world }: Entry): void {
     const { setting, recoveryEvery } = this.options
     if (state % recoveryEvery !== 0) return
-    const on = state % (2 * recoveryEvery) === 0
+    const on = setting.witness || state % (2 * recoveryEvery) === 0 // the only complete copy may be off
     try {
       checkRecovery(setting, world, on)
       this.counts.recovered++
@@ -228,7 +243,7 @@ class SearchRun {
 
 /** True if both nodes hold a part of the group. The policy `take` allows that after a silence. */
 const isSplit = ({ sides, nowMs }: World): boolean =>
-  sides.every(({ instances }) => instances.some(({ untilMs }) => untilMs > nowMs))
+  pair.every(at => sides[at].instances.some(({ untilMs }) => untilMs > nowMs))
 
 /** Describes the way to a violation: each event, and the log of the nodes. */
 export function describeViolation(setting: Setting, { text, root, choices, recovery }: FoundViolation): string {
@@ -238,11 +253,11 @@ export function describeViolation(setting: Setting, { text, root, choices, recov
   const log = (line: string): void => void lines.push(`${' '.repeat(8)} ${line}`)
   try {
     for (const choice of choices) {
-      lines.push(`${stamp()} * ${wordsOf(choice)}`)
+      lines.push(`${stamp()} * ${wordsOf(setting, choice)}`)
       world = happen(setting, world, choice, log)
     }
     if (recovery !== undefined) {
-      lines.push(`${stamp()} * no more faults${recovery === 'on' ? ', and both nodes are switched on' : ''}`)
+      lines.push(`${stamp()} * no more faults${recovery === 'on' ? ', and all hosts are switched on' : ''}`)
       checkRecovery(setting, world, recovery === 'on', log)
     }
   } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * The settings of the search: two nodes, one group and a few faults.
+ * The settings of the search: two nodes, perhaps a witness, one group and a few faults.
  *
  * Time advances in quanta of one keepalive. So the age of every stored instant is a whole number of quanta. All old instants are
  * equal, and therefore the number of states is finite.
@@ -8,8 +8,14 @@
 import type { Group, GroupName, NodeId, Resource, Timing } from '../../src/common/types.ts'
 import type { ClusterConfig } from '../../src/core/events.ts'
 
-export type At = 0 | 1
-export const nodes: readonly [NodeId, NodeId] = ['alpha' as NodeId, 'beta' as NodeId]
+/** A host. The third one is the witness; in a setting without a witness it stays off. */
+export type At = 0 | 1 | 2
+export const nodes = ['alpha' as NodeId, 'beta' as NodeId, 'gamma' as NodeId] as const
+export const pair: readonly At[] = [0, 1]
+export const trio: readonly At[] = [0, 1, 2]
+export const hostsOf = ({ witness }: Setting): readonly At[] => (witness ? trio : pair)
+export const hostNamed = (name: NodeId): At => nodes.indexOf(name) as At
+/** The partner of a node. */
 export const other = (at: At): At => (at === 0 ? 1 : 0)
 
 /** The highest number of faults of each kind on the way to a state. */
@@ -33,6 +39,15 @@ export interface Bounds {
   readonly delays: number
   /** Service cables that are pulled out. They can be plugged in again at any time. */
   readonly cables: number
+  // The others need a witness.
+  /** Breaks of only the link between the copies. They can connect again at any time. */
+  readonly breaks: number
+  /** The disk, the agent's look or the datagrams of one host are held up, for any time. */
+  readonly stalls: number
+  /** Orderly shutdowns of a host. It can return at any time. */
+  readonly shutdowns: number
+  /** Losses of power on all hosts at once. Two return after a quantum, and the third at any time. */
+  readonly blackouts: number
 }
 
 export interface Setting {
@@ -41,8 +56,12 @@ export interface Setting {
   readonly group: Group
   readonly autoFailback: boolean
   readonly fencing: boolean
+  /** There is a witness, and the group has replicated data. Events then come in their usual order unless a fault changes it. */
+  readonly witness: boolean
   /** Cold: both nodes were just switched on. Settled: one of them runs the group, its home or the other one. */
   readonly begins: 'cold' | 'settled'
+  /** With a witness: the events between the settled cluster and the first state of the search. They do not count as faults. */
+  readonly opening?: readonly string[]
   readonly bounds: Bounds
   /** The weight of this setting when the states to visit are divided among the settings. */
   readonly share: number
@@ -51,8 +70,9 @@ export interface Setting {
 export const groupName = 'web' as GroupName
 
 const resource = (name: string, address: boolean): Resource => ({ name, agent: name, args: [], address })
-const group = (...resources: readonly Resource[]): Group => ({ name: groupName, homes: nodes, resources })
+const group = (...resources: readonly Resource[]): Group => ({ name: groupName, homes: nodes.slice(0, 2), resources })
 const disk = resource('disk', false)
+const mirror: Resource = { ...resource('mirror', false), facts: { holdsData: true, replicates: true } }
 const address = resource('10.0.0.9', true)
 
 /** Deadtime is three keepalives, the fewest that Heartbeat allows. */
@@ -68,6 +88,9 @@ const exact: Timing = {
   exactLease: true,
 }
 
+/** A vote counts for four keepalives, which must be less than deadtime. */
+const voting: Timing = { keepaliveMs: 1_000, warntimeMs: 2_000, deadtimeMs: 5_000, initdeadMs: 5_000 }
+
 const none: Bounds = {
   crashes: 0,
   cuts: 0,
@@ -79,8 +102,13 @@ const none: Bounds = {
   overtakings: 0,
   delays: 0,
   cables: 0,
+  breaks: 0,
+  stalls: 0,
+  shutdowns: 0,
+  blackouts: 0,
 }
 const bounds: Bounds = {
+  ...none,
   crashes: 2,
   cuts: 1,
   pauses: 1,
@@ -90,7 +118,6 @@ const bounds: Bounds = {
   losses: 1,
   overtakings: 1,
   delays: 1,
-  cables: 0,
 }
 
 const plain = {
@@ -98,12 +125,34 @@ const plain = {
   group: group(disk),
   autoFailback: false,
   fencing: false,
+  witness: false,
   begins: 'settled',
   bounds,
 } as const
 const lease = { ...plain, timing: leased, group: group(address) }
+const witness = {
+  ...plain,
+  timing: voting,
+  group: group(mirror),
+  witness: true,
+  bounds: {
+    ...none,
+    crashes: 2,
+    cuts: 2,
+    pauses: 1,
+    managerDeaths: 1,
+    orders: 1,
+    breaks: 2,
+    stalls: 1,
+    shutdowns: 2,
+    blackouts: 1,
+  },
+}
+const breaks = 'the link between the copies breaks'
+/** In an opening: the usual events happen until all waiting times are over. */
+export const rests = 'the cluster comes to rest'
 
-/** The first settings allow all kinds of faults. The last ones allow fewer kinds, so the search reaches more faults at once. */
+/** With and without a witness, the first settings allow many kinds of faults. The others allow few, so the search gets further. */
 export const settings: readonly Setting[] = [
   { ...plain, name: 'disk', share: 3 },
   { ...lease, name: 'address', share: 3 },
@@ -121,14 +170,38 @@ export const settings: readonly Setting[] = [
   },
   { ...lease, name: 'cut and crash', bounds: { ...none, cuts: 1, crashes: 1, losses: 1 }, share: 2 },
   { ...lease, name: 'exact lease', timing: exact, share: 2 },
+  { ...witness, name: 'witness', share: 1 },
+  { ...witness, name: 'lone writer', opening: [breaks, rests], share: 1 },
+  { ...witness, name: 'broken link', opening: [breaks], share: 1 },
+  { ...witness, name: 'frozen primary', opening: ['alpha: is paused'], share: 1 },
+  { ...witness, name: 'broken link and crash', opening: [breaks], bounds: { ...none, crashes: 1 }, share: 1 },
+  { ...witness, name: 'broken link and blackout', opening: [breaks], bounds: { ...none, blackouts: 1 }, share: 1 },
+  { ...witness, name: 'shutdowns', bounds: { ...none, shutdowns: 3 }, share: 1 },
+  {
+    ...witness,
+    name: 'late look',
+    opening: [
+      breaks,
+      rests,
+      'the copies connect',
+      'time passes',
+      'alpha: the look of the agent stalls',
+      rests,
+      breaks,
+      rests,
+    ],
+    bounds: { ...none, crashes: 1 },
+    share: 1,
+  },
 ]
 
-/** The configuration of a node. */
-export const configOf = ({ timing, group, autoFailback, fencing }: Setting, at: At): ClusterConfig => ({
+/** The configuration of a host. */
+export const configOf = ({ timing, group, autoFailback, fencing, witness }: Setting, at: At): ClusterConfig => ({
   self: nodes[at],
-  nodes,
+  nodes: witness ? nodes : nodes.slice(0, 2),
+  ...(witness && { witness: nodes[2] }),
   timing,
-  groups: [group],
+  groups: at === 2 ? [] : [group],
   autoFailback,
   fencing,
   splitPolicy: 'take',

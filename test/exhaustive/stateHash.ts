@@ -11,23 +11,28 @@
  * If this simplifies too much, the search misses states. `hashCheck.ts` therefore looks for states that have the same hash and
  * behave differently.
  */
+import type { NodeId } from '../../src/common/types.ts'
 import type { Saved } from '../../src/core/events.ts'
+import type { Cluster } from '../../src/core/state.ts'
+import { voteAgeMs } from '../../src/core/votes.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
 import { provedAtMs, sentAtMs } from '../../src/membership/path.ts'
-import { type At, nodes, other, type Setting } from './setting.ts'
-import type { Side, World } from './world.ts'
+import { type At, groupName, hostNamed, hostsOf, nodes, type Setting } from './setting.ts'
+import type { Flight, Side, World } from './world.ts'
 
 const ignored = new Set([
   'config', // the same in all states of a setting
   'timing',
   'paths', // only reported, not used for decisions
   'counts',
+  'lastEchoes',
+  'ageMs', // of an echo: added in `flight`
   'complainedAtMs',
   'answers', // limited to ten per second, and no quantum has that many
-  'news', // limited to eight per keepalive, and no quantum has that many
-  'id', // there is never more than one job
+  'news', // never holds a heartbeat back here
+  'id', // there is never more than one job; the id of a record is hashed with its content
   'nextJob',
-  'bornAtMs', // matters only for messages at that instant
+  'bornAtMs', // added in `votes`; in a pair it matters only for messages at that instant
   'holdUntilMs', // used when the job began
   'decidedAtMs', // determines the next tick, but here every timer that can matter causes a tick
   'askedAtMs', // of the disk: repeats the same request
@@ -37,20 +42,22 @@ const ignored = new Set([
   'nowMs',
   'saidAtMs', // added in `side` if it matters
   'lastSeq', // detects a copy of a node, and here no node is copied
-  'movedAtMs', // only shown, like `arrivedAtMs`
-  'arrivedAtMs',
+  'movedAtMs', // only shown
+  'arrivedAtMs', // added in `votes`; only shown in a pair
   'returnedAtMs', // these two only put off a failback further
   'shortStays',
   'hereSinceMs', // compares orders with lost carriers, and no setting has both
 ])
 /** Durations, not instants. */
-const lengths = new Set(['managerAgeMs', 'deadtimeMs', 'ageMs', 'tookMs'])
+const lengths = new Set(['deadtimeMs', 'tookMs'])
 const ownSeqs = new Set(['receivedSeq', 'countedSeq', 'freshSeq', 'nextSeq'])
 const otherSeqs = new Set(['seq', 'newest'])
 /** Objects without instants and datagram numbers: hashed by their content. */
-const hashedByContent = new Set(['report', 'lastReport', 'assignment', 'saved'])
+const hashedByContent = new Set(['report', 'lastReport', 'assignment', 'saved', 'asked', 'records'])
+/** These name the host whose datagrams the later fields of the object number. */
+const hostNames = new Set(['name', 'from', 'peer'])
 
-type Kind = 'plain' | 'skip' | 'instant' | 'own' | 'other' | 'text' | 'echoes'
+type Kind = 'plain' | 'skip' | 'instant' | 'own' | 'other' | 'text' | 'host'
 
 const kindsByKey = new Map<string, Kind>()
 function kindOf(key: string): Kind {
@@ -60,7 +67,7 @@ function kindOf(key: string): Kind {
   else if (ownSeqs.has(key)) kind = 'own'
   else if (otherSeqs.has(key)) kind = 'other'
   else if (hashedByContent.has(key)) kind = 'text'
-  else if (key === 'echoes') kind = 'echoes'
+  else if (hostNames.has(key)) kind = 'host'
   else kind = key.endsWith('Ms') && !lengths.has(key) ? 'instant' : 'plain'
   kindsByKey.set(key, kind)
   return kind
@@ -103,16 +110,23 @@ export class StateHash {
   private count = 0
   private nowMs = 0
   /** For each node, the sorted numbers of its datagrams that are still stored anywhere. */
-  private readonly knownSeqs: [number[], number[]] = [[], []]
+  private readonly knownSeqs: [number[], number[], number[]] = [[], [], []]
+  private readonly hosts: readonly At[]
+  private readonly voteAgeMs: number
 
   constructor(setting: Setting) {
     const { keepaliveMs, deadtimeMs, initdeadMs } = setting.timing
+    this.hosts = hostsOf(setting)
+    this.voteAgeMs = voteAgeMs(setting.timing)
     this.longestMs = Math.max(deadtimeMs, initdeadMs)
     this.limits.set('heldAtMs', keepaliveMs) // then the next renewal is due
     this.limits.set('downAtMs', keepaliveMs)
     this.limits.set('changedAtMs', 3 * this.longestMs) // compared with reports that can be that old
     this.limits.set('wellSinceMs', deadtimeMs)
     this.limits.set('upSinceMs', setting.autoFailback ? deadtimeMs : 0) // for the wait before a failback
+    if (!setting.witness) return
+    // A node waits so long for the votes of the others; see `isHeardByMost`.
+    for (const key of ['heardAtMs', 'upSinceMs']) this.limits.set(key, this.longestMs + this.voteAgeMs)
   }
 
   hash(world: World): void {
@@ -140,24 +154,49 @@ export class StateHash {
   private write(world: World): void {
     this.count = 0
     this.nowMs = world.nowMs
-    this.collectSeqs(world, 0)
-    this.collectSeqs(world, 1)
-    for (const at of [0, 1] as const) {
+    for (const at of this.hosts) this.collectSeqs(world, at)
+    for (const at of this.hosts) {
       this.side(world.sides[at], at)
-      for (const flight of world.flights[at]) this.object(flight, at)
+      for (const flight of world.flights[at]) this.flight(flight, world.sides[at], at)
       this.put(world.flights[at].length)
-      this.put(world.cut[at] ? 1 : 0)
     }
+    this.put(textOf(world.cut))
+    this.put(world.stall === undefined ? codeOfUndefined : textOf(world.stall))
+    this.put(world.isLinked ? 1 : 0)
     this.put(textOf(world.faultsLeft))
     this.put(world.failing === undefined ? codeOfUndefined : textOf(world.failing))
     this.put(textOf(world.activations))
   }
 
+  /** The age in an echo grows without end while its receiver is paused. What counts is the round trip that it shows. */
+  private flight(flight: Flight, { beat }: Side, at: At): void {
+    this.object(flight, at, at)
+    const echo = flight.datagram.echoes.find(({ peer }) => peer === nodes[at])
+    if (echo !== undefined) this.instant((sentAtMs(beat!.sent, echo.seq) ?? 0) + echo.ageMs)
+  }
+
   private side(side: Side, at: At): void {
-    this.object(side, at)
+    this.object(side, at, at)
     for (const { againAtMs } of side.cluster?.fencing.values() ?? []) this.put(Math.round(againAtMs - this.nowMs)) // may be beyond `longestMs`
     const { connectivity, members } = side.cluster ?? {}
     if (connectivity?.differences.size) for (const trace of members!.traces.values()) this.instant(trace.saidAtMs)
+    if (side.cluster !== undefined) this.votes(side.cluster)
+    // Both may be older than `longestMs`.
+    if (side.look !== undefined) this.put(side.look.atMs <= (side.cluster!.findings.get(groupName)?.atMs ?? 0) ? 1 : 0)
+  }
+
+  /** The instants that votes and promises depend on. */
+  private votes({ exempt, members, config }: Cluster): void {
+    for (const [node, endedAtMs] of exempt) {
+      this.put(wordOf(node))
+      this.instant(Math.max(endedAtMs, members.wokeAtMs), this.longestMs + this.voteAgeMs)
+    }
+    if (config.witness === undefined) return
+    this.instant(members.bornAtMs, this.longestMs + this.voteAgeMs)
+    for (const { saidAtMs, arrivedAtMs } of members.traces.values()) {
+      this.instant(saidAtMs, this.voteAgeMs)
+      this.put(arrivedAtMs < members.wokeAtMs ? 1 : 0)
+    }
   }
 
   private put(value: number): void {
@@ -174,38 +213,42 @@ export class StateHash {
     this.put(ageMs > limitMs ? limitMs : ageMs < -this.longestMs ? -this.longestMs : Math.round(ageMs))
   }
 
-  /** `at` is the node that has this state, or that receives this datagram. */
-  private object(value: object, at: At): void {
+  /** `at` is the node that has this state, or that receives this datagram. `sender` has sent the datagrams that it numbers. */
+  private object(value: object, at: At, sender: At): void {
+    let from = sender
     this.put(codeOfObject)
     for (const key in value) {
       const kind = kindOf(key)
       if (kind === 'skip') continue
       const field = (value as Record<string, unknown>)[key]
+      if (kind === 'host' && nodes.includes(field as NodeId)) from = hostNamed(field as NodeId)
       // The pause before an attempt may be longer than `longestMs`, and its end is saved too.
       if (key === 'dueAtMs' && field !== undefined) this.put(Math.max(0, Math.round((field as number) - this.nowMs)))
-      else if (key === 'saved' && (field as Saved | undefined)?.failures.size) this.any(field, at)
+      else if (key === 'exempt' && field instanceof Map)
+        continue // added in `votes`
+      else if ((key === 'saved' || key === 'asked') && hasInstants(field as Saved | undefined))
+        this.any(field, at, from)
+      else if (key === 'managerAgeMs') this.put(Math.min(field as number, this.longestMs))
       else if (kind === 'instant' && field !== undefined) this.instant(field as number, this.limits.get(key))
-      else this.field(kind, field, at)
+      else this.field(kind, field, at, from)
     }
   }
 
-  private field(kind: Kind, value: unknown, at: At): void {
+  private field(kind: Kind, value: unknown, at: At, from: At): void {
     if (value === undefined) return this.put(codeOfUndefined)
     switch (kind) {
       case 'own':
         return this.put(this.knownSeqs[at].indexOf(value as number))
       case 'other':
-        return this.put(this.knownSeqs[other(at)].indexOf(value as number))
-      case 'echoes': // they contain numbers of datagrams of the receiver
-        return this.any(value, other(at))
+        return this.put(this.knownSeqs[from].indexOf(value as number))
       case 'text':
         return this.put(textOf(value as object))
       default:
-        return this.any(value, at)
+        return this.any(value, at, from)
     }
   }
 
-  private any(value: unknown, at: At): void {
+  private any(value: unknown, at: At, from: At): void {
     switch (typeof value) {
       case 'boolean':
         return this.put(value ? 1 : 0)
@@ -216,16 +259,25 @@ export class StateHash {
       case 'undefined':
         return this.put(codeOfUndefined)
     }
-    if (Array.isArray(value)) this.list(value, value.length, at)
-    else if (value instanceof Map) this.list([...value.entries()].flat(), value.size, at)
-    else if (value instanceof Set) this.list([...value], value.size, at)
-    else this.object(value as object, at)
+    if (Array.isArray(value)) this.list(value, value.length, at, from)
+    else if (value instanceof Map) this.map(value, at, from)
+    else if (value instanceof Set) this.list([...value], value.size, at, from)
+    else this.object(value as object, at, from)
   }
 
-  private list(items: readonly unknown[], size: number, at: At): void {
+  private map(map: ReadonlyMap<NodeId, unknown>, at: At, from: At): void {
+    this.put(codeOfList)
+    this.put(map.size)
+    for (const [key, value] of map) {
+      this.any(key, at, from)
+      this.any(value, at, nodes.includes(key) ? hostNamed(key) : from)
+    }
+  }
+
+  private list(items: readonly unknown[], size: number, at: At, from: At): void {
     this.put(codeOfList)
     this.put(size)
-    for (const item of items) this.any(item, at)
+    for (const item of items) this.any(item, at, from)
   }
 
   // --- numbers of datagrams ---------------------------------------------------------------------------------------------
@@ -235,21 +287,24 @@ export class StateHash {
     const list = this.knownSeqs[at]
     list.length = 0
     const { beat } = world.sides[at]
-    const there = world.sides[other(at)]
-    if (beat !== undefined) {
-      const peer = beat.peers[0]!
+    const self = nodes[at]
+    add(list, beat?.pause?.freshSeq)
+    for (const peer of beat?.peers ?? []) {
       add(list, peer.trip.receivedSeq)
       add(list, peer.countedSeq)
-      add(list, beat.pause?.freshSeq)
       add(list, peer.former?.nextSeq)
     }
-    const peer = there.beat?.peers[0]
-    add(list, peer?.session?.newest)
-    add(list, peer?.candidate?.seq)
-    add(list, peer?.lastHeard?.seq)
-    add(list, there.cluster?.members.traces.get(nodes[at])?.seq)
-    for (const { datagram } of world.flights[other(at)]) add(list, datagram.seq)
-    for (const { datagram } of world.flights[at]) for (const echo of datagram.echoes) add(list, echo.seq)
+    for (const to of this.hosts) {
+      const there = world.sides[to]
+      const peer = there.beat?.peers.find(({ name }) => name === self)
+      add(list, peer?.session?.newest)
+      add(list, peer?.candidate?.seq)
+      add(list, peer?.lastHeard?.seq)
+      add(list, there.cluster?.members.traces.get(self)?.seq)
+      for (const { datagram } of world.flights[to]) if (datagram.from === self) add(list, datagram.seq)
+    }
+    for (const { datagram } of world.flights[at])
+      for (const echo of datagram.echoes) if (echo.peer === self) add(list, echo.seq)
     list.sort((a, b) => a - b)
     for (const seq of list) this.whenSent(beat, seq)
     this.put(codeOfList)
@@ -262,6 +317,8 @@ export class StateHash {
     this.put(provedAtMs(beat.sent, seq) === undefined ? 0 : 1)
   }
 }
+
+const hasInstants = (saved: Saved | undefined): boolean => Boolean(saved?.failures.size || saved?.lost?.size)
 
 function add(list: number[], seq: number | undefined): void {
   if (seq !== undefined && !list.includes(seq)) list.push(seq)

@@ -1,5 +1,6 @@
 /** One event in a world: passes it to the functions of the product, and performs the effects that they return. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { leaseSeconds } from '../../src/common/lease.ts'
 import type { GroupName, Job, LinkName, Outcome } from '../../src/common/types.ts'
 import type { Effect, Event, Saved } from '../../src/core/events.ts'
@@ -7,18 +8,18 @@ import type { Note } from '../../src/core/note.ts'
 import { textOf } from '../../src/core/noteText.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import { boot, nextStepMs, step } from '../../src/core/step.ts'
-import { type BeatEffect, type BeatEvent, newBeat } from '../../src/membership/beatState.ts'
+import { type BeatEffect, type BeatEvent, newBeat, noNews } from '../../src/membership/beatState.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { managerGraceMs } from '../../src/membership/grace.ts'
 import { beatStep, nextBeatMs } from '../../src/membership/heartbeat.ts'
 import type { Heard } from '../../src/membership/membership.ts'
 import { checkDeclaredDead, checkHandOver, checkJob, checkOneHolder, hearsNoPeer } from './law.ts'
 import { granted } from './lease.ts'
-import { type At, configOf, groupName, nodes, other, type Setting } from './setting.ts'
-import { type Flight, type Instance, isLive, notRunning, type Side, type World } from './world.ts'
+import { type At, configOf, groupName, hostsOf, nodes, other, type Setting } from './setting.ts'
+import { type Flight, type Instance, isCut, isLive, isStalled, notRunning, type Side, type World } from './world.ts'
 
 const link = 'eth0' as LinkName
-/** The highest number of datagrams in flight to each node. If there are more, only the oldest and the newest are kept. */
+/** The highest number of datagrams in flight from one host to another. If there are more, only the oldest and the newest are kept. */
 const mostFlights = 2
 
 /** Creates the next world as a copy. The previous world does not change. */
@@ -27,17 +28,16 @@ export class Transition {
   readonly world: World
   /** Receives the log of the nodes. */
   private readonly log: ((line: string) => void) | undefined
-  private readonly waiting: [Event[] | undefined, Event[] | undefined] = [undefined, undefined]
+  private readonly waiting: (Event[] | undefined)[] = []
 
   constructor(setting: Setting, before: World, log?: (line: string) => void) {
-    const [a, b] = before.sides
+    const [a, b, c] = before.sides
     this.setting = setting
     this.log = log
     this.world = {
       ...before,
-      sides: [{ ...a }, { ...b }],
-      flights: [before.flights[0], before.flights[1]],
-      cut: [before.cut[0], before.cut[1]],
+      sides: [{ ...a }, { ...b }, { ...c }],
+      flights: [...before.flights],
     }
   }
 
@@ -47,6 +47,10 @@ export class Transition {
 
   side(at: At): Side {
     return this.world.sides[at]
+  }
+
+  say(at: At, text: string): void {
+    this.log?.(`${nodes[at].padEnd(5)} ${text}`)
   }
 
   // --- power and processes ----------------------------------------------------------------------------------------------
@@ -60,14 +64,14 @@ export class Transition {
     const { nowMs, setting } = this
     const config = {
       self: nodes[at],
-      nodes,
+      nodes: configOf(setting, at).nodes,
       timing: setting.timing,
       links: [link],
       gen: side.gen,
       genGuessed: side.gen === 1,
       realtime: true,
     }
-    const name = `${'ab'[at]}${side.gen}`.padEnd(32, '0')
+    const name = `${'abc'[at]}${side.gen}`.padEnd(32, '0')
     const [state] = beatStep(newBeat, { type: 'settings', config, boot: name }, nowMs)
     side.beat = state
     this.startManager(at)
@@ -75,7 +79,7 @@ export class Transition {
 
   powerOff(at: At): void {
     const { world } = this
-    const { saved, gen, heardAtMs, provedAtMs, noCarrierSinceMs } = this.side(at)
+    const { saved, gen, heardAtMs, provedAtMs, noCarrierSinceMs, copy } = this.side(at)
     const blank = { instances: notRunning(this.setting), allowedMs: Number.NEGATIVE_INFINITY, allowedUnheard: false }
     const off = {
       up: 0,
@@ -96,16 +100,20 @@ export class Transition {
       saved: saved && { ...saved, failures: new Map(), moves: new Map() }, // see `savedOf`
       gen,
       noCarrierSinceMs,
+      copy,
+      look: undefined,
       downAtMs: this.nowMs,
       overdue: false,
     }
     world.flights[at] = []
+    if (world.stall?.at === at && world.stall.what !== 'datagrams') world.stall = undefined
   }
 
-  /** A running job is interrupted: a resource that was starting is live, and one that was stopping is still live. */
+  /** A running job is interrupted: a resource that was starting is live, and one that was stopping is still live. A copy stays as it is. */
   killManager(at: At): void {
     const side = this.side(at)
-    if (side.work?.job.op === 'start') this.act(at)
+    if (side.work?.job.op === 'start' && !this.setting.witness) this.act(at)
+    side.look = undefined
     side.work = undefined
     side.saving = undefined
     side.allowedMs = Number.NEGATIVE_INFINITY
@@ -154,9 +162,9 @@ export class Transition {
     side.timerFired = true
     if (nextBeatMs(side.beat!) <= this.nowMs) this.toBeat(at, { type: 'timer' })
     if (side.cluster === undefined) return
-    const { autoFailback, fencing } = this.setting
+    const { autoFailback, fencing, witness } = this.setting
     // These settings give the manager deadlines of its own, so it always gets a tick. An early tick has no effect.
-    if (autoFailback || fencing || nextStepMs(side.cluster) <= this.nowMs) this.feed(at, { type: 'tick' })
+    if (autoFailback || fencing || witness || nextStepMs(side.cluster) <= this.nowMs) this.feed(at, { type: 'tick' })
   }
 
   // --- the heartbeat process --------------------------------------------------------------------------------------------
@@ -169,7 +177,8 @@ export class Transition {
     const side = this.side(at)
     if (side.beat === undefined) return
     const [state, effects] = beatStep(side.beat, event, this.nowMs)
-    side.beat = state
+    // A quantum stands for more than one instant, so the limit of extra heartbeats is never reached.
+    side.beat = event.type === 'report' ? { ...state, news: noNews } : state
     for (const effect of effects) this.performBeat(at, effect)
   }
 
@@ -178,7 +187,7 @@ export class Transition {
     if (effect.type !== 'tell') return
     const { line } = effect
     if (line.type === 'heard') {
-      this.recordHeartbeat(at, line.heard)
+      if (!this.setting.witness) this.recordHeartbeat(at, line.heard)
       this.feed(at, line)
     } else if (line.type === 'turn') this.feed(at, line)
     else if (line.type === 'gen') this.side(at).gen = Math.max(this.side(at).gen, line.gen)
@@ -193,18 +202,22 @@ export class Transition {
   }
 
   private send(at: At, datagram: Datagram): void {
-    const to = other(at)
     const { world } = this
-    if (world.cut[at] || !world.sides[to].powered) return
-    const before = world.flights[to]
-    const remaining = before.length < mostFlights ? before : before.slice(0, mostFlights - 1)
-    world.flights[to] = [...remaining, { datagram, slow: false }]
+    for (const to of hostsOf(this.setting)) {
+      if (to === at || isCut(world, at, to) || !world.sides[to].powered) continue
+      const before = world.flights[to]
+      const dropped = before.filter(flight => flight.datagram.from === datagram.from)[mostFlights - 1]
+      world.flights[to] = [
+        ...before.filter(flight => flight !== dropped),
+        { datagram, slow: isStalled(world, at, 'datagrams') },
+      ]
+    }
   }
 
   /** Removes a datagram that is in flight. */
-  take(at: At, which: 'oldest' | 'newest'): Flight {
+  take(at: At, which: 'oldest' | 'newest' | Flight): Flight {
     const all = this.world.flights[at]
-    const flight = which === 'oldest' ? all[0]! : all.at(-1)!
+    const flight = which === 'oldest' ? all[0]! : which === 'newest' ? all.at(-1)! : which
     this.world.flights[at] = all.filter(one => one !== flight)
     return flight
   }
@@ -252,13 +265,18 @@ export class Transition {
       }
       case 'note':
         return this.noted(at, effect.note)
+      case 'exit':
+        this.toBeat(at, { type: 'end' })
+        return this.powerOff(at)
     }
   }
 
   /** Writing a changed state takes time. An unchanged one is on disk at once. */
   private save(at: At, saved: Saved): void {
     const side = this.side(at)
-    const same = side.saved?.epochCeiling === saved.epochCeiling && side.saved.standby === saved.standby
+    const same = this.setting.witness
+      ? isDeepStrictEqual(side.saved, saved)
+      : side.saved?.epochCeiling === saved.epochCeiling && side.saved.standby === saved.standby
     if (same && side.saving === undefined) this.feed(at, { type: 'saved', saved })
     else side.saving = { saved, sinceMs: this.nowMs }
   }
@@ -272,7 +290,8 @@ export class Transition {
   }
 
   private noted(at: At, note: Note): void {
-    this.log?.(`${nodes[at].padEnd(5)} ${textOf(note).text}`)
+    if (this.log !== undefined) this.say(at, textOf(note).text)
+    if (this.setting.witness) return
     if (note.code === 'node-dead') checkDeclaredDead(this.setting, this.world, at, note.neverSeen)
     if (note.code === 'assigned' && note.mintedHere && note.now.because === 'carrier-lost')
       checkHandOver(this.world, at)
@@ -282,10 +301,10 @@ export class Transition {
 
   private begin(at: At, job: Job): void {
     const side = this.side(at)
-    checkJob(this.setting, this.world, at, job)
+    if (!this.setting.witness) checkJob(this.setting, this.world, at, job)
     const leased = this.setting.group.resources[job.first]!.address && leaseSeconds(this.setting.timing) > 0
     side.work = { job, sinceMs: this.nowMs, acted: job.op !== 'start' }
-    if (job.op !== 'start') return
+    if (job.op !== 'start' || this.setting.witness) return // see `serve`
     if (leased) this.allow(at, job.holdUntilMs)
     else this.act(at) // it may use the disk from the beginning
   }
@@ -356,7 +375,8 @@ export class Transition {
     const instance = granted(this.setting, side, index, this.nowMs)
     if (instance === undefined) return
     side.instances = side.instances.with(index, instance)
-    if (!isLive(before, this.nowMs)) checkOneHolder(this.setting, this.world, at, index, started)
+    if (!isLive(before, this.nowMs) && !this.setting.witness)
+      checkOneHolder(this.setting, this.world, at, index, started)
   }
 }
 

@@ -1,4 +1,4 @@
-/** A state of the search: the actual state of two nodes, the datagrams in flight, and how many faults may still happen. */
+/** A state of the search: the actual state of the hosts, the datagrams in flight, and how many faults may still happen. */
 
 import type { Job, NodeId } from '../../src/common/types.ts'
 import type { Saved } from '../../src/core/events.ts'
@@ -32,7 +32,24 @@ export interface Flight {
   readonly slow: boolean
 }
 
-/** One of the two nodes. */
+/** The copy of the replicated data on a node. It outlasts a loss of power. */
+export interface Copy {
+  /** It has every confirmed write. */
+  readonly isComplete: boolean
+  /** It may confirm writes without the other copy, and asks nobody again until they have been connected. */
+  readonly isAlone: boolean
+}
+
+/** One direction between two hosts. */
+export type Way = readonly [from: At, to: At]
+
+/** What is held up on a host. */
+export interface Stall {
+  readonly at: At
+  readonly what: 'disk' | 'look' | 'datagrams'
+}
+
+/** One of the hosts. */
 export interface Side {
   powered: boolean
   paused: boolean
@@ -57,6 +74,9 @@ export interface Side {
   fenceRequested: boolean
   /** When its service cable was pulled out; undefined: it is plugged in. */
   noCarrierSinceMs: number | undefined
+  copy: Copy
+  /** The agent has seen the copies in step at that time, and has not told the manager yet. */
+  look: { readonly atMs: number } | undefined
 
   // Records for the rule checks.
   /** When it last accepted a datagram of the other node, and when one that showed a working manager. */
@@ -82,11 +102,14 @@ export interface Activation {
 
 export interface World {
   nowMs: number
-  sides: [Side, Side]
+  sides: [Side, Side, Side]
   /** The datagrams in flight to each node, oldest first. */
-  flights: [readonly Flight[], readonly Flight[]]
-  /** True for a node whose datagrams do not arrive. */
-  cut: [boolean, boolean]
+  flights: [readonly Flight[], readonly Flight[], readonly Flight[]]
+  /** The ways on which no datagrams arrive. */
+  cut: readonly Way[]
+  stall: Stall | undefined
+  /** The copies are connected and equal, and each write waits for both. */
+  isLinked: boolean
   /** How many faults of each kind may still happen. */
   faultsLeft: Bounds
   /** The node whose agents fail, and the kind of job at which they fail. */
@@ -119,6 +142,8 @@ function newSide(setting: Setting): Side {
     allowedUnheard: false,
     fenceRequested: false,
     noCarrierSinceMs: undefined,
+    copy: { isComplete: true, isAlone: false },
+    look: undefined,
     heardAtMs: Number.NEGATIVE_INFINITY,
     provedAtMs: Number.NEGATIVE_INFINITY,
     bornAtMs: Number.NEGATIVE_INFINITY,
@@ -129,17 +154,24 @@ function newSide(setting: Setting): Side {
   }
 }
 
-/** Both nodes are switched off and have never run. */
+/** All hosts are switched off and have never run. */
 export const allOff = (setting: Setting): World => ({
   nowMs: firstMs,
-  sides: [newSide(setting), newSide(setting)],
-  flights: [[], []],
-  cut: [false, false],
+  sides: [newSide(setting), newSide(setting), newSide(setting)],
+  flights: [[], [], []],
+  cut: [],
+  stall: undefined,
+  isLinked: false,
   faultsLeft: setting.bounds,
   failing: undefined,
   activations: [],
 })
 
 export const isLive = (instance: Instance, nowMs: number): boolean => instance.untilMs > nowMs
+
+export const isCut = ({ cut }: World, from: At, to: At): boolean => cut.some(way => way[0] === from && way[1] === to)
+
+export const isStalled = ({ stall }: World, at: At, what: Stall['what']): boolean =>
+  stall?.at === at && stall.what === what
 
 export const isRunning = (side: Side): boolean => side.powered && !side.paused

@@ -1,0 +1,87 @@
+/**
+ * Two copies of replicated data, with their agent and DRBD's handler. A client writes whenever a primary can confirm.
+ *
+ * These copies do not protect themselves: none is ever marked as outdated. So only the record keeps an old copy from serving.
+ */
+import { aloneAnswer } from '../../src/core/records.ts'
+import { checkComplete } from './law.ts'
+import { type At, groupName, nodes, other, pair } from './setting.ts'
+import type { Transition } from './transition.ts'
+import { type Copy, isCut, isLive, isRunning, type World } from './world.ts'
+
+const isPrimary = ({ sides, nowMs }: World, at: At): boolean => isLive(sides[at].instances[0]!, nowMs)
+
+const isPromoting = ({ sides }: World, at: At): boolean => sides[at].work?.acted === false
+
+const reachEachOther = (world: World): boolean =>
+  pair.every(at => isRunning(world.sides[at])) && !(isCut(world, 0, 1) && isCut(world, 1, 0))
+
+function change(t: Transition, at: At, fields: Partial<Copy>): void {
+  t.side(at).copy = { ...t.side(at).copy, ...fields }
+}
+
+/** A primary is never the target of a resync. */
+export const mayConnect = (world: World): boolean =>
+  !world.isLinked &&
+  reachEachOther(world) &&
+  !pair.some(at => isPrimary(world, at) && (isPrimary(world, other(at)) || !world.sides[at].copy.isComplete))
+
+/** The resync is part of this event. Until its end, the copies count as not connected. */
+export function connect(t: Transition): void {
+  t.world.isLinked = true
+  for (const at of pair) change(t, at, { isComplete: true, isAlone: false })
+}
+
+/** What a copy does at once: it notices a lost link, asks the handler, becomes primary, and confirms a write. */
+export function serve(t: Transition, at: At): void {
+  const { world } = t
+  world.isLinked &&= reachEachOther(world)
+  const side = t.side(at)
+  if (!isRunning(side) || !(isPrimary(world, at) || isPromoting(world, at))) return
+  const answer = world.isLinked || side.copy.isAlone ? 'allowed' : askHandler(t, at)
+  if (answer === 'pending') return
+  if (isPromoting(world, at)) {
+    if (answer === 'refused' || (world.isLinked && isPrimary(world, other(at)))) return t.finish(at, false)
+    checkComplete(world, at, 'D1', 'starts the data')
+    t.act(at)
+  }
+  if (world.isLinked || answer === 'refused') return
+  checkComplete(world, at, 'D2', 'confirms a write')
+  if (t.side(other(at)).copy.isComplete) t.say(at, '(confirms a write alone)')
+  change(t, at, { isAlone: true })
+  change(t, other(at), { isComplete: false })
+}
+
+function askHandler(t: Transition, at: At): 'allowed' | 'pending' | 'refused' {
+  const side = t.side(at)
+  if (side.cluster === undefined) return 'pending'
+  const finding = side.cluster.findings.get(groupName)
+  if (finding?.is !== 'alone' || finding.atMs < t.nowMs) tellAlone(t, at)
+  const { is } = aloneAnswer(side.cluster, t.setting.group)
+  if (is !== 'unrecorded') return is
+  return side.cluster.members.peers.get(nodes[other(at)])!.health === 'dead' ? 'allowed' : 'pending'
+}
+
+const tellAlone = (t: Transition, at: At): void =>
+  t.feed(at, { type: 'finding', group: groupName, is: 'alone', atMs: t.nowMs })
+
+/** The round of the agent, once per quantum; see `agents/drbd/care.ts`. It waits for a look that has not ended. */
+export function care(t: Transition, at: At): void {
+  const { cluster, look } = t.side(at)
+  if (cluster === undefined || look !== undefined) return
+  const { isLinked } = t.world
+  const isApart = !isLinked && isPrimary(t.world, at)
+  const finding = cluster.findings.get(groupName)?.is
+  if (cluster.unchecked.has(groupName)) t.feed(at, { type: 'unready', group: groupName, is: false })
+  if (isApart !== cluster.flags.has('unreplicated'))
+    t.feed(at, { type: 'flags', flags: isApart ? ['unreplicated'] : [] })
+  if (isApart && finding !== 'alone') tellAlone(t, at)
+  if (isLinked && finding !== 'in-step') t.side(at).look = { atMs: t.nowMs }
+}
+
+/** The manager learns that the copies were in step when the look began. */
+export function endLook(t: Transition, at: At): void {
+  const { atMs } = t.side(at).look!
+  t.side(at).look = undefined
+  t.feed(at, { type: 'finding', group: groupName, is: 'in-step', atMs })
+}
