@@ -199,7 +199,10 @@ describe('status', () => {
       host.post({ type: 'not-saved', why: 'ENOSPC' })
     }
     expect(recordProblems(primary.c)).toMatchObject([
-      { code: 'RECORD', text: expect.stringMatching(/the writes of web wait: .* alpha cannot write its state folder$/) },
+      {
+        code: 'RECORD',
+        text: expect.stringMatching(/the writes of web wait: .* alpha cannot write its state folder$/),
+      },
     ])
     expect(recordProblems(secondary.c)).toEqual([])
   })
