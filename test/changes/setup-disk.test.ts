@@ -38,7 +38,8 @@ const usual = {
 const ways = ['a failure', 'Ctrl-C', 'a lost connection', 'a power cut'] as const
 
 interface Break {
-  readonly way: (typeof ways)[number]
+  /** A function is called before the step, which then runs as usual. */
+  readonly way: (typeof ways)[number] | (() => Promise<unknown>)
   /** The beginning of the line with which the step is announced. */
   readonly step: string
 }
@@ -74,6 +75,7 @@ async function type(flags: object = {}, at?: Break, meanwhile?: string) {
       const isOfStep = !argv.some(word => /setup\.json|^df /.test(word))
       const way = isDue && isOfStep ? at?.way : undefined
       if (way !== undefined) isDue = false
+      if (typeof way === 'function') await way()
       if (way === 'a failure') return { code: 1, stdout: '', stderr: 'planted failure' }
       if (way === 'Ctrl-C') world.ctrlC()
       const ran = host.run(argv, options)
@@ -122,8 +124,10 @@ async function expectPair() {
   expect(await alpha.sh('findmnt -no FSTYPE /srv/shop; ls /etc/units /var/lib/tandem')).toBe(
     'ext4\n/etc/units:\ntandemd\n\n/var/lib/tandem:',
   )
-  for (const host of [alpha, beta])
+  for (const host of [alpha, beta]) {
     expect(await host.sh('cat /srv/shop.before-tandem-*/orders/old')).toBe(`old data of ${host.name}`)
+    expect(await host.sh('find /etc/systemd -name tandem-setup.conf')).toBe('')
+  }
   expect(await beta.sh('ls -A /srv/shop /run/units; cat /etc/shop/shop.conf')).toBe(
     '/run/units:\ntandemd\n\n/srv/shop:\nof alpha',
   )
@@ -133,7 +137,7 @@ async function expectPair() {
 const traces = () =>
   Promise.all(
     [alpha, beta].map(host =>
-      host.sh(`find /etc/ha.d /etc/drbd.d /etc/shop* /etc/units /run/units /srv ! -name records ! -name last ! -path /etc/drbd.d 2>/dev/null | sort
+      host.sh(`find /etc/ha.d /etc/drbd.d /etc/shop* /etc/systemd/system.control /etc/units /run/units /srv ! -name records ! -name last ! -path /etc/drbd.d 2>/dev/null | sort
         cat /etc/hosts /etc/shop/shop.conf /etc/passwd; wipefs --no-act /dev/shared`),
     ),
   )
@@ -162,6 +166,7 @@ const steps = [
   'alpha: start tandemd',
   'beta: start tandemd',
   'alpha: wait until main runs\n',
+  'alpha: see that all programs',
   'beta: wait until DRBD has copied',
   'alpha: wait until main runs, and',
 ]
@@ -310,9 +315,81 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     await open()
     const pid = await alpha.sh(`${command} 2>&1 & echo $!`)
     const { err } = await type().finally(() => process.kill(Number(pid)))
-    expect(err).toMatch(/sleep \(process \d+\) still uses \/srv\/shop.*All changes were undone/s)
+    expect(err).toMatch(/failed on alpha.*sleep \(process \d+\) still uses \/srv\/shop.*All changes were undone/s)
     await expectNewestData()
   })
+
+  /** Starts a program when the step is announced, and ends it after the command. */
+  async function typeBeside(host: () => StandIn, step: string, command: string) {
+    let pid = ''
+    const way = async () => {
+      pid = await host().sh(`${command} 2>&1 & until grep -qx sleep /proc/$!/comm; do :; done; echo $!`)
+    }
+    return type({}, { way, step }).finally(() => pid && process.kill(Number(pid)))
+  }
+
+  test.for(['alpha: unmount the new disk', 'alpha: move the original', 'beta: move the original'])(
+    'a program that starts in the data without systemd at "%s" undoes all',
+    async step => {
+      await open()
+      const before = await traces()
+      const host = () => (step.startsWith('alpha') ? alpha : beta)
+      const { err } = await typeBeside(host, step, 'sleep 60 >>/srv/shop/orders/old')
+      expect(err).toMatch(/sleep \(process \d+\) still uses \/srv\/shop;.*All changes were undone/s)
+      await expectNewestData()
+      expect(await traces()).toEqual(before)
+    },
+  )
+
+  test.for(['echo job >>orders/old', 'echo job >new', 'rm orders/old'])(
+    'a job that has run "%s" after the last copy undoes all, and keeps its change',
+    async job => {
+      await open()
+      const list = 'cd /srv/shop; grep -r . --exclude=records --exclude=last . | sort'
+      let changed = ''
+      const way = async () => {
+        changed = await alpha.sh(`cd /srv/shop; ${job}; ${list}`)
+      }
+      const { err } = await type({}, { way, step: 'alpha: move the original' })
+      expect(err).toMatch(/has changed \/srv\/shop after the stop.*All changes were undone/s)
+      expect(await alpha.sh(list)).toBe(changed)
+    },
+  )
+
+  test('an undo keeps what a job has written into the empty mount point', async () => {
+    await open()
+    await type({}, { way: 'a power cut', step: 'alpha: check the files' })
+    await alpha.sh('echo job >/srv/shop/stray')
+    expect((await type({ undo: true })).code).toBe(0)
+    await expectNewestData()
+    expect(await alpha.sh('cat /srv/shop.before-tandem-*.stray/stray')).toBe('job')
+  })
+
+  test('a program that has started in the empty mount point is named, and the second call finishes', async () => {
+    await open()
+    const { code, err } = await typeBeside(() => alpha, 'alpha: start tandemd', 'sleep 60 >>/srv/shop/hidden')
+    expect([code, err]).toEqual([
+      1,
+      expect.stringMatching(/sleep \(process \d+\) .*the disk hides.*same command again/s),
+    ])
+    const pid = await alpha.sh('sleep 60 >>/srv/shop/log 2>&1 & echo $!')
+    const again = await type().finally(() => process.kill(Number(pid)))
+    expect(again.code, again.said).toBe(0)
+    await expectPair()
+  })
+
+  test.for(['alpha: copy what has changed', 'alpha: move the original', 'alpha: start tandemd'])(
+    'systemd does not start the service at "%s"',
+    async step => {
+      await open()
+      const way = async () => {
+        for (const host of [alpha, beta]) await host.sh('systemctl start shop || :')
+      }
+      const { code, said } = await type({}, { way, step })
+      expect(code, said).toBe(0)
+      await expectPair()
+    },
+  )
 
   const partitionTable = `perl -e 'print "\\0" x 446, pack("C8 V V", 0, 0, 2, 0, 0x83, 0, 0, 0, 2048, 8192), "\\0" x 48, "\\x55\\xaa"' | dd of=/dev/shared status=none`
   const mounted = 'mkfs.ext4 -q /dev/shared && mount /dev/shared /mnt'

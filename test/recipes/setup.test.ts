@@ -173,6 +173,7 @@ WantedBy=multi-user.target
     'n1: start tandemd',
     'n2: start tandemd',
     'n1: wait until main runs',
+    'n1: see that all programs',
     'n1: ask the power switches',
     'n2: wait until DRBD has copied',
   ]

@@ -8,9 +8,11 @@ import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import type { Terminal } from '../../system/terminal.ts'
+import { whyUsedBelow } from './diskSteps.ts'
 import { firstSyncSteps, serveStep, serves } from './firstSync.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, removeRecord, type SetupRecord, saveRecord, undoOn } from './record.ts'
+import { endGuard, guardFiles } from './services.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
 import { type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
 
@@ -76,7 +78,7 @@ export async function undoAll(
   if (typeof harm === 'string')
     return `Nothing was undone, because the check whether the new disk has been used has failed: ${harm}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}.`
   if (harm.length > 0)
-    return `Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}.`
+    return `Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}, and on both nodes ${guardFiles}.`
   let [left, problem] = await undoOn(here, here, record, terminal)
   if (problem !== undefined)
     return `${problem}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
@@ -102,7 +104,14 @@ export const startSteps = (pair: Pair, outline: Outline): Step[] => [
   serveStep(pair, outline),
 ]
 
+const onDiskStep = ([here, there]: Pair, mount: string): Step => ({
+  node: here.name,
+  says: `see that all programs in ${mount} use the new disk`,
+  run: async () => (await whyUsedBelow(here.remote, mount)) ?? (await endGuard(here.remote)) ?? endGuard(there.remote),
+})
+
 export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[] => [
+  ...(outline.disk ? [onDiskStep(pair, outline.disk.mount)] : []),
   ...(outline.hasSwitches ? pair.map(({ remote }) => fenceTestStep(remote)) : []),
   ...firstSyncSteps(pair, outline, bar),
   waitStep(pair[0].remote, outline.group),

@@ -18,6 +18,7 @@ import type { Pair } from './networks.ts'
 import { offerProofs } from './proofs.ts'
 import { recipesOf } from './recipes.ts'
 import { removeRecord, type SetupRecord } from './record.ts'
+import { endGuard } from './services.ts'
 import { barOn, refuseOn, type Session, showStatus } from './session.ts'
 import { type Problem, renderSteps, runSteps, type Step } from './steps.ts'
 
@@ -106,7 +107,7 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   }
   if (here.nodes === undefined) {
     terminal.out(`${here.name} has no ha.cf any more, so that setup is forgotten.\n`)
-    const problem = await removeRecord(here.remote)
+    const problem = (await endGuard(here.remote)) ?? (await removeRecord(here.remote))
     return problem === undefined ? (flags.undo ? exit.done : undefined) : fail(problem)
   }
   if (flags.undo)

@@ -3,6 +3,7 @@
  * newest data, so each undo may throw the copy away.
  */
 import { listed } from '../../common/words.ts'
+import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
@@ -161,38 +162,69 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
 }
 
 /**
- * Fails if a process could go on writing to an original folder: by an open file, a mapping, its working directory, or a mount.
- * The working directory of a login, and that of this command, do not count.
+ * Defines a shell function that calls `refuse` for each process that could go on writing to $path: by an open file, a mapping, its
+ * working directory, or a mount. The working directory of a login, and that of this command, do not count.
  */
-const noUsers = `cd /; ${mountsOf}
+const findUsers = `cd /; ${mountsOf}
 read -r _ _ _ command _ <"/proc/$PPID/stat"
-refuse() { pid=\${1#/proc/}; pid=\${pid%%/*}
-  echo "$(cat "/proc/$pid/comm") (process $pid) still uses $path; stop it, or name its unit with --service" >&2; exit 1; }
-for path; do
-  [ -d "$path" ] || continue
+blame() { pid=\${1#/proc/}; pid=\${pid%%/*}; echo "$(cat "/proc/$pid/comm") (process $pid) $2" >&2; exit 1; }
+find_users() {
+  [ -d "$path" ] || return 0
   for user in $(set +e; find /proc/[0-9]*/fd /proc/[0-9]*/root -maxdepth 1 -type l \\( -lname "$path" -o -lname "$path/*" \\) 2>/dev/null
     grep -lsF " $path/" /proc/[0-9]*/maps; mounts_of "$path" /proc/[0-9]*/mountinfo | cut -d' ' -f1); do refuse "$user"; done
   for user in $(find /proc/[0-9]*/cwd -maxdepth 0 \\( -lname "$path" -o -lname "$path/*" \\) 2>/dev/null); do
     case $user in /proc/$PPID/* | /proc/$command/*) continue ;; esac
     [ "$(sed 's/.*) //' "\${user%cwd}stat" 2>/dev/null | cut -d' ' -f5)" != 0 ] || refuse "$user"
   done
-done`
+}`
 
-export function lastCopyStep({ remote, name }: Machine, { folders }: NewDisk, recipes: readonly Recipe[]): Step {
-  const paths = [folders.mount, ...folders.linked]
+/**
+ * Takes the ending and the original folders. Fails if one is in use, under either of its names. A container may have another folder
+ * of the same name.
+ */
+const noUsers = `${findUsers}
+is_elsewhere() { pid=\${1#/proc/}; process=/proc/\${pid%%/*}
+  [ "$1" != "$process/mountinfo" ] && ! [ "$process/ns/mnt" -ef /proc/self/ns/mnt ] &&
+    [ -d "$process/root$path" ] && ! [ "$process/root$path" -ef "$path" ]; }
+refuse() { is_elsewhere "$1" || blame "$1" "still uses $folder; stop it, or name its unit with --service"; }
+ending=$1; shift
+for folder; do for path in "$folder" "$folder$ending"; do find_users; done; done`
+
+/** After `noUsers`: prints a sum that changes with each write to the original folders, but not when they are moved aside. */
+const sumOfFiles = `for path; do
+  [ ! -d "$path$ending" ] || path=$path$ending
+  [ ! -d "$path" ] || find "$path" -ignore_readdir_race -mindepth 1 -printf '%i %C@ %s %P\\n'
+done | cksum`
+
+const originals = ({ folders, ending }: NewDisk): string[] => [ending, folders.mount, ...folders.linked]
+
+export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, recipes: readonly Recipe[]): Step {
   return {
     node: name,
     says: 'copy what has changed since, while the service is stopped',
     run: async () =>
-      (await script(remote, noUsers, paths)) ??
-      (await script(remote, copy, ['yes', ...copyArgs(folders)], endless)) ??
+      (await script(remote, `${noUsers}\n${sumOfFiles} >${workDir}/copied`, originals(disk), endless)) ??
+      (await script(remote, copy, ['yes', ...copyArgs(disk.folders)], endless)) ??
       script(
         remote,
         [noUsers, `set -- ${staging}`, ...recipes.flatMap(({ afterCopy }) => afterCopy ?? [])].join('\n'),
-        paths,
+        originals(disk),
       ),
   }
 }
+
+/** A program that systemd does not start may begin between the rename and the mount. What it writes then is not on the disk. */
+export const whyUsedBelow = (remote: Remote, mount: string): Promise<Problem> =>
+  script(
+    remote,
+    `${findUsers}
+path=$1 below=$(stat -c %d "$1/..")
+refuse() { [ "$(stat -Lc %d "$1" 2>/dev/null)" != "$below" ] ||
+  blame "$1" "has started without the new disk, and uses a folder $path that the disk hides; stop that process"; }
+find_users`,
+    [mount],
+    patient,
+  )
 
 /** Gives the resource its final file. */
 export const handlerStep = (machine: Machine, { resource }: NewDisk): Step => ({
@@ -219,22 +251,32 @@ while [ $# -gt 0 ]; do
 done
 sync`
 
-/** `mv -T` replaces only an empty folder. */
+/** `mv -T` replaces only an empty folder, and a job of root may have written into the new mount point. */
 const moveBack = `ending=$1 mount=$2; shift 2
 while [ $# -gt 0 ]; do
   [ "$(readlink "$1")" != "$mount/$2" ] || rm "$1"
   [ ! -e "$1$ending" ] || mv -T "$1$ending" "$1"; shift 2
 done
-[ ! -e "$mount$ending" ] || mv -T "$mount$ending" "$mount"
+if [ -e "$mount$ending" ]; then
+  [ -z "$(ls -A "$mount" 2>/dev/null)" ] || mv -T "$mount" "$mount$ending.stray"
+  mv -T "$mount$ending" "$mount"
+fi
 sync`
 
-export function moveAsideStep({ remote, name }: Machine, { folders, ending }: NewDisk): Step {
+const isAsCopied = `[ "$(${sumOfFiles})" = "$(cat ${workDir}/copied)" ] ||
+  { echo "a program has changed $* after the stop of the service; stop it, for example a job of cron" >&2; exit 1; }`
+
+/** No program finds the folders after their rename. So only a look after it shows that none uses them, and that the copy lacks nothing. */
+export function moveAsideStep({ remote, name }: Machine, disk: NewDisk, wasCopied: boolean): Step {
+  const { folders, ending } = disk
   const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
   const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to the new disk`
   return {
     node: name,
     says: `move the original ${allOf(folders)} aside, with the ending ${ending}${links}`,
-    run: () => script(remote, moveAside, args, patient),
+    run: async () =>
+      (await script(remote, moveAside, args, patient)) ??
+      script(remote, wasCopied ? `${noUsers}\n${isAsCopied}` : noUsers, originals(disk), endless),
     ...undoneBy(remote, moveBack, args),
   }
 }

@@ -149,7 +149,9 @@ async function usualSteps(
   )
   const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
   const handOvers = await Promise.all(
-    pair.map(machine => (services.units.length === 0 ? [] : handOverStep(machine, services.units))),
+    pair.map(machine =>
+      services.units.length === 0 ? [] : handOverStep(machine, services.units, data?.outline.disk?.mount),
+    ),
   )
   const problem = [...installs, ...writes, ...handOvers].find(one => typeof one === 'string')
   if (problem !== undefined) return problem

@@ -5,10 +5,10 @@ import { ownNameOf, packageOfService } from '../../common/packages.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { closestWord } from '../../config/problem.ts'
-import { failureOf } from '../../remote/remote.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import { patient, type Step, script, undoneBy } from './steps.ts'
+import { type Problem, patient, printedLines, type Step, script, undoneBy } from './steps.ts'
 
 /** What a machine has that haresources can name. */
 export interface Installed {
@@ -86,26 +86,76 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
 const stopWithParts = `parts=$(systemctl show --value -p ConsistsOf -- "$@" 2>/dev/null) || :
 systemctl -q disable --now -- "$@"; [ -z "$(echo $parts)" ] || systemctl -q stop -- $parts; sync`
 
+/** Not /etc/systemd/system, because the drop-ins there count as settings, and are replaced by those of the other machine. */
+const guardFolder = '/etc/systemd/system.control'
+
+/** The drop-ins of `guard`, as a pattern of the shell. */
+export const guardFiles: string = `${guardFolder}/*.d/tandem-setup.conf`
+
+/**
+ * A disabled unit is still started by other units, sockets, timers and people. Unlike a mask, this guard need not be lifted for
+ * Tandem to start the unit, so it leaves no gap.
+ */
+const guard = `mount=$1; shift; umask 022
+units=$(systemctl show --value -p Id,ConsistsOf -- "$@")
+for unit in $units; do
+  mkdir -p "${guardFolder}/$unit.d"
+  printf '%s\\n' '# Until "tandem setup" is finished or undone.' '[Unit]' "AssertPathIsMountPoint=$mount" >"${guardFolder}/$unit.d/tandem-setup.conf"
+done
+sync; systemctl daemon-reload`
+
+const removeGuard = `for file in ${guardFiles}; do
+  [ ! -e "$file" ] || { rm "$file"; rmdir --ignore-fail-on-non-empty "\${file%/*}" ${guardFolder}; }
+done
+sync; systemctl daemon-reload`
+
+export const endGuard = (remote: Remote): Promise<Problem> => script(remote, removeGuard, [], patient)
+
+/** Prints the active units that stop with these, and their sockets and timers, which fail if they cannot start them. */
+const neighbours = `set -f; all=" $* " last=$*
+while [ -n "$last" ]; do
+  found=$(systemctl show --value -p ConsistsOf,RequiredBy,BoundBy,TriggeredBy -- $last 2>/dev/null) || :; last=
+  for unit in $found; do
+    case $unit in *.target) continue ;; esac
+    case $all in *" $unit "*) continue ;; esac
+    all="$all$unit "; if systemctl -q is-active -- "$unit"; then echo "$unit"; last="$last $unit"; fi
+  done
+done`
+
 /**
  * Returns the step that stops the units and disables them, or the problem. The undo enables and starts those again that are so
- * now.
+ * now. With `mount`, systemd starts them only while a disk is mounted there, until `endGuard`.
  */
-export async function handOverStep({ remote, name }: Machine, units: readonly string[]): Promise<Step | string> {
+export async function handOverStep(
+  { remote, name }: Machine,
+  units: readonly string[],
+  mount?: string,
+): Promise<Step | string> {
   const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
   if (shown.code !== 0) return failureOf(shown)
+  const others = await printedLines(remote, neighbours, units, patient)
+  if (typeof others === 'string') return others
   const before = shown.stdout.split('\n\n')
-  const restore = (verb: string, state: string): string[] => {
-    const some = units.filter((_, at) => before[at]?.split('\n').includes(state))
-    return some.length === 0 ? [] : [`systemctl -q ${verb} -- ${some.map(shellWord).join(' ')}`]
-  }
+  const thatAre = (state: string): string[] => units.filter((_, at) => before[at]?.split('\n').includes(state))
+  const systemctl = (verb: string, some: readonly string[], end = ''): string[] =>
+    some.length === 0 ? [] : [`systemctl -q ${verb} -- ${some.map(shellWord).join(' ')}${end}`]
+  const isSocket = (unit: string): boolean => unit.endsWith('.socket')
+  const undo = [
+    // Refused starts count towards the start limit.
+    ...(mount === undefined ? [] : [removeGuard, ...systemctl('reset-failed', [...units, ...others], ' || :')]),
+    ...systemctl('enable', thatAre('UnitFileState=enabled')),
+    // A socket does not start once its service runs. No other unit may keep the undo from going on.
+    ...systemctl('start', others.filter(isSocket), ' || :'),
+    ...systemctl('start', thatAre('ActiveState=active')),
+    ...systemctl('start', others, ' || :'),
+  ]
   const them = units.length > 1 ? 'them' : 'it'
   return {
     node: name,
     says: `stop ${listed(units)}, and disable ${them} at boot; from now on Tandem starts ${them}`,
-    run: () => script(remote, stopWithParts, units, patient),
-    ...undoneBy(
-      remote,
-      [...restore('enable', 'UnitFileState=enabled'), ...restore('start', 'ActiveState=active')].join('\n'),
-    ),
+    run: async () =>
+      (mount === undefined ? undefined : await script(remote, guard, [mount, ...units], patient)) ??
+      script(remote, stopWithParts, units, patient),
+    ...undoneBy(remote, undo.join('\n')),
   }
 }

@@ -18,6 +18,8 @@ for unit; do :; done
 start() {
   [ ! -e /etc/units/$unit.masked ] || { echo "Unit $unit is masked" >&2; exit 1; }
   [ ! -e /run/units/$unit ] || return 0
+  path=$(sed -n s/^AssertPathIsMountPoint=//p /etc/systemd/*/$unit.service.d/*.conf 2>/dev/null)
+  [ -z "$path" ] || mountpoint -q "$path" || { echo "Assertion failed on job for $unit" >&2; exit 1; }
   if [ $unit = tandemd ] && [ "$(uname -n)" = alpha ]; then
     [ -e /etc/ha.d/ha.cf ] || return 0
     drbdadm primary && mount /dev/drbd0 /srv/shop && : >/run/units/shop || exit 1
@@ -27,14 +29,15 @@ start() {
 case $verb in
   list-unit-files) echo 'shop.service enabled' ;;
   is-active) [ -e /run/units/$unit ] ;;
-  show) [ "$1" = --value ] || { [ ! -e /etc/units/$unit ] || echo UnitFileState=enabled; [ ! -e /run/units/$unit ] || echo ActiveState=active; } ;;
+  show) case $* in --value*Id*) echo $unit.service ;; esac
+    [ "$1" = --value ] || { [ ! -e /etc/units/$unit ] || echo UnitFileState=enabled; [ ! -e /run/units/$unit ] || echo ActiveState=active; } ;;
   mask) : >/etc/units/$unit.masked ;;
   unmask) rm -f /etc/units/$unit.masked ;;
   enable) : >/etc/units/$unit; [ -z "$now" ] || start ;;
   disable) rm -f /etc/units/$unit /run/units/$unit ;;
   start) start ;;
   stop) rm -f /run/units/$unit ;;
-  daemon-reload) ;;
+  daemon-reload | reset-failed) ;;
   *) exit 1 ;;
 esac`
 
