@@ -59,20 +59,30 @@ export interface RunningCluster {
 /** node-ssh has no such key exchange, so the commands reach a host with this option through the ssh program. */
 const postQuantum = '-o KexAlgorithms=sntrup761x25519-sha512@openssh.com'
 
-/** Takes the place of systemd for tandemd. The file `enabled` survives a power loss. */
+const witnessOptions = / --config-dir .*/.exec(readFileSync('debian/tandem-witness@.service', 'utf8'))![0]
+
+/** Takes the place of systemd for tandemd and tandem-witness@NAME. The file `enabled` survives a power loss. */
 const systemctl = (lab: NodeLab, { host }: TestNode): string => `#!/bin/sh
-runs() { kill -0 "$(cat /run/tandemd.pid 2>/dev/null)" 2>/dev/null; }
-case $* in
-'enable --now tandemd')
-  : >${host.dir}/enabled
+pid=/run/$3.pid name=\${3#*@}
+runs() { kill -0 "$(cat $pid 2>/dev/null)" 2>/dev/null; }
+case $3 in
+tandemd) options= enabled=${host.dir}/enabled ;;
+tandem-witness@*) options="${witnessOptions.replaceAll('%i', '$name')}" enabled=/run/$3.enabled
+  mkdir -p /run/tandem-witness/$name /var/lib/tandem-witness/$name ;;
+*) exit 1 ;;
+esac
+case "$1 $2" in
+'enable --now')
+  : >$enabled
   PATH=/run/own:$PATH # has the Node.js of the test
   runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
-    sh -c 'echo $$ >/run/tandemd.pid; exec ${launcher(lab, 'tandemd')}' </dev/null >>${host.dir}/tandemd.log 2>&1
-  until [ -s /run/tandemd.pid ]; do sleep 0.05; done ;;
-'disable --now tandemd')
-  rm -f ${host.dir}/enabled
-  if runs; then kill "$(cat /run/tandemd.pid)"; fi
-  while runs; do sleep 0.1; done ;;
+    sh -c 'echo $$ >$0; exec ${launcher(lab, 'tandemd')} "$@"' $pid $options </dev/null >>${host.dir}/$3.log 2>&1
+  until [ -s $pid ]; do sleep 0.05; done ;;
+'disable --now')
+  rm -f $enabled
+  if runs; then kill "$(cat $pid)"; fi
+  while runs; do sleep 0.1; done
+  rm -f $pid ;;
 *) exit 1 ;;
 esac
 `

@@ -7,6 +7,7 @@ import { type Folders, usualFolders } from '../../common/folders.ts'
 import { addRemoteOptions } from '../../remote/options.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 import { addPrepareOptions } from '../setup/prepare.ts'
+import { instanceFolders } from '../setup/witnessHost.ts'
 import type { JoinFlags } from './joinNode.ts'
 import type { Verb } from './nodeSide.ts'
 import type { ChangeFlags, Session } from './session.ts'
@@ -128,10 +129,12 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
   program
     .command('change-step', { hidden: true })
     .argument('<verb>', 'a request of nodeSide.ts; its arguments are read as JSON from standard input')
-    .action(async (verb: Verb) => {
+    .option('--instance <name>', 'use the folders of tandem-witness@NAME')
+    .action(async (verb: Verb, { instance }: { instance?: string }) => {
       if (process.getuid?.() !== 0) return finish(failOn(terminal)(exit.refused, 'only root can change the cluster'))
       const { perform } = await import('./nodeSide.ts')
-      const outcome = await perform(folders(), verb, JSON.parse(await text(process.stdin)))
+      const place = instance === undefined ? folders() : { ...instanceFolders(instance), instance }
+      const outcome = await perform(place, verb, JSON.parse(await text(process.stdin)))
       // Output to a pipe may be delayed, and the program exits when this function returns.
       await new Promise(resolve => process.stdout.write(`${JSON.stringify(outcome)}\n`, resolve))
     })

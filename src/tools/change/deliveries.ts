@@ -13,6 +13,7 @@ import type { Checked } from './nodeSide.ts'
 import type { Step } from './plan.ts'
 import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
+import { followsNodes } from './witnessFiles.ts'
 
 export interface Delivery {
   readonly to: Member
@@ -68,8 +69,9 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
 
 type Compared = Pick<Delivery, 'to' | 'files'>
 
-async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, { here }: Session): Promise<void> {
+async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wish, { here }: Session): Promise<void> {
   const fileOn = (node: Member, name: string) => ({ now: versionOf(node.files[name]), past: node.past[name] ?? [] })
+  const members = all.map(({ to }) => to)
   const conflicts: string[] = []
   for (const { to, files } of all.filter(one => one.to !== here))
     for (const [name, file] of Object.entries(files)) {
@@ -77,6 +79,7 @@ async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, { her
       // An undone `tandem node add` has removed the files of the new machine again, but it remembers that it had them.
       const isNewMachine = !to.files['ha.cf'] && !to.files[name]
       if (lacksOnlyEdit || isNewMachine) continue
+      if (name === 'ha.cf' && to.name === witness && followsNodes(to, members)) continue
       const verdict = sinceLastEqual(fileOn(here, name), fileOn(to, name))
       if (verdict === 'unchanged') continue
       const what =

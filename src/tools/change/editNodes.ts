@@ -9,7 +9,7 @@ import { findNode, takeoverNodes } from '../../config/nodes.ts'
 import { isAddress } from '../../config/pings.ts'
 
 /** The IP addresses of a host, by interface. */
-type Addresses = Readonly<Record<string, readonly string[]>>
+export type Addresses = Readonly<Record<string, readonly string[]>>
 
 const linesOf = (text: string, ...directives: readonly string[]): Word[][] =>
   wordsByLine(text, 'comma').filter(([first]) => directives.includes(first?.text.toLowerCase() ?? ''))
@@ -170,4 +170,67 @@ export function withoutAddresses(haCf: string, remaining: readonly Addresses[]):
     return withoutAddresses(removeValue(haCf, lines.find(words => words.includes(value))!, value, 2), remaining)
   }
   return haCf
+}
+
+const linkDirectives = ['ucast', 'ucast6', 'bcast', 'mcast', 'mcast6']
+
+export const hasLinks = (haCf: string): boolean => linesOf(haCf, ...linkDirectives).length > 0
+
+export const withoutLines = (haCf: string, directives: readonly string[]): string =>
+  linesOf(haCf, ...directives).reduceRight((text, [first]) => editLine(text, first!.line, () => []), haCf)
+
+/**
+ * Leaves only the links that reach the witness, and gives them the names of its interfaces. A `ucast` line reaches it if the nodes
+ * send to the witness over the same network.
+ *
+ * @param isNear whether an address is in a subnet that the nodes have on this interface.
+ */
+export function withLinksOf(
+  haCf: string,
+  witness: Addresses,
+  nodes: readonly Addresses[],
+  isNear: (device: string, address: string) => boolean,
+): string {
+  const named = (wanted: string, has: (addresses: readonly string[]) => boolean): string | undefined =>
+    [wanted, ...Object.keys(witness)].find(device => witness[device] !== undefined && has(witness[device]))
+  const ifThere = (device: string): string | undefined => (device in witness ? device : undefined)
+  const toWitness = [...ucastLines(haCf)].flatMap(([sender, lines]) =>
+    lines
+      .flatMap(words => words.slice(2))
+      .flatMap(word => {
+        const device = named(sender, all => isAmong(word, all))
+        return device === undefined ? [] : { sender, device, word }
+      }),
+  )
+
+  function ucastDevice(written: string, peer: Word): string | undefined {
+    // ha.cf has a name for the witness, or a translated address.
+    if (toWitness.length === 0) return ifThere(written)
+    const senders = interfacesWith([peer], nodes)
+    const leadsThere = ({ sender, word }: (typeof toWitness)[number]): boolean =>
+      (senders.length > 0 ? senders.includes(sender) : sender === written) &&
+      (!isAddress(peer.text) || kindOf(peer.text) === kindOf(word.text))
+    return (toWitness.find(({ word }) => word.text === peer.text) ?? toWitness.find(leadsThere))?.device
+  }
+
+  const nearDevice = (written: string): string | undefined =>
+    named(written, all => all.some(one => isNear(written, one)))
+
+  /** For each link of the line: the interface of the witness, and the words after it. */
+  function linksIn([directive, ...words]: readonly Word[]): (readonly [string | undefined, ...string[]])[] {
+    const [kind, texts] = [directive!.text.toLowerCase(), words.map(({ text }) => text)]
+    const [written = '', group = '', , ttl = '1'] = texts
+    if (kind === 'bcast') return texts.map(device => [nearDevice(device)])
+    if (kind.startsWith('ucast')) return words.slice(1).map(peer => [ucastDevice(written, peer), peer.text])
+    const needsNoSubnet = Number(ttl) > 1 || !isIpv4(group)
+    return [[nearDevice(written) ?? (needsNoSubnet ? ifThere(written) : undefined), ...texts.slice(1)]]
+  }
+
+  return linesOf(haCf, ...linkDirectives).reduceRight((text, words) => {
+    const [directive, links] = [words[0]!, linksIn(words)]
+    const isBcast = directive.text.toLowerCase() === 'bcast'
+    if (links.every(([device], at) => device === words[isBcast ? at + 1 : 1]!.text)) return text
+    const lines = links.flatMap(link => (link[0] === undefined ? [] : [directive.text, ...link].join(' ')))
+    return editLine(text, directive.line, () => lines)
+  }, haCf)
 }

@@ -10,12 +10,14 @@ import { withoutKeys } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
 import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { unitOf } from '../setup/witnessHost.ts'
 import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
-import { type MachineFlags, meetNewMachine } from './newMachine.ts'
+import { type MachineFlags, meetNewMachine, type NewMachine } from './newMachine.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { passwordFiles, type Session } from './session.ts'
+import { addressesOnLinks, witnessFiles } from './witnessFiles.ts'
 
 export interface JoinFlags extends MachineFlags {
   readonly witness?: boolean
@@ -41,20 +43,18 @@ export async function addNode(typed: string, flags: JoinFlags, session: Session)
   const change = changeOf('add', name, flags, session)
   refuseIfBusy(members, change.name)
   const stopped = members.find(({ status }) => status === undefined)
-  if (stopped) throw new Failure(`tandemd does not run on ${stopped.name}; first type there: systemctl start tandemd`)
-  const joining = await meetNewMachine(name, flags, session)
+  if (stopped)
+    throw new Failure(
+      `tandemd does not run on ${stopped.name}; first type there: systemctl start ${unitOf(stopped.instance)}`,
+    )
+  const joining = await meetNewMachine(name, flags, name === witness ? 'witness' : 'node', session)
   if (joining === undefined) return
   if (isMember(joining, members)) return terminal.out(`Nothing to do: ${name} is a node of the cluster.\n`)
 
   const homes = settings.groups.map(group => group.homes[0]!)
   const newcomer = { name, isWitness: name === witness, fence: flags.fence }
-  const edit = (haCf: string): string =>
-    withAddresses(
-      withNode(haCf, newcomer, homes),
-      name,
-      joining.addresses,
-      members.map(({ addresses }) => addresses),
-    )
+  const withLines = await linesTo(joining, members, witness, session)
+  const edit = (haCf: string): string => withLines(withNode(haCf, newcomer, homes))
   const [own, ...others] = await prepare(joining, members, edit, witness, session)
   // A node refuses to forget a peer that it has never heard until initdead is over.
   const undoMs = settings.timing.initdeadMs + 10_000
@@ -96,7 +96,7 @@ export async function replaceNode(typed: string, flags: JoinFlags, session: Sess
   const change = changeOf('replace', name, flags, session)
   const listener = members.find(({ status }) => status !== undefined)
   if (!listener) throw new Failure('tandemd runs on no other node; first type here: systemctl start tandemd')
-  const joining = await meetNewMachine(name, flags, session)
+  const joining = await meetNewMachine(name, flags, name === settings.witness ? 'witness' : 'node', session)
   if (joining === undefined) return
   if (isMember(joining, members))
     return terminal.out(
@@ -106,8 +106,8 @@ export async function replaceNode(typed: string, flags: JoinFlags, session: Sess
     throw new Failure(`the old ${name} still sends heartbeats; first type there: systemctl disable --now tandemd`)
 
   const hosts = [joining, ...members].map(({ addresses }) => addresses)
-  const edit = (haCf: string): string =>
-    withAddresses(withoutAddresses(haCf, hosts), name, joining.addresses, hosts.slice(1))
+  const withLines = await linesTo(joining, members, settings.witness, session)
+  const edit = (haCf: string): string => withLines(withoutAddresses(haCf, hosts))
   const [own, ...others] = await prepare(joining, members, edit, settings.witness, session)
   const changed = others.filter(({ to, files }) => Object.keys(files).length > 0 || !to.isLoaded)
   // A node of a pair that hears no peer starts the groups after initdead. It must be stopped again before that.
@@ -143,6 +143,22 @@ const isMember = (joining: Member, members: readonly Member[]): boolean =>
   members.every(node => hears(node, joining.name)) &&
   [joining, ...members].every(({ change }) => change?.node !== joining.name)
 
+/** Returns the edit that adds the `ucast` lines to the new machine. */
+async function linesTo(
+  joining: NewMachine,
+  members: readonly Member[],
+  witness: string | undefined,
+  { settings }: Session,
+): Promise<(haCf: string) => string> {
+  const { name, remote } = joining
+  if (name === witness) {
+    const addresses = await addressesOnLinks(joining, remote, settings.links, members)
+    return haCf => withAddresses(haCf, name, addresses)
+  }
+  const others = members.filter(node => node.name !== witness).map(({ addresses }) => addresses)
+  return haCf => withAddresses(haCf, name, joining.addresses, others)
+}
+
 /** Returns the delivery for the new machine, followed by those for the members. */
 function prepare(
   joining: Member,
@@ -157,8 +173,14 @@ function prepare(
     files['ha.cf'] ? { ...files, 'ha.cf': withText(files['ha.cf'], editHaCf(textOf(files['ha.cf']))) } : files
   const passwords =
     joining.name === witness ? [] : passwordFiles(settings, configDir).filter(name => !joining.files[name])
-  const filesFor = (node: Member): FileSet =>
-    travelling(edit(here.files), node === joining ? [...named, ...passwords] : named, node.name === witness)
+  function filesFor(node: Member): FileSet {
+    const files = travelling(
+      edit(here.files),
+      node === joining ? [...named, ...passwords] : named,
+      node.name === witness,
+    )
+    return node.name === witness ? witnessFiles(node, files, [joining, ...members]) : files
+  }
   const agentsIni = versionOf(filesFor(joining)['agents.ini'] ?? joining.files['agents.ini'])
   if (here.files['agents.ini'] && agentsIni === 'missing' && joining.name !== witness)
     terminal.out(`${joining.name} has no agents.ini. To copy the file of this node, add agents.ini to the command.\n`)
@@ -171,7 +193,7 @@ const recordsOf = (own: Delivery, others: readonly Delivery[]) =>
 
 const startStep = (node: Member): Step => ({
   on: node,
-  text: 'start tandemd',
+  text: `start ${unitOf(node.instance)}`,
   run: () => node.ask('start', {}),
   // If tandemd ran before this command, other nodes may count on it for their majority.
   undo: async () => (node.status === undefined ? node.ask('stop', {}) : undefined),

@@ -27,6 +27,9 @@ export class Failure extends Error {
 /** A node has not answered, so it may or may not have done the step. */
 export class Lost extends Failure {}
 
+/** The host has only the files of other clusters. */
+export class NoFiles extends Failure {}
+
 export const notConfirmed = ({ question }: Terminal): Failure =>
   new Failure(`nothing was changed${question ? '' : '; without a terminal, confirm with --yes'}`)
 
@@ -42,6 +45,8 @@ export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<Chang
 export interface Member extends Snapshot {
   readonly name: string
   readonly ask: Ask
+  /** On a witness of several clusters: the instance of tandem-witness@.service for this one. */
+  readonly instance?: string | undefined
 }
 
 export const askHere =
@@ -50,14 +55,16 @@ export const askHere =
     answerOf(name, await perform(folders, verb, args))
 
 export const askThere =
-  ({ name, run }: Remote): Ask =>
+  ({ name, run }: Remote, instance?: string): Ask =>
   async (verb, args) => {
     const timeoutMs = ['install', 'result', 'takeBack'].includes(verb)
       ? reloadLimitMs + 20_000
       : ['order', 'stop', 'retire'].includes(verb)
         ? orderMs + 10_000
         : 120_000
-    const result = await run(['tandem', 'change-step', verb], { input: JSON.stringify(args), timeoutMs })
+    // An option, because a release that does not know instances must refuse the request.
+    const words = ['tandem', 'change-step', ...(instance === undefined ? [] : [`--instance=${instance}`]), verb]
+    const result = await run(words, { input: JSON.stringify(args), timeoutMs })
     if (result.code === notFinished.lost || result.code === notFinished.timedOut)
       throw new Lost(`${name} does not answer`, exit.failed)
     if (result.code === 127) throw new Failure(`Tandem is not installed on ${name}; install its package there`)

@@ -16,13 +16,22 @@ export interface MachineFlags extends PrepareFlags {
   readonly host?: string
 }
 
+export interface NewMachine extends Member {
+  readonly remote: Remote
+}
+
 function unlessProblem<T>(result: T | string): T {
   if (typeof result === 'string') throw new Failure(result, exit.failed)
   return result
 }
 
 /** Undefined after a dry run that cannot go on, because Tandem is not installed there. */
-export async function meetNewMachine(name: string, flags: MachineFlags, session: Session): Promise<Member | undefined> {
+export async function meetNewMachine(
+  name: string,
+  flags: MachineFlags,
+  joinsAs: 'node' | 'witness',
+  session: Session,
+): Promise<NewMachine | undefined> {
   const remote = unlessProblem(await session.logIn(name, flags.host))
   const [here, there] = (await Promise.all([inspect(thisHost()), inspect(remote)])).map(unlessProblem) as [
     Machine,
@@ -37,11 +46,11 @@ export async function meetNewMachine(name: string, flags: MachineFlags, session:
   if (!isInstalled && findNode(there.name, [name as NodeId]) === undefined) throw wrongHost(name, there.name)
   if ((!isInstalled || flags.package !== undefined) && !(await install(here, there, flags, session))) return undefined
 
-  const node = await session.meet(remote)
+  const node = await session.meet(remote, joinsAs)
   const nodes = node.status?.nodes.map(one => one.name)
   if (nodes !== undefined && !nodes.includes(session.here.name))
     throw new Failure(whyNotFree({ ...bare, nodes, managers: ['tandemd'] })!)
-  return node
+  return { ...node, remote }
 }
 
 const hasTandem = async (remote: Remote): Promise<boolean> =>

@@ -2,6 +2,7 @@
  * What `tandem push`, `tandem node` and `tandem key rotate` do on one node. On another node they call the hidden command
  * `tandem change-step`, which reads a request from its standard input, so that no key appears in a command line.
  */
+import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -13,15 +14,18 @@ import { readStatus } from '../../cli/status/statusCommand.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
 import { readInterfaces } from '../../common/hostNetwork.ts'
+import { wordsByLine } from '../../config/lines.ts'
 import { type Change, type Digests, keepScripts, readChange, removeChange, saveChange } from '../../files/change.ts'
 import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
 import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
-import { editedSince, type FileSet, readShared, type Versions, writeShared } from '../../files/sharedFiles.ts'
+import { editedSince, type FileSet, readShared, textOf, type Versions, writeShared } from '../../files/sharedFiles.ts'
 import type { ControlRequest, TrialResult } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
+import { instanceFolders, unitOf } from '../setup/witnessHost.ts'
 import { whyNotHeard } from './contact.ts'
+import { nodesIn } from './editNodes.ts'
 
 export interface Snapshot {
   /** The name that this host has in a cluster. */
@@ -37,6 +41,13 @@ export interface Snapshot {
   readonly isLoaded: boolean
   /** The IP addresses of each interface, with or without carrier, under each of its names. */
   readonly addresses: Readonly<Record<string, readonly string[]>>
+  /** The prefix of each address. Releases up to 0.3.0 do not send it. */
+  readonly prefixes?: Readonly<Record<string, number>> | undefined
+}
+
+interface Place extends Folders {
+  /** Of tandem-witness@.service. */
+  readonly instance?: string | undefined
 }
 
 export interface Checked {
@@ -88,7 +99,21 @@ export const requests = {
           [device, ...altNames].map(name => [name, addresses.map(one => one.address)]),
         ),
       ),
+      prefixes: Object.fromEntries(
+        interfaces.flatMap(({ addresses }) => addresses.map(({ address, prefix }) => [address, prefix])),
+      ),
     }
+  },
+
+  /** Which of the instances belong to the cluster of that node with one of those keys. Null stands for the usual folders. */
+  async findInstances(
+    { configDir }: Folders,
+    { instances, node, keys }: { instances: readonly string[]; node: string; keys: readonly string[] },
+  ): Promise<(string | null)[]> {
+    return [...instances, null].filter(instance => {
+      const files = readShared(instance === null ? configDir : instanceFolders(instance).configDir)
+      return nodesIn(textOf(files['ha.cf'])).includes(node) && keyHashes(files).some(key => keys.includes(key))
+    })
   },
 
   /** Checks the files in a copy of the configuration folder. */
@@ -176,17 +201,18 @@ export const requests = {
     await askDaemon(runDir, { verb: 'order', order: { verb }, wait: true, timeoutMs: orderMs })
   },
 
-  async start({ runDir }: Folders, _: object): Promise<void> {
-    await systemctl('enable', '--now', 'tandemd')
+  async start({ runDir, instance }: Place, _: object): Promise<void> {
+    const unit = unitOf(instance)
+    await systemctl('enable', '--now', unit)
     if (!(await until(runDir, 30_000, () => true, 'waits')))
-      throw new Error('tandemd does not start; for the reason, see "journalctl -u tandemd"')
+      throw new Error(`${unit} does not start; for the reason, see "journalctl -u ${unit}"`)
   },
 
-  stop: (_: Folders, __: object): Promise<void> => systemctl('disable', '--now', 'tandemd'),
+  stop: ({ instance }: Place, _: object): Promise<void> => systemctl('disable', '--now', unitOf(instance)),
 
   /** Makes sure that a removed node cannot start as a member, and no longer has the key. */
-  async retire({ configDir, stateDir }: Folders, _: object): Promise<void> {
-    await systemctl('disable', '--now', 'tandemd')
+  async retire({ configDir, stateDir, instance }: Place, _: object): Promise<void> {
+    await systemctl('disable', '--now', unitOf(instance))
     await rm(join(configDir, 'authkeys'), { force: true })
     for (const path of ['ha.cf', 'haresources'].map(name => join(configDir, name)))
       if (existsSync(path)) await rename(path, `${path}.removed`)
@@ -207,7 +233,7 @@ export type Arguments<V extends Verb> = Parameters<(typeof requests)[V]>[1]
 export type ChangeStepAnswer<V extends Verb> = Awaited<ReturnType<(typeof requests)[V]>>
 export type Outcome = { readonly answer: unknown } | { readonly why: string }
 
-export async function perform(folders: Folders, verb: Verb, args: object): Promise<Outcome> {
+export async function perform(folders: Place, verb: Verb, args: object): Promise<Outcome> {
   if (!Object.hasOwn(requests, verb)) return { why: 'its version of Tandem is too old; install the same on all nodes' }
   try {
     return { answer: (await requests[verb](folders, args as never)) ?? null }
@@ -215,6 +241,12 @@ export async function perform(folders: Folders, verb: Verb, args: object): Promi
     return { why: (error as Error).message }
   }
 }
+
+/** Read from the text, so that a mistake in another line does not hide to which cluster the files belong. */
+export const keyHashes = (files: FileSet): string[] =>
+  wordsByLine(textOf(files['authkeys']), 'secret').flatMap(([, , secret]) =>
+    secret === undefined ? [] : createHash('sha256').update(secret.text).digest('hex'),
+  )
 
 async function checkIn(folder: string, shownAs: string, isLenient = false) {
   const { output, settings } = await runCheck({ configDir: folder, format: 'gcc', color: false, isLenient })

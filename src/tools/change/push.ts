@@ -3,13 +3,14 @@ import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
+import { type FileSet, isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
 import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { isEarlier, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
+import { hasOwnHaCf, witnessFiles } from './witnessFiles.ts'
 
 export async function push(session: Session): Promise<void> {
   const { here, named, settings, terminal } = session
@@ -24,7 +25,16 @@ export async function push(session: Session): Promise<void> {
   for (const { files } of members) if (files['ha.cf']) refuseOtherNodes(nodesIn(textOf(files['ha.cf'])), session)
 
   const { witness } = settings
-  const filesFor = (node: Member) => travelling(here.files, named, node.name === witness)
+  if (here.name === witness && hasOwnHaCf(here, members))
+    throw new Failure(
+      'the ha.cf of this witness does not have the links of the nodes; type the command on another node',
+    )
+  function filesFor(node: Member): FileSet {
+    const files = travelling(here.files, named, node.name === witness)
+    return node.name === witness && node !== here ? witnessFiles(node, files, members) : files
+  }
+  const adapted = members.find(node => versionOf(filesFor(node)['ha.cf']) !== versionOf(here.files['ha.cf']))
+  const apart = adapted ? `, except that the ha.cf of ${adapted.name} has only the lines for this witness` : ''
   for (const node of members) if (node.name !== witness && here.name !== witness) noteLeftAlone(node, session)
   const needsWork = (node: Member): boolean =>
     node.change !== undefined ||
@@ -38,7 +48,7 @@ export async function push(session: Session): Promise<void> {
     // The files may have been copied by hand, to a node whose daemon is stopped and would not start with them.
     for (const node of members.filter(one => isEarlier(one, here)))
       await refuseUnreadable(node, {}, await node.ask('check', { files: {} }), session)
-    return terminal.out(`Nothing to do: ${names} use the same files.\n`)
+    return terminal.out(`Nothing to do: ${names} use the same files${apart}.\n`)
   }
 
   // This node comes last, because its former files are gone: only tandemd can still return to their lines.
@@ -53,7 +63,7 @@ export async function push(session: Session): Promise<void> {
       change: { name: 'push', advice: `type on ${here.name}: ${command}` },
       nodes: new Map(deliveries.map(({ to, record }) => [to, record])),
       phases: [{ steps: deliveries.filter(({ to }) => needsWork(to)).map(one => tried(installStep(one), session)) }],
-      result: `${names} have the same files.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,
+      result: `${names} have the same files${apart}.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,
     },
     session,
   )

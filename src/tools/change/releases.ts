@@ -5,6 +5,7 @@
 import { builtin } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { type FileSet, textOf } from '../../files/sharedFiles.ts'
+import { unitOf } from '../setup/witnessHost.ts'
 import { Failure, type Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
 import type { Session } from './session.ts'
@@ -19,7 +20,7 @@ export function refuseOldDaemons(nodes: readonly Member[]): void {
   const node = nodes.find(one => one.status !== undefined && one.status.version !== versionOn(one))
   if (node !== undefined)
     throw new Failure(
-      `nothing was changed, because Tandem ${versionOn(node)} is installed on ${node.name}, but ${node.status!.version} still runs; first type there: systemctl restart tandemd`,
+      `nothing was changed, because Tandem ${versionOn(node)} is installed on ${node.name}, but ${node.status!.version} still runs; first type there: systemctl restart ${unitOf(node.instance)}`,
     )
 }
 

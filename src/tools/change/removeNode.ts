@@ -7,9 +7,10 @@ import type { NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
 import { type FileSet, textOf, withText } from '../../files/sharedFiles.ts'
+import { unitOf } from '../setup/witnessHost.ts'
 import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withoutAddresses, withoutHome, withoutNode } from './editNodes.ts'
-import { Failure, groupsOn, inSafeOrder, type Member } from './member.ts'
+import { Failure, groupsOn, inSafeOrder, type Member, NoFiles } from './member.ts'
 import { carryOut, type Phase, type Plan } from './plan.ts'
 import type { Session } from './session.ts'
 
@@ -53,7 +54,7 @@ export async function removeNode(typed: string, session: Session): Promise<void>
   const reloads = { steps: deliveries.map(one => installStep(one)) }
   const rest = leaving
     ? ''
-    : `\n${name} still has its files and the key. Before it returns to the network, type there: systemctl disable tandemd\nTo make its key useless, type: tandem key rotate`
+    : `\n${name} still has its files and the key. Before it returns to the network, type there: systemctl disable tandemd${name === witness ? `\nIf it is the witness of several clusters, name the unit ${unitOf('NAME')} of this one instead.` : ''}\nTo make its key useless, type: tandem key rotate`
   const untold = lost.map(
     node =>
       `\n${node} is lost, so it has not got the new files. To put a new machine in its place, type: tandem node replace ${node}`,
@@ -72,17 +73,24 @@ export async function removeNode(typed: string, session: Session): Promise<void>
 /** Undefined if the node is dead. A node that cannot be reached must not run groups that the others then forget. */
 async function reach(name: string, members: readonly Member[], session: Session): Promise<Member | undefined> {
   const remote = await session.logIn(name)
-  if (typeof remote !== 'string') return session.meet(remote)
+  const met = typeof remote === 'string' ? remote : await session.meet(remote).catch(whyWithoutFiles)
+  if (typeof met !== 'string') return met
   const views = members.flatMap(({ status }) => status?.nodes.filter(node => node.name === name) ?? [])
   if (views.some(({ state }) => state !== 'dead'))
-    throw new Failure(`${remote}\nNothing was changed, because ${name} may still run.`, exit.failed)
+    throw new Failure(`${met}\nNothing was changed, because ${name} may still run.`, exit.failed)
   const group = members.flatMap(({ status }) => status?.groups ?? []).find(({ on }) => on.includes(name))
   if (group !== undefined)
     throw new Failure(
       `${name} cannot be reached, and ${group.name} may still run there; for the remedy, type: tandem status`,
     )
-  session.terminal.out(`${name} cannot be reached and is not heard, so it is removed from the other nodes only.\n`)
+  const lack = typeof remote === 'string' ? 'cannot be reached' : 'has no files of this cluster'
+  session.terminal.out(`${name} ${lack} and is not heard, so it is removed from the other nodes only.\n`)
   return undefined
+}
+
+function whyWithoutFiles(error: unknown): string {
+  if (error instanceof NoFiles) return error.message
+  throw error
 }
 
 function standby(node: Member): Phase {
@@ -103,7 +111,7 @@ const retirement = (node: Member): Phase => ({
   steps: [
     {
       on: node,
-      text: 'stop and disable tandemd, delete authkeys, rename ha.cf and haresources to *.removed',
+      text: `stop and disable ${unitOf(node.instance)}, delete authkeys, rename ha.cf and haresources to *.removed`,
       run: () => node.ask('retire', {}),
     },
   ],

@@ -3,6 +3,7 @@ import { isAbsolute, normalize, relative } from 'node:path'
 import { exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
 import type { NodeId } from '../../common/types.ts'
+import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { readPresent } from '../../files/configuration.ts'
@@ -10,7 +11,9 @@ import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { askHere, askThere, Failure, type Member, wrongHost } from './member.ts'
+import { instanceFolders, instancesFolder, listInstances, newInstance } from '../setup/witnessHost.ts'
+import { askHere, askThere, Failure, type Member, NoFiles, wrongHost } from './member.ts'
+import { keyHashes } from './nodeSide.ts'
 
 export interface ChangeFlags extends RemoteFlags {
   readonly dryRun: boolean
@@ -28,8 +31,8 @@ export interface Session {
   readonly named: readonly string[]
   /** Logs in to a node. Returns the reason if that fails. `host`: where ssh connects to, if not to the name of the node. */
   logIn(name: string, host?: string): Promise<Remote | string>
-  /** Reads the state of a node. */
-  meet(remote: Remote): Promise<Member>
+  /** Reads the state of a node. `joinsAs`: the role of a machine that may have no files of this cluster yet. */
+  meet(remote: Remote, joinsAs?: 'node' | 'witness'): Promise<Member>
   /** All nodes in ha.cf, apart from `except`. Rejects if one cannot be reached. */
   members(...except: readonly string[]): Promise<readonly Member[]>
   close(): void
@@ -43,6 +46,8 @@ export async function openSession(
 ): Promise<Session> {
   const { configDir } = folders
   if (process.getuid?.() !== 0) throw new Failure('only root can change the cluster; type the command again with sudo')
+  if (folders.runDir.startsWith(instanceFolders('').runDir))
+    throw new Failure('a witness of several clusters cannot change them; type the command on a node of the cluster')
   const { settings } = readPresent(configDir, undefined)
   if (settings === undefined)
     throw new Failure(`the files in ${configDir} have errors; to see them, type: tandem check`, exit.failed)
@@ -60,12 +65,42 @@ export async function openSession(
     return remote
   }
 
-  async function meet(remote: Remote): Promise<Member> {
+  /** Clusters may have nodes of the same names, so the key tells which instance is ours. */
+  async function instanceOn(remote: Remote, isNew: boolean): Promise<string | undefined> {
     const { name } = remote
-    const ask = askThere(remote)
+    const instances = await listInstances(remote)
+    if (typeof instances === 'string') throw new Failure(`${name}: ${instances}`, exit.failed)
+    if (instances.length === 0) return undefined
+    const self = settings!.self
+    const found = await askThere(remote)('findInstances', { instances, node: self, keys: keyHashes(here.files) })
+    const ours = found.filter(one => one !== null)
+    if (ours.length > 1)
+      throw new Failure(
+        `on ${name}, ${listed(ours)} in ${instancesFolder} all have the node ${self} and its key; each cluster needs one folder, and a key of its own`,
+      )
+    if (found.length > 0) return ours[0]
+    if (isNew)
+      return newInstance(
+        settings!.nodes.filter(node => node !== name),
+        instances,
+      )
+    throw new NoFiles(
+      `${name} is the witness of other clusters, but no folder in ${instancesFolder} there has the node ${self} and a key of ${configDir}/authkeys\nIf you have replaced the key here, put it back, and type: tandem key rotate\nTo give ${name} such a folder, type: tandem node replace ${name}`,
+      exit.failed,
+    )
+  }
+
+  async function meet(remote: Remote, joinsAs?: 'node' | 'witness'): Promise<Member> {
+    const { name } = remote
+    // ha.cf may no longer list a witness that is being removed.
+    const isNode = joinsAs
+      ? joinsAs === 'node'
+      : settings!.nodes.some(node => node === name && node !== settings!.witness)
+    const instance = isNode ? undefined : await instanceOn(remote, joinsAs === 'witness')
+    const ask = askThere(remote, instance)
     const snapshot = await ask('read', { more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
-    return { ...snapshot, name, ask }
+    return { ...snapshot, name, ask, instance }
   }
 
   async function members(...except: readonly string[]): Promise<readonly Member[]> {

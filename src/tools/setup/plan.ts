@@ -14,7 +14,7 @@ import { whyNoHeartbeats } from './probes.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
 import { filesStep, type NewFile, type Problem, type Step } from './steps.ts'
-import { findWitnessLink, witnessSteps } from './witness.ts'
+import { filesForWitness, findWitnessLink, witnessSteps } from './witness.ts'
 
 export interface PlanFlags extends PrepareFlags {
   readonly interface: readonly string[]
@@ -104,10 +104,12 @@ export async function planWithData(
   const data = await planData(pair, answers, wanted, links, tools)
   if (typeof data === 'string') return data
   const storage = { ...data.storage, protection: { ...wanted, witness: link } }
-  const files = filesFor(pair, answers, links, randomBytes(32), 'usual', storage)
+  const key = randomBytes(32)
+  const files = filesFor(pair, answers, links, key, 'usual', storage)
   const usual = await usualSteps(pair, answers, flags, () => files, data)
   if (typeof usual === 'string') return usual
-  const ofWitness = witness ? await witnessSteps(here, witness, flags, files) : []
+  const forWitness = link ? filesForWitness(pair, answers, links[0]!, key, storage, link) : []
+  const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
   if (typeof ofWitness === 'string') return ofWitness
   // Before the start, most warnings only say that the copy is not finished. The last status shows those that remain.
   const check = ({ remote }: Machine): Step => checkStep(remote, () => undefined, unprotected)

@@ -6,6 +6,7 @@ import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { isWell } from '../../views/verdicts.ts'
 import { type Problem, type Step, script } from './steps.ts'
+import { instanceFolders, unitOf } from './witnessHost.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
 interface Checked {
@@ -58,20 +59,22 @@ export const checkStep = (remote: Remote, warn: (text: string) => void, errors: 
 
 const daemonMs = 300_000
 
-export function startStep(remote: Remote): Step {
-  const { stateDir } = usualFolders
+/** @param instance of tandem-witness@.service, in the place of tandemd. */
+export function startStep(remote: Remote, instance?: string): Step {
+  const { stateDir } = instance === undefined ? usualFolders : instanceFolders(instance)
+  const unit = unitOf(instance)
   // A start that the condition of the unit has skipped counts as a success.
-  const start = `{ systemctl -q enable --now tandemd && systemctl -q is-active tandemd; } || { journalctl -q -o cat -n 5 -u tandemd >&2; exit 1; }`
+  const start = `{ systemctl -q enable --now ${unit} && systemctl -q is-active ${unit}; } || { journalctl -q -o cat -n 5 -u ${unit} >&2; exit 1; }`
   const limit = { timeoutMs: daemonMs }
   let hadState = true
   return {
     node: remote.name,
-    says: 'start tandemd, and enable it at boot',
+    says: `start ${unit}, and enable it at boot`,
     async run() {
       hadState = (await remote.run(['test', '-e', stateDir])).code !== 1
       return script(remote, start, [], limit)
     },
-    undo: () => script(remote, 'systemctl -q disable --now tandemd; rm -rf -- "$@"', hadState ? [] : [stateDir], limit),
+    undo: () => script(remote, `systemctl -q disable --now ${unit}; rm -rf -- "$@"`, hadState ? [] : [stateDir], limit),
   }
 }
 

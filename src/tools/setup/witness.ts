@@ -1,5 +1,9 @@
 /** Makes a third host the witness of the new pair. */
+import { basename, join } from 'node:path'
+import { usualFolders } from '../../common/folders.ts'
 import { interfaceNamed } from '../../common/hostNetwork.ts'
+import type { SetupAnswers } from './answers.ts'
+import { filesFor, type Storage } from './files.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair } from './networks.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
@@ -7,13 +11,17 @@ import { whyNoHeartbeats } from './probes.ts'
 import { startStep } from './start.ts'
 import { filesStep, type NewFile, printedLines, type Step } from './steps.ts'
 import type { ProtectionLines } from './texts.ts'
+import { instanceFolders, listInstances, newInstance, unitOf } from './witnessHost.ts'
+
+type WitnessLink = NonNullable<ProtectionLines['witness']> & {
+  /** The interface of the witness that has its address. */
+  readonly ownDevice: string
+  /** For this pair, if the host is the witness of others already. */
+  readonly instance: string | undefined
+}
 
 /** Returns how the nodes reach the witness from `network`, or the problem. */
-export async function findWitnessLink(
-  pair: Pair,
-  network: Network,
-  witness: Machine,
-): Promise<NonNullable<ProtectionLines['witness']> | string> {
+export async function findWitnessLink(pair: Pair, network: Network, witness: Machine): Promise<WitnessLink | string> {
   const [own, other] = network
   if (pair.some(({ name }) => name === witness.name))
     return `--witness: ${witness.name} is a node of the pair; name a third host`
@@ -21,32 +29,58 @@ export async function findWitnessLink(
   const source = typeof route === 'string' ? undefined : / src (\S+)/.exec(route[0] ?? '')?.[1]
   const theirs = witness.interfaces.flatMap(({ addresses }) => addresses).find(({ address }) => address === source)
   if (theirs === undefined) return `${witness.name} has no route to ${own.address}, the address of ${pair[0].name}`
-  // All three hosts read the same ucast lines.
-  for (const [{ name, interfaces }, { device }] of [
-    [pair[1], other],
-    [witness, theirs],
-  ] as const)
-    if (interfaceNamed(own.device, interfaces)?.device !== device)
-      return `with a witness, the interface for heartbeats needs one name on all hosts, but it is ${own.device} on ${pair[0].name} and ${device} on ${name}\nType on ${name}: ip link property add dev ${device} altname ${own.device}\nAlternativeName= in systemd.link(5) keeps that name after a boot.`
+  // Both nodes read the ucast line to the witness.
+  if (interfaceNamed(own.device, pair[1].interfaces)?.device !== other.device)
+    return `with a witness, the interface for heartbeats needs one name on both nodes, but it is ${own.device} on ${pair[0].name} and ${other.device} on ${pair[1].name}\nType on ${pair[1].name}: ip link property add dev ${other.device} altname ${own.device}\nAlternativeName= in systemd.link(5) keeps that name after a boot.`
+  const taken = await listInstances(witness.remote)
+  if (typeof taken === 'string') return taken
+  const instance =
+    taken.length === 0
+      ? undefined
+      : newInstance(
+          pair.map(({ name }) => name),
+          taken,
+        )
+  // The instances for other clusters have the port, so the probe could not listen on it.
+  const closed = instance === undefined ? await whyNoHeartbeats([pair[0], witness], [own, theirs]) : undefined
   return (
-    (await whyNoHeartbeats([pair[0], witness], [own, theirs])) ?? {
-      name: witness.name,
-      device: own.device,
-      address: theirs.address,
-    }
+    closed ?? { name: witness.name, device: own.device, address: theirs.address, ownDevice: theirs.device, instance }
   )
 }
 
-/** Returns the steps that give the witness Tandem, ha.cf and the key, and start it; or the problem. */
+/** ha.cf and the key. The witness gets only its own link, with the name that it has for the interface. */
+export function filesForWitness(
+  pair: Pair,
+  answers: SetupAnswers,
+  [own, other]: Network,
+  key: Buffer,
+  storage: Storage,
+  link: WitnessLink,
+): NewFile[] {
+  const { ownDevice: device, instance } = link
+  const network: Network = [
+    { ...own, device },
+    { ...other, device },
+  ]
+  const protection = { ...storage.protection, witness: { ...link, device }, ...(instance && { watchdog: undefined }) }
+  const { configDir } = instance === undefined ? usualFolders : instanceFolders(instance)
+  return filesFor(pair, answers, [network], key, 'usual', { ...storage, protection })
+    .filter(({ path }) => /\/(ha\.cf|authkeys)$/.test(path))
+    .map(file => ({ ...file, path: join(configDir, basename(file.path)) }))
+}
+
+/** Returns the steps that give the witness Tandem and its files, and start it; or the problem. */
 export async function witnessSteps(
   here: Machine,
   witness: Machine,
   flags: PrepareFlags,
   files: readonly NewFile[],
+  instance: string | undefined,
 ): Promise<Step[] | string> {
   const install = await planInstall(here, witness, flags, [])
   if (typeof install === 'string') return install
-  const write = await filesStep(witness, () => files.filter(({ path }) => /\/(ha\.cf|authkeys)$/.test(path)))
+  const write = await filesStep(witness, () => files)
   if (typeof write === 'string') return write
-  return [...install, write, { ...startStep(witness.remote), undoScript: 'systemctl -q disable --now tandemd' }]
+  const undoScript = `systemctl -q disable --now ${unitOf(instance)}`
+  return [...install, write, { ...startStep(witness.remote, instance), undoScript }]
 }

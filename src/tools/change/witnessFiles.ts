@@ -1,0 +1,111 @@
+/** The files of a witness. Its ha.cf is made from that of the nodes, because it has other interfaces and fewer networks. */
+import { isLinkLocal, subnetContains, unscoped } from '../../common/hostNetwork.ts'
+import { listed } from '../../common/words.ts'
+import { wordsByLine } from '../../config/lines.ts'
+import type { Link } from '../../config/settings.ts'
+import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { type Remote, thisHost } from '../../remote/remote.ts'
+import { printedLines } from '../setup/steps.ts'
+import { notForInstances } from '../setup/witnessHost.ts'
+import { type Addresses, hasLinks, withLinksOf, withoutLines } from './editNodes.ts'
+import { Failure, type Member } from './member.ts'
+
+/** @param members may include the witness. */
+function haCfFor(witness: Member, haCf: string, members: readonly Member[]): string {
+  const nodes = members.filter(({ name }) => name !== witness.name)
+  const isNear = (device: string, address: string): boolean =>
+    nodes.some(({ addresses, prefixes = {} }) =>
+      addresses[device]?.some(
+        own => !isLinkLocal(own) && own in prefixes && subnetContains(own, prefixes[own]!, address),
+      ),
+    )
+  const text = withLinksOf(
+    haCf,
+    witness.addresses,
+    nodes.map(({ addresses }) => addresses),
+    isNear,
+  )
+  return witness.instance === undefined ? text : withoutLines(text, notForInstances)
+}
+
+/** What the witness gets of these files. */
+export function witnessFiles(witness: Member, files: FileSet, members: readonly Member[]): FileSet {
+  // With haresources, an instance does not start.
+  const { haresources: _, ...withoutGroups } = files
+  const haCf = haCfFor(witness, textOf(files['ha.cf']), members)
+  if (!hasLinks(haCf)) throw unreached(witness)
+  return { ...(witness.instance === undefined ? files : withoutGroups), 'ha.cf': withText(files['ha.cf']!, haCf) }
+}
+
+function unreached({ name, addresses }: Member): Failure {
+  const own = Object.entries(addresses).flatMap(([device, all]) => (device === 'lo' ? [] : all))
+  return new Failure(
+    `no link in ha.cf reaches the witness ${name}, which has ${listed([...new Set(own)].filter(one => !isLinkLocal(one)))}\nWrite "ucast INTERFACE ADDRESS" for each host, on the network over which the nodes reach ${name}. Nothing was changed.`,
+  )
+}
+
+const meaning = (haCf: string): string =>
+  wordsByLine(haCf, 'comma')
+    .flatMap(words => words.map(({ text }) => text).join(' ') || [])
+    .join('\n')
+
+/** Whether the ha.cf of the witness has nothing of its own. Its version cannot tell, because no node has had that. */
+export function followsNodes(witness: Member, members: readonly Member[]): boolean {
+  // An unfinished change may have reached all nodes, but not the witness.
+  if (witness.change !== undefined && witness.past['ha.cf']?.[0] === versionOf(witness.files['ha.cf'])) return true
+  const own = meaning(textOf(witness.files['ha.cf']))
+  return members.some(
+    node => node !== witness && meaning(haCfFor(witness, textOf(node.files['ha.cf']), members)) === own,
+  )
+}
+
+/** Whether the nodes need another ha.cf than the witness. */
+export const hasOwnHaCf = (witness: Member, members: readonly Member[]): boolean =>
+  members.some(({ name, files }) => {
+    const haCf = textOf(files['ha.cf'])
+    return name !== witness.name && haCfFor(witness, haCf, members) !== haCf
+  })
+
+async function routeTo(remote: Remote, address: string) {
+  const lines = await printedLines(remote, 'ip -o route get "$1"', [address])
+  const [, device, source] = (typeof lines !== 'string' && / dev (\S+).* src (\S+)/.exec(lines[0] ?? '')) || []
+  return { device, source }
+}
+
+/**
+ * The addresses of a new witness, under the interfaces of the `ucast` lines that lead to them. Only the routes can tell: the witness
+ * may be behind a router, and may use the name of an interface for another network.
+ */
+export async function addressesOnLinks(
+  witness: Member,
+  remote: Remote,
+  links: readonly Link[],
+  nodes: readonly Member[],
+): Promise<Addresses> {
+  const all = Object.values(witness.addresses).flat()
+  const found: Record<string, readonly string[]> = {}
+  let misnamed: Failure | undefined
+  for (const link of links) {
+    if (link.kind !== 'ucast' || link.own) continue
+    const [peer, written] = [unscoped(link.peer), link.name.split(' ')[1]!]
+    // A link-local address has no route, so here the name must do.
+    if (isLinkLocal(peer)) {
+      found[written] ??= witness.addresses[written] ?? []
+      continue
+    }
+    const { source } = await routeTo(remote, peer)
+    if (source === undefined || (await routeTo(thisHost(), source)).device !== link.device) continue
+    const other = nodes.flatMap(({ name, addresses }) => {
+      const device = Object.keys(addresses).find(one => addresses[one]!.includes(peer))
+      return device === undefined || addresses[written]?.includes(peer) ? [] : { name, device }
+    })[0]
+    // The other addresses follow, because ha.cf may name one of them already.
+    if (other === undefined) found[written] = [source, ...all]
+    else
+      misnamed ??= new Failure(
+        `both nodes read the "ucast" line to the witness, so their interface needs one name, but ${written} is called ${other.device} on ${other.name}\nType on ${other.name}: ip link property add dev ${other.device} altname ${written}\nAlternativeName= in systemd.link(5) keeps that name after a boot.`,
+      )
+  }
+  if (misnamed !== undefined && Object.keys(found).length === 0) throw misnamed
+  return found
+}
