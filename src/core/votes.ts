@@ -131,7 +131,8 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const endedAtMs = exempt.get(node)
     const isRemembered = peer.report?.reliesOnPromise === true // rule: promise-outlasts-its-copy
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
-    if (left && config.self === config.witness && peer.report?.unreplicated)
+    const isUnrecorded = peer.report?.unreplicated === true && !c.records?.list.some(({ only }) => only === node)
+    if (left && config.self === config.witness && isUnrecorded)
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: promise-outlives-shutdown-of-lone-writer
     else if (left) exempt.delete(node)
     else if (mayHaveForgotten) exempt.set(node, Number.POSITIVE_INFINITY)
