@@ -14,6 +14,7 @@ import { faultsEndMs, type Schedule, scheduleOf } from './schedule.ts'
 import { watchServing } from './serving.ts'
 import { retell, storyOf } from './story.ts'
 import { SimulatedWorld } from './world.ts'
+import { checkLastNode } from './writes/lastNode.ts'
 import { checkReturns } from './writes/returns.ts'
 
 export interface Sum {
@@ -176,7 +177,7 @@ export function play({ setting, faults }: Schedule, transcript?: (line: string) 
         countAction(kill)
     }
     world.run(faultsEndMs)
-    if (writes) checkReturns(world)
+    if (writes) (setting.seed % 4 === 0 ? checkLastNode : checkReturns)(world)
     else for (const check of [checkRecovery, checkPromises]) check(world)
   } catch (error) {
     if (!(error instanceof Violation)) throw error

@@ -29,6 +29,7 @@ import { checkRecovery } from './recovery.ts'
 import type { Schedule } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
 import { dataResource } from './writes/kinds.ts'
+import { checkLastNode } from './writes/lastNode.ts'
 import { checkReturns, writers } from './writes/returns.ts'
 
 const divider = '----'
@@ -63,6 +64,7 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     else if (line.startsWith('run ')) world.run(world.nowMs + seconds(line.slice(4)))
     else if (line === 'recover') checkRecovery(world)
     else if (line === 'returns') checkReturns(world)
+    else if (line === 'last node') checkLastNode(world)
     else if (line === 'writes') lines.push(...writers(world))
     else if (line === 'watch leases') watchAnswering(world)
     else if (line === 'promises') checkPromises(world)
@@ -233,7 +235,9 @@ export function storyOf({ setting, faults }: Schedule, violation: string): strin
       `world of seed ${setting.seed}${setting.timing.exactLease ? ' lease=exact' : ''}`,
       ...faults.map(writeFault),
       'run 110s',
-      ...(familyOf(setting.seed) === 'writes' ? ['returns'] : ['recover', 'promises']),
+      ...(familyOf(setting.seed) === 'writes'
+        ? [setting.seed % 4 === 0 ? 'last node' : 'returns']
+        : ['recover', 'promises']),
     ].join('\n'),
   )
 }

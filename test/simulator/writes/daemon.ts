@@ -1,10 +1,12 @@
 /** How the simulated agents and DRBD's handler speak with the real code of a manager. */
+
 import type { ClusterView } from '../../../src/agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
 import { clusterView, copiesInCluster } from '../../../src/daemon/resources/clusterView.ts'
 import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord } from '../../../src/features/drbd/fencePeer.ts'
 import type { Host } from '../../../src/forecast/hosts/types.ts'
+import type { Status } from '../../../src/protocol/status.ts'
 import type { Copy, Replication } from './replication.ts'
 
 export function clusterOn(host: Host): CopiesInCluster & ClusterView {
@@ -40,21 +42,26 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
 
 const none = () => undefined
 
+/** What `tandem status --json` says, without the facts that only a real daemon has. */
+export function fullStatus(host: Host, copies: object = {}): Status {
+  const around = {
+    nowMs: host.localMs,
+    time: new Date(0),
+    beat: { state: 'unknown', lateMaxMs: 0 },
+    copies,
+    links: () => [],
+    ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
+  } as unknown as Surroundings
+  return statusOf(host.manager!.cluster, around)
+}
+
 /** One question of `tandem-drbd-fence`. */
 export function handlerAnswer(data: Replication, copy: Copy, waitedMs: number, disk: string): FenceAnswer {
   const { host } = copy
   if (host.manager?.paused !== false) return { later: fenceCodes.unknown, why: 'tandemd does not answer' }
   const resource = data.resource.args[0]!
   const drbd = [{ resource, group: data.group.name, role: copy.isPrimary ? 'Primary' : 'Secondary', disk, peers: [] }]
-  const around = {
-    nowMs: host.localMs,
-    time: new Date(0),
-    beat: { state: 'unknown', lateMaxMs: 0 },
-    copies: { drbd },
-    links: () => [],
-    ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
-  } as unknown as Surroundings
-  const [status, peer] = [statusOf(host.manager.cluster, around), data.other(copy).host.node]
+  const [status, peer] = [fullStatus(host, { drbd }), data.other(copy).host.node]
   const alone = needsRecord(status, peer, resource) ? clusterOn(host).records!.goAlone(data.group.name) : undefined
   return fenceAnswer(status, peer, resource, waitedMs, true, alone)
 }

@@ -2,7 +2,9 @@
  * DRBD, as measured on 8.4 and 9: with `fencing resource-and-stonith` and Tandem's handler, or with a quorum and a third host
  * without a disk. The agent's part follows `agents/drbd/start.ts` and `care.ts`.
  */
+
 import { fenceCodes } from '../../../src/features/drbd/fencePeer.ts'
+import { failResource } from '../hostFaults.ts'
 import { clusterOn, handlerAnswer, reportCopy } from './daemon.ts'
 import { after } from './ledger.ts'
 import { type Copy, isAwake, Replication, tickMs } from './replication.ts'
@@ -24,6 +26,8 @@ interface Marks {
   /** Since when the agent has seen a secondary without a link. */
   apartSinceMs: number | undefined
   hasQuorum: boolean
+  /** A forced promotion needs no quorum. */
+  isForced?: boolean
   /** For how long the third host has not answered. */
   thirdSilentMs: number
 }
@@ -67,7 +71,7 @@ abstract class Drbd extends Replication {
 
   protected override linked(): void {
     for (const copy of this.copies)
-      Object.assign(this.marksOf(copy), { isUnsure: false, calledAtMs: undefined, hasQuorum: true })
+      Object.assign(this.marksOf(copy), { isUnsure: false, calledAtMs: undefined, hasQuorum: true, isForced: false })
   }
 
   protected override synced(): void {
@@ -84,6 +88,9 @@ abstract class Drbd extends Replication {
   protected promote(copy: Copy, waitedMs: number): true | string | undefined {
     const other = this.other(copy)
     const marks = this.marksOf(copy)
+    // `drbdadm primary --force`
+    if (copy.link === undefined && !copy.isPartial && clusterOn(copy.host).isLost(other.host.node))
+      return this.force(copy)
     const seeksPeer = copy.link === undefined && !marks.isPeerOutdated && clusterOn(copy.host).isAlive(other.host.node)
     if (seeksPeer && waitedMs < connectWaitMs) return undefined
     if (copy.isPartial || marks.isOutdated)
@@ -95,6 +102,12 @@ abstract class Drbd extends Replication {
     const result = this.mayGoAlone(copy)
     if (result === true) this.goAlone(copy)
     return result
+  }
+
+  private force(copy: Copy): true {
+    this.goAlone(copy)
+    Object.assign(this.marksOf(copy), { isOutdated: false, hasQuorum: true, isForced: true })
+    return true
   }
 
   protected care(copy: Copy): void {
@@ -155,6 +168,9 @@ export class DrbdWithQuorum extends Drbd {
       marks.thirdSilentMs = this.passes(copy.host, third) ? 0 : marks.thirdSilentMs + tickMs
       if (copy.link !== undefined) marks.hasQuorum = true
       else if (!this.hasThird(copy)) marks.hasQuorum = false
+      // With `on-no-quorum io-error`, the agent reports a primary without the quorum as broken.
+      if (copy.isPrimary && !marks.hasQuorum && !marks.isForced)
+        failResource(copy.host, this.group.name, this.group.resources.indexOf(this.resource), false)
     }
     super.tick()
   }
@@ -165,7 +181,7 @@ export class DrbdWithQuorum extends Drbd {
 
   protected override mayWrite(copy: Copy): boolean {
     const { hasQuorum, thirdSilentMs } = this.marksOf(copy)
-    return copy.link !== undefined || (hasQuorum && thirdSilentMs === 0)
+    return copy.link !== undefined || this.marksOf(copy).isForced === true || (hasQuorum && thirdSilentMs === 0)
   }
 
   protected override mayBeHeir(copy: Copy): boolean {

@@ -4,6 +4,7 @@
  * - D3: a take-over that `tandem status` has promised comes.
  * - D4: a group serves again once the hosts are back, without an order.
  */
+import type { Order } from '../../../src/core/events.ts'
 import { longestPauseMs } from '../../../src/core/retries.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
@@ -14,7 +15,7 @@ import type { SimulatedWorld } from '../world.ts'
 import { type Replication, tickMs } from './replication.ts'
 
 /** The host on which the whole group runs, and that has just confirmed a write. */
-function serverOf({ world, group, ledger, copies }: Replication): SimulatedHost | undefined {
+export function serverOf({ world, group, ledger, copies }: Replication): SimulatedHost | undefined {
   const serves = (host: SimulatedHost): boolean =>
     (ledger.confirmedAtMs.get(host) ?? Number.NEGATIVE_INFINITY) >= world.nowMs - tickMs &&
     instancesOf(host.machine, group).every(instance => isLive(instance, world.nowMs))
@@ -69,13 +70,32 @@ function runUntil(world: SimulatedWorld, limitMs: number, isDone: () => boolean)
   return isDone()
 }
 
+/** Mends the replication, and takes back what operators have stopped. */
+export function endOrders(world: SimulatedWorld): void {
+  for (const data of world.data) data.isCut = false
+  const order = (host: SimulatedHost, order: Order): void => {
+    world.rules.ordered = { host, verb: order.verb, group: undefined, accept: undefined }
+    if (host.manager?.paused === false) host.feed({ type: 'order', id: 1, order })
+    world.rules.ordered = undefined
+  }
+  const repeat = (): void => {
+    for (const host of world.hosts) {
+      const c = host.manager?.cluster
+      if (c?.standby) order(host, { verb: 'unstandby' })
+      for (const [group, { halt }] of c?.groups ?? []) if (halt.count % 2 === 1) order(host, { verb: 'start', group })
+    }
+    world.after(1_000, repeat)
+  }
+  repeat()
+}
+
 /** Ends all faults. As soon as a take-over is promised again, the node that serves loses its power. */
 export function checkReturns(world: SimulatedWorld): void {
   const random = randomFor(world.setting.seed, 'returns')
   const limitMs = 4 * longestPauseMs
   const faultAtMs = world.faultAtMs
   endAllFaults(world)
-  for (const data of world.data) data.isCut = false
+  endOrders(world)
   world.actions++
   const isProtected = (data: Replication): boolean => {
     const server = serverOf(data)

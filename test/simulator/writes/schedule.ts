@@ -45,6 +45,11 @@ const incidents: readonly Incident[] = [
   (a, _, random) => [`state ${a} ${pick(random, ['full', 'full', 'hangs'])}`, `state ${a} ok`],
   a => [`rebuild ${a}`, `start ${a}`],
   a => [`order ${a} give-away all`],
+  a => [`order ${a} takeover all`],
+  a => [`order ${a} standby`, `order ${a} unstandby`],
+  a => [`order ${a} stop web0`, `order ${a} start web0`],
+  a => [`reload ${a}`],
+  (_, __, random) => [pick(random, ['loss 0.3', 'delay 50 600', 'duplicate 0.3', 'slow 0.1 1000 8000']), 'normal'],
 ]
 
 /**
