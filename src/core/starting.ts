@@ -418,6 +418,7 @@ function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotO
   if (passes || !isClear(declareLost(c, ''))) return false
   if (code === 'outvoted') return lacksMajority(c)
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
+  if (code === 'old-copy' || code === 'no-record') return true
   // A replicated disk has its own objections to an outdated copy, and to a peer that may go on alone.
   if (c.outdated.has(group.name) || (code === 'exempt' && hasData(group))) return true
   if (code === 'not-fenced')
