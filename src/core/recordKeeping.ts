@@ -75,17 +75,22 @@ const replaced = (list: readonly KeptRecord[], record: KeptRecord): readonly Kep
 const keepers = (c: Cluster): readonly Peer[] =>
   [...c.members.peers.values()].filter(({ report }) => report?.records !== undefined && !isOtherList(c, report.nodes))
 
-/** Drops all records. What they forbade goes over to the rules that apply without them: a dirty flag here, a promise on the witness. */
+/**
+ * Drops all records. What they forbade goes over to the rules that apply without them: a dirty flag on the node that was left out, a
+ * claim of the newest data on the other one, and a promise on the witness.
+ */
 function forgotten(c: Cluster, isWhole: boolean): Cluster {
   const { config, dirtyFlags, records } = c
   if (records!.list.length === 0 && records!.isWhole === isWhole) return c
   const dirty = new Set([...dirtyFlags.dirty, ...leftOutGroups(c)])
+  const onlyHere = config.groups.filter(group => recordOf(c, group)?.only === config.self).map(({ name }) => name)
   const promises = loneNodes(c).map(node => [node, Number.POSITIVE_INFINITY] as const)
   return {
     ...c,
     records: { ...records!, isWhole, list: [] },
     proposals: new Map(),
     dirtyFlags: { ...dirtyFlags, dirty },
+    ...(onlyHere.length > 0 && { newest: new Set([...c.newest, ...onlyHere]), ranLast: true }),
     exempt: config.self === config.witness ? new Map([...c.exempt, ...promises]) : c.exempt,
   }
 }
