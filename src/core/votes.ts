@@ -132,7 +132,11 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     const isRemembered = peer.report?.reliesOnPromise === true // rule: promise-outlasts-its-copy
     const isLast = config.witness !== undefined && node !== config.witness && others.every(isAway)
     const isUnrecorded = peer.report?.unreplicated === true && !c.records?.list.some(({ only }) => only === node)
-    if (left && config.self === config.witness && isUnrecorded)
+    // The node has left it to its record to bar the partner, but this witness has dropped that record for an earlier release.
+    const isDropped = peer.report?.records?.some(
+      ({ id, only }) => only === node && !c.records?.list.some(one => one.id === id),
+    )
+    if (left && config.self === config.witness && (isUnrecorded || isDropped))
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: promise-outlives-shutdown-of-lone-writer
     else if (left) exempt.delete(node)
     else if (mayHaveForgotten) exempt.set(node, Number.POSITIVE_INFINITY)
