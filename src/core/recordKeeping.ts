@@ -202,7 +202,9 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
     isHeard(partner) && !partner.report!.leaving && partner.report!.claims.get(group.name)?.state === 'stopped'
   if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over
   const record = recordOf(c, group)
-  return (record === undefined ? runs : record.only === self) ? { only: undefined } : undefined
+  // The look may be from before the partner went silent. Without a second host, that change would also never end.
+  const isBack = record?.only === self && isHeard(partner) // rule: silent-partner-does-not-return
+  return (record === undefined ? runs : isBack) ? { only: undefined } : undefined
 }
 
 /** Takes the next step towards the record that this node wants. */

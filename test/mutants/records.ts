@@ -100,6 +100,12 @@ export const recordMutants: readonly Mutant[] = [
     becomes: ': { only: undefined }',
   },
   {
+    name: 'a dead partner returns into the record, which undoes the order of an operator',
+    rule: 'silent-partner-does-not-return',
+    part: ' && isHeard(partner)',
+    becomes: '',
+  },
+  {
     name: 'a look from before the question of the handler counts',
     rule: 'question-ends-look',
     becomes: '',
