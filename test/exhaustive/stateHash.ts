@@ -13,7 +13,7 @@
  */
 import type { NodeId } from '../../src/common/types.ts'
 import type { Saved } from '../../src/core/events.ts'
-import type { Cluster } from '../../src/core/state.ts'
+import { type Cluster, nextSaveMs } from '../../src/core/state.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
 import { provedAtMs, sentAtMs } from '../../src/membership/path.ts'
@@ -181,6 +181,9 @@ export class StateHash {
     const { connectivity, members } = side.cluster ?? {}
     if (connectivity?.differences.size) for (const trace of members!.traces.values()) this.instant(trace.saidAtMs)
     if (side.cluster !== undefined) this.votes(side.cluster)
+    // A stalled disk can outlast the time after which the manager asks again.
+    if (side.saving !== undefined && this.hosts.length > 2)
+      this.put(Math.max(0, nextSaveMs(side.cluster!) - this.nowMs))
     // Both may be older than `longestMs`.
     if (side.look !== undefined) this.put(side.look.atMs <= (side.cluster!.findings.get(groupName)?.atMs ?? 0) ? 1 : 0)
   }
@@ -312,9 +315,10 @@ export class StateHash {
 
   private whenSent(beat: BeatState | undefined, seq: number): void {
     const atMs = beat && sentAtMs(beat.sent, seq)
-    if (beat === undefined || atMs === undefined) return this.put(codeOfUndefined)
-    this.instant(atMs)
-    this.put(provedAtMs(beat.sent, seq) === undefined ? 0 : 1)
+    if (beat === undefined || seq < 1 || seq > beat.sent.seq) return this.put(codeOfUndefined)
+    // The process forgets the times of old datagrams. They are like other old ones.
+    this.instant(atMs ?? Number.NEGATIVE_INFINITY)
+    this.put(atMs !== undefined && provedAtMs(beat.sent, seq) === undefined ? 0 : 1)
   }
 }
 
