@@ -430,7 +430,9 @@ function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotO
 export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, words?: string): string | undefined {
   const { assignment, run } = c.groups.get(group.name)!
   if (assignment.owner === c.config.self && run.up === group.resources.length) return undefined
-  const [first] = obstacles(c, group).filter(
+  // That risk changes the record at once, so the order must not be taken if another obstacle hides behind the one that it lifts.
+  const changesRecord = accept === 'stale-disk' && recordOf(c, group) !== undefined // rule: futile-order-leaves-record
+  const [first] = obstacles(changesRecord ? { ...c, accepted: accepting(c, [group], accept) } : c, group).filter(
     ({ passes, override, isNotOffered }) => !passes && (isNotOffered || override === undefined || override !== accept),
   )
   return first && obstacleText(c, group, first, words)

@@ -3,6 +3,11 @@ import type { Mutant } from './list.ts'
 
 export const recordMutants: readonly Mutant[] = [
   {
+    name: 'an order that cannot start the group gives up the data of the partner',
+    rule: 'futile-order-leaves-record',
+    becomes: 'const changesRecord = false',
+  },
+  {
     name: 'a primary that wakes after its replacement keeps its groups',
     rule: 'replaced-node-stops',
     becomes: '',
