@@ -11,11 +11,13 @@
  * If this simplifies too much, the search misses states. `hashCheck.ts` therefore looks for states that have the same hash and
  * behave differently.
  */
+
 import type { NodeId } from '../../src/common/types.ts'
 import type { Saved } from '../../src/core/events.ts'
 import { type Cluster, nextSaveMs } from '../../src/core/state.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import type { BeatState } from '../../src/membership/beatState.ts'
+import { bootTag } from '../../src/membership/datagram.ts'
 import { provedAtMs, sentAtMs } from '../../src/membership/path.ts'
 import { type At, groupName, hostNamed, hostsOf, nodes, type Setting } from './setting.ts'
 import type { Flight, Side, World } from './world.ts'
@@ -109,6 +111,7 @@ export class StateHash {
   private numbers = new Int32Array(4096)
   private count = 0
   private nowMs = 0
+  private world: World | undefined
   /** For each node, the sorted numbers of its datagrams that are still stored anywhere. */
   private readonly knownSeqs: [number[], number[], number[]] = [[], [], []]
   private readonly hosts: readonly At[]
@@ -154,6 +157,7 @@ export class StateHash {
   private write(world: World): void {
     this.count = 0
     this.nowMs = world.nowMs
+    this.world = world
     for (const at of this.hosts) this.collectSeqs(world, at)
     for (const at of this.hosts) {
       this.side(world.sides[at], at)
@@ -172,7 +176,7 @@ export class StateHash {
   private flight(flight: Flight, { beat }: Side, at: At): void {
     this.object(flight, at, at)
     const echo = flight.datagram.echoes.find(({ peer }) => peer === nodes[at])
-    if (echo !== undefined) this.instant((sentAtMs(beat!.sent, echo.seq) ?? 0) + echo.ageMs)
+    if (echo?.boot === bootTag(beat!.boot)) this.instant((sentAtMs(beat!.sent, echo.seq) ?? 0) + echo.ageMs)
   }
 
   private side(side: Side, at: At): void {
@@ -233,7 +237,11 @@ export class StateHash {
         this.any(field, at, from)
       else if (key === 'managerAgeMs') this.put(Math.min(field as number, this.longestMs))
       else if (kind === 'instant' && field !== undefined) this.instant(field as number, this.limits.get(key))
-      else this.field(kind, field, at, from)
+      else if (kind === 'other' && typeof field === 'number') {
+        // A trace has no boot of its own.
+        const boot = (value as { boot?: string }).boot ?? this.peerOf(at, from)?.boot
+        this.put(this.knownSeqs[from].indexOf(this.numbered(from, boot, field)!))
+      } else this.field(kind, field, at, from)
     }
   }
 
@@ -242,8 +250,6 @@ export class StateHash {
     switch (kind) {
       case 'own':
         return this.put(this.knownSeqs[at].indexOf(value as number))
-      case 'other':
-        return this.put(this.knownSeqs[from].indexOf(value as number))
       case 'text':
         return this.put(textOf(value as object))
       default:
@@ -300,17 +306,27 @@ export class StateHash {
     for (const to of this.hosts) {
       const there = world.sides[to]
       const peer = there.beat?.peers.find(({ name }) => name === self)
-      add(list, peer?.session?.newest)
-      add(list, peer?.candidate?.seq)
-      add(list, peer?.lastHeard?.seq)
-      add(list, there.cluster?.members.traces.get(self)?.seq)
-      for (const { datagram } of world.flights[to]) if (datagram.from === self) add(list, datagram.seq)
+      add(list, this.numbered(at, peer?.session?.boot, peer?.session?.newest))
+      for (const heard of [peer?.candidate, peer?.lastHeard]) add(list, this.numbered(at, heard?.boot, heard?.seq))
+      add(list, this.numbered(at, this.peerOf(to, at)?.boot, there.cluster?.members.traces.get(self)?.seq))
+      for (const { datagram } of world.flights[to])
+        if (datagram.from === self) add(list, this.numbered(at, datagram.boot, datagram.seq))
     }
     for (const { datagram } of world.flights[at])
-      for (const echo of datagram.echoes) if (echo.peer === self) add(list, echo.seq)
+      for (const echo of datagram.echoes) if (echo.peer === self) add(list, this.numbered(at, echo.boot, echo.seq))
     list.sort((a, b) => a - b)
     for (const seq of list) this.whenSent(beat, seq)
     this.put(codeOfList)
+  }
+
+  /** A new heartbeat process counts from 1 again. The numbers of its predecessors are moved below 0, so that the two never meet. */
+  private numbered(sender: At, boot: string | undefined, seq: number | undefined): number | undefined {
+    if (!boot || seq === undefined || this.world!.sides[sender].beat?.boot.startsWith(boot)) return seq
+    return seq - wordOf(bootTag(boot)) * 1e6
+  }
+
+  private peerOf(at: At, peer: At) {
+    return this.world!.sides[at].cluster?.members.peers.get(nodes[peer])
   }
 
   private whenSent(beat: BeatState | undefined, seq: number): void {
