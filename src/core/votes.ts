@@ -13,6 +13,7 @@
 import { majorityOf, supportOf } from '../common/lease.ts'
 import type { NodeId, Report, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
+import { hasRecords } from '../membership/records.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { ClusterConfig, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
@@ -124,7 +125,7 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
   const peers = [...members.peers.values()]
   // A node has records from before the state of this witness, so the witness may have forgotten a promise to either node.
   const mayHaveForgotten =
-    config.self === config.witness && !c.records?.isWhole && peers.some(({ report }) => report?.records) // rule: rebuilt-witness-promises-both
+    config.self === config.witness && !c.records?.isWhole && peers.some(({ report }) => hasRecords(report)) // rule: rebuilt-witness-promises-both
   for (const peer of peers) {
     const { node, health, isReportOld, left } = peer
     const others = peers.filter(one => one !== peer)

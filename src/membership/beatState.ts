@@ -204,6 +204,8 @@ export interface BeatState {
   readonly raised: boolean
   /** A peer has accepted the heartbeats of this process, so its generation (`gen`) must not be corrected any more. */
   readonly trusted: boolean
+  /** A peer has said that it has records, so it hears no earlier release. */
+  readonly hasHeardKeeper: boolean
   readonly report: Report | undefined
   readonly managerSeenAtMs: number
   /** When the next regular heartbeat is due. */
@@ -233,6 +235,7 @@ export const newBeat: BeatState = {
   gen: 0,
   raised: false,
   trusted: false,
+  hasHeardKeeper: false,
   report: undefined,
   managerSeenAtMs: 0,
   nextSendMs: Number.POSITIVE_INFINITY,

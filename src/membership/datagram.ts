@@ -61,7 +61,8 @@ export const managerAgeMs = (seenAtMs: number, nowMs: number): number =>
  *
  * A cluster can contain two consecutive versions while its nodes are upgraded one by one. Each heartbeat contains the newest
  * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet is
- * assumed to read only the oldest one, unless the sender has records: it has them only after all hosts have shown that they read them.
+ * assumed to read only the oldest one, unless the sender and another host have records. Its own are not enough: the node may have
+ * gone back while the sender was off, and would stop its groups at the first heartbeat that it cannot read.
  */
 export interface Wire {
   readonly oldest: number
@@ -78,10 +79,10 @@ export const versionWithRecords = 2
 export function versionToSend(
   { oldest, newest }: Wire,
   peers: readonly { readonly reads: number | undefined }[],
-  hasRecords = false,
+  twoHaveRecords = false,
 ): number {
   let version = newest
-  for (const { reads = hasRecords ? versionWithRecords : oldest } of peers) if (reads < version) version = reads
+  for (const { reads = twoHaveRecords ? versionWithRecords : oldest } of peers) if (reads < version) version = reads
   return Math.max(oldest, version)
 }
 

@@ -11,12 +11,14 @@ import { bootTag, type Datagram, type Echo, versionWithRecords } from './datagra
 import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
+import { hasRecords } from './records.ts'
 import { reply, sendHeartbeat } from './sending.ts'
 import { candidateAfter, isSettled, judge } from './session.ts'
 
 export function receive(step: Step, datagram: Datagram, link: LinkName): void {
   const index = step.state.peers.findIndex(peer => peer.name === datagram.from)
   const peer = step.state.peers[index]
+  if (peer !== undefined && hasRecords(datagram.report)) step.state.hasHeardKeeper = true
   if (peer !== undefined) receiveFrom(step, index, withOlderVersion(step, index, peer, datagram.reads), datagram, link)
   else if (datagram.from === step.config.self) receiveOwn(step, datagram)
   else count(step, 'unknownNode')

@@ -8,6 +8,9 @@ import { type Codebook, nodeAt } from './codebook.ts'
 export const mostRecords = 2 * mostGroups
 export const longestRecordsBytes = 1 + mostRecords * (4 + 7 + 7 + 1)
 
+/** Has the sender records? It says that also in version 1 of the heartbeats, which cannot carry them. */
+export const hasRecords = (report: Report | undefined): boolean => report?.keepsRecords === true && !report.lacksRecords
+
 /** One byte has three nodes of two bits each, and `isInStep`. A cluster with a witness has three hosts, so the fourth value is free. */
 const bothNodes = 3
 const inStepFlag = 64

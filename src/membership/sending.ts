@@ -28,7 +28,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
   const hasRecords = state.report.records !== undefined
-  const version = versionToSend(known, state.peers, hasRecords)
+  const version = versionToSend(known, state.peers, hasRecords && state.hasHeardKeeper)
   const report = hasRecords && version < versionWithRecords ? { ...state.report, records: undefined } : state.report
   const datagram: Datagram = {
     version,

@@ -7,16 +7,19 @@ import { history, latestRelease, withRelease } from '../released/releases.ts'
 import {
   calls,
   configure,
+  log,
   type NodeLab,
   outlast,
   peer,
   restartBeat,
   restartManager,
   runs,
+  shutDown,
   startDaemon,
   type TestNode,
   untilStatus,
 } from './nodeLab.ts'
+import { nft } from './shortTimes.ts'
 import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
 
 const deadtimeMs = 5_000
@@ -80,5 +83,19 @@ describe('a pair with a witness, from the latest release', needs('nftables', his
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
     expect(new Set(seen.flatMap(holdersIn))).toEqual(new Set(['alpha']))
     expect(unanswered(seen, 'alpha'), silences(seen, 'alpha').join(', ')).toBe(0)
+  })
+
+  test('a node that was off while the active one went back does not stop the group when it returns', async () => {
+    const { change, untilCalm } = await start(lab)
+    await shutDown(beta, alpha)
+    await change(alpha, withRelease(lab, latestRelease))
+    await outlast(alpha, deadtimeMs)
+    // So beta surely sends before it has heard which release alpha has.
+    await nft(beta, 'table inet deaf { chain input { type filter hook input priority 0; udp dport 694 drop; }; }')
+    startDaemon(lab, beta)
+    await outlast(beta, 1_000)
+    await nft(beta, 'delete table inet deaf')
+    await untilCalm()
+    expect([calls(alpha), calls(beta)], log(alpha)).toEqual([['start web'], []])
   })
 })

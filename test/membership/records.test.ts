@@ -110,8 +110,8 @@ test.each([
 describe('the version', () => {
   function started(records: Report['records']) {
     const world = newWorld()
-    world.start('alice')
-    world.post('alice', { type: 'report', report: { ...quiet, records } })
+    world.start('alice', { nodes })
+    world.post('alice', { type: 'report', report: { ...quiet, nodes, records } })
     const sent = () => {
       world.run(3_000)
       const { version, report } = world.machine('alice').sent.at(-1)!.datagram
@@ -120,16 +120,27 @@ describe('the version', () => {
     return { world, sent }
   }
 
-  test('for a peer that has not been heard is 2 only if the sender has records', () => {
-    expect(started(undefined).sent()).toEqual([1, undefined])
-    expect(started([record]).sent()).toEqual([2, [record]])
+  function besideCarol(records: Report['records'], lacksRecords: boolean) {
+    const one = started(records)
+    one.world.start('carol', { nodes })
+    one.world.post('carol', { type: 'report', report: { ...quiet, nodes, keepsRecords: true, lacksRecords } })
+    return one
+  }
+
+  test('for a peer that has not been heard is 2 only if the sender and the third host have records', () => {
+    expect(started([record]).sent()).toEqual([1, undefined])
+    expect(besideCarol(undefined, false).sent()).toEqual([1, undefined])
+    expect(besideCarol([record], true).sent()).toEqual([1, undefined])
+    expect(besideCarol([record], false).sent()).toEqual([2, [record]])
   })
 
   test('is 1, without records, once a reader of version 1 is heard', () => {
-    const { world, sent } = started([record])
-    world.passes = (_from, to, _link, { version }) => to === 'alice' || version === 1
-    world.start('bob', { wire: { oldest: 1, newest: 1 } })
+    const { world, sent } = besideCarol([record], false)
+    world.passes = (_from, to, _link, { version }) => to !== 'bob' || version === 1
+    world.start('bob', { nodes, wire: { oldest: 1, newest: 1 } })
     expect(sent()).toEqual([1, undefined])
+    world.kill('carol')
+    world.run(3_000)
     expect(world.lastHeard('bob')?.report).toMatchObject({ records: undefined })
   })
 })
