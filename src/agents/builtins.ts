@@ -1,6 +1,7 @@
 /** The list of the built-in agents. A new one needs a folder of its own, and an entry here. */
 import { type Resource, type ResourceFacts, typeOf } from '../common/types.ts'
 import type { HostFacts } from '../config/inputs.ts'
+import type { Operations } from '../config/operations.ts'
 import { ipaddr } from './address/ipaddr.ts'
 import type { Agent } from './base/agent.ts'
 import { drbd } from './drbd/drbd.ts'
@@ -32,12 +33,12 @@ export function builtin(name: string): Agent | undefined {
 }
 
 /** What the agents say about a resource. */
-function factsOf(resource: Resource): ResourceFacts {
+function factsOf(resource: Resource, operations?: Operations): ResourceFacts {
   return Object.assign(
     {},
     builtin(typeOf(resource))?.meta.holdsData && { holdsData: true },
     builtin(resource.agent)?.meta.noticesAtOnce && { noticesAtOnce: true },
-    ...builtins.map(agent => agent.factsAbout?.(resource)),
+    ...builtins.map(agent => agent.factsAbout?.(resource, operations)),
   )
 }
 

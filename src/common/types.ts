@@ -88,6 +88,10 @@ export interface ResourceFacts {
   readonly noticesAtOnce?: true
   /** The resource is a device that copies its writes to the other nodes. */
   readonly replicates?: true
+  /** The resource is a replicated database. It has its own objections to a copy that may be old. */
+  readonly isDatabase?: true
+  /** The commits of the database wait for its only replica. Set once agents.ini has been read. */
+  readonly waitsForReplica?: true
   /** The name of something under the resource that may itself keep two nodes from writing. */
   readonly guard?: string
   /** A script or unit of the user has the name of the built-in agent `healthy` or `notify`, and is used in its place. */

@@ -138,7 +138,7 @@ export interface HostFacts {
    * What the built-in agents say about a resource. Without it, their data would count as none. So a caller cannot leave it out, and
    * passes undefined only for files that name no such agent.
    */
-  readonly factsOf: ((resource: Resource) => ResourceFacts) | undefined
+  readonly factsOf: ((resource: Resource, operations?: Operations) => ResourceFacts) | undefined
   /** The keys in agents.ini that only this agent has. */
   agentKeys?(agent: string): readonly AgentKey[]
   /** If the agent cannot work with these settings on `node`, returns a message of the form "PROBLEM; WHAT TO DO". */

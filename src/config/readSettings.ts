@@ -132,7 +132,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   const notes = all.flatMap(one => one.notes.sort(byPlace))
   const failed = !problems.every(isWarning)
   if (failed || !haCf || !keys || !operations) return { settings: undefined, problems, notes }
-  return { settings: settle(haCf, groups, keys, operations), problems, notes }
+  return { settings: settle(haCf, withDatabaseFacts(groups, operations, host), keys, operations), problems, notes }
 }
 
 /**
@@ -178,6 +178,15 @@ function settle(haCf: HaCf, groups: readonly Group[], keys: Keys, operations: Op
     ...digests,
   }
 }
+
+/** How a database replicates stands in agents.ini. */
+const withDatabaseFacts = (groups: readonly Group[], operations: OperationsByResource, host: HostFacts): Group[] =>
+  groups.map(group => ({
+    ...group,
+    resources: group.resources.map(one =>
+      one.facts?.isDatabase ? { ...one, facts: host.factsOf!(one, operations.get(one.name)) } : one,
+    ),
+  }))
 
 /** Adds retries, failover_limit and forget_after to each resource for which agents.ini changes one of them. */
 const withLimits = (group: Group, operations: OperationsByResource): Group => ({

@@ -261,6 +261,8 @@ export type Event =
   /** What this node knows about the copies of the group's data, such as that its own is outdated. */
   | { readonly type: CopyFlag; readonly group: GroupName; readonly is: boolean }
   | ({ readonly type: 'finding'; readonly group: GroupName } & Finding)
+  /** The agent no longer vouches for its last finding. */
+  | { readonly type: 'no-finding'; readonly group: GroupName }
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.

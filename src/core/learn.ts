@@ -104,6 +104,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     }
     case 'finding':
       return [learnFinding(c, event), []]
+    case 'no-finding':
+      return [{ ...c, findings: new Map([...c.findings].filter(([group]) => group !== event.group)) }, []]
     case 'found':
       return [learnFound(c, event), []]
     case 'answers':

@@ -17,10 +17,18 @@ type Facts = Pick<Cluster, 'records'>
 
 const ids = new WeakMap<Group, number | undefined>()
 
-/** A record belongs to the first replicated resource, so it outlives a new name or address of the group. Undefined: there is none. */
+/** The first replicated device, or else the only database. One finding could not speak for two databases. */
+export function recordedResource({ homes, resources }: Group): Resource | undefined {
+  if (homes.length !== 2) return undefined
+  const [database, second] = resources.filter(({ facts }) => facts?.isDatabase)
+  const isRecorded = database?.facts?.waitsForReplica && second === undefined
+  return resources.find(({ facts }) => facts?.replicates) ?? (isRecorded ? database : undefined)
+}
+
+/** A record belongs to that resource, so it outlives a new name or address of the group. Undefined: there is none. */
 export function recordIdOf(group: Group): number | undefined {
   if (!ids.has(group)) {
-    const resource = group.homes.length === 2 ? group.resources.find(({ facts }) => facts?.replicates) : undefined
+    const resource = recordedResource(group)
     ids.set(group, resource && fnv1a(resource.name))
   }
   return ids.get(group)

@@ -23,7 +23,7 @@ import { type HeldGroups, holdLimit } from './host/held.ts'
 import { switchWatchdog } from './host/service.ts'
 import { type NetworkWatch, openNetworkWatch } from './network/networkWatch.ts'
 import { withCheckedStarts } from './resources/checkedStarts.ts'
-import { clusterView } from './resources/clusterView.ts'
+import { clusterView, ownRecords } from './resources/clusterView.ts'
 import { type LocalResources, openLocalResources } from './resources/localResources.ts'
 import type { Startup } from './startup.ts'
 import { type Loop, readMarksLast } from './state/loop.ts'
@@ -157,7 +157,7 @@ function openResources(
       onLapsed: (group, is, isExpired) => post({ type: 'lapsed', group, is, isExpired }),
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
-      cluster: clusterView(state),
+      cluster: { ...clusterView(state), recordOf: ownRecords(state, post, nowMs) },
       onCopy(group, address) {
         if (isInMaintenance(state(), group)) return
         if (state().groups.get(group)!.assignment.owner !== settings.self)

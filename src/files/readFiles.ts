@@ -86,8 +86,10 @@ function hasUser(name: string): boolean | undefined {
 /** What the built-in agents say about a resource, on a host with the scripts of this folder. */
 export const factsIn =
   (configDir: string) =>
-  (resource: Resource): ResourceFacts =>
-    isReplaced(resource, configDir, filesHere) ? { isReplaced: true } : (agentFacts.factsOf?.(resource) ?? {})
+  (resource: Resource, operations?: Operations): ResourceFacts =>
+    isReplaced(resource, configDir, filesHere)
+      ? { isReplaced: true }
+      : (agentFacts.factsOf?.(resource, operations) ?? {})
 
 /** For facts that are needed for each of perhaps thousands of addresses, or for none. */
 function once<T extends object | string>(find: () => T): () => T {

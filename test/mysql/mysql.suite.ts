@@ -29,6 +29,7 @@ import { switchovers } from './switchovers.ts'
 import { setups } from './variations.ts'
 import { waitingCommits } from './waitingCommits.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
+import { onPairWithWitness, witnessScenes } from './witness.ts'
 
 const { times = 100, sequences = times, first = 1, servers = ['mariadb'], case: words = [''] } = options
 const print = (line: string): void => console.log(`  ${line}`)
@@ -128,6 +129,10 @@ const parts: typeof usualParts = {
           await pair.close()
         }
       })
+  },
+  witness() {
+    for (const [name, scene] of Object.entries(witnessScenes))
+      if (words.some((word: string) => name.includes(word))) test(name, needs('root'), () => onPairWithWitness(scene))
   },
   rounds: () =>
     test(`${times} rounds of an administrator's work and a crash or a move keep all laws`, needs('root'), async () => {

@@ -174,10 +174,20 @@ export interface Tending {
   readonly mayRefuse?: true
   /** Checks the resource, repairs what this node may repair, and returns a report. Each step has a time limit. */
   tend(host: Host, stand: () => GroupPresence): Promise<DataReport>
+  /** Makes a watch that runs beside `tend`, for what cannot wait for a slow check. */
+  guard?(host: Host, stand: () => GroupPresence): Guard
   /** Called after the last `tend` at a shutdown of Tandem, if the group is `not-held`. The shutdown waits a few seconds for it. */
   leave?(host: Host): Promise<void>
+  /** Called instead of `leave` if the resource may run on, as in maintenance. */
+  leaveRunning?(host: Host): Promise<void>
   /** The systemd units that `leave` needs. At a shutdown of the host they stop after Tandem. */
   readonly units?: readonly string[]
+}
+
+export interface Guard {
+  /** Returns the pause before the next step. */
+  step(): Promise<number>
+  end(): void
 }
 
 /** A problem of the data, or only its text. */
@@ -237,7 +247,7 @@ export interface Agent {
   /** What does the same work in Pacemaker, or why nothing does. */
   inPacemaker(resource: Resource, context: PacemakerContext): PacemakerForm | ResourceProblem
   /** What the agent knows about a resource of any agent, such as a file system on one of its devices. */
-  factsAbout?(resource: Resource): ResourceFacts
+  factsAbout?(resource: Resource, operations?: Operations): ResourceFacts
   /** The folder that moves with the group of this resource. */
   movingFolder?(args: readonly string[]): string | undefined
   /** The doubtful lines in a file that these settings of agents.ini name. */

@@ -1,5 +1,5 @@
 /** What the manager tells agents about the cluster. */
-import type { Epoch, GroupName, NodeId } from '../../common/types.ts'
+import type { AloneAnswer, Epoch, Finding, GroupName, NodeId } from '../../common/types.ts'
 
 export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
@@ -13,4 +13,26 @@ export interface ClusterView {
   hasLeft(node: NodeId): boolean
   /** False if the last heartbeat of the other node says that the group is stopped there, or does not name it. */
   mayRun(node: NodeId, group: GroupName): boolean
+  /** Undefined unless this is a pair with a witness, and the record of its group belongs to that resource. */
+  recordOf?(resource: string): OwnRecord | undefined
+}
+
+/**
+ * Who has all confirmed writes, by the record: `both`, or only this node (`self`) or its `partner`. Without a record: `due` if a
+ * finding would make the first one now, else `none`.
+ */
+export type RecordStanding = 'none' | 'due' | 'both' | 'self' | 'partner'
+
+/** `RecordAccess` for one resource, whose agent holds up the writes itself. */
+export interface OwnRecord {
+  standing(): RecordStanding
+  goAlone(): AloneAnswer
+  foundInStep(atMs: number): void
+  finding(): Finding['is'] | undefined
+  /** Takes back the last finding. */
+  withdraw(): void
+  /** The partner is dead, or has shut down. */
+  isPartnerGone(): boolean
+  /** As `mayRun`. */
+  mayRunOnPartner(): boolean
 }

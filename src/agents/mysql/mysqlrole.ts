@@ -20,14 +20,16 @@ import { type Pair, readOthers, situationOf, withOwn } from './pair/pair.ts'
 import { canBeOverridden, decidePromotion, explainDamage, findPrimary, type Situation } from './pair/promotionRule.ts'
 import { accessDenied, tryReplicationLogin, whyPasswordIsTooLong } from './pair/replicationAccount.ts'
 import { cureOfError, lastRole } from './pair/turnedAway.ts'
+import { hasRecord } from './roles/commitWaits.ts'
 import { demote } from './roles/demote.ts'
-import { leave } from './roles/leaving.ts'
+import { leave, leaveRunning } from './roles/leaving.ts'
 import { promote } from './roles/promote.ts'
 import { clientMissing } from './server/clientPrograms.ts'
 import { adviceFor, readState } from './server/databaseState.ts'
 import { newWatch } from './server/holdUps.ts'
 import { DatabaseError } from './sql/session.ts'
 import { statementsFor, unsupported } from './sql/statements.ts'
+import { newGuard } from './upkeep/guard.ts'
 import { findSuccessors } from './upkeep/status.ts'
 import { tend } from './upkeep/upkeep.ts'
 
@@ -47,6 +49,12 @@ export const mysqlrole: Agent = {
     holdsData: true,
     keys,
     movesData: true,
+  },
+  factsAbout({ agent }, operations) {
+    if (agent !== 'mysqlrole') return {}
+    const addresses = readAddresses(String(operations?.own.get('databases') ?? ''))
+    const waits = !isProblem(addresses) && addresses.found.size === 2 && operations?.own.get('semi_sync') !== false
+    return { isDatabase: true, ...(waits && { waitsForReplica: true }) }
   },
   doubtsAbout: optionFileDoubts,
   compared: { accounts: ['mysql'], packages: ['mariadb-server', 'mysql-server'] },
@@ -103,10 +111,13 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
             everyMs: settings.lookEveryMs,
             mayRefuse: true,
             units: ['mariadb.service', 'mysql.service', 'mysqld.service'],
+            guard: (host, stand) => newGuard(pairOn(host), stand, watch),
             leave: host => leave(pairOn(host)),
+            leaveRunning: host => leaveRunning(pairOn(host)),
             async tend(host, stand) {
               const report = await tend(pairOn(host), stand, watch)
-              return { ...report, problems: [...report.problems, ...shortTimeout(settings, context)] }
+              const ofTimeout = hasRecord(pairOn(host)) ? [] : shortTimeout(settings, context)
+              return { ...report, problems: [...report.problems, ...ofTimeout] }
             },
           },
         }),

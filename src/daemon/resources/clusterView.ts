@@ -1,14 +1,15 @@
 /** What agents may know about the cluster. */
 
-import type { ClusterView } from '../../agents/base/clusterView.ts'
+import type { ClusterView, OwnRecord, RecordStanding } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster, RecordAccess } from '../../agents/base/copies.ts'
-import type { GroupName, NodeId } from '../../common/types.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Event } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
-import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
+import { aloneAnswer, isBehind, recordedResource, recordOf, whyNotSaving } from '../../core/records.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
+import { partners } from '../../core/votes.ts'
 import type { Peer } from '../../membership/membership.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
@@ -68,6 +69,33 @@ export const recordAccess = (
   foundInStep: (group, atMs) => post({ type: 'finding', group, is: 'in-step', atMs }),
   finding: group => state().findings.get(group)?.is,
 })
+
+export const ownRecords =
+  (state: () => Cluster, post: (event: Event) => void, nowMs: () => number) =>
+  (resource: string): OwnRecord | undefined => {
+    const group = state().records && state().config.groups.find(one => recordedResource(one)?.name === resource)
+    if (group === undefined) return undefined
+    const { name } = group
+    const access = recordAccess(state, post, nowMs)
+    const partner = (): Peer => partners(state())[0]!
+    return {
+      standing: () => standingOf(state(), group),
+      goAlone: () => access.goAlone(name),
+      foundInStep: atMs => access.foundInStep(name, atMs),
+      finding: () => access.finding(name),
+      withdraw() {
+        if (access.finding(name) !== undefined) post({ type: 'no-finding', group: name })
+      },
+      isPartnerGone: () => partner().left || partner().health === 'dead',
+      mayRunOnPartner: () => clusterView(state).mayRun(partner().node, name),
+    }
+  }
+
+function standingOf(c: Cluster, group: Group): RecordStanding {
+  const record = recordOf(c, group)
+  if (record === undefined) return c.config.nodes.every(node => whyNotSaving(c, node) === undefined) ? 'due' : 'none'
+  return record.only === undefined ? 'both' : record.only === c.config.self ? 'self' : 'partner'
+}
 
 function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {
   if (isInMaintenance(c, group)) return undefined

@@ -3,7 +3,7 @@ import { readEvent } from '../../agents/address/ipOutput.ts'
 import type { AddressReport } from '../../agents/address/keeperState.ts'
 import type { RenewerOptions } from '../../agents/address/renewer.ts'
 import type { AddressKeeper } from '../../agents/base/addresses.ts'
-import type { Bound, DataReport, GroupPresence, LastStop, NoAgent } from '../../agents/base/agent.ts'
+import type { Bound, DataReport, GroupPresence, Guard, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
 import { failed, type Hindrance, isProblem, might, type Seen } from '../../agents/base/results.ts'
@@ -91,6 +91,9 @@ export interface ReportingResource {
   tend(stand: () => GroupPresence): Promise<DataReport>
   /** See `Tending`. Never rejects. */
   leave?(): Promise<void>
+  leaveRunning?(): Promise<void>
+  /** See `Tending`. Its steps never reject. */
+  guard?(stand: () => GroupPresence): Guard | undefined
 }
 
 export function openLocalResources(
@@ -267,6 +270,19 @@ export function openLocalResources(
                   safely<DataReport>(
                     () => tending.tend(host, stand),
                     why => ({ lines: [why], problems: [why] }),
+                  ),
+                guard(stand: () => GroupPresence) {
+                  const guard = tending.guard?.(host, stand)
+                  const onError = (why: string): number => {
+                    host.note(`${resource}: ${why}`)
+                    return tending.everyMs
+                  }
+                  return guard && { end: guard.end, step: () => safely(guard.step, onError) }
+                },
+                leaveRunning: () =>
+                  safely(
+                    () => tending.leaveRunning?.(host),
+                    why => host.note(`${resource}: writes may wait without end if the other node fails now: ${why}`),
                   ),
                 leave: () =>
                   safely(

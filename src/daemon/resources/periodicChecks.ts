@@ -20,7 +20,7 @@ import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
-import { ending, repeat } from './repeat.ts'
+import { ending, onEnd, repeat } from './repeat.ts'
 
 export interface PeriodicChecksOptions {
   readonly settings: Settings
@@ -203,6 +203,9 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   function watch(one: ReportingResource): void {
     let movedAtMs = Number.NEGATIVE_INFINITY
     let dueAtMs = Number.NEGATIVE_INFINITY
+    const guard = one.guard?.(() => presenceOf(state(), one))
+    if (guard !== undefined) repeat(clock, ended, 0, guard.step)
+    onEnd(ended, guard?.end)
     repeat(clock, ended, 0, async () => {
       const before = looks.get(one.resource)
       const stand = presenceOf(state(), one)
@@ -235,7 +238,7 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   /** A check that is still under way could undo what `leave` does. */
   async function leave(one: ReportingResource): Promise<void> {
     await underWay.get(one.resource)
-    if (presenceOf(state(), one) === 'not-held') await one.leave?.()
+    await (presenceOf(state(), one) === 'not-held' ? one.leave?.() : one.leaveRunning?.())
   }
 
   function current(one: ReportingResource): [string, Look['told']][] {

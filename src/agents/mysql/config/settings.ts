@@ -82,7 +82,7 @@ export const keys: readonly AgentKey[] = [
     kind: 'time',
     default: '10s',
     summary:
-      'how long a commit waits for a replica; if no replica answers in this time, the primary confirms commits at once until a replica has caught up',
+      'how long a commit waits for a replica; if no replica answers in this time, the primary confirms commits at once until a replica has caught up; in a pair with a witness, a second host must first save that',
   },
   {
     name: 'wait_limit',

@@ -29,6 +29,8 @@ export interface Sighting {
   readonly lost?: 'closed' | 'silent'
   /** True if, at `atMs`, this node had received every commit that the primary had acknowledged to a client. */
   readonly inSync: boolean
+  /** The primary would not have ended the wait of a commit by itself. */
+  readonly isEndless?: true
   /** True if the replica on this node was connected to the primary at `atMs`. */
   readonly receiving: boolean
   readonly lagMs: number

@@ -26,22 +26,26 @@ export interface Pair {
 }
 
 /** Connects to the database of this node, runs `work`, and disconnects. Throws a DatabaseError if the database fails. */
-export function withOwn<T>(pair: Pair, work: (session: Session) => Promise<T>): Promise<T> {
-  const { settings, node } = pair
-  return withSession(pair, { socket: settings.socket, ...settings.addresses.get(node)! }, work)
-}
+export const withOwn = <T>(pair: Pair, work: (session: Session) => Promise<T>): Promise<T> =>
+  withSession(openOwn(pair), work)
+
+export const openOwn = (pair: Pair): Promise<Session> =>
+  connect(pair, { socket: pair.settings.socket, ...pair.settings.addresses.get(pair.node)! })
 
 /** Connects to the database of `node`, runs `work`, and disconnects. Throws a DatabaseError if the database fails. */
 export const withDatabaseOf = <T>(pair: Pair, node: string, work: (session: Session) => Promise<T>): Promise<T> =>
-  withSession(pair, pair.settings.addresses.get(node)!, work)
+  withSession(connect(pair, pair.settings.addresses.get(node)!), work)
 
-async function withSession<T>(
+async function connect(
   { host, settings }: Pair,
   address: Pick<DatabaseAddress, 'socket' | 'host' | 'port'>,
-  work: (session: Session) => Promise<T>,
-): Promise<T> {
+): Promise<Session> {
   const { user, password, tls, answerWithinMs } = settings
-  const session = await host.use(databaseClient)({ ...address, user, password, tls }, answerWithinMs)
+  return host.use(databaseClient)({ ...address, user, password, tls }, answerWithinMs)
+}
+
+async function withSession<T>(opening: Promise<Session>, work: (session: Session) => Promise<T>): Promise<T> {
+  const session = await opening
   try {
     return await work(session)
   } finally {
@@ -81,7 +85,7 @@ export async function readOthers(
 
 /** Collects the facts from which `decidePromotion` decides whether the database of this node can become the primary. */
 export const situationOf = (
-  { node, settings, memory, host }: Pair,
+  { node, settings, memory, host, resource }: Pair,
   own: DatabaseState,
   seen: OthersSeen,
 ): Situation => ({
@@ -96,6 +100,7 @@ export const situationOf = (
   records: memory.risks.records([...settings.addresses.keys()]),
   nowMs: host.clock.nowMs(),
   isAfterBoot: isAfterBoot(memory),
+  isInRecord: ['both', 'self'].includes(host.cluster?.recordOf?.(resource)?.standing() ?? 'none'),
 })
 
 /** All databases except the system schemas. */

@@ -44,6 +44,8 @@ export interface Situation extends OthersSeen {
   readonly nowMs?: number
   /** See `isAfterBoot` in memory.ts. */
   readonly isAfterBoot?: boolean
+  /** The record of who has the data says that this node has every confirmed write. */
+  readonly isInRecord?: boolean
   /** What holds up each database, and the replicas that are behind only for that reason. */
   readonly holdUps?: readonly HoldUp[]
   readonly excused?: ReadonlySet<string>
@@ -282,11 +284,15 @@ export const errantIn = ({ flavour, gtids }: DatabaseState, sourceHas: Gtids, wr
  * Why this replica might lack commits that the old primary acknowledged to clients. Undefined if it has them all, or if semi_sync
  * is off: the operator has then accepted such a loss.
  */
-function whyCommitsMayBeMissing({ settings, aliveUntilMs, node }: Situation, sighting: Sighting): string | undefined {
+function whyCommitsMayBeMissing(
+  { settings, aliveUntilMs, node, isInRecord }: Situation,
+  sighting: Sighting,
+): string | undefined {
   const { source, inSync } = sighting
   if (!settings.semiSync) return undefined
   if (!inSync)
     return `commits on ${source} did not wait for the replica on ${node} when ${node} last checked: the newest commits may be missing on ${node}`
+  if (sighting.isEndless && isInRecord) return undefined
   const unseenMs = unseenWritableMs(sighting, aliveUntilMs.get(source))
   if (unseenMs > settings.semiSyncTimeoutMs)
     return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${exactSeconds(settings.semiSyncTimeoutMs)}) commits no longer wait for a replica, so the last commits may be missing on ${node}`

@@ -1,4 +1,5 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
+
 import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { pause } from '../../../system/clock.ts'
@@ -15,6 +16,7 @@ import {
 } from '../pair/pair.ts'
 import { findPrimary } from '../pair/promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from '../pair/replicationAccount.ts'
+import { release } from '../roles/commitWaits.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
 import { binlogState, formatGtids, hasReached, subtract } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
@@ -163,7 +165,7 @@ async function rebuild(
     const copied = await whileLoading(session, own, async () => {
       tell({ doing: 'deleting the old data' })
       await executeSlowly(pair, session, statements.stopReplica)
-      await releaseCommits(pair, copy.primary)
+      await releaseCommits(pair, session, own, copy.primary)
       await executeSlowly(pair, session, ...statements.resetAll)
       await withoutTimeLimit(pair, copy, there => installExtensions(there, session, own.flavour))
       await dropAll(session)
@@ -210,9 +212,18 @@ async function rebuild(
  * Tells the primary not to wait for its only replica, which has stopped. Otherwise all commits would hang for semi_sync_timeout. The
  * node of the primary switches semi-sync on again when the replica is back.
  */
-async function releaseCommits(pair: Pair, [from, { semiSync }]: Copy['primary']): Promise<void> {
-  if (pair.settings.addresses.size > 2 || !semiSync?.sourceEnabled) return
-  await withDatabaseOf(pair, from, session => execute(session, [`SET GLOBAL ${semiSync.names.sourceEnabled}=OFF`]))
+async function releaseCommits(
+  pair: Pair,
+  session: Session,
+  own: DatabaseState,
+  [from]: Copy['primary'],
+): Promise<void> {
+  if (pair.settings.addresses.size > 2) return
+  if (own.semiSync !== undefined) {
+    const { sourceEnabled, replicaEnabled } = own.semiSync.names
+    await execute(session, [`SET GLOBAL ${sourceEnabled}=OFF`], [`SET GLOBAL ${replicaEnabled}=OFF`])
+  }
+  await release(pair, from)
 }
 
 /**

@@ -9,6 +9,7 @@ import { endClient, endClients, readClients, unlessRefused, waitsForReplica } fr
 import { formatGtids, isWrittenBy } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
+import { restoreTimeout } from './commitWaits.ts'
 import { readSchedule, recordOwn, stopEvents } from './events.ts'
 import { killServer, toKillServer } from './killServer.ts'
 
@@ -77,7 +78,10 @@ async function demoteWith(pair: Pair, session: Session): Promise<Outcome> {
   for (let check = 0; check < checks; check += 1) {
     const state = await readState(session)
     const written = writtenHere(state)
-    if (state.readOnly && written === last) return finish(pair)
+    if (state.readOnly && written === last) {
+      await restoreTimeout(pair, session, state)
+      return finish(pair)
+    }
     if (last !== undefined) await killClients(pair, session, state)
     last = written
     await pause(pair.host.clock, checkAgainMs)

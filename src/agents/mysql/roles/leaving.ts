@@ -8,6 +8,7 @@ import { findPrimary, hasReceivedAll, type Situation, sourceNode } from '../pair
 import { type DatabaseState, readState } from '../server/databaseState.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
+import { release, restoreTimeout } from './commitWaits.ts'
 
 const checkAgainMs = 50
 /** How long a node that has just given up the primary waits for the next one. */
@@ -43,6 +44,12 @@ export async function leave(pair: Pair): Promise<void> {
   )
 }
 
+/** Called when Tandem ends and leaves the primary running, as in maintenance. Nobody would end an endless wait. */
+export async function leaveRunning(pair: Pair): Promise<void> {
+  const own = await readOwn(pair)
+  if (own?.semiSync?.isEndless) await withOwn(pair, session => restoreTimeout(pair, session, own))
+}
+
 /** Undefined if the server has ended before Tandem. */
 const readOwn = (pair: Pair): Promise<DatabaseState | undefined> =>
   withOwn(pair, readState).catch((error: unknown) => {
@@ -74,15 +81,6 @@ async function stopConfirming(pair: Pair, session: Session, own: DatabaseState, 
       await executeSlowly(pair, session, stopReceiver, startReceiver)
   }
   await release(pair, source) // a check on that node may have seen the replica just before, and switched the wait on again
-}
-
-function release(pair: Pair, source: string): Promise<void> {
-  return withDatabaseOf(pair, source, async session => {
-    // A statement that the network holds back must not arrive when this node has returned.
-    await session.query('SET SESSION wait_timeout=2')
-    const { semiSync } = await readState(session)
-    if (semiSync?.sourceEnabled) await session.query(`SET GLOBAL ${semiSync.names.sourceEnabled}=OFF`)
-  })
 }
 
 /**

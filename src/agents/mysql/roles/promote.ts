@@ -40,8 +40,9 @@ import {
 } from '../server/databaseState.ts'
 import { hasReached, includesAll, isSamePosition } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
-import { type SemiSyncNames, type Statement, statementsFor, unsupported } from '../sql/statements.ts'
+import { type Statement, statementsFor, unsupported } from '../sql/statements.ts'
 import { hasAbortedSince } from './aborts.ts'
+import { semiSyncOfPrimary, untilAlone } from './commitWaits.ts'
 import { untilWritesPass, whileEndingBlockers } from './endBlockers.ts'
 import { logFilteredTail } from './filteredTail.ts'
 
@@ -100,6 +101,8 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
     return takeRole(pair, session, { mayMissData: true })
   }
   if (decision.do === 'nothing') {
+    const why = own.semiSync?.sourceOn ? undefined : await untilAlone(pair)
+    if (why !== undefined) return failed(why)
     await recorded(pair, pair.memory.remember({ role: 'primary' }))
     return done
   }
@@ -219,8 +222,7 @@ async function takeRole(
   const before = await readState(session)
   const statements = statementsFor(before.version)
   if (before.replica !== undefined) {
-    const { receiver, sourceHost, sourcePort, received } = before.replica
-    if (receiver !== 'stopped') await executeSlowly(pair, session, statements.stopReceiver)
+    if (before.replica.receiver !== 'stopped') await executeSlowly(pair, session, statements.stopReceiver)
     const rest = mayMissData ? 'applied' : await applyRest(pair, session)
     if (rest === 'late')
       return failed(
@@ -229,6 +231,12 @@ async function takeRole(
     if (rest !== 'applied') return promoteIfAccepted(pair, session, before, rest.failure, true)
     const missing = mayMissData ? undefined : await findMissing(pair, session, unconfirmedTo)
     if (missing !== undefined) return promoteIfAccepted(pair, session, before, missing, true)
+  }
+  // The former primary gets no acknowledgement from here any more, and a refusal still leaves a replica behind.
+  const why = replicaComes && before.semiSync !== undefined ? undefined : await untilAlone(pair)
+  if (why !== undefined) return failed(why)
+  if (before.replica !== undefined) {
+    const { sourceHost, sourcePort, received } = before.replica
     await stopReplica(pair, session, before)
     host.note(
       `${resource}: the database is no longer a replica of ${sourceHost}:${sourcePort}; it had received ${received} and applied ${before.applied}`,
@@ -281,21 +289,6 @@ async function applyRest(pair: Pair, session: Session): Promise<'applied' | 'lat
     if (ownMs(pair.host.clock) >= untilMs) return 'late'
     await pause(pair.host.clock, 20)
   }
-}
-
-/**
- * Settings for semi-synchronous replication on the primary. AFTER_SYNC: other clients see a commit only when a replica has it.
- * @param on whether commits wait for a replica from now on.
- */
-export function semiSyncOfPrimary({ settings }: Pair, semiSync: SemiSyncNames, on: boolean): readonly Statement[] {
-  if (!settings.semiSync) return []
-  return [
-    [`SET GLOBAL ${semiSync.waitPoint}='AFTER_SYNC'`],
-    [`SET GLOBAL ${semiSync.timeoutMs}=?`, settings.semiSyncTimeoutMs],
-    [`SET GLOBAL ${semiSync.waitNoReplica}=ON`],
-    [`SET GLOBAL ${semiSync.replicaEnabled}=OFF`],
-    [`SET GLOBAL ${semiSync.sourceEnabled}=${on ? 'ON' : 'OFF'}`],
-  ]
 }
 
 /** How far to apply the relay log: to a position of the source or, if the source does not answer, to the end (`received`). */

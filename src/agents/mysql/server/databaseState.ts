@@ -67,11 +67,16 @@ export interface LogPosition {
   readonly offset: number
 }
 
+/** The longest timeout that MySQL documents: 49 days. */
+export const endlessMs = 2 ** 32 - 1
+
 export interface SemiSync {
   readonly names: SemiSyncNames
   readonly sourceEnabled: boolean
   /** Semi-synchronous replication is active: each commit waits until a replica has received it. */
   readonly sourceOn: boolean
+  /** The server does not end that wait by itself: see roles/commitWaits.ts. */
+  readonly isEndless: boolean
   readonly clients: number
   readonly replicaEnabled: boolean
   readonly replicaOn: boolean
@@ -228,6 +233,7 @@ function semiSyncOf(
     sourceEnabled: isOn(variables.get(names.sourceEnabled)),
     // The status is read after the GTIDs. Had the wait begun in between, they could lack commits that did not wait.
     sourceOn: isOn(status.get(names.sourceOn)) && isOn(variables.get(names.sourceEnabled)),
+    isEndless: Number(variables.get(names.timeoutMs)) === endlessMs,
     clients: Number(status.get(names.clients) ?? 0),
     replicaEnabled: isOn(variables.get(names.replicaEnabled)),
     replicaOn: isOn(status.get(names.replicaOn)),

@@ -37,6 +37,8 @@ export async function readActivity(session: Session, settings: MysqlSettings): P
 
 /** What a node remembers from one check of the databases to the next. */
 export interface Watch {
+  /** Why the record does not let commits go on without a missing replica. */
+  notAlone?: string | undefined
   /** When each wait was first seen, by node. */
   readonly since: Map<string, ReadonlyMap<string, number>>
   /** The replicas that are behind only because they are, or were, held up. */
@@ -184,7 +186,10 @@ function cure(one: HoldUp, settings: MysqlSettings, version: string): readonly (
       run('to start it now', startApplier[0]),
     ]
   if (cause === 'delay') return [run('to remove the delay', ...removeDelay.map(([text]) => text))]
-  if (cause === 'replica') return ['see the state of the replica; commits go on without it after semi_sync_timeout']
+  if (cause === 'replica')
+    return [
+      'see the state of the replica; commits go on without it after semi_sync_timeout, with a witness only if a second host can save that',
+    ]
   if (!isLock(cause))
     return [
       toType(

@@ -29,10 +29,10 @@ import {
 } from '../pair/promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyNoReturn, whyPasswordIsTooLong } from '../pair/replicationAccount.ts'
 import { noteRole } from '../pair/turnedAway.ts'
+import { hasRecord, recordOf, semiSyncOfPrimary } from '../roles/commitWaits.ts'
 import { demote } from '../roles/demote.ts'
 import { eventProblems, followEvents, runEvents, unableServers } from '../roles/events.ts'
 import { confirmsFor, isReplicaBack } from '../roles/leaving.ts'
-import { semiSyncOfPrimary } from '../roles/promote.ts'
 import { toReseed } from '../server/adviceCommands.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from '../server/databaseState.ts'
 import { causeText, findFullFolder, stopsAllCommits, type Watch } from '../server/holdUps.ts'
@@ -132,6 +132,7 @@ export function sightingOf(situation: Situation, nowMs: number): Sighting | unde
     atMs: nowMs,
     receiving,
     inSync: receiving && state.semiSync?.sourceOn === true && own.semiSync?.replicaOn === true,
+    ...(state.semiSync?.isEndless && { isEndless: true }),
     lagMs: wasHeldUp ? 0 : lagOf(situation, state, nowMs),
     ...(wasHeldUp && { wasHeldUp }),
     has: [...state.gtids].flatMap(([name, all]) => all.map(one => formatInterval(state, name, one))).join(','),
@@ -207,7 +208,9 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const told = statusOf({ ...situation, memory: pair.memory.memory() }, now)
       const stuck = look.holdUps.find(one => one.node === pair.node && stopsAllCommits(one))
       if (stuck && told.ifDies !== undefined) watch.stuck = `commits wait for ${causeText(stuck)}`
-      const failures = [failure, unrecorded].flatMap(why => (why === undefined ? [] : `${pair.node}: ${why}`))
+      const failures = [failure, unrecorded, watch.notAlone].flatMap(why =>
+        why === undefined ? [] : `${pair.node}: ${why}`,
+      )
       const replicas = [...others.others].flatMap(([node, state]) => (state?.replica ? node : []))
       const noReturn = now === 'held' && !own.readOnly ? await whyNoReturn(pair, replicas, watch) : []
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
@@ -266,6 +269,7 @@ async function replaceDamagedMemory(pair: Pair, own: DatabaseState, stand: Group
  * While this node runs the primary, records which other nodes could take over if it crashed. After a crash, this node is not
  * promoted again until their databases answer, because they might have newer data. A node stays in the record for twice
  * semi_sync_timeout after its last answer: its replica refuses to take over after one such timeout, and the second is a margin.
+ * While commits wait without a timeout, the replica may take over however long it has been silent.
  * A node that was shut down, and for which commits do not wait, leaves the record at once.
  */
 async function recordSuccessors({ memory, settings, host }: Pair, situation: Situation, stand: GroupPresence) {
@@ -274,7 +278,8 @@ async function recordSuccessors({ memory, settings, host }: Pair, situation: Sit
     return memory.remember({ role: 'unknown' })
   if (stand !== 'held' || own.readOnly) return
   const nowMs = host.clock.nowMs()
-  const answering = livingNodes(situation).map(node => [node, nowMs] as const)
+  const isEndless = own.semiSync?.sourceOn && own.semiSync.isEndless
+  const answering = (isEndless ? [...others.keys()] : livingNodes(situation)).map(node => [node, nowMs] as const)
   const isGone = (node: string, state: DatabaseState | undefined): boolean =>
     host.cluster?.hasLeft(node as NodeId) === true && !(state && confirmsFor(situation, state))
   const isAlone = settings.semiSync && own.semiSync?.sourceEnabled === false
@@ -316,7 +321,8 @@ async function perform(pair: Pair, session: Session, situation: Situation, task:
       await recorded(pair, pair.memory.begin('replica'))
       return
     case 'enable-semi-sync':
-      if (!(await isReplicaBack(pair, situation))) return
+      // The guard would end the wait for a node without Tandem again.
+      if ((hasRecord(pair) && recordOf(pair)!.isPartnerGone()) || !(await isReplicaBack(pair, situation))) return
       await execute(session, ...semiSyncOfPrimary(pair, own.semiSync!.names, true))
       host.note(`${resource}: a replica has caught up, so commits wait from now on until a replica has received them`)
       return
