@@ -125,7 +125,7 @@ class ColdStartRules extends StopOrderRules {
     const group = host.groupOf(name)
     if (hosts.length !== 2 || safetyClass(group) !== 'at-most-one') return
     if (hosts.every(one => one.groupOf(name).noData)) return
-    if (group.resources.some(({ facts }) => facts?.replicates)) return // D1 knows which copy really has the writes
+    if (group.resources.some(({ facts }) => facts?.replicates || facts?.waitsForReplica)) return // D1 knows which copy really has the writes
     const other = hosts.find(one => one !== host)!
     const [mine, theirs] = [this.recordOf(host), this.recordOf(other)]
     const { members, groups } = host.manager!.cluster

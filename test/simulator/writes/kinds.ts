@@ -2,6 +2,7 @@
 
 import type { Resource } from '../../../src/common/types.ts'
 import type { SimulatedWorld } from '../world.ts'
+import { SemiSyncDatabase } from './database.ts'
 import { DrbdWithHandler, DrbdWithQuorum } from './drbd.ts'
 import { KeptFolder } from './folder.ts'
 import { type Replication, tickMs } from './replication.ts'
@@ -9,6 +10,11 @@ import { type Replication, tickMs } from './replication.ts'
 const kinds = [
   { begins: 'drbddisk::quorum', Kind: DrbdWithQuorum, facts: { holdsData: true, replicates: true } },
   { begins: 'drbddisk::', Kind: DrbdWithHandler, facts: { holdsData: true, replicates: true } },
+  {
+    begins: 'mysqlrole::',
+    Kind: SemiSyncDatabase,
+    facts: { holdsData: true, isDatabase: true, waitsForReplica: true },
+  },
   { begins: 'keep::', Kind: KeptFolder, facts: {} },
 ] as const
 

@@ -18,8 +18,10 @@ export function withData(setting: Setting): Setting {
       'drbddisk::quorum',
       'keep::/srv/',
     ])
+    // A draw of its own, so that the other seeds keep their data.
+    const name = chance(randomFor(setting.seed, `database ${at}`), 0.25) ? 'mysqlrole::db' : kind
     const address: Resource = { name: `10.0.${at}.1`, agent: 'IPaddr2', args: [], address: true }
-    return { ...group, resources: [dataResource(`${kind}${at}`), ...(chance(random, 0.7) ? [address] : [])] }
+    return { ...group, resources: [dataResource(`${name}${at}`), ...(chance(random, 0.7) ? [address] : [])] }
   })
   return { ...setting, groups, fencing: chance(random, 0.2) }
 }
