@@ -419,8 +419,9 @@ function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotO
   if (code === 'outvoted') return lacksMajority(c)
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
   if (code === 'old-copy' || code === 'no-record') return true
-  // A replicated disk has its own objections to an outdated copy, and to a peer that may go on alone.
+  // A replicated disk or database has its own objections to an outdated copy, and to a peer that may go on alone.
   if (c.outdated.has(group.name) || (code === 'exempt' && hasData(group))) return true
+  if (override === 'stale-disk' && group.resources.some(({ facts }) => facts?.isDatabase)) return true
   if (code === 'not-fenced')
     return !isClear({ ...c, members: markFenced(c.members, node, { by: 'operator', reason: '' }) })
   return !isClear({ ...c, accepted: accepting(c, withSharers(c, group), override) })
