@@ -134,7 +134,7 @@ describe('the care for a DRBD primary', () => {
     const ok = async () => ({ ok: true }) as const
     const end = watchCopies({
       ...{ groups: [group], clock, cluster: { ...primary.view(), isFenced: () => isFenced } },
-      ...{ outdate: ok, giveUp: ok, checkCopy: ok, say() {}, unreplicated() {} },
+      ...{ outdate: ok, giveUp: ok, checkCopy: ok, isBarred: () => false, say() {}, unreplicated() {} },
       ...{ isUnchecked: () => false, hasNoHeir: () => false, unknownCopies: () => [], optionsOf: () => undefined },
       copies: () => [['r0', stateOf(drbd.events)]],
       readNow: async () => stateOf(drbd.kernel),

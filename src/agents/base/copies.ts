@@ -59,6 +59,8 @@ export interface RecordAccess {
   goAlone(group: GroupName): AloneAnswer
   /** A look that began at this time has found that writes wait for the partner, and that the partner has all of them. */
   foundInStep(group: GroupName, atMs: number): void
+  /** Takes the finding back. Without one, this node asks for no record. */
+  withdraw(group: GroupName): void
   /** Which of the two counts now; undefined: this manager has been told neither. */
   finding(group: GroupName): Finding['is'] | undefined
 }

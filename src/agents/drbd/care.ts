@@ -40,6 +40,10 @@ export interface CopyCareOptions extends CopyWatcher {
   checkCopy(group: GroupName, name: string): Promise<Outcome>
   /** Whether the copy has connected to a primary since its last check. */
   isUnchecked(name: string): boolean
+  /** Whether Tandem refuses to make the copy primary, although DRBD may allow it. */
+  isBarred(name: string, state: DrbdState | undefined): boolean
+  /** Like `outdate`, but it does not wait for a running action, and a failure has no consequence. Never rejects. */
+  outdateNow(name: string, state: DrbdState): Promise<void>
   /** Asks the kernel, because its events may be late. Undefined: the resource is down, or its state is unknown. Never rejects. */
   readNow(name: string): Promise<DrbdState | undefined>
   /** Lets programs write again to a copy that DRBD has frozen. */
@@ -70,7 +74,7 @@ const handlerMs = 5_000
 const checkAfterMs = 2_000
 
 /**
- * Checks the DRBD copies on this node regularly, tells the manager what it finds, and handles four cases. Returns a function that
+ * Checks the DRBD copies on this node regularly, tells the manager what it finds, and handles five cases. Returns a function that
  * ends the checks.
  *
  * 1. Another live node writes data without replicating them to this node. This node marks its own copy as outdated. Otherwise a
@@ -84,6 +88,9 @@ const checkAfterMs = 2_000
  *
  * 4. DRBD 9 says that a copy follows the primary again, as after a reconnect or a verify. This node checks whether they are equal.
  * If the primary goes away before that check, this node asks then.
+ *
+ * 5. A copy that Tandem has barred loses its peers. This node marks it as outdated. DRBD copies from an UpToDate disk to a primary
+ * that has crashed, so it would otherwise overwrite the only good data when that node returns.
  */
 export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
@@ -103,6 +110,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const checks = new Map<string, { readonly occasion: string; readonly atMs: number; readonly isDone: boolean }>()
   /** For each group: when to ask the kernel again whether the copies are in step. */
   const nextReads = new Map<GroupName, number>()
+  /** For each barred copy: when to try again to mark it as outdated. */
+  const nextMarks = new Map<string, number>()
   let ended = false
 
   async function look(): Promise<void> {
@@ -126,6 +135,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
         await resume(one, name, state)
         await giveWay(group, name, state)
         await check(group, name, state)
+        await outdateBarred(name, state) // after the check, which needs an UpToDate copy
       }
       for (const name of options.unknownCopies(group)) await judge(group, name, undefined, true)
       const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
@@ -146,6 +156,10 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const hasAll = (state: DrbdState | undefined): boolean =>
       state !== undefined && copiesOn(state, homes).length > 0 && copiesOn(state, homes).every(isInStep)
     if (copies.some(([, state]) => isAlone(state)) && finding !== 'alone') records.goAlone(group)
+    if (copies.some(([name, state]) => options.isBarred(name, state))) {
+      if (finding === 'in-step') records.withdraw(group)
+      return
+    }
     const atMs = clock.nowMs()
     if (finding === 'in-step' || !copies.every(([, state]) => hasAll(state)) || atMs < (nextReads.get(group) ?? atMs))
       return
@@ -254,6 +268,14 @@ export function watchCopies(options: CopyCareOptions): () => void {
       atMs: clock.nowMs() + (ok ? checkAfterMs : retryMs),
       isDone: ok,
     })
+  }
+
+  async function outdateBarred(name: string, state: DrbdState | undefined): Promise<void> {
+    const isApart = state !== undefined && getsNoUpdates(state) && !copiesOf(state).some(isLinked)
+    if (!isApart || !options.isBarred(name, state)) return void nextMarks.delete(name)
+    if (clock.nowMs() < (nextMarks.get(name) ?? Number.NEGATIVE_INFINITY)) return
+    nextMarks.set(name, clock.nowMs() + retryMs)
+    await options.outdateNow(name, state)
   }
 
   /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */

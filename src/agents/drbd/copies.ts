@@ -119,8 +119,12 @@ export function drbdCopies(
       return outcome
     }
     // The fence-peer handler of the other node lets it become primary only beside an outdated copy.
-    for (const { minor } of state.volumes.values()) await thaw(name, 'drbdsetup', 'outdate', String(minor))
+    await outdateNow(name, state)
     return done
+  }
+
+  async function outdateNow(name: string, state: DrbdState): Promise<void> {
+    for (const { minor } of state.volumes.values()) await thaw(name, 'drbdsetup', 'outdate', String(minor))
   }
 
   function lacking(group: GroupName, read = optionsOf): string | undefined {
@@ -164,6 +168,8 @@ export function drbdCopies(
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
         isUnchecked: name => reconnectedTo(host, name) !== undefined,
+        isBarred: (name, state) => whyBehind(host, name, state) !== undefined,
+        outdateNow,
         readNow,
         resume,
         giveUp,

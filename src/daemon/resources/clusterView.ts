@@ -67,6 +67,9 @@ export const recordAccess = (
     return aloneAnswer(state(), groupOf(state(), group))
   },
   foundInStep: (group, atMs) => post({ type: 'finding', group, is: 'in-step', atMs }),
+  withdraw(group) {
+    if (state().findings.has(group)) post({ type: 'no-finding', group })
+  },
   finding: group => state().findings.get(group)?.is,
 })
 
@@ -83,9 +86,7 @@ export const ownRecords =
       goAlone: () => access.goAlone(name),
       foundInStep: atMs => access.foundInStep(name, atMs),
       finding: () => access.finding(name),
-      withdraw() {
-        if (access.finding(name) !== undefined) post({ type: 'no-finding', group: name })
-      },
+      withdraw: () => access.withdraw(name),
       isPartnerGone: () => partner().left || partner().health === 'dead',
       mayRunOnPartner: () => clusterView(state).mayRun(partner().node, name),
     }

@@ -352,10 +352,43 @@ describe('a copy that has just connected to the primary', () => {
       node.show(shown())
     }
     for (const state of states) show(state)
-    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => false } as never
+    let finding: string | undefined
+    const records = {
+      finding: () => finding,
+      foundInStep: () => (finding = 'in-step'),
+      withdraw: () => (finding = undefined),
+    }
+    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => false, records } as never
     onTestFinished(node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} }))
-    return { ...node, show }
+    return { ...node, show, finding: records.finding }
   }
+
+  // DRBD copies from an UpToDate disk to a primary that has crashed.
+  test.each([
+    ['differs', [apart(equal), missed, apart(missed)]],
+    ['is unchecked', [apart(equal), equal, apart(equal)]],
+  ])('is outdated when the primary goes away, if it %s', async (_what, states) => {
+    const node = seeing(...states)
+    await node.clock.advance(1_000)
+    expect(node.outdatings()).toEqual(['drbdsetup outdate 0'])
+  })
+
+  test('is not outdated when the primary goes away after the check', async () => {
+    const node = seeing(apart(equal), equal)
+    await node.clock.advance(20_000)
+    node.show(apart(equal))
+    await node.clock.advance(20_000)
+    expect(node.outdatings()).toEqual([])
+  })
+
+  test('does not count as having all data while it is barred', async () => {
+    const node = seeing(equal)
+    await node.clock.advance(20_000)
+    expect(node.finding()).toBe('in-step')
+    for (const state of [apart(equal), missed]) node.show(state)
+    await node.clock.advance(20_000)
+    expect(node.finding()).toBeUndefined()
+  })
 
   test('promises no take-over until it is checked', async () => {
     const node = seeing(apart(equal), equal)
