@@ -26,6 +26,14 @@ describe('seeds', () => {
     expect(sum.tally['moves']).toBeGreaterThan(0)
   })
 
+  // In 280, the last of three hosts has no quorum of DRBD, and status must name the way out.
+  test('with a client that writes violate no rule', () => {
+    const sum = nothing()
+    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 280]) playSeed(families.writes + seed, sum)
+    expect(sum.violations).toEqual([])
+    expect(sum.tally['moves']).toBeGreaterThan(0)
+  })
+
   test.for([1, 123_456, 999_900, 554_533_416])('of 400 mixed ones from %i on come from every family', first => {
     const seeds = Array.from({ length: 400 }, (_, at) => mixedSeed(first + at))
     expect(new Set(seeds.map(familyOf))).toEqual(new Set(Object.keys(families)))

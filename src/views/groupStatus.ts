@@ -8,7 +8,7 @@ import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
-import { isolationAdvice, isolationText, lostAdvice, silentNodes } from '../core/lostNodes.ts'
+import { isolationAdvice, isolationText, lacksMajority, lostAdvice, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
@@ -315,9 +315,12 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
   if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
   if (failedOn.length === 0) return undefined
   const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
-  const lost = isLastCopy && c.outdated.has(group.name) ? lostAdvice(c) : undefined
-  if (lost !== undefined) return lost
-  return advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
+  const lost = isLastCopy ? lostAdvice(c) : undefined
+  if (lost !== undefined && c.outdated.has(group.name)) return lost
+  const repair = onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn)
+  // The last of three hosts has no quorum of DRBD, and no repair on this node brings it back.
+  const mayLackQuorum = lacksMajority(c) && group.resources.some(({ facts }) => facts?.replicates)
+  return advise(...repair, ...(mayLackQuorum ? (lost?.commands ?? []) : []))
 }
 
 function resourcesOf(
