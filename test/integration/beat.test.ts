@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { Link } from '../../src/config/settings.ts'
+import { longestBytes } from '../../src/membership/packet.ts'
 import { patienceMs } from '../hosts/shell.ts'
 import { quiet } from '../membership/beat-world.ts'
 import {
@@ -206,7 +207,7 @@ describe('invalid input and keys', () => {
       `import { createSocket } from 'node:dgram'
        const socket = createSocket('udp4')
        const ours = Buffer.concat([Buffer.from([0x54, 0x44, 0x4d, 1, 0, 0, 0, 0, 1]), Buffer.alloc(200)])
-       const all = [Buffer.alloc(0), Buffer.alloc(300), Buffer.alloc(5000), ours, ours.subarray(0, 40)]
+       const all = [Buffer.alloc(0), Buffer.alloc(300), Buffer.alloc(${longestBytes + 1}), ours, ours.subarray(0, 40)]
        socket.bind(async () => {
          socket.setBroadcast(true)
          // Slowly: if the receive buffer overflowed, the counts would be too low.
