@@ -52,6 +52,14 @@ if [ "$(blockdev --getsize64 "$disk")" = "$bytes" ]; then
 fi
 rm "$file"`
 
+/**
+ * With room for only one peer, DRBD 9.3.3 does not save the activity log of a secondary, and does not catch up at its promotion.
+ * If that node then crashes, the resync leaves out what it has written alone.
+ * @param name a word for the shell.
+ */
+export const createMetaData = (name: string): string =>
+  `drbdadm create-md --force $(! grep -qs '^version: 9' /proc/drbd || echo --max-peers=2) ${name} </dev/null`
+
 /** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
 export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
   const { remote, name } = machine
@@ -66,7 +74,7 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
       if (typeof now === 'string') return now
       if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
         return `${disk.device} has changed since it was checked`
-      const create = 'drbdadm create-md --force "$1" </dev/null; drbdadm up "$1"'
+      const create = `${createMetaData('"$1"')}; drbdadm up "$1"`
       return (
         (erases === '' ? undefined : await script(remote, erase, [disk.device])) ??
         (await writeResource(machine, resource, false)) ??

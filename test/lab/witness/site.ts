@@ -1,7 +1,9 @@
 /** Two guests and a witness with the files that `tandem setup --disk --witness` writes, and the faults of these three hosts. */
+
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { createMetaData } from '../../../src/tools/setup/diskSteps.ts'
 import { resourceText } from '../../../src/tools/setup/drbdResource.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { labFolder } from '../../machines/folder.mjs'
@@ -102,7 +104,7 @@ ln -sf ${installed}/bin/tandem ${installed}/bin/tandem-drbd-fence /usr/bin
 systemctl enable -q --no-reload tandemd
 mkdir -p ${mountPoint}
 modprobe drbd
-drbdadm create-md --force r0 </dev/null
+${createMetaData('r0')}
 sed -i '/fencing /s/^/#/' /etc/drbd.d/r0.res # the handler needs tandemd
 drbdadm up r0`)
   await until('the connection of DRBD', 120_000, async () => (await lab.sh('n1', 'drbdadm cstate r0')) === 'Connected')
