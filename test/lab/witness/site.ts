@@ -150,7 +150,10 @@ function signal(pids: readonly number[], name: NodeJS.Signals): void {
   for (const pid of pids)
     try {
       process.kill(pid, name)
-    } catch {} // it has just ended
+    } catch (error) {
+      // A process may end after it was listed. Any other error means that the fault was not made.
+      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+    }
 }
 
 /** The hosts are off until `renew`. */
