@@ -67,6 +67,7 @@ describe('a witness', { ...needs(...forCluster), timeout: 180_000 }, () => {
     const statusIn = async (name: string) =>
       JSON.parse((await cluster.type('gamma', `tandem status --json --run-dir /run/tandem-witness/${name}`)).output)
     const untilWell = async (name: string) => {
+      // A witness that is still starting gives no status.
       const isWell = async () => (await statusIn(name).catch(() => undefined))?.state === 'ok'
       await until(`all well for ${name}`, 60_000, isWell)
       await cluster.untilWell('alpha', 'beta')

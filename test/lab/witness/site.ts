@@ -201,6 +201,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       if (host === 'w') signal(managers().slice(0, 1), 'SIGTERM')
       else {
         const order = 'until systemctl poweroff --no-block; do sleep 0.3; done' // systemd may not listen yet
+        // The shell ends with the machine. The next step checks that it is off.
         lab.sh(host, order).catch(() => undefined)
       }
       await untilEnded(async () => (host === 'w' ? managers().length === 0 : lab.isOff(host)))

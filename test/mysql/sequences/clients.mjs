@@ -49,7 +49,7 @@ async function lane(host, patienceMs) {
         return undefined
       }
       return used
-    })().catch(() => undefined)
+    })().catch(() => undefined) // a client that gets an error has no confirmation, and connects again
     const result = await Promise.race([attempt, sleep(patienceMs, 'late')])
     if (result === 'late') void attempt.then(left => left?.connection.destroy())
     link = result === 'late' ? undefined : result

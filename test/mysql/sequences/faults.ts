@@ -59,6 +59,7 @@ async function shutDown(machine: Machine): Promise<void> {
   const { node, server } = machine
   const { power } = node.host
   const untilEnd = (isOver: () => boolean): Promise<unknown> =>
+    // A shutdown goes on when its patience ends, as that of systemd does.
     until('the end', async () => node.host.power !== power || isOver(), 60_000).catch(() => undefined)
   await untilEnd(() => !machine.isStarting && (hasEnded(node.daemon) || pidOf(node, 'tandemd') !== undefined))
   const manager = pidOf(node, 'tandemd')
