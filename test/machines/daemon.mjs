@@ -315,7 +315,7 @@ function relay(node) {
 function describe(node) {
   return {
     name: node.name,
-    state: node.frozen ? 'frozen' : node.state,
+    state: node.frozen && node.state !== 'off' ? 'frozen' : node.state,
     cut: [...node.cut],
     boots: node.boots,
     bootSeconds: node.bootSeconds,
