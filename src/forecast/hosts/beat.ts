@@ -1,6 +1,6 @@
 /** Simulates the heartbeat process of a host. It runs the real code, and can be paused and killed. */
 import { fnv1a } from '../../common/digest.ts'
-import type { LinkName } from '../../common/types.ts'
+import type { LinkName, Report } from '../../common/types.ts'
 import type { BeatEffect, BeatEvent, BeatLine } from '../../membership/beatState.ts'
 import { type Codebook, codebook } from '../../membership/codebook.ts'
 import type { Datagram } from '../../membership/datagram.ts'
@@ -126,12 +126,20 @@ export function codebookOf({ nodes, groups }: Files): Codebook {
   return known
 }
 
+/** A witness has no groups, so each of its heartbeats meets another codebook. Most repeat their report, which is decoded only once. */
+const decoded = new WeakMap<Report, { readonly from: Codebook; readonly to: Codebook; readonly report: Report }>()
+
 /**
  * Returns the datagram as the receiver decodes it, or undefined if the receiver refuses it. If both nodes have the same codebook
  * (numbers for the names of nodes and groups), encoding and decoding would change nothing, so both are skipped.
  */
 function decodeWith(own: Codebook, { datagram, codebook }: SentDatagram): Datagram | undefined {
   if (own === codebook) return datagram
+  const known = decoded.get(datagram.report)
+  if (known?.from === codebook && known.to === own) return { ...datagram, report: known.report }
   const read = decode(own, encode(codebook, 1, datagram))
-  return 'refused' in read ? undefined : read
+  if ('refused' in read) return undefined
+  // With another list of nodes, the echoes change too.
+  if (read.report.nodes === own.nodes) decoded.set(datagram.report, { from: codebook, to: own, report: read.report })
+  return read
 }
