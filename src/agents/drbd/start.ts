@@ -6,6 +6,7 @@ import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
+import { emptyActivityLog } from './activityLog.ts'
 import {
   followsPrimary,
   forgetBehind,
@@ -35,6 +36,7 @@ import {
   isClient,
   isConnected,
   isLinked,
+  isNine,
   isStandAlone,
   lacksQuorum,
   lostVolumes,
@@ -61,6 +63,12 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   const up = await bringUp(operation, name)
   if ('failed' in up) return failed(up.failed)
   if (up.state.role === 'Primary') return done
+  const outcome = await makePrimary(operation, name, up, waits)
+  if (outcome.ok && isNine(up.state)) await emptyActivityLog(operation, name)
+  return outcome
+}
+
+async function makePrimary(operation: DrbdOperation, name: string, up: Up, waits: StartWaits): Promise<Outcome> {
   const ready = await waitUntilPromotable(operation, name, up.state, up.fresh, waits)
   const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
   if (forced !== undefined) return forced
@@ -257,13 +265,13 @@ async function configuredPeerTimeoutMs(operation: DrbdOperation, name: string): 
   })
 }
 
-type BroughtUp =
-  | {
-      readonly state: DrbdState
-      /** The resource was down before, so it may not be connected to its peer yet. */
-      readonly fresh: boolean
-    }
-  | { readonly failed: string }
+interface Up {
+  readonly state: DrbdState
+  /** The resource was down before, so it may not be connected to its peer yet. */
+  readonly fresh: boolean
+}
+
+type BroughtUp = Up | { readonly failed: string }
 
 /**
  * Brings a resource up if it is down, and returns its state.

@@ -53,11 +53,10 @@ fi
 rm "$file"`
 
 /**
- * With room for only one peer, DRBD 9.3.3 does not save the activity log of a secondary, and does not catch up at its promotion.
- * If that node then crashes, the resync leaves out what it has written alone.
+ * Room for two peers avoids the fault in `agents/drbd/activityLog.ts` also for a promotion by hand.
  * @param name a word for the shell.
  */
-export const createMetaData = (name: string): string =>
+const createMetaData = (name: string): string =>
   `drbdadm create-md --force $(! grep -qs '^version: 9' /proc/drbd || echo --max-peers=2) ${name} </dev/null`
 
 /** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */

@@ -80,6 +80,22 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
+    name: 'activity log: the heir writes alone, loses its power, and boots again',
+    needsNine: true,
+    async run({ site, active, spare, cut, switchOff, untilConfirms, wait }) {
+      await wait(0.25)
+      await site.pair.lab.sh(spare, 'tandem takeover')
+      await untilConfirms(spare)
+      // Not a crash of the former primary: its own log would cover the same extents.
+      cut(bothWays({ from: active, to: spare, only: 'replication' }))
+      await wait(0.25)
+      await untilConfirms(spare)
+      await wait(1)
+      await switchOff(active)
+      await switchOff(spare)
+    },
+  },
+  {
     name: 'unsent writes: the frozen primary connects to the outdated copy again, and then loses its power',
     needsNine: true,
     async run({ site, active, spare, cut, heal, wait, untilConfirms, switchOff }) {

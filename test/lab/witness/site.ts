@@ -3,7 +3,6 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createMetaData } from '../../../src/tools/setup/diskSteps.ts'
 import { resourceText } from '../../../src/tools/setup/drbdResource.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { labFolder } from '../../machines/folder.mjs'
@@ -104,7 +103,7 @@ ln -sf ${installed}/bin/tandem ${installed}/bin/tandem-drbd-fence /usr/bin
 systemctl enable -q --no-reload tandemd
 mkdir -p ${mountPoint}
 modprobe drbd
-${createMetaData('r0')}
+drbdadm create-md --force r0 </dev/null # with room for one peer, as most disks have it
 sed -i '/fencing /s/^/#/' /etc/drbd.d/r0.res # the handler needs tandemd
 drbdadm up r0`)
   await until('the connection of DRBD', 120_000, async () => (await lab.sh('n1', 'drbdadm cstate r0')) === 'Connected')
