@@ -4,7 +4,7 @@ import type { AloneAnswer, Epoch, Finding, GroupName, NodeId } from '../../commo
 export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
   ownEpoch(group: GroupName): Epoch | undefined
-  /** True if another node owns the group, or may have run it with its present line before it came here. */
+  /** True if another node owns the group, or may have its data from a run with its present line. Only for a node that has no copy. */
   mayHaveRunElsewhere(group: GroupName): boolean
   isAlive(node: NodeId): boolean
   /** An operator has declared that the node is gone, and has given up its newer data. */

@@ -19,9 +19,15 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     return owner === config.self ? epoch : undefined
   },
   mayHaveRunElsewhere(group) {
-    const { groups, config } = state()
-    const { assignment, run } = groups.get(group)!
-    return assignment.owner !== config.self || (assignment.epoch.counter > 0 && run.trial === undefined)
+    const c = state()
+    const { assignment, run } = c.groups.get(group)!
+    // A reinstalled home cannot know that it has run the group. But a peer without a copy would not call itself ready.
+    const hasCopy = ({ health, report }: Peer): boolean => {
+      const claim = report?.claims.get(group)
+      return health !== 'dead' && claim !== undefined && !claim.unchecked && !claim.unready
+    }
+    const hasRun = assignment.epoch.counter > 0 || partners(c).some(hasCopy)
+    return assignment.owner !== c.config.self || (hasRun && run.trial === undefined)
   },
   isAlive(node) {
     const peer = state().members.peers.get(node)
