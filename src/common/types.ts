@@ -220,7 +220,7 @@ export const claimFlags = [
   'unchecked',
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
-export type CopyFlag = 'outdated' | 'noHeir' | 'frozen'
+export type CopyFlag = 'outdated' | 'noHeir' | 'frozen' | 'noQuorum'
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
 export interface Claim extends ClaimFlags {

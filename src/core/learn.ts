@@ -97,6 +97,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'outdated':
     case 'noHeir':
     case 'frozen':
+    case 'noQuorum':
       return [withFlag(c, event), []]
     case 'lapsed': {
       const next = withFlag(c, event)

@@ -8,7 +8,7 @@
 import { type Advised, advise, toType } from '../common/advice.ts'
 import { supportOf } from '../common/lease.ts'
 import { isolatedText, isolations } from '../common/reasons.ts'
-import type { NodeId } from '../common/types.ts'
+import type { Group, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { type Membership, markFenced, type Peer, warntimeOf } from '../membership/membership.ts'
 import type { Lost, Saved } from './events.ts'
@@ -117,6 +117,10 @@ export function lostToSave({ lost, leaving, disk: { saved } }: Cluster): Saved['
 /** Whether so many nodes are silent that the others are no majority. */
 export const lacksMajority = (c: Cluster): boolean =>
   byMajority(c) && c.config.nodes.length - silentNodes(c).length < majorityOf(c.config.nodes.length)
+
+/** Do the replicated data on this node refuse a start without their peer? Only the order for lost nodes overrides that. */
+export const refusesAlone = ({ outdated, noQuorum }: Cluster, { name }: Group): boolean =>
+  outdated.has(name) || noQuorum.has(name)
 
 export const isOrAre = (nodes: readonly NodeId[]): string => `${listed(nodes)} ${nodes.length > 1 ? 'are' : 'is'}`
 

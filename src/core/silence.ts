@@ -336,7 +336,7 @@ const mayLive: SilenceText = {
   override: 'two-holders',
 }
 
-function notFencedText(c: Cluster, node: NodeId): string {
+export function notFencedText(c: Cluster, node: NodeId): string {
   if (isExempt(c, node)) return `${silences.exempt.says(c, node)}; so this node does not switch ${node} off`
   return c.members.peers.get(node)!.gen === 0 && c.config.nodes.length === 2
     ? `${node} has not been heard since this node started, and might be running after fencing this node; so this node does not switch ${node} off`

@@ -18,7 +18,7 @@ import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
-import { declareLost, lacksMajority, lostAdvice } from './lostNodes.ts'
+import { declareLost, lacksMajority, lostAdvice, refusesAlone } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import {
   isBehind,
@@ -30,7 +30,7 @@ import {
   whyNoRecordFor,
 } from './records.ts'
 import { sharersOf, withSharers } from './sharedDevices.ts'
-import { isGone, silenceFor, silences, type Text } from './silence.ts'
+import { isGone, notFencedText, silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
 import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
 import { isReleased, letsPeerGoFirst } from './yielding.ts'
@@ -212,7 +212,7 @@ const constraints: readonly Constraint[] = [
     code: 'marked',
     when: ({ c, group, peer }) => mayHaveForgotten(c, group, peer), // rule: no-start-of-dirty-group
     says: (_, node) =>
-      `${node} may have newer data: it could not write its state folder, so it has no record of whether it ran the group last; to start the group there, type on ${node}: tandem takeover all`,
+      `${node} may have newer data, and has no record of whether it ran the group last: it could not write its state folder, has lost it, or has another release; to start the group there, type on ${node}: tandem takeover all`,
     override: 'stale-disk',
   },
   {
@@ -403,16 +403,20 @@ const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
 export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words = 'takeover all'): string {
   const { says, node, override, isNotOffered } = obstacle
   const text = says(c, node, group)
-  const advice = needsLostNodes(c, group, obstacle) ? lostAdvice(c) : undefined
-  if (advice !== undefined) return `${text}; ${advice.fix}`
+  const advice = needsLostNodes(c, group, obstacle, words === 'takeover all') ? lostAdvice(c) : undefined
+  if (advice !== undefined) return `${obstacle.code === 'not-fenced' ? notFencedText(c, node) : text}; ${advice.fix}`
   if (override === undefined || isNotOffered) return text
   if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
     return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
   return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
 }
 
-/** True if `--accept-lost-nodes` would start the group, and the usual remedy for that obstacle would not be enough. */
-function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotOffered, passes }: Obstacle): boolean {
+/**
+ * True if `--accept-lost-nodes` would start the group, and the usual remedy for that obstacle would not be enough.
+ * @param isForAll that remedy is one order for all groups, so another group can make it fail.
+ */
+function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll = false): boolean {
+  const { code, node, override, isNotOffered, passes } = obstacle
   const isClear = (tried: Cluster): boolean =>
     obstacles(tried, group).every(one => one.passes || one.code === 'promised')
   if (passes || !isClear(declareLost(c, ''))) return false
@@ -420,11 +424,14 @@ function needsLostNodes(c: Cluster, group: Group, { code, node, override, isNotO
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
   if (code === 'old-copy' || code === 'no-record') return true
   // A replicated disk or database has its own objections to an outdated copy, and to a peer that may go on alone.
-  if (c.outdated.has(group.name) || (code === 'exempt' && hasData(group))) return true
+  if (refusesAlone(c, group) || (code === 'exempt' && hasData(group))) return true
   if (override === 'stale-disk' && group.resources.some(({ facts }) => facts?.isDatabase)) return true
   if (code === 'not-fenced')
     return !isClear({ ...c, members: markFenced(c.members, node, { by: 'operator', reason: '' }) })
-  return !isClear({ ...c, accepted: accepting(c, withSharers(c, group), override) })
+  if (!isClear({ ...c, accepted: accepting(c, withSharers(c, group), override) })) return true
+  const refuses = (other: Group): boolean =>
+    recordIdOf(other) !== undefined && obstacles(c, other).some(one => needsLostNodes(c, other, one))
+  return isForAll && c.config.groups.some(other => other !== group && refuses(other))
 }
 
 /** Why an order to run a group here is refused. Undefined if nothing prevents it, or the operator has accepted the risk. */

@@ -99,6 +99,8 @@ export interface Cluster {
   /** Groups with the claim flags of these names. The core only passes them on. */
   readonly noHeir: ReadonlySet<GroupName>
   readonly frozen: ReadonlySet<GroupName>
+  /** Groups whose replicated disk lacks a quorum of its own on this node. Only the advice depends on it. */
+  readonly noQuorum: ReadonlySet<GroupName>
   /** The verdicts of the `healthy::` checks on this node. A group without a verdict has no entry. */
   readonly verdicts: ReadonlyMap<GroupName, Verdict>
   /** For `group/node`: a check that fails here has just begun to pass there. By this time it will pass here too, if it has one cause. */

@@ -82,6 +82,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     outdated: new Set(),
     noHeir: new Set(),
     frozen: new Set(),
+    noQuorum: new Set(),
     verdicts: new Map(),
     recoveries: new Map(),
     travels: new Map(),

@@ -100,10 +100,18 @@ function writesAlone({ config, exempt }: Cluster, { node, health, isReportOld, r
   return health === 'up' && !isReportOld && [...report.dead].some(one => one !== config.self)
 }
 
+const runsGroups = (report: Report | undefined): boolean =>
+  [...(report?.claims.values() ?? [])].some(({ state }) => state !== 'stopped')
+
 /** Used by the witness: true if that node runs a group, although its partner was allowed to go on without it. */
 function mayBeReplaced({ config }: Cluster, exempt: Cluster['exempt'], { report }: Peer): boolean {
-  if (config.self !== config.witness || exempt.size === 0) return false
-  return [...(report?.claims.values() ?? [])].some(({ state }) => state !== 'stopped')
+  return config.self === config.witness && exempt.size > 0 && runsGroups(report)
+}
+
+/** Used by the witness: true if that node runs nothing, and each record leaves it out. A promise to it would only hold its partner back. */
+function hasNothingToKeep({ config, records }: Cluster, { node, report }: Peer): boolean {
+  if (config.self !== config.witness || records === undefined || records.list.length === 0) return false
+  return records.list.every(({ only }) => (only ?? node) !== node) && !runsGroups(report)
 }
 
 /** True if this node has woken from a pause with its groups, and hears only the witness, which has let its partner go on without it. */
@@ -143,6 +151,8 @@ export function updateExempt(c: Cluster, nowMs: number): Cluster {
     else if (mayHaveForgotten) exempt.set(node, Number.POSITIVE_INFINITY)
     else if (endedAtMs === undefined && mayBeReplaced(c, exempt, peer))
       continue // rule: no-promise-to-replaced-node
+    else if (endedAtMs === undefined && hasNothingToKeep(c, peer))
+      continue // rule: no-promise-to-left-out-node
     else if (isLast && health === 'up' && !isReportOld && !isAway(peer)) exempt.set(node, Number.POSITIVE_INFINITY)
     else if (writesAlone(c, peer))
       exempt.set(node, Number.POSITIVE_INFINITY) // rule: witness-exempts-sole-writer

@@ -8,7 +8,7 @@ import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
-import { isolationAdvice, isolationText, lacksMajority, lostAdvice, silentNodes } from '../core/lostNodes.ts'
+import { isolationAdvice, isolationText, lostAdvice, refusesAlone, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
@@ -222,6 +222,8 @@ function whyGroup(
   if (isStoppedByOperator(c, group.name)) return stoppedText(c, group.name)
   const still = suspendedText(c, group)
   if (still !== undefined && (state === 'alone' || c.standing.maintained.has(group.name))) return still
+  const [unleased] = c.lapsed.has(group.name) && state !== 'stopping' ? obstacles(c, group) : []
+  if (unleased !== undefined) return `the lease of its addresses has ended: ${obstacleText(c, group, unleased)}`
   if (state === 'stuck')
     return on.includes(c.config.self) && run.failed !== undefined
       ? run.failed + whyItWaits(c, group)
@@ -236,7 +238,8 @@ function whyGroup(
   if (state === 'failed') {
     // A living node on which the group has failed says why in its own status.
     const canTell = ({ health, report }: Peer): boolean => health !== 'dead' && !!report?.claims.get(group.name)?.failed
-    return [...c.members.peers.values()].some(canTell) ? undefined : whyStopped(c, group, successor)
+    const waitsHere = c.groups.get(group.name)!.assignment.owner === c.config.self
+    return !waitsHere && [...c.members.peers.values()].some(canTell) ? undefined : whyStopped(c, group, successor)
   }
   return state === 'stopped' || (state === 'unknown' && on.length === 0) ? whyStopped(c, group, successor) : undefined
 }
@@ -315,12 +318,10 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
   if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
   if (failedOn.length === 0) return undefined
   const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
-  const lost = isLastCopy ? lostAdvice(c) : undefined
-  if (lost !== undefined && c.outdated.has(group.name)) return lost
-  const repair = onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn)
-  // The last of three hosts has no quorum of DRBD, and no repair on this node brings it back.
-  const mayLackQuorum = lacksMajority(c) && group.resources.some(({ facts }) => facts?.replicates)
-  return advise(...repair, ...(mayLackQuorum ? (lost?.commands ?? []) : []))
+  const isBarred = (): boolean =>
+    refusesAlone(c, group) || obstacles(c, group).some(({ override }) => override === 'stale-disk')
+  const lost = isLastCopy && isBarred() ? lostAdvice(c) : undefined
+  return lost ?? advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
 }
 
 function resourcesOf(

@@ -18,6 +18,11 @@ export const recordMutants: readonly Mutant[] = [
     becomes: 'exempt.set(node, Number.POSITIVE_INFINITY)',
   },
   {
+    name: 'the witness promises a node that has old data and runs nothing',
+    rule: 'no-promise-to-left-out-node',
+    becomes: 'exempt.set(node, Number.POSITIVE_INFINITY)',
+  },
+  {
     name: 'status promises a take-over while the promise of the witness may return',
     rule: 'no-promise-while-exemption-may-return',
     part: ' || voters.some(voter => flagsOf(c, voter).hiddenPromise)',

@@ -25,22 +25,8 @@ import {
 
 type Files = Pick<Host, 'lasting' | 'sinceBoot'>
 
-/** Why a copy lacks data. Each is the end of the name of a file. */
+/** Why a copy lacks data; the first that applies is shown. Each is the end of the name of a file. */
 const causes = {
-  behind: {
-    isOver: isSettled,
-    says: (name: string, why: string) =>
-      `${name} on this node lacks data that the peer has written, and DRBD could not mark it as outdated (${why})`,
-    cure: (name: string) =>
-      adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`,
-  },
-  detached: {
-    isOver: isSettled,
-    says: (name: string, why: string) =>
-      `${name} on this node lacks the data that were written while its disk was detached (${why})`,
-    cure: (name: string) =>
-      adviseIn`while the other node runs, attach the disk and connect it (type on this node: ${typed(`drbdadm adjust ${name}`)})`,
-  },
   differs: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
     says: (name: string, why: string) => `${name} on this node lacks data although DRBD calls it UpToDate (${why})`,
@@ -61,6 +47,20 @@ const causes = {
       `${name} on this node has connected to ${peer} again, and is not checked yet for writes that DRBD has not sent`,
     cure: (name: string) =>
       adviseIn`the check follows some seconds after the resync, if both nodes stay connected; to see that, type on this node: ${typed(`drbdadm status ${name}`)}`,
+  },
+  behind: {
+    isOver: isSettled,
+    says: (name: string, why: string) =>
+      `${name} on this node lacks data that the peer has written, and DRBD could not mark it as outdated (${why})`,
+    cure: (name: string) =>
+      adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`,
+  },
+  detached: {
+    isOver: isSettled,
+    says: (name: string, why: string) =>
+      `${name} on this node lacks the data that were written while its disk was detached (${why})`,
+    cure: (name: string) =>
+      adviseIn`while the other node runs, attach the disk and connect it (type on this node: ${typed(`drbdadm adjust ${name}`)})`,
   },
 } as const
 
@@ -119,9 +119,11 @@ export function whyBehind(
     const why = detailsOf(host, name, cause)
     // During the resync, DRBD itself refuses the copy.
     if (why === undefined || (cause === 'reconnected' && state !== undefined && isStale(state))) continue
+    const refusal = cause === 'behind' || cause === 'detached' ? undefined : detailsOf(host, name, 'behind')
+    const unmarked = refusal === undefined ? '' : `, and DRBD could not mark it as outdated (${refusal})`
     return {
-      level: cause === 'reconnected' ? 'warning' : 'error',
-      text: `${causes[cause].says(name, why)}, so this node does not take over`,
+      level: cause === 'reconnected' && refusal === undefined ? 'warning' : 'error',
+      text: `${causes[cause].says(name, why)}${unmarked}, so this node does not take over`,
       ...adviseIn`${causes[cause].cure(name)}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(`drbdadm primary --force ${name}`)}`,
     }
   }

@@ -42,8 +42,8 @@ export interface CopyCareOptions extends CopyWatcher {
   isUnchecked(name: string): boolean
   /** Whether Tandem refuses to make the copy primary, although DRBD may allow it. */
   isBarred(name: string, state: DrbdState | undefined): boolean
-  /** Like `outdate`, but it does not wait for a running action, and a failure has no consequence. Never rejects. */
-  outdateNow(name: string, state: DrbdState): Promise<void>
+  /** Like `outdate`, but it does not wait for a running action. */
+  outdateNow(name: string): Promise<Outcome>
   /** Asks the kernel, because its events may be late. Undefined: the resource is down, or its state is unknown. Never rejects. */
   readNow(name: string): Promise<DrbdState | undefined>
   /** Lets programs write again to a copy that DRBD has frozen. */
@@ -124,11 +124,9 @@ export function watchCopies(options: CopyCareOptions): () => void {
       const { name: group } = one
       const copies = options.copies(group)
       cluster.report(group, 'noHeir', options.hasNoHeir(group))
-      cluster.report(
-        group,
-        'frozen',
-        copies.some(([, state]) => isFrozen(state)),
-      )
+      const states = copies.flatMap(([, state]) => state ?? [])
+      cluster.report(group, 'frozen', states.some(isFrozen))
+      cluster.report(group, 'noQuorum', states.some(lacksQuorum))
       await tellFinding(one, copies)
       for (const [name, state] of copies) {
         await judge(group, name, state)
@@ -275,7 +273,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     if (!isApart || !options.isBarred(name, state)) return void nextMarks.delete(name)
     if (clock.nowMs() < (nextMarks.get(name) ?? Number.NEGATIVE_INFINITY)) return
     nextMarks.set(name, clock.nowMs() + retryMs)
-    await options.outdateNow(name, state)
+    await options.outdateNow(name)
   }
 
   /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */

@@ -8,11 +8,12 @@ import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { forgetBehind, noteLostDisk, noteReconnect, reconnectedTo, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
-import { drbdPackage, explainFailure, readState } from './commands.ts'
+import { type DrbdOperation, drbdPackage, explainFailure, readState } from './commands.ts'
 import type { Options } from './config.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
+import { outdate } from './start.ts'
 import { type DrbdNames, type DrbdState, describe, isFrozen, isNine, isUp } from './state.ts'
 
 /** A resource of the agent `drbddisk`. */
@@ -101,9 +102,18 @@ export function drbdCopies(
     return ran.ok ? done : failed(explainFailure(ran, name))
   }
 
+  const outOfTurn = (name: string, limitMs: number): DrbdOperation => ({
+    host,
+    resource: `drbd ${name}`,
+    action: 'monitor',
+    untilMs: ownMs(host.clock) + limitMs,
+  })
+
+  const outdateNow = (name: string): Promise<Outcome> =>
+    outdate(outOfTurn(name, 10_000), name).catch((error: Error) => failed(error.message))
+
   async function readNow(name: string): Promise<DrbdState | undefined> {
-    const operation = { host, resource: `drbd ${name}`, action: 'monitor', untilMs: ownMs(host.clock) + 5_000 } as const
-    const seen = await readState(operation, name).catch(() => ({ state: undefined }))
+    const seen = await readState(outOfTurn(name, 5_000), name).catch(() => ({ state: undefined }))
     return 'state' in seen ? seen.state : undefined
   }
 
@@ -119,12 +129,8 @@ export function drbdCopies(
       return outcome
     }
     // The fence-peer handler of the other node lets it become primary only beside an outdated copy.
-    await outdateNow(name, state)
+    await outdateNow(name)
     return done
-  }
-
-  async function outdateNow(name: string, state: DrbdState): Promise<void> {
-    for (const { minor } of state.volumes.values()) await thaw(name, 'drbdsetup', 'outdate', String(minor))
   }
 
   function lacking(group: GroupName, read = optionsOf): string | undefined {

@@ -164,7 +164,7 @@ describe('a copy whose state is unknown, because drbdsetup does not run', () => 
 })
 
 describe('a copy that could not be outdated', () => {
-  const barred = /r0 on this node lacks data .* could not mark it as outdated/
+  const barred = /r0 on this node .* could not mark it as outdated/
 
   async function afterFailure(files: Parameters<typeof waitingNode>[1] = {}) {
     const node = waitingNode(cut, files)
@@ -371,6 +371,13 @@ describe('a copy that has just connected to the primary', () => {
     const node = seeing(...states)
     await node.clock.advance(1_000)
     expect(node.outdatings()).toEqual(['drbdsetup outdate 0'])
+  })
+
+  test('says so if DRBD does not outdate it', async () => {
+    const node = seeing(apart(equal), missed, apart(missed))
+    await node.clock.advance(1_000)
+    expect(node.copies.lacking(web)).toMatch(/could not mark it as outdated/)
+    expect(node.copies.problems()[0]).toMatchObject({ level: 'error', text: expect.stringContaining('could not mark') })
   })
 
   test('is not outdated when the primary goes away after the check', async () => {

@@ -192,9 +192,9 @@ describe('what a node tells the others, and does', () => {
     ['three-one-standalone', ['noHeir']],
     ['three-diskless-away', ['noHeir']],
     ['three-heir-of-frozen-primary', []],
-    ['three-no-quorum-suspend-io', ['noHeir', 'frozen']],
+    ['three-no-quorum-suspend-io', ['noHeir', 'frozen', 'noQuorum']],
     ['two-frozen-by-fencing', ['noHeir', 'frozen']],
-    ['three-replaced-after-suspend', ['noHeir', 'outdated']],
+    ['three-replaced-after-suspend', ['noHeir', 'noQuorum', 'outdated']],
   ])('%s: %j', async (name, flags) => expect((await watch(name)).flags).toEqual(flags))
 
   test('while all is well: nothing, and no program runs', async () =>
@@ -215,8 +215,7 @@ describe('what a node tells the others, and does', () => {
   )
 
   test('a frozen primary that is replaced becomes an outdated secondary', async () =>
-    expect((await watch('two-frozen-by-fencing', 'beta')).runs.filter(run => run.startsWith('drbdsetup'))).toEqual([
-      'drbdsetup secondary --force r0',
-      'drbdsetup outdate 0',
-    ]))
+    expect(
+      (await watch('two-frozen-by-fencing', 'beta')).runs.filter(run => /^drbdsetup (?!events2)/.test(run)),
+    ).toEqual(['drbdsetup secondary --force r0', 'drbdsetup outdate 0']))
 })

@@ -4,6 +4,7 @@
  */
 import type { OwnRecord, RecordStanding } from '../../../src/agents/base/clusterView.ts'
 import { ownRecords } from '../../../src/daemon/resources/clusterView.ts'
+import { clusterOn } from './daemon.ts'
 import { contains } from './ledger.ts'
 import { type Copy, Replication } from './replication.ts'
 
@@ -29,8 +30,9 @@ export class SemiSyncDatabase extends Replication {
 
   private recordOn({ host }: Copy): OwnRecord | undefined {
     const feed = host.feed.bind(host)
+    const { manager } = host // it may end at any of these events
     return ownRecords(
-      () => host.manager!.cluster,
+      () => manager!.cluster,
       feed,
       () => host.localMs,
     )(this.resource.name)
@@ -108,6 +110,10 @@ export class SemiSyncDatabase extends Replication {
   protected care(copy: Copy): void {
     const { host } = copy
     const [record, server] = [this.recordOn(copy), this.serverOf(copy)]
+    // The agent on each node reads both servers, and the status then says that the replica is no copy yet.
+    clusterOn(host).report(this.group.name, 'noHeir', copy.isPartial || this.other(copy).isPartial)
+    const unready = host.manager?.cluster.unready.has(this.group.name)
+    if (unready !== copy.isPartial) host.feed({ type: 'unready', group: this.group.name, is: copy.isPartial })
     if (record === undefined || copy.start !== undefined) return
     const standing = record.standing()
     server.isEndless = standing !== 'none'

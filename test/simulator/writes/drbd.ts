@@ -120,10 +120,15 @@ abstract class Drbd extends Replication {
     if (holder !== undefined && !copy.isPartial && !this.mayBeHeir(copy)) marks.isOutdated = true
     cluster.report(name, 'outdated', marks.isOutdated && !copy.isPartial)
     cluster.report(name, 'noHeir', !this.isInStep(copy) || copy.isPartial || !this.hasThird(copy))
+    cluster.report(name, 'noQuorum', this.lacksQuorum(copy))
     reportCopy(this, copy, copy.isPrimary && this.mayWrite(copy))
   }
 
   protected mayBeHeir(_copy: Copy): boolean {
+    return false
+  }
+
+  protected lacksQuorum(_copy: Copy): boolean {
     return false
   }
 
@@ -166,8 +171,8 @@ export class DrbdWithQuorum extends Drbd {
       const marks = this.marksOf(copy)
       const third = this.world.host(this.world.files.witness!)
       marks.thirdSilentMs = this.passes(copy.host, third) ? 0 : marks.thirdSilentMs + tickMs
-      if (copy.link !== undefined) marks.hasQuorum = true
-      else if (!this.hasThird(copy)) marks.hasQuorum = false
+      if (copy.link !== undefined && copy.link === this.other(copy).link) marks.hasQuorum = true
+      else if (copy.link === undefined && !this.hasThird(copy)) marks.hasQuorum = false
       // With `on-no-quorum io-error`, the agent reports a primary without the quorum as broken.
       if (copy.isPrimary && !marks.hasQuorum && !marks.isForced)
         failResource(copy.host, this.group.name, this.group.resources.indexOf(this.resource), false)
@@ -182,6 +187,10 @@ export class DrbdWithQuorum extends Drbd {
   protected override mayWrite(copy: Copy): boolean {
     const { hasQuorum, thirdSilentMs } = this.marksOf(copy)
     return copy.link !== undefined || this.marksOf(copy).isForced === true || (hasQuorum && thirdSilentMs === 0)
+  }
+
+  protected override lacksQuorum(copy: Copy): boolean {
+    return !this.marksOf(copy).hasQuorum && !this.marksOf(copy).isForced
   }
 
   protected override mayBeHeir(copy: Copy): boolean {

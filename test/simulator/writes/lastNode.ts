@@ -28,12 +28,15 @@ export function checkLastNode(world: SimulatedWorld): void {
   const gone = world.hosts.filter(host => host !== last && (host.node !== witness || random() < 0.5))
   endAllFaults(world)
   world.actions++
-  for (const host of gone) host.powerOff()
+  for (const host of gone) {
+    host.powerOff()
+    host.powerOn = () => {} // not even after a fence
+  }
   endOrders(world)
   world.log(`${gone.map(({ node }) => node).join(' and ')} lost for good`)
   const waitMs = timing.initdeadMs + 2 * timing.deadtimeMs + 20_000
   for (const _ of [1, 2]) {
-    for (const host of world.hosts) if (!gone.includes(host)) host.powerOn() // a shutdown may end only now
+    for (const host of world.hosts) host.powerOn() // a shutdown may end only now
     world.run(world.nowMs + waitMs)
   }
   if (serverOf(data) === last) return

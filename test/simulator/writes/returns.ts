@@ -2,17 +2,18 @@
  * The laws about the return of a service, judged by the writes that its client gets confirmed.
  *
  * - D3: a take-over that `tandem status` has promised comes.
- * - D4: a group serves again once the hosts are back, without an order.
+ * - D4: a group serves again once the hosts are back, without an order. Only a dirty flag may need one, and no write is lost by it.
  */
 import type { Order } from '../../../src/core/events.ts'
 import { longestPauseMs } from '../../../src/core/retries.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
 import { between, pick, randomFor } from '../../../src/forecast/hosts/random.ts'
+import { act } from '../faults.ts'
 import { hasHiddenFault, statusOn } from '../promises.ts'
 import { endAllFaults, views } from '../recovery.ts'
 import type { SimulatedWorld } from '../world.ts'
-import { type Replication, tickMs } from './replication.ts'
+import { type Copy, type Replication, tickMs } from './replication.ts'
 
 /** The host on which the whole group runs, and that has just confirmed a write. */
 export function serverOf({ world, group, ledger, copies }: Replication): SimulatedHost | undefined {
@@ -89,6 +90,22 @@ export function endOrders(world: SimulatedWorld): void {
   repeat()
 }
 
+/**
+ * A manager that could not write its state folder, or has lost it, cannot tell what it has run. The manual names this wait. The operator
+ * starts the group on that node, unless its disk is new.
+ */
+function liftDirtyFlag({ world, group, copies }: Replication): boolean {
+  const isTold = ({ host }: Copy): boolean =>
+    /has no record of whether it ran the group last/.test((host.manager && statusOn(host, group).why) ?? '')
+  const barred = copies.find(isTold)
+  if (barred === undefined) return false
+  const other = copies.find(one => one !== barred)!
+  return act(
+    world,
+    `order ${other.isPartial ? `${barred.host.node} takeover all stale-disk` : `${other.host.node} takeover all`}`,
+  )
+}
+
 /** Ends all faults. As soon as a take-over is promised again, the node that serves loses its power. */
 export function checkReturns(world: SimulatedWorld): void {
   const random = randomFor(world.setting.seed, 'returns')
@@ -101,9 +118,11 @@ export function checkReturns(world: SimulatedWorld): void {
     const server = serverOf(data)
     return server !== undefined && promisesFor(data, server).length > 0
   }
-  for (const data of world.data)
-    if (!runUntil(world, limitMs, () => serverOf(data) !== undefined))
+  for (const data of world.data) {
+    const serves = (): boolean => runUntil(world, limitMs, () => serverOf(data) !== undefined)
+    if (!serves() && !(liftDirtyFlag(data) && serves()))
       world.rules.violated('D4', `all hosts are back, but no write is confirmed: ${views(world, data.group)}`)
+  }
   const data = pick(random, world.data)
   // A node on which a start has failed is promised nothing until `tandem clear`.
   for (const { host } of data.copies)
