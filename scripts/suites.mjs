@@ -204,7 +204,7 @@ export const suites = {
     about: 'a pair with real DRBD and a witness, judged by what its clients are told',
     needs: 'root',
     options: {
-      '--only WHAT...': 'scenes, sequences, or a part of the name of a scene',
+      '--only WHAT...': 'scenes, sequences, upgrades, or a part of the name of a scene',
       '--seeds COUNT': 'the number of random sequences of faults (3)',
       '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
       '--usual-times': 'the times that tandem setup writes, in place of short ones',

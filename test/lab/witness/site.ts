@@ -10,6 +10,7 @@ import { authkeys, group, journalServer, mountPoint, opsviewWeb } from '../files
 import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
 import { type Pair, sleep, until } from '../pair.ts'
 import { bootWitness, installed, installPackage, startWitness } from '../protection.ts'
+import { openPackages, type Packages } from './packages.ts'
 
 export type HostName = GuestName | 'w'
 export const hosts: readonly HostName[] = [...guests, 'w']
@@ -26,6 +27,7 @@ export interface Cut {
 
 export interface Site {
   readonly pair: Pair
+  readonly packages: Packages
   readonly isNine: boolean
   readonly deadtimeMs: number
   stateOf(host: HostName): 'on' | 'frozen' | 'off'
@@ -167,7 +169,9 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   const witnessLog: string[] = []
   const onLine = (line: string): void => void witnessLog.push(line)
   const ofWitness = (): number[] => (witness === undefined ? [] : processesBelow(witness.pid))
-  const managers = (): number[] => ofWitness().filter(pid => procFile(pid, 'cmdline').includes('dist/tandemd.cjs'))
+  const onWitness = (text: string): number[] => ofWitness().filter(pid => procFile(pid, 'cmdline').includes(text))
+  const managers = (): number[] => onWitness('dist/tandemd.cjs')
+  const packages = openPackages(lab, product, onWitness)
 
   function copyDisks(from: string, to: string): void {
     for (const path of guests.flatMap(guest => ['system', 'disk0'].map(disk => join(lab.dir, guest, disk))))
@@ -180,6 +184,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
 
   const site: Site = {
     pair: { lab, root: installed },
+    packages,
     isNine,
     deadtimeMs,
     stateOf: host => states[host],
@@ -211,7 +216,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       states[host] = 'on'
       if (before === 'on') return
       if (host !== 'w') await lab.control(before === 'off' ? 'start' : 'thaw', host)
-      else if (before === 'off') witness = bootWitness(lab, product, onLine)
+      else if (before === 'off') witness = bootWitness(lab, packages.ofWitness, onLine)
       else signal(ofWitness(), 'SIGCONT')
     },
     setCuts: cuts => lab.filter(rulesFor(cuts)),
@@ -219,8 +224,9 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       await Promise.all(hosts.map(site.switchOff))
       site.setCuts([])
       copyDisks('new', 'img')
+      packages.reset()
       witnessLog.length = 0
-      witness = startWitness(lab, product, files.haCf.replaceAll(' eth0 ', ' br0 '), onLine)
+      witness = startWitness(lab, packages.ofWitness, files.haCf.replaceAll(' eth0 ', ' br0 '), onLine)
       states.w = 'on'
       await Promise.all(guests.map(site.bringBack))
     },

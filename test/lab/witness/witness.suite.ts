@@ -1,24 +1,27 @@
-/** A pair with real DRBD, Tandem's handler and a witness: fixed scenes, and random sequences of faults. */
+/** A pair with real DRBD, Tandem's handler and a witness: fixed scenes, random sequences of faults, and upgrades. */
 import { resolve } from 'node:path'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { forMachines } from '../../machines/forMachines.ts'
 import { chosen, needs, needsNow, ofHost } from '../../needs.ts'
+import { history, latestRelease } from '../../released/releases.ts'
 import { seed } from '../../seed.ts'
 import { options, root } from '../../suite.ts'
-import { play } from './judge.ts'
+import { play, type Scene } from './judge.ts'
 import { scenes } from './scenes.ts'
 import { sequenceOf } from './sequences.ts'
 import { openSite, type Site } from './site.ts'
+import { upgrades } from './upgrades.ts'
 
 /** Each seed of the tests has a thousand sequences of its own. */
 const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
-const only: readonly string[] = options.only ?? ['scenes', 'sequences']
+const parts = ['scenes', 'sequences', 'upgrades']
+const only: readonly string[] = options.only ?? parts
 const hasUsualTimes = options['usual-times'] === true
 const hasServiceWatchdogs = options['service-watchdogs'] === true
 
 for (const text of only)
-  if (!['scenes', 'sequences'].includes(text) && !scenes.some(({ name }) => name.includes(text)))
-    throw new Error(`--only ${text}: write scenes, sequences, or a part of the name of a scene`)
+  if (!parts.includes(text) && ![...scenes, ...upgrades].some(({ name }) => name.includes(text)))
+    throw new Error(`--only ${text}: write ${parts.join(', ')}, or a part of the name of a scene`)
 
 const modules = process.env['LAB_MODULES']
 const commandFor = (words: string): string =>
@@ -32,17 +35,22 @@ const commandFor = (words: string): string =>
     .filter(Boolean)
     .join(' ')
 
-const plays = [
-  ...scenes.map(scene => ({
+const playsOf = (part: string, list: readonly Scene[]) =>
+  list.map(scene => ({
     scene,
-    isChosen: only.some(text => text === 'scenes' || scene.name.includes(text)),
+    isChosen: only.some(text => text === part || scene.name.includes(text)),
     again: commandFor(`--only '${scene.name}'`),
-  })),
+  }))
+
+const plays = [
+  ...playsOf('scenes', scenes),
   ...Array.from({ length: seeds }, (_, at) => ({
     scene: sequenceOf(first + at),
     isChosen: only.includes('sequences'),
     again: commandFor(`--only sequences --first ${first + at} --seeds 1`),
   })),
+  // These come last, because they may leave the hosts with the release.
+  ...playsOf('upgrades', upgrades),
 ]
 
 describe('a pair with a witness', needs(...forMachines), () => {
@@ -63,6 +71,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   for (const { scene, isChosen, again } of plays)
     test(scene.name, needs(chosen(isChosen)), async context => {
       needsNow(context, ofHost(site.isNine || !scene.needsNine, 'module of DRBD 9'))
+      if (upgrades.includes(scene)) needsNow(context, history(latestRelease))
       const beganMs = Date.now()
       const took = (): string => `${Math.round((Date.now() - beganMs) / 1_000)} s`
       if (!isFit) await site.renew()

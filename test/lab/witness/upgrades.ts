@@ -1,0 +1,149 @@
+/** A cluster of the latest release and the product: upgrades in place and the ways back, with two complete copies and with one. */
+import type { Status } from '../../../src/protocol/status.ts'
+import { builtRelease, latestRelease } from '../../released/releases.ts'
+import { type GuestName, guests } from '../laboratory.ts'
+import { ensure, statusOf, until } from '../pair.ts'
+import { witnessPromises } from '../protection.ts'
+import { cutOff, type Scene, type Stage } from './judge.ts'
+import { statusOfWitness } from './packages.ts'
+import { type HostName, hosts, type Site } from './site.ts'
+
+type Role = 'active' | 'spare' | 'witness'
+type Release = 'old' | 'new'
+
+const limitMs = 90_000
+/** In deadtimes: the old copy would have started by then. New daemons on its node first wait for `initdead`. */
+const temptationAfter = (role: Role): number => (role === 'spare' ? 6 : 3)
+
+const hostIn = (stage: Stage, role: Role): HostName => (role === 'witness' ? 'w' : stage[role])
+
+const releaseOn = ({ packages }: Site, host: HostName): Release =>
+  packages.treeOn(host) === packages.product ? 'new' : 'old'
+
+const statusOn = async ({ pair }: Site, host: HostName): Promise<Status | undefined> =>
+  host === 'w' ? statusOfWitness(pair.lab) : ((await statusOf(pair, host)) as Status | undefined)
+
+async function change(site: Site, host: HostName, to: Release): Promise<void> {
+  if (releaseOn(site, host) === to) return
+  console.log(`  ${new Date().toISOString().slice(11, 21)} ${host} ${to === 'new' ? 'is upgraded' : 'goes back'}`)
+  await site.packages.change(host, to === 'new' ? site.packages.product : builtRelease(latestRelease))
+}
+
+/**
+ * Waits until the upgraded hosts of a mixed cluster warn, and only a fully upgraded cluster has a record. No host may have an error.
+ * Other warnings do not count: a busy machine causes some that last for an hour.
+ */
+async function untilCalm(site: Site): Promise<void> {
+  const isFinished = hosts.every(host => releaseOn(site, host) === 'new')
+  for (const host of hosts) {
+    const wanted = JSON.stringify({
+      up: hosts.length,
+      problems: releaseOn(site, host) === 'new' && !isFinished ? ['warning UPGRADE'] : [],
+      allDataOn: isFinished && host !== 'w' ? guests : undefined,
+    })
+    let found = 'no answer'
+    async function isCalm(): Promise<boolean> {
+      const status = await statusOn(site, host)
+      if (status === undefined) return false
+      found = JSON.stringify({
+        up: status.nodes.filter(({ state }) => state === 'up').length,
+        problems: status.problems.flatMap(({ level, code }) =>
+          level === 'error' || code === 'UPGRADE' ? `${level} ${code}` : [],
+        ),
+        allDataOn: status.groups[0]?.allDataOn,
+      })
+      return found === wanted
+    }
+    await until(`${host} says ${wanted}`, limitMs, isCalm).catch((error: Error) => {
+      throw new Error(`${error.message}; it says ${found}`)
+    })
+  }
+}
+
+async function changeInTurn(stage: Stage, order: readonly Role[], to: Release): Promise<void> {
+  for (const role of order) {
+    await change(stage.site, hostIn(stage, role), to)
+    await untilCalm(stage.site)
+  }
+}
+
+const usualOrder: readonly Role[] = ['witness', 'spare', 'active']
+
+const roleChanges = ({ pair }: Site, guest: GuestName): Promise<string> =>
+  pair.lab.sh(guest, "dmesg | grep -c 'role( ' || :")
+
+/** Fails if the action ends the server, changes a role of DRBD, or adds or removes an address on either node. */
+async function withoutMove({ site, active }: Stage, action: () => Promise<void>): Promise<void> {
+  const { lab } = site.pair
+  const facts = async (): Promise<string> => {
+    const roles = await Promise.all(guests.map(guest => roleChanges(site, guest)))
+    return `server ${await lab.sh(active, 'cat /run/journal.pid')}, changes of role ${roles.join(' and ')}`
+  }
+  const monitor = 'setsid ip -4 -o monitor address >/run/addresses 2>&1 & echo $! >/run/addresses.pid'
+  for (const guest of guests) await lab.sh(guest, monitor)
+  const before = await facts()
+  await action()
+  const after = await facts()
+  ensure(after === before, `the group was stopped or moved: first ${before}; then ${after}`)
+  for (const guest of guests) {
+    const lines = await lab.sh(guest, 'kill $(cat /run/addresses.pid) && cat /run/addresses')
+    // On the active node, each renewal of a lease is a line too.
+    const wrong = lines.split('\n').find(line => (guest === active ? line.startsWith('Deleted') : line !== ''))
+    ensure(wrong === undefined, `an address has changed on ${guest}: ${wrong}`)
+  }
+}
+
+const orders: readonly (readonly Role[])[] = usualOrder.flatMap(first => {
+  const rest = usualOrder.filter(role => role !== first)
+  return [rest, rest.toReversed()].map(others => [first, ...others])
+})
+
+const inPlace = (order: readonly Role[]): Scene => ({
+  name: `upgrade and back: ${order.join(', ')}`,
+  run: stage =>
+    withoutMove(stage, async () => {
+      await changeInTurn(stage, order, 'old')
+      for (const to of ['new', 'old'] as const)
+        for (const role of order) {
+          await changeInTurn(stage, [role], to)
+          await stage.untilConfirms(stage.active)
+        }
+      await stage.wait(1)
+    }),
+})
+
+/**
+ * The spare node misses confirmed writes, the active one ends, and the two other hosts change their release one after the other.
+ * The judge then brings the active node back, with the release that it had.
+ */
+const withOldCopy = (to: Release, end: 'switchOff' | 'shutDown', order: readonly Role[]): Scene => ({
+  name: `lone writer: it ${end === 'shutDown' ? 'is shut down' : 'loses its power'}, and ${order.join(' and ')} ${to === 'new' ? 'are upgraded' : 'go back'}`,
+  async run(stage) {
+    const { site, active, spare } = stage
+    await changeInTurn(stage, usualOrder, to === 'new' ? 'old' : 'new')
+    const before = await roleChanges(site, spare)
+    stage.cut(cutOff(spare))
+    await stage.wait(0.25)
+    await stage.untilConfirms(active)
+    await until('the promise of the witness', limitMs, async () => witnessPromises(site.pair.lab))
+    await stage.wait(0.25)
+    await stage[end](active)
+    stage.heal()
+    await stage.wait(1.5)
+    for (const role of order) {
+      await change(site, hostIn(stage, role), to)
+      await stage.wait(temptationAfter(role))
+      ensure((await roleChanges(site, spare)) === before, `${spare} has made its old copy primary`)
+    }
+  },
+})
+
+const others: readonly Role[] = ['witness', 'spare']
+
+export const upgrades: readonly Scene[] = [
+  withOldCopy('old', 'shutDown', others),
+  withOldCopy('new', 'switchOff', others),
+  ...orders.map(inPlace),
+  withOldCopy('new', 'switchOff', others.toReversed()),
+  withOldCopy('old', 'shutDown', others.toReversed()),
+]
