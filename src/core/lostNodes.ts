@@ -38,7 +38,7 @@ export function keepLost(before: Cluster, c: Cluster): Cluster {
   let next = c
   const supportedMs = supportOf([...c.members.traces.values()].map(({ echoedSentAtMs = 0 }) => echoedSentAtMs))
   for (const [node, lost] of c.lost) {
-    if (isHeard(before.members, c.members, node, lost))
+    if (isBack(before.members, c.members, node, lost))
       next = found(next, node) // rule: heard-node-is-not-lost
     else if (lost.votes && byMajority(c) && supportedMs > lost.sinceMs)
       next = { ...next, lost: new Map(next.lost).set(node, { ...lost, votes: false }) } // rule: real-majority-ends-lost-votes
@@ -46,7 +46,7 @@ export function keepLost(before: Cluster, c: Cluster): Cluster {
   return applied(next)
 }
 
-function isHeard(before: Membership, m: Membership, node: NodeId, { sinceMs }: Lost): boolean {
+function isBack(before: Membership, m: Membership, node: NodeId, { sinceMs }: Lost): boolean {
   const { seq, heartbeatAtMs, unprovenAtMs } = m.traces.get(node)!
   const isNews = seq !== before.traces.get(node)!.seq || m.peers.get(node)!.boot !== before.peers.get(node)!.boot
   // A new manager is also given the last heartbeat from before the order.

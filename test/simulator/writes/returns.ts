@@ -124,11 +124,15 @@ export function checkReturns(world: SimulatedWorld): void {
       world.rules.violated('D4', `all hosts are back, but no write is confirmed: ${views(world, data.group)}`)
   }
   const data = pick(random, world.data)
-  // A node on which a start has failed is promised nothing until `tandem clear`.
-  for (const { host } of data.copies)
-    if (host.manager?.cluster.groups.get(data.group.name)?.run.failed)
-      host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
-  if (!runUntil(world, limitMs, () => isProtected(data))) {
+  // A node on which a start has failed is promised nothing until `tandem clear`. Each gets that order once.
+  const uncleared = new Set(data.copies.map(({ host }) => host))
+  function isProtectedAgain(): boolean {
+    for (const host of uncleared)
+      if (host.manager?.cluster.groups.get(data.group.name)?.run.failed && uncleared.delete(host))
+        host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
+    return isProtected(data)
+  }
+  if (!runUntil(world, limitMs, isProtectedAgain)) {
     const told = data.copies.map(({ host }) => statusOn(host, data.group).ifDies)
     world.rules.violated('D4', `all hosts are back, but no take-over is promised: ${told.join('; ')}`)
   }
