@@ -233,6 +233,8 @@ function whyGroup(
     const [first] = obstacles(c, group)
     return first && obstacleText(c, group, first)
   }
+  if (state === 'stopping' && on.includes(c.config.self) && run.failed !== undefined)
+    return `${c.config.self} failed to run it: ${run.failed}`
   if (state === 'failed' && run.failed !== undefined)
     return `${c.config.self} failed to run it: ${run.failed}${whyItWaits(c, group)}`
   if (state === 'failed') {

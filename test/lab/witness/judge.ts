@@ -192,7 +192,9 @@ export async function play(site: Site, scene: Scene): Promise<string> {
       const advice = statuses.includes(undefined) ? undefined : adviceIn(statuses)
       const text = JSON.stringify([serves, advice])
       if (text !== advised.text) advised = { text, sinceMs: nowMs() }
-      if (advice === undefined || nowMs() < advised.sinceMs + (serves ? 1 : 3) * deadtimeMs) return undefined
+      // A node that has just booted connects DRBD itself, and a second `drbdadm` at that moment fails.
+      const isUrgent = serves && !/ adjust /.test(text)
+      if (advice === undefined || nowMs() < advised.sinceMs + (isUrgent ? 1 : 3) * deadtimeMs) return undefined
       if (cured === 5 || (!serves && curedWhileDown === 1)) return undefined
       cured += 1
       curedWhileDown += serves ? 0 : 1
