@@ -30,7 +30,9 @@ export async function promoteCommand(
   const status = read.status.groups.find(({ name }) => name === group.name)
   if (status === undefined)
     return fail(exit.refused, `the daemon has not read group ${group.name} from haresources yet; type: tandem reload`)
-  if (status.on.length > 0)
+  // The start waits a minute for the other database, and is stopped when it has failed.
+  const isTrying = status.state === 'starting' || (status.state === 'stopping' && status.failedOn.includes(pair.node))
+  if (status.on.some(node => node !== pair.node || !isTrying))
     return fail(
       exit.refused,
       `${group.name} runs on ${status.on.join(' and ')}; to move it, type: tandem switchover ${shellWord(group.name)}`,

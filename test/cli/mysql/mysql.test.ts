@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { report } from '../../../src/features/mysql/repair.ts'
+import { promoteCommand, report } from '../../../src/features/mysql/repair.ts'
 import { findPair } from '../../../src/features/mysql/switchover.ts'
 import { progressBar, progressText } from '../../../src/system/progress.ts'
 import { installed } from '../../madeUpHost/host.ts'
-import { newTerminal, type } from '../fake.ts'
+import { newTerminal, says, type, withDaemon } from '../fake.ts'
 
 installed({})
 
@@ -62,6 +62,24 @@ test('a switchover without a daemon changes nothing', async () => {
   const { code, err } = await type(['tandem', ...words])
   expect(code).toBe(3)
   expect(err).toContain('the daemon is not running on this node')
+})
+
+test.each([
+  ['starting', ['alpha'], [], true],
+  ['stopping', ['alpha'], ['alpha'], true],
+  ['stopping', ['alpha'], [], false],
+  ['starting', ['beta'], [], false],
+  ['alone', ['alpha'], [], false],
+])('a promotion while the group is %s on %j, and has failed on %j', async (state, on, failedOn, isTaken) => {
+  haresources('alpha mysqlrole::main\n')
+  const groups = [{ name: 'mysqlrole::main', state, on, failedOn }]
+  const status = { schema: 'tandem/status/v1', node: 'alpha', nodes: [], problems: [], groups }
+  await withDaemon(says({ done: true, status }), async ({ runDir, asked }) => {
+    const { terminal, said } = newTerminal()
+    await promoteCommand(undefined, { ...folders, runDir }, 'burnt', terminal)
+    expect(asked.some(({ verb }) => verb !== 'status')).toBe(isTaken)
+    expect(said.err.includes('to move it, type: tandem switchover')).toBe(!isTaken)
+  })
 })
 
 test.each([
