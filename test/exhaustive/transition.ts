@@ -152,6 +152,10 @@ export class Transition {
     for (const side of world.sides) {
       side.timerFired = !side.powered
       side.overdue = side.powered && side.cluster === undefined && side.downAtMs < world.nowMs
+      // The hash leaves out when an unchanged state is saved again, so that time never comes: it would wake the manager.
+      const { cluster } = side
+      if (this.setting.witness && cluster !== undefined && side.saving === undefined)
+        side.cluster = { ...cluster, disk: { ...cluster.disk, askedAtMs: world.nowMs } }
     }
     world.nowMs += this.setting.timing.keepaliveMs
   }
