@@ -24,6 +24,7 @@ export const idleIn: IdleTest = c => {
     const { run, assignment } = c.groups.get(name)!
     if (group.sharesDevice !== undefined || hasTrouble(run) || recordOf(c, group)?.only !== undefined) return false
     if (!run.known) return run.job !== undefined && isUnmoved(c, group)
+    if (c.disk.saved.moves.has(name) && isUnmoved(c, group)) return false
     const isStopped = run.job === undefined && run.live === 0 && run.had === 0
     if (assignment.owner !== self)
       return isStopped && !c.newest.has(name) && mayKeepGroups(c.members.peers.get(assignment.owner))

@@ -27,7 +27,7 @@ import { isReleasedBy, obstacles } from './starting.ts'
 import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { returnAtMs } from './travels.ts'
-import { voteAgeMs } from './votes.ts'
+import { partners, voteAgeMs } from './votes.ts'
 import { letsPeerGoFirst } from './yielding.ts'
 
 type To = (c: Cluster, group: Group, nowMs: number) => NodeId | undefined
@@ -123,15 +123,17 @@ const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.
 
 /** Returns this node if the group has never been moved and was found running only here. It then stays here, away from its home. */
 export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {
-  const { run, assignment } = c.groups.get(group.name)!
   const { self } = c.config
-  if (!run.known || !isHere(run) || assignment.owner === self || !isUnmoved(c, group) || isAnyUnseen(c))
-    return undefined
-  const elsewhere = [...c.members.peers.values()].some(peer => {
+  return ownerOf(c, group) !== self && isFoundOnlyHere(c, group) ? self : undefined
+}
+
+function isFoundOnlyHere(c: Cluster, group: Group): boolean {
+  const { run } = c.groups.get(group.name)!
+  if (!run.known || !isHere(run) || !isUnmoved(c, group) || isAnyUnseen(c)) return false
+  return ![...c.members.peers.values()].some(peer => {
     const state = peer.report?.claims.get(group.name)?.state
     return peer.health !== 'dead' && state !== undefined && state !== 'stopped' && state !== 'unknown'
   })
-  return elsewhere ? undefined : self
 }
 
 /**
@@ -147,22 +149,23 @@ function foundHere(c: Cluster, group: Group): NodeId | undefined {
 
 /**
  * The saved move that brought the group here before this manager restarted. It is restored if the group still runs only here and no
- * peer knows of any move. That way the restart does not undo a move by an operator.
+ * peer knows of any move. That way the restart does not undo a move by an operator, and an older move of a node that returns
+ * does not win, not even on the home of the group.
  */
 function moveBeforeRestart(c: Cluster, group: Group): Assignment | undefined {
   const { nodes, self } = c.config
   const move = c.disk.saved.moves.get(group.name) // rule: moves-survive-restart
   const isValid = move?.owner === self && nodes.includes(move.epoch.minter) // peers ignore moves decided by a node not in ha.cf
-  return isValid && runsOnlyHere(c, group) === self ? move : undefined
+  return isValid && isFoundOnlyHere(c, group) ? move : undefined
 }
 
 /**
- * The moves to save on disk; the saved map itself if nothing has changed. This node saves its moves only while all peers are dead.
- * A living peer would report them to this node after a restart of this manager.
+ * The moves to save on disk; the saved map itself if nothing has changed. This node saves its moves only while all partners are
+ * dead. A living one would report them to this node after a restart of this manager; a witness does not.
  */
 export function movesToSave(c: Cluster): Saved['moves'] {
   const { moves } = c.disk.saved
-  const isAlone = [...c.members.peers.values()].every(({ health }) => health === 'dead')
+  const isAlone = partners(c).every(({ health }) => health === 'dead')
   if (!isAlone && moves.size === 0) return moves
   const wanted = c.config.groups.flatMap(group => {
     const { assignment } = c.groups.get(group.name)!
