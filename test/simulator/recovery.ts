@@ -37,7 +37,9 @@ export function endAllFaults(world: SimulatedWorld): void {
     if (host.agents.sick.size > 0) act(world, `healthy ${host.node}`)
     setCondition(host, 'ok')
     host.configDiffers = false
-    for (const name of clusterOf(host)?.unready ?? []) act(world, `unready ${host.node} ${name} no`)
+    // The agents of simulated data report that themselves.
+    for (const name of world.data.length > 0 ? [] : (clusterOf(host)?.unready ?? []))
+      act(world, `unready ${host.node} ${name} no`)
     host.resume('beat')
     host.resume('manager')
     if (world.members.includes(host)) finishChange(world, host)

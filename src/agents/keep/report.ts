@@ -76,13 +76,17 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   if (refused !== undefined) return [(await readHolding(kept)).isForeign ? cannot(refused) : might(refused)]
   const states = await askPeers(kept, 'check')
   const own = await readHolding(kept)
-  if (isBlind(kept, own.stamp, states) && lacksFiles(kept, own)) {
+  if (isBlind(kept, own.stamp, states) && lacksFiles(kept, own, states.length === 0)) {
     const { text, fix, commands } = blindProblem(kept, states)
     return [fix && commands ? cannotWith(text, { fix, commands }) : cannot(text)]
   }
   const noSsh = kept.peers.length > 0 ? whyNoSsh(kept) : undefined
   if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannotWith(...foreign(kept, kept.self))]
+  // A start could fetch the folder now, but not after the death of that node.
+  const holder = own.stamp === undefined ? states.find(({ holding }) => holding?.isRunning) : undefined
+  if (holder !== undefined && holder.undelivered === undefined)
+    return [cannot(`${kept.self} has not got its first copy of ${kept.path} from ${holder.peer} yet`)]
   return states.flatMap(({ peer, why, holding, undelivered }) => {
     if (holding === undefined) return might(`copies cannot reach ${peer}: ${why}`)
     if (holding.isForeign && own.stamp !== undefined) return mightWith(...foreign(kept, peer))
@@ -92,10 +96,13 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   })
 }
 
-/** A provisional folder is good enough for the node that has the group, but no reason to take the group from another. */
-function lacksFiles({ host: { cluster }, group }: Kept, { stamp }: Holding): boolean {
+/**
+ * A provisional folder is good enough for the node that has the group, but no reason to take the group from another.
+ * @param isAlone then this node cannot know whether the group has run elsewhere.
+ */
+function lacksFiles({ host: { cluster }, group }: Kept, { stamp }: Holding, isAlone: boolean): boolean {
   if (cluster === undefined) return false
-  return stamp === undefined ? cluster.mayHaveRunElsewhere(group) : cluster.ownEpoch(group) === undefined
+  return stamp === undefined ? isAlone || cluster.mayHaveRunElsewhere(group) : cluster.ownEpoch(group) === undefined
 }
 
 async function whyRefused({ path }: Kept): Promise<string | undefined> {

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import type { Kept } from '../../../src/agents/keep/folder.ts'
+import { findHindrances } from '../../../src/agents/keep/report.ts'
 import { takeFolder } from '../../../src/agents/keep/start.ts'
 import { readRecord } from '../../../src/agents/keep/store.ts'
 import type { NodeId } from '../../../src/common/types.ts'
@@ -13,8 +14,21 @@ import { context, keptHere } from './keptHere.ts'
 
 installed({ '/usr/bin/ssh': '', '/usr/bin/rsync': '' })
 
-type Peer = 'dead' | 'silent' | 'empty'
+type Peer = 'dead' | 'silent' | 'ready' | 'empty' | 'running'
 const idle = { isRunning: false, isForeign: false }
+
+const running = {
+  ...idle,
+  isRunning: true,
+  stamp: { epoch: { counter: 1, minter: 'beta' }, number: 1, writer: 'beta', madeAtMs: 0 },
+}
+const answers = { empty: { holding: idle }, running: { holding: running } }
+
+/** A peer that is `ready` does not answer either, but its heartbeats say that it could start the group. */
+const peerThat = (is: Peer) => ({
+  health: is === 'dead' ? is : 'up',
+  report: { claims: new Map([[context.group, { unready: is !== 'ready' }]]) },
+})
 
 function beside(peers: Record<string, Peer>, counter: number, run = {}): Kept {
   const kept = keptHere()
@@ -24,7 +38,7 @@ function beside(peers: Record<string, Peer>, counter: number, run = {}): Kept {
       [context.group, { run, assignment: { owner: kept.self, epoch: { counter, minter: kept.self } } }],
     ]),
     members: {
-      peers: new Map(Object.entries(peers).map(([node, is]) => [node, { health: is === 'dead' ? is : 'up' }])),
+      peers: new Map(Object.entries(peers).map(([node, is]) => [node, { node, ...peerThat(is) }])),
     },
   }
   const host: Host = {
@@ -36,7 +50,7 @@ function beside(peers: Record<string, Peer>, counter: number, run = {}): Kept {
       command: 'ssh',
       ok: true,
       end: { by: 'exit', code: 0 },
-      output: JSON.stringify(peers[args.at(-2)!] === 'empty' ? { holding: idle } : { why: 'no login' }),
+      output: JSON.stringify(answers[peers[args.at(-2)!]] ?? { why: 'no login' }),
     }),
   }
   return { ...kept, peers: Object.keys(peers) as NodeId[], host }
@@ -52,8 +66,19 @@ test.each([
   expect(await readRecord(kept)).toBeUndefined()
 })
 
+test('a group that has never moved does not start beside a node that could start it', () =>
+  expect(takeFolder(beside({ beta: 'ready' }, 0), 1_000)).rejects.toThrow('cannot ask beta for one'))
+
+test.each([
+  [{ beta: 'running' }, /has not got its first copy/],
+  [{ beta: 'dead' }, /may have one: beta/],
+] as const)('the node does not call itself ready beside %o', async (peers, why) =>
+  expect(await findHindrances(beside(peers, 0))).toMatchObject([{ level: 'error', text: expect.stringMatching(why) }]),
+)
+
 test.each([
   ['a group that has never moved', { beta: 'dead' }, 0, {}, 'older'],
+  ['a group that has never moved', { beta: 'silent' }, 0, {}, 'older'],
   ['a group that ran here until its line got the folder', { beta: 'silent' }, 3, { trial: {} }, 'older'],
   ['a group of which no node has a copy', { beta: 'empty' }, 3, {}, 'accept'],
 ] as const)('%s starts beside %o', async (_, peers, counter, run, verdict) => {

@@ -48,8 +48,11 @@ export class KeptFolder extends Replication {
   protected care(copy: Copy): void {
     const { nowMs } = this.world
     const { name } = this.group
-    const is =
-      this.stamps.get(copy) === undefined && !this.reaches(copy) && clusterOn(copy.host).mayHaveRunElsewhere(name)
+    const [cluster, other] = [clusterOn(copy.host), this.other(copy)]
+    const lacks = this.reaches(copy)
+      ? other.isPrimary
+      : !cluster.isAlive(other.host.node) || cluster.mayHaveRunElsewhere(name)
+    const is = this.stamps.get(copy) === undefined && lacks
     if (copy.host.manager!.cluster.unready.has(name) !== is) copy.host.feed({ type: 'unready', group: name, is })
     if (!copy.isPrimary || nowMs < this.nextCopyMs || !this.reaches(copy)) return
     this.nextCopyMs = nowMs + between(this.random, 500, 5_000)
