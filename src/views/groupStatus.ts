@@ -21,6 +21,7 @@ import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
+import { hasData } from '../resources/safetyClass.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { answersOf } from './silentAddresses.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
@@ -320,10 +321,12 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
   if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
   if (failedOn.length === 0) return undefined
   const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
-  const isBarred = (): boolean =>
-    refusesAlone(c, group) || obstacles(c, group).some(({ override }) => override === 'stale-disk')
-  const lost = isLastCopy && isBarred() ? lostAdvice(c) : undefined
-  return lost ?? advise(...onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn))
+  const lost = isLastCopy ? lostAdvice(c) : undefined
+  if (lost !== undefined && refusesAlone(c, group)) return lost
+  const repair = onEach(`repair the cause, then type on ${failedOn.join(' and on ')}`, command, failedOn)
+  // `tandem clear` would only bring such an obstacle to light.
+  const isBarred = lost && hasData(group) && obstacles(c, group).some(({ passes }) => !passes)
+  return advise(...repair, ...(isBarred ? lost.commands : []))
 }
 
 function resourcesOf(

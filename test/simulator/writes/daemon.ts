@@ -10,7 +10,8 @@ import type { Status } from '../../../src/protocol/status.ts'
 import type { Copy, Replication } from './replication.ts'
 
 export function clusterOn(host: Host): CopiesInCluster & ClusterView {
-  const state = () => host.manager!.cluster
+  const { manager } = host // it may end at any event
+  const state = () => manager!.cluster
   return {
     ...clusterView(state),
     ...copiesInCluster(
@@ -26,6 +27,7 @@ export function clusterOn(host: Host): CopiesInCluster & ClusterView {
 export function reportCopy(data: Replication, copy: Copy, writes: boolean): void {
   const { host } = copy
   const { world } = data
+  if (host.manager === undefined) return
   const lone = world.unreplicated.get(host) ?? new Set()
   world.unreplicated.set(host, lone)
   lone[writes && copy.link === undefined ? 'add' : 'delete'](data)
@@ -36,7 +38,7 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
   const { localMs, manager } = host
   if (data.isInStep(copy) && finding !== 'in-step')
     world.after(data.lookMs(), () => host.manager === manager && cluster.foundInStep(data.group.name, localMs))
-  if (lone.size > 0 !== host.manager!.cluster.flags.has('unreplicated'))
+  if (host.manager !== undefined && lone.size > 0 !== host.manager.cluster.flags.has('unreplicated'))
     host.feed({ type: 'flags', flags: lone.size > 0 ? ['unreplicated'] : [] })
 }
 
