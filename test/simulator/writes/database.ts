@@ -102,9 +102,9 @@ export class SemiSyncDatabase extends Replication {
     return this.world.nowMs - (this.serverOf(copy).waitsSinceMs ?? this.world.nowMs) >= semiSyncTimeoutMs
   }
 
-  /** An operator gives a former primary a new copy, if it has commits that may be lost. */
+  /** A database with commits that the primary lacks does not replicate. An operator gives it a new copy once that primary serves. */
   protected override mayOverwrite(source: Copy, target: Copy): boolean {
-    return source.isPrimary || super.mayOverwrite(source, target)
+    return source.isAlone || super.mayOverwrite(source, target)
   }
 
   protected care(copy: Copy): void {
