@@ -144,6 +144,10 @@ export class Law extends DataHistory {
   stepped(host: Host, event: Event, before: Cluster, after: Cluster): void {
     // The end of an isolation gives the peers a new deadtime, and these rules learn of it only from the note after this step.
     const isBack = before.standing.isolated !== false && after.standing.isolated === false
+    // No note comes if the node then finds that it may have been replaced, and so is isolated again.
+    const isCutAgain =
+      before.standing.isolated && after.standing.isolated && after.members.wokeAtMs > before.members.wokeAtMs
+    if (isCutAgain) this.managerResumed(host)
     if (event.type === 'turn' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
     this.noteMeeting(after)

@@ -32,6 +32,8 @@ export interface Start {
   readonly manager: Manager
   readonly job: Job
   readonly sinceMs: number
+  /** The host was frozen meanwhile. No manager can take back a start that it began before that. */
+  wasFrozen?: true
 }
 
 /** A paused virtual machine. */
@@ -135,6 +137,7 @@ export abstract class Replication {
     this.keepLink()
     const cares = ++this.ticks % (careEveryMs / tickMs) === 0
     for (const copy of this.copies) {
+      if (isFrozen(copy.host) && copy.start !== undefined) copy.start.wasFrozen = true
       if (!isAwake(copy.host)) continue
       this.goOnStarting(copy)
       if (copy.isPrimary) this.write(copy)
@@ -174,7 +177,8 @@ export abstract class Replication {
       if (!copy.isPrimary) this.ledger.serves(host, copy.history)
       copy.isPrimary = true
       begin(this.instanceOn(host), this.world.nowMs)
-      this.world.rules.resourceAppeared(host, this.group.name)
+      // The laws about writes still judge such a start.
+      if (!start.wasFrozen) this.world.rules.resourceAppeared(host, this.group.name)
     } else end(this.instanceOn(host))
     host.feed({ type: 'done', job: start.job.id, outcome: result === true ? { ok: true } : { ok: false, why: result } })
   }
