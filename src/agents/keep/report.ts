@@ -84,7 +84,7 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannotWith(...foreign(kept, kept.self))]
   // A start could fetch the folder now, but not after the death of that node.
-  const holder = own.stamp === undefined ? states.find(({ holding }) => holding?.isRunning) : undefined
+  const holder = own.stamp === undefined ? states.find(({ holding }) => holding?.stamp) : undefined
   if (holder !== undefined && holder.undelivered === undefined)
     return [cannot(`${kept.self} has not got its first copy of ${kept.path} from ${holder.peer} yet`)]
   return states.flatMap(({ peer, why, holding, undelivered }) => {

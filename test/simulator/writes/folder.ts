@@ -50,7 +50,7 @@ export class KeptFolder extends Replication {
     const { name } = this.group
     const [cluster, other] = [clusterOn(copy.host), this.other(copy)]
     const lacks = this.reaches(copy)
-      ? other.isPrimary
+      ? this.stamps.has(other)
       : !cluster.isAlive(other.host.node) || cluster.mayHaveRunElsewhere(name)
     const is = this.stamps.get(copy) === undefined && lacks
     if (copy.host.manager!.cluster.unready.has(name) !== is) copy.host.feed({ type: 'unready', group: name, is })
