@@ -124,12 +124,14 @@ export function checkReturns(world: SimulatedWorld): void {
       world.rules.violated('D4', `all hosts are back, but no write is confirmed: ${views(world, data.group)}`)
   }
   const data = pick(random, world.data)
-  // A node on which a start has failed is promised nothing until `tandem clear`. Each gets that order once.
+  // A node on which a start has failed, or whose lease kept ending, is promised nothing until `tandem clear`. Each gets that order once.
   const uncleared = new Set(data.copies.map(({ host }) => host))
   function isProtectedAgain(): boolean {
-    for (const host of uncleared)
-      if (host.manager?.cluster.groups.get(data.group.name)?.run.failed && uncleared.delete(host))
-        host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
+    for (const host of uncleared) {
+      const c = host.manager?.cluster
+      const needsClear = c?.groups.get(data.group.name)?.run.failed || c?.inabilities.has(data.group.name)
+      if (needsClear && uncleared.delete(host)) host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
+    }
     return isProtected(data)
   }
   if (!runUntil(world, limitMs, isProtectedAgain)) {
