@@ -109,10 +109,7 @@ async function main() {
 function likelyFirst(stories, about) {
   const stems = new Set(about.toLowerCase().match(/\b[a-z]{5}/g))
   const score = ({ name, text }) =>
-    `${name} ${text.split('\n')[0]}`
-      .toLowerCase()
-      .match(/\b[a-z]{5}/g)
-      .filter(stem => stems.has(stem)).length
+    (`${name} ${text.split('\n')[0]}`.toLowerCase().match(/\b[a-z]{5}/g) ?? []).filter(stem => stems.has(stem)).length
   return stories
     .map(story => [score(story), story])
     .sort(([a], [b]) => b - a)
