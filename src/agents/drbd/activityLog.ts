@@ -24,7 +24,9 @@ export async function emptyActivityLog(operation: DrbdOperation, name: string): 
 async function resize(operation: DrbdOperation, name: string): Promise<string | undefined> {
   const shown = await runCommand(operation, 'drbdsetup', ['show', '--show-defaults', name], 5_000)
   if (!shown.ok) return explainFailure(shown, name)
-  for (const [, minor, size] of shown.output.matchAll(sizes)) {
+  const volumes = [...shown.output.matchAll(sizes)]
+  if (volumes.length === 0) return `${shown.command} shows no al-extents`
+  for (const [, minor, size] of volumes) {
     const usual = Number(size)
     for (const extents of [usual > fewestExtents ? usual - 1 : usual + 1, usual]) {
       const ran = await runCommand(operation, 'drbdsetup', ['disk-options', minor!, `--al-extents=${extents}`], 5_000)

@@ -42,6 +42,9 @@ test('after a promotion, the activity log of each volume with a disk gets anothe
 test('a copy that is primary already keeps its log, because it may have written alone', async () =>
   expect((await start(nineHost({ peers: { beta: {} } }), [volume(0, 1237)])).changes).toEqual([]))
 
+test('an answer without the size of the log does not pass for a renewal', async () =>
+  expect((await start(nineHost(secondary), [volume(0)])).notes).toEqual([expect.stringMatching(/shows no al-extents/)]))
+
 test('DRBD 8.4 keeps its log', async () =>
   expect((await start(fakeHost(), [volume(0, 1237)])).changes).toEqual(['drbdadm primary r0']))
 
