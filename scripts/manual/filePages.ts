@@ -1,7 +1,7 @@
 /** The manual pages ha.cf(5), haresources(5), authkeys(5) and agents.ini(5), from the tables that the parsers use. */
 import { builtins } from '../../src/agents/builtins.ts'
 import { type Directive, type DirectiveRule, directives } from '../../src/config/directives.ts'
-import { type AgentKey, checkKeys, nameKey, operationKeys } from '../../src/config/operations.ts'
+import { type AgentKey, checkKeys, compareKey, nameKey, operationKeys } from '../../src/config/operations.ts'
 import { bold, page, paragraph, prose, roff, section, seeAlso, tagged, verbatim } from './roff.ts'
 
 const checkText =
@@ -180,7 +180,7 @@ export function agentsIniPage(version: string, sample: string): string {
       paragraph(
         'The defaults of monitor_timeout, start_timeout and stop_timeout depend on the agent, which is the program that starts and stops the resource. For example, to see the defaults for file systems, type: tandem agent describe Filesystem',
       ),
-      ...[nameKey, ...operationKeys].map(keyItem),
+      ...[nameKey, ...operationKeys, compareKey].map(keyItem),
     ),
     section(
       'CHECKS',

@@ -1,6 +1,6 @@
 /** Starts, stops or checks resources of one group. Consecutive service addresses are started and stopped in one batch. */
 import { type Job, killedText, type Outcome, wasKilled } from '../common/types.ts'
-import { nowMs, watchingDelays } from '../system/clock.ts'
+import { watchingDelays } from '../system/clock.ts'
 import type { Bound } from './base/agent.ts'
 import type { Host } from './base/host.ts'
 import { done, failed, type Seen } from './base/results.ts'
@@ -55,12 +55,22 @@ function startBatch(batch: readonly Bound[], holdUntilMs: number | undefined, ho
   if (addresses.length > 0) return host.addresses.add(addresses, holdUntilMs)
   const [bound] = batch
   return host.alone(bound!.resource, async () => {
-    const untilMs = nowMs() + bound!.timeouts.startMs
+    const untilMs = host.clock.nowMs() + bound!.timeouts.startMs
     const outcome = await watchingDelays(host.clock, () => bound!.start(host, { holdUntilMs }))
-    // The core must learn of this whatever words the agent has chosen: it does not repeat such a start in a group with storage.
-    const isUntold = !outcome.ok && nowMs() >= untilMs && !wasKilled(outcome.why)
-    return isUntold ? { ...outcome, why: `${outcome.why} (${killedText})` } : outcome
+    return outcome.ok ? outcome : { ...outcome, why: withLimit(outcome.why, untilMs - host.clock.nowMs()) }
   })
+}
+
+/** A timer may come a little early. */
+const nearLimitMs = 100
+
+/**
+ * In a group with storage, the core does not repeat a start that was killed at its time limit, because that may have been a repair.
+ * It knows such a start by its words. A repair gets all the time of the start, so a program that was ended sooner was only a look.
+ */
+function withLimit(why: string, leftMs: number): string {
+  if (leftMs > nearLimitMs) return why.replace(/still running after ([\d.]+ s), killed/g, 'no answer within $1')
+  return leftMs > 0 || wasKilled(why) ? why : `${why} (${killedText})`
 }
 
 function stopBatch(batch: readonly Bound[], host: Host): Promise<Outcome> {

@@ -180,7 +180,7 @@ function notFound(agent: string, isHeartbeats: boolean, { configDir }: BindConte
 
 /** What the agent of a resource gets to know about the resource, its group and the cluster. */
 export const bindContext = (
-  { name }: Resource,
+  { name, address }: Resource,
   group: Group,
   { self, nodes, directives, operations, ...rest }: Settings,
   configDir: string,
@@ -190,6 +190,8 @@ export const bindContext = (
   node: self,
   homes: group.homes,
   line: group.resources,
+  isInOtherGroup:
+    !address && rest.groups.some(one => one !== group && one.resources.some(other => other.name === name)),
   configDir,
   directives,
   operations: operations.get(name),

@@ -22,6 +22,7 @@ import type { Word } from './lines.ts'
 import {
   type AgentKey,
   checkKeys,
+  compareKey,
   healthIntervalMs,
   isKey,
   type KeyValue,
@@ -194,6 +195,7 @@ function settle(resource: Resource, path: readonly Branch[], { agentKeys }: Agen
 const keysFor = (pieces: Pieces, { agentKeys }: AgentsIniContext): readonly AgentKey[] => [
   ...operationKeys,
   ...checkKeys,
+  compareKey,
   ...(pieces[0] === undefined ? [] : agentKeys(pieces[0])),
 ]
 

@@ -78,7 +78,7 @@ export const checkKeys: readonly (AgentKey & { readonly onlyFor?: CheckTarget['b
     kind: 'text',
     default: undefined,
     summary:
-      'shows whether the resource works, after its start and then at each monitor_interval. tcp://HOST:PORT must accept a connection; http://... or https://... must answer with an accepted status; command PROGRAM ARGUMENTS must end with exit code 0 (no shell runs it, but quotes work as in a shell)',
+      'shows whether the resource works, after its start and then at each monitor_interval. tcp://HOST:PORT must accept a connection; http://... or https://... must answer with an accepted status; command PROGRAM ARGUMENTS must end with exit code 0 (no shell runs it, but quotes work as in a shell). If the service does not let the command in, it may print "tandem-refused: REASON" and end with 0; that is an error in the status, but no failure',
     read(text) {
       const read = readCheck(text)
       return 'bad' in read ? read : { value: text }
@@ -156,6 +156,20 @@ export const nameKey: AgentKey = {
   summary: 'a short name for one resource in the status, on the web page and in the log; changing it restarts nothing',
 }
 
+export const compareKey: AgentKey = {
+  name: 'compare',
+  kind: 'text',
+  default: undefined,
+  summary:
+    'in a group with data, the nodes compare the packages of a service and its usual files in /etc, and the status warns of a difference. Write further files and folders with their full paths, and with ! before the path those that may differ; off: nothing is compared',
+  read(text) {
+    const wrong = text === 'off' ? undefined : text.split(/\s+/).find(word => !/^!?\/./.test(word))
+    if (wrong === undefined) return { value: text }
+    const fix = 'write paths such as /etc/ssl/shop.pem or !/etc/shop/local.conf, or only the word off'
+    return { bad: { text: `"${wrong}" is no full path`, why: 'blanks separate the paths', fix } }
+  },
+}
+
 type OperationKey = (typeof operationKeys)[number]['name']
 
 type ReadValue = { readonly value: KeyValue } | { readonly bad: ProblemText }
@@ -210,13 +224,15 @@ export interface Operations {
   readonly check?: Check
   /** See shortNames.ts. */
   readonly shortName?: string
+  /** The words of `compareKey`. */
+  readonly compare?: readonly string[]
   /** The settings that only this agent has, by their key in agents.ini. A key that is not in the file has its default. */
   readonly own: ReadonlyMap<string, KeyValue>
   /** Passwords, by their key in agents.ini. Only the agent uses them, and no output shows them. */
   readonly secrets: ReadonlyMap<string, string>
 }
 
-type Field = Exclude<keyof Operations, 'own' | 'secrets' | 'isLimitWritten' | 'shortName' | 'check'>
+type Field = Exclude<keyof Operations, 'own' | 'secrets' | 'isLimitWritten' | 'shortName' | 'check' | 'compare'>
 const fields: Readonly<Record<OperationKey, Field>> = {
   monitor_interval: 'monitorIntervalMs',
   monitor_timeout: 'monitorTimeoutMs',
@@ -247,10 +263,11 @@ export function operationsWith(values: ReadonlyMap<string, KeyValue>, declared: 
   }
   const limit = values.has('failover_limit') && ({ isLimitWritten: true } as const)
   const named = values.has(nameKey.name) && { shortName: String(values.get(nameKey.name)) }
+  const compared = values.has(compareKey.name) && { compare: String(values.get(compareKey.name)).split(/\s+/) }
   // The cast is safe: each value was parsed according to the `kind` of its key, so it has the type of its field.
   const usual = common as unknown as Pick<Operations, Field>
   const check = values.has('check') ? checkWith(checkKeys.map(valueFor), usual) : undefined
-  return { ...usual, ...limit, ...named, ...(check && { check }), own, secrets }
+  return { ...usual, ...limit, ...named, ...compared, ...(check && { check }), own, secrets }
 }
 
 /** @param values those of `checkKeys`, in that order. */
@@ -304,7 +321,8 @@ export function sayOperations(operations: Operations, declared: readonly AgentKe
   )
   const named = operations.shortName === undefined ? [] : [`name ${operations.shortName}`]
   const secrets = [...operations.secrets.keys()].map(name => `${name} is set`)
-  return [...named, ...(operations.check ? sayCheck(operations.check) : []), ...common, ...own, ...secrets]
+  const compared = operations.compare ? [`compare ${operations.compare.join(' ')}`] : []
+  return [...named, ...(operations.check ? sayCheck(operations.check) : []), ...compared, ...common, ...own, ...secrets]
 }
 
 const sayCheck = ({ target, rise, fall, timeoutMs, certificate, ...more }: Check): readonly string[] => [

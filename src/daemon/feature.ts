@@ -3,6 +3,7 @@
  * from a `Daemon`, and `src/programs/features.ts` lists them all. The hooks of the features are called in the order of that list.
  */
 import type { AddressReport } from '../agents/address/keeperState.ts'
+import type { Host } from '../agents/base/host.ts'
 import type { Group, GroupName, Report } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Event } from '../core/events.ts'
@@ -10,6 +11,7 @@ import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
 import type { RequestHandlers } from '../protocol/requests.ts'
 import type { Status, StatusProblem } from '../protocol/status.ts'
+import type { SharedFacts } from './control/sharedFacts.ts'
 import type { Fencer } from './fencing/fencer.ts'
 import type { OperatorFencingOptions } from './fencing/operatorFencing.ts'
 import type { OrderTarget } from './fencing/proofs.ts'
@@ -74,6 +76,9 @@ export interface RunningNode extends OrderTarget {
 export interface NodeTools extends Required<OperatorFencingOptions> {
   readonly settings: Settings
   readonly heartbeat: Pick<HeartbeatClient, 'links' | 'refresh'>
+  readonly host: Pick<Host, 'run'>
+  /** One feature may use them. */
+  readonly facts: SharedFacts
   /** Gives a report of this node to the heartbeat process. */
   readonly publish: (report: Report) => void
   /** Why the file systems of these groups could not be unmounted where they run. */

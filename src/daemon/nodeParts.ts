@@ -119,7 +119,8 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     publish: heartbeat.publish,
     say: warn,
   })
-  const tools = { ...fencing, settings, heartbeat, publish: questions.publish, whyHeld: questions.whyHeld }
+  const { publish, whyHeld, facts } = questions
+  const tools = { ...fencing, settings, heartbeat, host: resources.host, publish, whyHeld, facts }
   const hooks: readonly NodeHooks[] = options.features.flatMap(feature => feature.join?.(tools) ?? [])
   const fenceFailedStops = watchFailedStops({ ...fencing, lacking, underWay: operatorFencing.underWay })
 

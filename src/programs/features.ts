@@ -2,6 +2,7 @@
 import type { Daemon, Feature } from '../daemon/feature.ts'
 import { alertsFeature } from '../features/alerts/daemon.ts'
 import { drillFeature } from '../features/drill/daemon.ts'
+import { fitnessFeature } from '../features/fitness/daemon.ts'
 import { historyFeature } from '../features/history/daemon.ts'
 import { hooksFeature } from '../features/hooks/daemon.ts'
 import { metricsFeature } from '../features/metrics/daemon.ts'
@@ -18,6 +19,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     alertsFeature(daemon, history),
     hooksFeature(daemon),
     drillFeature(daemon),
+    fitnessFeature(daemon, history),
     history,
     pageFeature(daemon, history, timing),
     simulateFeature(daemon, history),

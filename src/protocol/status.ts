@@ -170,6 +170,7 @@ const group = object({
         node: optional(text('The node that would start it.')),
         afterS: optional(number('The time from the death until that start begins, fencing included.')),
         why: optional(text('Why the take-over is not promised.')),
+        untried: optional(flag('The group has data, and has never run on that node.')),
       },
       'Whether another node starts it when its node dies. Absent: it runs nowhere.',
     ),

@@ -1,9 +1,16 @@
 /** Questions to the administrator. Without a terminal no question is asked, and each function says what it returns then. */
 import type { Terminal } from '../system/terminal.ts'
 
-/** True if the answer is yes, or with `--yes`. False without a terminal. */
-export async function confirm(terminal: Terminal, question: string, yes: boolean = false): Promise<boolean> {
-  return yes || /^y(es)?$/i.test((await terminal.question?.(`${question} [y/N] `))?.trim() ?? '')
+/** True if the answer is yes, or with `--yes`. False without a terminal. @param usual the meaning of an empty line. */
+export async function confirm(
+  terminal: Terminal,
+  question: string,
+  yes: boolean = false,
+  usual: boolean = false,
+): Promise<boolean> {
+  if (yes) return true
+  const answer = (await terminal.question?.(`${question} ${usual ? '[Y/n]' : '[y/N]'} `))?.trim()
+  return answer === '' ? usual : /^y(es)?$/i.test(answer ?? '')
 }
 
 /** The line that is typed; `usual` for an empty line. Undefined without a terminal. */

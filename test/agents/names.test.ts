@@ -5,8 +5,9 @@ import { expect, test } from 'vitest'
 const theList = 'src/agents/builtins.ts'
 /** The lists of commands and of programs. */
 const programs = 'src/programs/'
-/** The packages of all usual services, whichever agent runs them. */
+/** The packages and settings of all usual services, whichever agent runs them. */
 const packages = 'src/common/packages.ts'
+const serviceFiles = 'src/common/serviceFiles.ts'
 
 /** The files of `tandem setup` that make a new disk or database pair, before any agent can run. */
 const inSetup = (names: string): string[] => names.split(' ').map(name => `src/tools/setup/${name}.ts`)
@@ -35,16 +36,16 @@ const subjects = {
   mysql: {
     words: /mysql|mariadb/i,
     places: [
-      ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages],
+      ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages, serviceFiles],
       'src/agents/ocf/needs.ts', // the names of OCF agents
       'src/common/model.ts', // the released model has no flag for its data
-      ...inSetup('dataAnswers dataPlan dataSetup database recipes setup'),
+      ...inSetup('dataAnswers dataPlan database mariadb recipes setup trial'),
     ],
   },
   nagios: {
     words: /nagios|naemon/i,
     places: [
-      ...['src/agents/nagios/', 'src/gearman/', theList, packages],
+      ...['src/agents/nagios/', 'src/gearman/', theList, packages, serviceFiles],
       'src/tools/setup/install.ts', // which repository of the RHEL family has a package
       ...inSetup('recipes'),
     ],

@@ -73,6 +73,8 @@ export interface BindContext {
   readonly movingFolders?: readonly string[]
   /** All resources of the group, in the order of haresources. */
   readonly line?: readonly Resource[]
+  /** The line of another group has this resource too. */
+  readonly isInOtherGroup?: boolean
 }
 
 export interface StartOptions {

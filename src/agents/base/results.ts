@@ -34,6 +34,9 @@ export interface Refusal {
   readonly advice: Advised
 }
 
+/** With this line, a script or the command of a check says that a server has turned it away. */
+export const refusalLine = /^tandem-refused: (.+)$/m
+
 /** @param status `running` if that is known from another source. */
 export const turnedAway = (why: string, advice: Advised, status: Status = 'unknown'): Seen => ({
   status,

@@ -9,7 +9,7 @@ import { type Clock, ownMs, ownTime } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed, type Refusal } from '../base/results.ts'
+import { done, failed, type Refusal, refusalLine, thenCheck } from '../base/results.ts'
 import { type AtEnd, type Failure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
 import { askPage, letInAdvice, notLetIn } from './page.ts'
@@ -26,7 +26,9 @@ export async function tryCheck(
   const answer = await ask(check, resource, host, cancel)
   if (!('failure' in answer)) return undefined
   const why = withoutKeys(clean(`${check.target.shown}: ${answer.failure}`))
-  return 'isRefusal' in answer ? { why, advice: letInAdvice('agents.ini') } : why
+  if (!('isRefusal' in answer)) return why
+  const ofCommand = thenCheck('let the check in at the service, or correct the check')
+  return { why, advice: check.target.by === 'command' ? ofCommand : letInAdvice('agents.ini') }
 }
 
 /** For an operator who tries the check: a refusal counts as a failure. */
@@ -63,14 +65,20 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       leavesNothing: true,
       user,
     })
-    return ran.ok ? {} : { failure: whyFailed(target, ran) }
+    if (!ran.ok) return { failure: whyFailed(target, ran) }
+    const refusal = refusalLine.exec(ran.output)?.[1]
+    return refusal === undefined ? {} : { failure: withoutSecrets(target, refusal), isRefusal: true }
   }
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
 }
 
+const withoutSecrets = ({ args }: CheckCommand, output: string): string =>
+  secretsIn(args).reduce((said, secret) => said.replaceAll(secret, '***'), output)
+
 /** What a command of agents.ini has done, without its arguments and the passwords among them. */
-export function whyFailed({ program, args, shown }: CheckCommand, ran: Ran): string {
-  const output = secretsIn(args).reduce((said, secret) => said.replaceAll(secret, '***'), ran.output)
+export function whyFailed(command: CheckCommand, ran: Ran): string {
+  const { program, shown } = command
+  const output = withoutSecrets(command, ran.output)
   const why = explain({ ...ran, command: '', output }).slice(': '.length)
   return why.replaceAll(program, () => shown)
 }

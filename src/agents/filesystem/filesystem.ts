@@ -1,5 +1,6 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
+import { wholeNumber } from '../../config/values.ts'
 import { ownMs } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
@@ -20,6 +21,7 @@ import { appearsWith, mountOf, providersOf, resourcesBefore } from './line.ts'
 import type { Mount } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf, parseMountSpec, usage } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
+import { usualFullPercent, watchRoom } from './room.ts'
 import { checkerFor, planStart, startFilesystem } from './start.ts'
 import { stopFilesystem } from './stop.ts'
 
@@ -32,6 +34,8 @@ export interface FilesystemOptions {
    * default, because a healthy disk under load can be slow too.
    */
   readonly readWithinMs?: number
+  /** The status warns if a file system on a disk is this full. Missing: its room is not watched. */
+  readonly warnPercent?: number
   readonly timeouts?: Timeouts
 }
 
@@ -55,6 +59,14 @@ export const filesystem: Agent = {
         summary:
           'makes each check read from the file system and fail if that takes longer than this time, which reveals a hanging disk or file server; off: checks do not read',
       },
+      {
+        name: 'warn_full',
+        kind: 'count',
+        default: `${usualFullPercent}`,
+        summary:
+          'from this percentage of used space or inodes on, the status has a warning and an alert is sent; a file system that is full is an error. Only for a file system on a disk',
+        read: wholeNumber(1, 100),
+      },
     ],
   },
   movingFolder: args => args[1],
@@ -71,7 +83,8 @@ export const filesystem: Agent = {
   bind(args, context) {
     const within = context.operations?.own.get('read_within')
     const read = typeof within === 'number' ? { readWithinMs: within } : {}
-    return bindFilesystem(args, context, { ...read, timeouts: timeoutsFor(timeouts, context) })
+    const warnPercent = Number(context.operations?.own.get('warn_full') ?? usualFullPercent)
+    return bindFilesystem(args, context, { ...read, warnPercent, timeouts: timeoutsFor(timeouts, context) })
   },
 }
 
@@ -89,6 +102,9 @@ export function bindFilesystem(
   const accessCheck = newAccessCheck(options.readWithinMs)
   const errorCheck = newErrorCheck()
   const subvolumeCheck = newSubvolumeCheck(spec)
+  const { warnPercent } = options
+  const isWatched = warnPercent !== undefined && hasBlockDevice(spec) && !spec.options.includes('ro')
+  const room = isWatched ? watchRoom(resource, spec.directory, warnPercent) : undefined
   async function check(host: Host, action: 'start' | 'monitor', mount: Mount): Promise<Seen> {
     const why = errorCheck(host, mount) ?? subvolumeCheck(mount)
     if (why !== undefined) return { status: 'unknown', why }
@@ -116,14 +132,18 @@ export function bindFilesystem(
       const untilMs = ownMs(host.clock) + limits.stopMs
       const outcome = await stopFilesystem({ host, resource, spec, untilMs, hung }, hasTimedOut)
       if (outcome.ok) hasTimedOut = false
+      room?.forget()
       return outcome
     },
     async monitor(host) {
       const state = await readMountState(host, { resource, action: 'monitor', withinMs: limits.monitorMs }, spec)
       if ('unknown' in state) return { status: 'unknown', why: state.unknown }
       const seen = mountStatus(spec, state)
+      if (seen.status === 'running') room?.look(host)
+      else room?.forget()
       return seen.status === 'running' ? check(host, 'monitor', state.ours.at(-1)!) : seen
     },
+    troubles: () => room?.problems() ?? [],
     ready: host => filesystemReadiness(host, resource, spec, before ?? []),
   }
 }

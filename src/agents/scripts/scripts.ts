@@ -16,7 +16,7 @@ import {
   timeoutsFor,
 } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { done, failed, type Hindrance, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
+import { done, failed, type Hindrance, refusalLine, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
 
 export type Action = 'start' | 'stop' | 'monitor' | 'validate-all'
 
@@ -218,9 +218,6 @@ export function resourceD(file: string, args: readonly string[], context: BindCo
     monitor: host => askStatus(host, script, judge),
   }
 }
-
-/** With this line, a script says that a server has turned it away. */
-const refusalLine = /^tandem-refused: (.+)$/m
 
 /** Reads the status from the printed text and ignores the exit code, as ResourceManager of Heartbeat 3.0.6 did. */
 export function judgeByText(ran: Ran): Seen {

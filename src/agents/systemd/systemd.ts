@@ -11,6 +11,7 @@ import { watchDeaths } from './deaths.ts'
 import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'
 import { ownLimitMs, unitTimeouts } from './limits.ts'
 import { runsSystemd } from './lookup.ts'
+import { startsOf, whyBeforeMount } from './mountOrder.ts'
 import { adviceOn, emptyShell, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
 import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
@@ -30,6 +31,10 @@ export function systemd(unit: string, context: BindContext): Bound {
   const timeouts = { ...timeoutsFor(unitTimeouts, context) }
   const deaths = watchDeaths()
   let last: Family | undefined
+  /** The unit runs, but not on its file system. It is broken until its stop. */
+  let early: string | undefined
+  /** The starts for which that is known. No probe follows a start by hand during maintenance. */
+  let checkedStarts = ''
   const asking = (host: Host): Asker => ({ host, resource, action: 'monitor', timeoutMs: timeouts.monitorMs })
   const checking = (host: Host): Asker => ({ host, resource, action: 'ready', timeoutMs: readyMs })
 
@@ -68,7 +73,11 @@ export function systemd(unit: string, context: BindContext): Bound {
     }
     const refused = before && refusal(unit, before, context)
     if (refused !== undefined) return failedBy(refused)
-    if (before !== undefined && deaths.hollow(before) !== undefined) await stop(host)
+    if (early !== undefined) {
+      host.note(`${resource}: ${early}, so it is stopped first`)
+      const stopped = await stop(host)
+      if (!stopped.ok) return stopped
+    } else if (before !== undefined && deaths.hollow(before) !== undefined) await stop(host)
     const outcome = await startUnit(workOf(host, 'start'), before)
     deaths.forget()
     if (!outcome.ok || last === undefined) return outcome
@@ -78,11 +87,13 @@ export function systemd(unit: string, context: BindContext): Bound {
 
   async function stop(host: Host): Promise<Outcome> {
     const before = await known(host)
-    if (before?.main.load === 'not-found' && notGone(before, host).length === 0) return done
-    return stopUnit(workOf(host, 'stop'), before)
+    const isGone = before?.main.load === 'not-found' && notGone(before, host).length === 0
+    const outcome = isGone ? done : await stopUnit(workOf(host, 'stop'), before)
+    if (outcome.ok) early = undefined
+    return outcome
   }
 
-  async function monitor(host: Host): Promise<Seen> {
+  async function monitor(host: Host, purpose?: 'probe'): Promise<Seen> {
     const untilMs = ownMs(host.clock) + timeouts.monitorMs
     for (;;) {
       const family = await look(host)
@@ -92,7 +103,11 @@ export function systemd(unit: string, context: BindContext): Bound {
           : { status: 'unknown', why: family.unknown }
       if (!broken(family).some(isChanging) || ownMs(host.clock) >= untilMs) {
         const seen = judgeFamily(family, host)
-        const why = seen.status === 'running' ? await deaths.since(asking(host), family) : undefined
+        if (seen.status !== 'running') return seen
+        const starts = startsOf(family)
+        if (purpose === 'probe' || starts !== checkedStarts) early = await whyBeforeMount(asking(host), family, context)
+        checkedStarts = starts
+        const why = early ?? (await deaths.since(asking(host), family))
         return why === undefined ? seen : { status: 'unknown', why, isBroken: true }
       }
       await pause(ownTime(host.clock), lookAgainMs)

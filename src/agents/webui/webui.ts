@@ -51,8 +51,8 @@ export const webui: Agent = {
     const bound = systemd(unit, context)
     return {
       ...bound,
-      async monitor(host) {
-        const seen = await bound.monitor(host)
+      async monitor(host, purpose) {
+        const seen = await bound.monitor(host, purpose)
         if (seen.status !== 'running') return seen
         const fault = await askPage(host, { url, timeoutMs, certificate }, expected, true)
         if (fault === undefined) return { status: 'running' }

@@ -1,5 +1,7 @@
 /** Finds the differences between two nodes that cause trouble when a group moves from one to the other. Does no I/O. */
+import { withFix } from '../../common/advice.ts'
 import { isShellSafe } from '../../common/untrustedText.ts'
+import { differencesOf } from '../../files/inventory.ts'
 import type { Facts, Skew } from './facts.ts'
 import { missingProgram } from './programFacts.ts'
 
@@ -17,6 +19,7 @@ export function differences(mine: Facts, theirs: Facts, skew: Skew | undefined):
     ...accounts(pair),
     ...links(pair),
     ...packages(pair),
+    ...services(pair),
     ...programs(pair),
     ...keys(pair),
     ...clocks(pair, skew),
@@ -101,6 +104,14 @@ function packages({ mine, theirs }: Pair): readonly Finding[] {
       text: `package ${name} is installed on ${one.node} but not on ${other.node}`,
     }))
   return [...versions, ...missing(mine, theirs), ...missing(theirs, mine)]
+}
+
+function services(pair: Pair): readonly Finding[] {
+  const of = ({ node, inventory = {} }: Facts) => ({ node, inventory: new Map(Object.entries(inventory)) })
+  const told = new Set(packages(pair).map(({ text }) => text))
+  return differencesOf(of(pair.mine), of(pair.theirs))
+    .filter(({ text }) => !told.has(text))
+    .map(one => ({ level: 'warning', text: withFix(one) }))
 }
 
 /** Compares the programs that the running resources of both nodes need. Another version is only a note: it usually works. */

@@ -14,6 +14,7 @@ import { oddCharacterIn } from '../../config/characters.ts'
 import { mostFileBytes } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
 import { decode } from '../../config/text.ts'
+import { inventoryReader } from '../../files/inventory.ts'
 import { unattendedSsh } from '../../remote/plainSsh.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import { explain } from '../../system/ran.ts'
@@ -52,6 +53,8 @@ export const Facts = v.object({
   programs: v.optional(Texts),
   /** What needs each program, by path. Only for the resources that run on the node. */
   programUses: v.optional(Texts),
+  /** The settings and packages of the services with data. A node with another release may leave it out. */
+  inventory: v.optional(Texts),
 })
 export type Facts = v.InferOutput<typeof Facts>
 
@@ -177,6 +180,7 @@ export async function gatherFacts(
         ? run('rpm', ['-q', '--qf', 'ii %{NAME} %{VERSION}-%{RELEASE}\\n', ...packages, ...rpmPackages])
         : run('dpkg-query', ['-W', '-f', packageFormat, ...packages])),
     ),
+    inventory: Object.fromEntries(await inventoryReader(settings, host)()),
     ...(await programFacts(host, settings, configDir, askedPaths)),
   }
 }

@@ -2,7 +2,7 @@
  * Before a planned move, asks the node that runs a group whether its file systems could be unmounted. The order may be typed on any
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
- * prepare its start.
+ * prepare its start. Meanwhile the shared facts, which use the same part of the report, have to wait.
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
@@ -14,6 +14,7 @@ import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
+import { FactsNote, openFactsExchange, type SharedFacts } from './sharedFacts.ts'
 
 export interface HolderQuestionOptions {
   readonly clock: Clock
@@ -38,6 +39,7 @@ export interface HolderQuestions {
   prepare(arrivals: readonly Arrival[]): Promise<void>
   /** Why one of the groups could not be stopped where it runs. If that cannot be found out, `tell` gets the reason. */
   whyHeld(groups: readonly Group[], tell?: Tell): Promise<string | undefined>
+  readonly facts: SharedFacts
   /** All reports of this node must go through this function. */
   publish(report: Report): void
   /** Called each time the core has processed all waiting events. */
@@ -57,6 +59,7 @@ const PeerRequest = v.object({
     }),
   ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
+  facts: v.optional(FactsNote),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
 type HolderAnswer = PeerRequest['answers'][number]
@@ -75,12 +78,17 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
   const answers = new Map<number, HolderAnswer | undefined>()
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
+  const facts = openFactsExchange(update)
 
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
-    if ((question === undefined && ready.length === 0) || !allRead(state())) return undefined
+    // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
+    const isKnown = [...state().members.peers.values()].every(peer => peer.report?.readsAsides)
+    const isFree = question === undefined && ready.length === 0
+    const request = isFree ? { facts: isKnown ? facts.note() : undefined } : { question, answers: ready }
+    if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
-    return JSON.stringify({ question, answers: ready }).replace(/[^ -~]/g, escaped)
+    return JSON.stringify(request).replace(/[^ -~]/g, escaped)
   }
 
   function publish(next: Report): void {
@@ -122,7 +130,10 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const timers = new Set<() => void>()
 
   function look(): void {
-    const asked = [...state().members.peers.keys()].flatMap(node => peerRequestOf(state(), node)?.question ?? [])
+    const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
+    const requests = new Map(living.map(({ node }) => [node, peerRequestOf(state(), node)]))
+    facts.hear(new Map([...requests].map(([node, request]) => [node, request?.facts])))
+    const asked = [...requests.values()].flatMap(request => request?.question ?? [])
     for (const id of answers.keys()) if (!asked.some(one => one.id === id)) answers.delete(id)
     for (const one of asked) if (!answers.has(one.id)) void answer(one)
     update()
@@ -211,6 +222,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   return {
     prepare,
     whyHeld,
+    facts,
     publish,
     look,
     close() {

@@ -19,6 +19,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { addressReturns } from './addressReturns.ts'
+import { stoppingEarlyServices } from './earlyServices.ts'
 import { keepAdvice } from './failureAdvice.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import type { CopyEvidence } from './monitors.ts'
@@ -193,7 +194,12 @@ export function openLocalResources(
 
   async function perform(job: Job): Promise<Outcome> {
     foundStops.delete(job.group)
-    const outcome = await performJob(job, bounds.get(job.group) ?? [], host)
+    const [group, own] = [settings.groups.find(({ name }) => name === job.group), bounds.get(job.group) ?? []]
+    const work = (): Promise<Outcome> => performJob(job, own, host)
+    const isIndependent = (at: number): boolean => isOnEachNode(own[at]!) || isShared(own[at]!)
+    const outcome = await (group
+      ? safely(() => stoppingEarlyServices(job, { group, bounds: own, isIndependent }, host, work), failed)
+      : work())
     foundStops.delete(job.group)
     keepAdvice(job, outcome)
     tellLapsed(job.group) // the job might have restored a missing address, and `passOn` is not called for that
@@ -226,6 +232,13 @@ export function openLocalResources(
   function unitOf(bound: Bound): string | undefined {
     const stop = bound.kind === 'systemd' ? bound.lastStop?.(host) : undefined
     return stop?.by === 'unit' ? stop.unit : undefined
+  }
+
+  function isShared(own: Bound): boolean {
+    const unit = unitOf(own)
+    return all.some(
+      bound => bound !== own && (unit === undefined ? bound.resource === own.resource : unitOf(bound) === unit),
+    )
   }
 
   return {
@@ -341,12 +354,8 @@ export function openLocalResources(
     missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
     findsCopy(group, at) {
       const own = boundAt(group, at)
-      const unit = unitOf(own)
-      if (unit !== undefined) return all.filter(bound => unitOf(bound) === unit).length === 1 ? 'any' : undefined
-      // These agents look after their resources on each node themselves.
-      if (own.tending || own.prepare || own.serve) return undefined
-      const isShared = all.some(bound => bound !== own && bound.resource === own.resource)
-      return own.tellsStopped?.() && !isShared ? 'running' : undefined
+      if (unitOf(own) !== undefined) return isShared(own) ? undefined : 'any'
+      return !isOnEachNode(own) && own.tellsStopped?.() && !isShared(own) ? 'running' : undefined
     },
     validate: (resource, group, next) =>
       safely(
@@ -371,6 +380,9 @@ export function openLocalResources(
     },
   }
 }
+
+/** These agents look after their resources on each node themselves. */
+const isOnEachNode = ({ tending, prepare, serve }: Bound): boolean => Boolean(tending || prepare || serve)
 
 const addressesOf = (bounds: readonly Bound[] = []): readonly string[] =>
   bounds.flatMap(({ address }) => (address ? scoped(address) : []))

@@ -19,12 +19,14 @@ const kinds = [
   'failing',
   'silent',
   'commits',
+  'full',
   'moved',
   'dead',
   'unfit',
   'sick',
   'alone',
   'replication',
+  'filling',
   'fence',
   'link',
   'suspended',
@@ -80,6 +82,7 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...c.config.groups.flatMap(group => silentCondition(c, group)),
     ...c.config.nodes.flatMap(node => sickCondition(c, node)),
     ...status.groups.flatMap(group => waitConditions(c, status, group)),
+    ...status.problems.flatMap(problem => roomCondition(c, problem)),
     ...endingSuspension(c, nowMs),
   ]
   return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
@@ -137,6 +140,18 @@ function waitConditions(
     const isPlanned = c.standing.maintained.has(about as GroupName)
     return { kind, about, text, ...details, forMs: isPlanned ? neverMs : forMs, by: wait.node as NodeId }
   })
+}
+
+const diskOn = (node: string): string => `a data disk on ${node}`
+
+/** The node that has mounted the disk sends the message, because only it sees the disk. */
+function roomCondition(
+  { config: { self } }: Cluster,
+  { code, level, text: why, fix }: StatusProblem,
+): readonly Condition[] {
+  if (code !== 'FULL') return []
+  const [kind, text] = level === 'error' ? (['full', 'is full'] as const) : (['filling', 'is nearly full'] as const)
+  return [{ kind, about: diskOn(self), text, why, ...(fix && { fix }), forMs: 0, by: self }]
 }
 
 /** Longer than the restart of a service usually takes. */
@@ -224,7 +239,10 @@ function endingSuspension({ standing, suspension }: Cluster, nowMs: number): rea
 }
 
 /** What a message says about a condition that is over, such as "runs again on beta". Undefined: nothing is said about it. */
-function overText({ kind, about, text }: Condition, { groups, nodes, node: self }: Status): string | undefined {
+function overText(
+  { kind, about, text }: Condition,
+  { groups, nodes, problems, node: self }: Status,
+): string | undefined {
   const group = groups.find(({ name }) => name === about)
   const node = nodes.find(({ name }) => name === about)
   const on = group !== undefined && isServing(group) ? group.on.join(', ') : undefined
@@ -241,6 +259,12 @@ function overText({ kind, about, text }: Condition, { groups, nodes, node: self 
       return on && `commits again on ${on}`
     case 'replication':
       return on && 'has a replica that goes on again'
+    case 'full':
+    case 'filling':
+      // After a move, the other node reports the disk.
+      return groups.some(group => group.on.includes(self)) && !problems.some(({ code }) => code === 'FULL')
+        ? 'has room again'
+        : undefined
     case 'moved':
       return on === undefined || group?.by === 'operator' || text.startsWith(`runs on ${on} `)
         ? undefined

@@ -17,6 +17,7 @@ import {
 import { findPrimary } from '../pair/promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from '../pair/replicationAccount.ts'
 import { release } from '../roles/commitWaits.ts'
+import { readSchedule, stopEvents } from '../roles/events.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
 import { binlogState, formatGtids, hasReached, subtract } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
@@ -162,7 +163,7 @@ async function rebuild(
   await memory.remember({ role: 'rebuilding' })
   memory.forgetSighting()
   try {
-    const copied = await whileLoading(session, own, async () => {
+    const copied = await whileLoading(pair, session, own, async () => {
       tell({ doing: 'deleting the old data' })
       await executeSlowly(pair, session, statements.stopReplica)
       await releaseCommits(pair, session, own, copy.primary)
@@ -230,7 +231,7 @@ async function releaseCommits(
  * Runs `load` while no scheduled event can write, because a copy brings the events of the primary along as enabled, and while the
  * server accepts rows of any size and each function of the primary. Afterwards the server is read-only for all.
  */
-async function whileLoading<T>(session: Session, own: DatabaseState, load: () => Promise<T>): Promise<T> {
+async function whileLoading<T>(pair: Pair, session: Session, own: DatabaseState, load: () => Promise<T>): Promise<T> {
   const [row] = await session.query(
     'SELECT @@GLOBAL.event_scheduler AS scheduler, @@GLOBAL.max_allowed_packet AS packet, @@GLOBAL.log_bin_trust_function_creators + 0 AS trust',
   )
@@ -249,6 +250,7 @@ async function whileLoading<T>(session: Session, own: DatabaseState, load: () =>
     // Events run as soon as the server starts, before Tandem can close it to them.
     if (own.flavour === 'MySQL' && (await session.query(enabledEvents)).length > 0)
       await session.query('SET PERSIST super_read_only=ON')
+    await stopEvents(pair, own, await readSchedule(session))
     if (isOn) await session.query('SET GLOBAL event_scheduler=ON')
   }
 }

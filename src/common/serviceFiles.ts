@@ -1,0 +1,77 @@
+/** The settings and packages that a service usually has. `tandem setup` makes them equal on the nodes, and the nodes compare them. */
+import { type Installer, packageOfService } from './packages.ts'
+
+interface Usual {
+  readonly units: RegExp
+  /** Besides /etc/UNIT, /etc/default/UNIT and the like. */
+  readonly settings?: readonly string[]
+  /** Patterns of packages that the nodes need, with the same first `series` numbers in their versions. */
+  readonly packages?: readonly string[]
+  readonly series?: number
+}
+
+export const unitsOf = {
+  postgresql: /^postgresql(@.*|-\d+)?$/,
+  mariadb: /^(mariadb|mysqld?)$/,
+  nagios: /^nagios4?$/,
+  nfs: /^nfs-server$/,
+} as const
+
+/** The units that an agent may drive, although its arguments name none. */
+export const unitsOfAgent: ReadonlyMap<string, readonly string[]> = new Map([
+  ['mysqlrole', ['mariadb', 'mysql', 'mysqld']],
+])
+
+const usual: readonly Usual[] = [
+  {
+    units: unitsOf.postgresql,
+    settings: ['/etc/postgresql', '/etc/systemd/system/postgresql@.service.d'],
+    packages: ['postgresql-[0-9]*', 'postgresql-pl*-[0-9]*', 'postgresql-server', 'postgresql-contrib'],
+  },
+  {
+    units: unitsOf.mariadb,
+    settings: ['/etc/mysql', '/etc/my.cnf', '/etc/my.cnf.d'],
+    packages: ['mariadb-server', 'mariadb-plugin-*', 'mysql-server', 'mysql-server-[0-9]*', 'mysql-community-server'],
+    series: 2,
+  },
+  {
+    units: unitsOf.nagios,
+    packages: [
+      ...['nagios4', 'nagios4-core', 'nagios4-cgi', 'nagios'],
+      ...['monitoring-plugins*', 'nagios-plugins*', 'nagios-nrpe-plugin'],
+    ],
+  },
+  { units: unitsOf.nfs, settings: ['/etc/exports', '/etc/exports.d', '/etc/nfs.conf', '/etc/nfs.conf.d'] },
+  { units: /^(apache2|httpd)$/, packages: ['libapache2-mod-*'], series: 0 },
+]
+
+const usualOf = (units: readonly string[]): Usual[] => usual.filter(one => units.some(unit => one.units.test(unit)))
+
+/** @param units without `.service`. */
+export const settingsOf = (units: readonly string[]): string[] => [
+  ...new Set([
+    ...units.flatMap(unit => [
+      ...['', 'default/', 'sysconfig/'].map(folder => `/etc/${folder}${unit}`),
+      ...['', '.d'].map(end => `/etc/systemd/system/${unit}.service${end}`),
+    ]),
+    ...usualOf(units).flatMap(({ settings = [] }) => settings),
+  ]),
+]
+
+/** The patterns of the packages, each with the count of numbers that their versions must share. */
+export const packagesOf = (units: readonly string[], installer: Installer): (readonly [string, number])[] => [
+  ...usualOf(units).flatMap(({ packages = [], series = 1 }) => packages.map(name => [name, series] as const)),
+  ...units.flatMap(unit => packageOfService(installer, unit) ?? []).map(name => [name, 0] as const),
+]
+
+/** The program that lists the packages which match the patterns after its words, for `versionsIn`. It fails if one has no match. */
+export const packageListing: Readonly<Record<Installer, readonly string[]>> = {
+  apt: ['dpkg-query', '-W', '-f', `\${db:Status-Status} \${Package} \${Version}\\n`],
+  dnf: ['rpm', '-qa', '--qf', 'installed %{NAME} %{VERSION}-%{RELEASE}\\n'],
+}
+
+export const versionsIn = (listing: string): Map<string, string> =>
+  new Map([...listing.matchAll(/^installed (\S+) (\S+)$/gm)].map(([, name = '', version = '']) => [name, version]))
+
+/** Debian keeps a password of each database server in this file. */
+export const fileOfEachHost = 'debian.cnf'

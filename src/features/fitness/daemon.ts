@@ -1,0 +1,137 @@
+/**
+ * What speaks against a take-over of a group with data, although it would come: the other node has other settings or packages, or
+ * has never served the group.
+ */
+import { join } from 'node:path'
+import * as v from 'valibot'
+import { advise, toType } from '../../common/advice.ts'
+import { jsonText } from '../../common/jsonText.ts'
+import type { NodeId } from '../../common/types.ts'
+import { claimHere } from '../../core/claims.ts'
+import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
+import { ending, repeat } from '../../daemon/resources/repeat.ts'
+import { type Difference, differencesOf, type Inventory, inventoryReader } from '../../files/inventory.ts'
+import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
+import { hasData } from '../../resources/safetyClass.ts'
+import { monotonicClock } from '../../system/clock.ts'
+import { writeDurably } from '../../system/durableFiles.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
+import type { HistoryFeature } from '../history/daemon.ts'
+
+const everyMs = 5_000
+/** The nodes do not look at the same time, and a change reaches one after the other. */
+const leastLooks = 3
+const mostWarnings = 5
+
+const Served = v.pipe(v.string(), v.parseJson(), v.object({ version: v.literal(1), groups: v.array(v.string()) }))
+
+const untried = (group: string): string => `untried ${group}`
+
+export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeature): Feature {
+  const path = join(dirs.stateDir, 'served.json')
+  const stored = v.safeParse(Served, readIfThere(path))
+  const served = new Set(stored.success ? stored.output.groups : [])
+  let saving: Promise<unknown> = Promise.resolve()
+  let tools: NodeTools | undefined
+  let inventory: Inventory | undefined
+  /** For each difference: at how many looks in a row it was there. */
+  let looks = new Map<string, number>()
+  let end = (): void => {}
+
+  const ownGroups = ({ settings: { groups, self } }: NodeTools) =>
+    groups.filter(group => hasData(group) && group.homes.length > 1 && group.homes.includes(self))
+
+  function share(): void {
+    if (tools === undefined || inventory === undefined) return
+    const groups = ownGroups(tools).map(({ name }) => name)
+    const marks = groups.filter(name => !served.has(name)).map(name => [untried(name), ''] as const)
+    tools.facts.share(new Map(groups.length === 0 ? [] : [['groups', `${groups.length}`], ...marks, ...inventory]))
+  }
+
+  function remember(group: string): void {
+    if (served.has(group) || !(tools && ownGroups(tools).some(({ name }) => name === group))) return
+    served.add(group)
+    share()
+    saving = saving
+      .then(() => writeDurably(path, jsonText({ version: 1, groups: [...served] })))
+      .catch((error: Error) => say('info', `cannot save that ${group} has run on this node: ${error.message}`))
+  }
+
+  // An earlier release has left no file.
+  const ranBefore = new Set<string>()
+  history.giveAll({ add: ({ code, group }) => void (code === 'group-running' && group && ranBefore.add(group)) })
+
+  /** Also where a person decides on the take-over. */
+  function withTrial(group: GroupStatus): GroupStatus {
+    const { name, takeover, on } = group
+    const homes = ownGroups(tools!).find(one => one.name === name)?.homes
+    const heir = homes && (takeover?.node ?? homes.find(one => !on.includes(one)))
+    if (takeover === undefined || heir === undefined) return group
+    const isUntried =
+      heir === tools!.settings.self ? !served.has(name) : tools!.facts.of(heir as NodeId)?.has(untried(name))
+    return isUntried
+      ? { ...group, ifDies: `${group.ifDies} (not tried on ${heir})`, takeover: { ...takeover, untried: true } }
+      : group
+  }
+
+  function differences(): readonly Difference[] {
+    if (tools === undefined || inventory === undefined) return []
+    const { settings, facts } = tools
+    const [group] = ownGroups(tools)
+    const owner = group && node().state().groups.get(group.name)?.assignment.owner
+    const own = { node: settings.self, inventory }
+    return (group?.homes ?? []).flatMap(peer => {
+      const theirs = { node: peer, inventory: facts.of(peer) ?? new Map<string, string>() }
+      // The files of the node that serves are in use, so they are probably the right ones.
+      return peer === owner ? differencesOf(theirs, own) : differencesOf(own, theirs)
+    })
+  }
+
+  function problems(): readonly StatusProblem[] {
+    const found = differences().filter(({ text }) => (looks.get(text) ?? 0) >= leastLooks)
+    const more = found.length - mostWarnings
+    const rest = {
+      text: `${more} more files or packages differ`,
+      ...advise(toType('to see all', 'tandem check --live')),
+    }
+    return [...found.slice(0, mostWarnings), ...(more > 0 ? [rest] : [])].map(one => ({
+      ...one,
+      level: 'warning',
+      code: 'UNEQUAL',
+    }))
+  }
+
+  return {
+    problems,
+    join(next) {
+      end()
+      tools = next
+      inventory = undefined
+      const groups = ownGroups(next)
+      if (groups.length === 0) return {}
+      const { ended, end: endLooks } = ending()
+      end = endLooks
+      const read = inventoryReader(next.settings, next.host)
+      repeat(monotonicClock, ended, 0, async () => {
+        const found = await read()
+        if (ended.aborted) return everyMs
+        inventory = found
+        for (const group of ranBefore) remember(group)
+        share()
+        looks = new Map(differences().map(({ text }) => [text, (looks.get(text) ?? 0) + 1]))
+        return everyMs
+      })
+      return {
+        settled(c) {
+          for (const group of groups)
+            if (!served.has(group.name) && claimHere(c, group).state === 'running') remember(group.name)
+        },
+        status: status => ({ ...status, groups: status.groups.map(withTrial) }),
+      }
+    },
+    async close() {
+      end()
+      await saving
+    },
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * The settings and packages of the services that have data, in a form that nodes can compare. A file is known by a hash with the
+ * key of the cluster, so nobody else can try passwords against it.
+ */
+import { createHash, createHmac } from 'node:crypto'
+import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import type { Host } from '../agents/base/host.ts'
+import { builtin } from '../agents/builtins.ts'
+import { isWithin, mountOf } from '../agents/filesystem/line.ts'
+import { type Advised, advise, toType } from '../common/advice.ts'
+import type { Installer } from '../common/packages.ts'
+import {
+  fileOfEachHost,
+  packageListing,
+  packagesOf,
+  settingsOf,
+  unitsOfAgent,
+  versionsIn,
+} from '../common/serviceFiles.ts'
+import { shellWord } from '../common/shellWord.ts'
+import { type Group, isService, type NodeId, type Resource } from '../common/types.ts'
+import { isPrintable } from '../common/untrustedText.ts'
+import type { Settings } from '../config/settings.ts'
+import { hasData, isStorage } from '../resources/safetyClass.ts'
+import { ownInstaller } from '../system/installAdvice.ts'
+
+/** Has `file PATH` with a hash, `package NAME` with a version, and `key` with a hash of the key. */
+export type Inventory = ReadonlyMap<string, string>
+
+type Compared = Pick<Settings, 'groups' | 'operations' | 'keys' | 'self'>
+
+/** Copies that editors, packages and `tandem setup` leave, and the files that setup writes for each host. */
+const ignored = new RegExp(
+  String.raw`(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+|before-tandem-[\w.]+)|/(${fileOfEachHost}|(zz-)?tandem\.cnf))$`,
+)
+/** Empty lines, comments, and the settings in which the two servers of a database must differ. */
+const meaningless = /^\s*(#(?!include)|$|(server.id|report.host|auto.increment.offset|bind.address)\s*=)/
+
+const mostFiles = 500
+const mostBytes = 2 ** 20
+const longestPath = 200
+const unreadable = 'unreadable'
+
+function unitsFor(resource: Resource, installer: Installer): readonly string[] {
+  const { agent, args } = resource
+  const implied = unitsOfAgent.get(agent)
+  if (implied) return implied
+  if (!isService(resource) || isStorage(resource)) return []
+  const ours = builtin(agent)
+  const unit = ours ? ours.service?.unitOf(agent, args, installer, () => true) : agent === 'systemd' ? args[0] : agent
+  return unit === undefined ? [] : [unit.replace(/\.service$/, '')]
+}
+
+/** Only the groups with data that may run on all the nodes that have such a group: other nodes would lack their files. */
+function groupsToCompare({ groups, self }: Compared): readonly Group[] {
+  const own = groups.filter(group => hasData(group) && group.homes.length > 1 && group.homes.includes(self))
+  const nodes = new Set(own.flatMap(({ homes }) => homes))
+  return own.filter(({ homes }) => homes.length === nodes.size)
+}
+
+function scopeOf(settings: Compared, installer: Installer) {
+  const resources = groupsToCompare(settings).flatMap(group => group.resources)
+  const wordsOf = ({ name }: Resource): readonly string[] => settings.operations.get(name)?.compare ?? []
+  const chosen = resources.filter(resource => !wordsOf(resource).includes('off'))
+  const units = chosen.flatMap(resource => unitsFor(resource, installer))
+  const words = chosen.flatMap(wordsOf).map(word => word.replace(/\/+$/, ''))
+  return {
+    paths: [...new Set([...settingsOf(units), ...words.filter(word => word.startsWith('/'))])],
+    // What lies on a disk of the group moves with it.
+    leftOut: [
+      ...words.flatMap(word => (word.startsWith('!') ? word.slice(1) : [])),
+      ...resources.flatMap(resource => mountOf(resource)?.directory ?? []),
+    ],
+    patterns: [...new Set(packagesOf(units, installer).map(([pattern]) => pattern))],
+  }
+}
+
+const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '/var/lib/rpm/rpmdb.sqlite-wal']
+
+/** Returns a function that takes the inventory. It reads again only what has changed. Empty if there is nothing to compare. */
+export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): () => Promise<Inventory> {
+  const installer = ownInstaller() ?? 'apt'
+  const { paths, leftOut, patterns } = scopeOf(settings, installer)
+  const secret = settings.keys.secrets.get(settings.keys.send)
+  if (secret === undefined || paths.length === 0) return async () => new Map()
+  const key = createHash('sha256').update('inventory of Tandem').update(secret).digest()
+  const hash = (text: string): string => createHmac('sha256', key).update(text).digest('base64url').slice(0, 8)
+  const stampOf = (path: string): Promise<string | undefined> =>
+    lstat(path).then(
+      ({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`,
+      () => undefined,
+    )
+  const known = new Map<string, { readonly stamp: string | undefined; readonly hash: string }>()
+  let packages = { stamp: '', versions: new Map<string, string>() }
+
+  async function hashOfFile(path: string, size: number): Promise<string> {
+    const stamp = await stampOf(path)
+    const before = known.get(path)
+    if (before && before.stamp === stamp) return before.hash
+    const lines = size > mostBytes ? [`${size}`] : (await readFile(path, 'latin1')).split('\n')
+    const now = hash(`${path}\n${lines.filter(line => !meaningless.test(line)).join('\n')}`)
+    known.set(path, { stamp, hash: now })
+    return now
+  }
+
+  /** It follows a link only within /etc, as to a renewed certificate. Another one could lead to a disk that hangs. */
+  async function walk(path: string, into: Map<string, string>): Promise<void> {
+    const isLeftOut = into.has(`file ${path}`) || ignored.test(path) || leftOut.some(folder => isWithin(path, folder))
+    if (isLeftOut || into.size > mostFiles || path.length > longestPath || !isPrintable(path)) return
+    try {
+      const facts = await lstat(path)
+      if (facts.isSymbolicLink()) {
+        const to = await readlink(path)
+        into.set(`file ${path}`, hash(`link ${to}`))
+        const target = resolve(dirname(path), to)
+        if (/^\/etc\/(?!alternatives\/)/.test(target)) await walk(target, into)
+      } else if (facts.isFile()) into.set(`file ${path}`, await hashOfFile(path, facts.size))
+      else if (facts.isDirectory()) for (const name of (await readdir(path)).sort()) await walk(`${path}/${name}`, into)
+    } catch (error) {
+      if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) into.set('key', unreadable)
+    }
+  }
+
+  async function versions(): Promise<ReadonlyMap<string, string>> {
+    const stamp = (await Promise.all(packageDatabases.map(stampOf))).join()
+    if (stamp === packages.stamp || patterns.length === 0) return packages.versions
+    const [file = '', ...args] = [...packageListing[installer], ...patterns]
+    const ran = await host.run({ resource: 'inventory', action: 'ready', file, args, timeoutMs: 60_000 })
+    if (ran.end.by === 'exit') packages = { stamp, versions: versionsIn(ran.output) }
+    return packages.versions
+  }
+
+  return async () => {
+    const inventory = new Map([['key', hash('')]])
+    for (const path of paths) await walk(path, inventory)
+    for (const [name, version] of await versions()) inventory.set(`package ${name}`, version)
+    return inventory
+  }
+}
+
+export interface NodeInventory {
+  readonly node: NodeId | string
+  readonly inventory: Inventory
+}
+
+export type Difference = Advised & { readonly text: string }
+
+/** What would be different after a move. Nothing can be said while the nodes sign with different keys. */
+export function differencesOf(first: NodeInventory, second: NodeInventory): readonly Difference[] {
+  const key = first.inventory.get('key')
+  if (key === undefined || key === unreadable || key !== second.inventory.get('key')) return []
+  const items = [...new Set([...first.inventory.keys(), ...second.inventory.keys()])].sort()
+  return items.flatMap(item => {
+    const [, kind, name = ''] = /^(file|package) (.+)$/.exec(item) ?? []
+    const [own, other] = [first.inventory.get(item), second.inventory.get(item)]
+    if (kind === undefined || own === other || !isPrintable(`${name}${own}${other}`)) return []
+    const [from, to] = own === undefined ? [second.node, first.node] : [first.node, second.node]
+    const isMissing = own === undefined || other === undefined
+    if (kind === 'package')
+      return {
+        text: isMissing
+          ? `package ${name} is installed on ${from} but not on ${to}`
+          : `package ${name} has version ${own} on ${from} and ${other} on ${to}`,
+        ...advise(isMissing ? `install it on ${to}, or remove it on ${from}` : 'install the same version on both'),
+      }
+    const copy = `tar -cPf - ${shellWord(name)} | ssh ${shellWord(to)} tar -xPf -`
+    return {
+      text: isMissing ? `${name} exists on ${from} but not on ${to}` : `${name} differs between ${from} and ${to}`,
+      ...advise(toType(`if the file of ${from} is the right one`, copy, from)),
+    }
+  })
+}
