@@ -3,9 +3,10 @@ import { spawnSync } from 'node:child_process'
 import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { build } from 'esbuild'
 import { describe, expect, test } from 'vitest'
+import { shell as setupScript } from '../src/tools/setup/shell.ts'
 import { needs } from './needs.ts'
 
 interface Program {
@@ -79,6 +80,10 @@ const sources = filesIn('src').filter(({ name, text }) => name.endsWith('.ts') &
 const shell = [
   ...files.filter(({ text }) => /^#!.*\b(ba|da)?sh\b/.test(text)),
   ...files.filter(({ name }) => name.endsWith('.spec')).flatMap(scriptlets),
+  // As they are sent: a library is a part of each script that includes it.
+  ...files
+    .filter(({ name }) => /^bin\/setup\/(?!lib-)/.test(name))
+    .map(({ name }) => ({ name, text: `#!/bin/sh -e\n${setupScript(basename(name, '.sh'))}` })),
 ]
 const perl = [...files.filter(({ text }) => /^#!.*\bperl\b/.test(text)), ...(await perlIn(sources))]
 const names = (programs: readonly Program[]): string[] => programs.map(({ name }) => name)
@@ -97,7 +102,14 @@ describe('the search', () => {
     const scripts = ['postinst', 'prerm', 'postrm'].map(name => `debian/tandem.${name}`)
     const sections = ['install', 'post', 'preun', 'postun'].map(name => `rpm/tandem.spec %${name}`)
     expect(names(shell)).toEqual(
-      expect.arrayContaining(['bin/tandemd', '.ci/run', 'etc-examples/two-mons/push.alert', ...scripts, ...sections]),
+      expect.arrayContaining([
+        'bin/tandemd',
+        '.ci/run',
+        'etc-examples/two-mons/push.alert',
+        'bin/setup/erase-disk.sh',
+        ...scripts,
+        ...sections,
+      ]),
     )
     expect(names(perl)).toEqual(
       expect.arrayContaining([
@@ -114,7 +126,10 @@ describe('the search', () => {
 
   test('leaves out no file in bin/, and no program but the makefile of Debian', () => {
     const programs = files.filter(({ name, text }) => name.startsWith('bin/') || text.startsWith('#!'))
-    expect(names(programs.filter(one => !shell.includes(one) && !perl.includes(one)))).toEqual(['debian/rules'])
+    const isChecked = ({ name, text }: Program) =>
+      names([...shell, ...perl]).includes(name) ||
+      shell.some(one => one.text.includes(text.split('\n').at(-2)!) && /\/lib-/.test(name))
+    expect(names(programs.filter(one => !isChecked(one)))).toEqual(['debian/rules'])
   })
 
   test('finds each program that an agent gives to runPerl', () => {

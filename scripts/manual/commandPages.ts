@@ -52,7 +52,7 @@ export const optionItem = (option: Option): string => {
   return tagged(bold(option.flags), `${option.description}${choices}${defaultText(option.defaultValue)}`)
 }
 
-/** The text that `--help` prints after the options. */
+/** The text that `--help` prints after the options. The examples of a command that has them first come last. */
 function after(command: Command): string {
   let text = ''
   const write = (part: string): void => {
@@ -60,6 +60,7 @@ function after(command: Command): string {
   }
   const emitter = command as unknown as EventEmitter // a Command is an EventEmitter, but commander's types omit that
   emitter.emit('afterHelp', { error: false, command, write })
+  if (command.parent) emitter.emit('beforeHelp', { error: false, command, write: (part: string) => write(`\n${part}`) })
   return text
 }
 

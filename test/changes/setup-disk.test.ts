@@ -180,7 +180,9 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     expect(code, said).toBe(0)
     const announced = said.match(/^(alpha|beta): .*\n/gm)!
     expect(announced.map((line, at) => line.slice(0, steps[at]?.length))).toEqual(steps)
-    expect(said).toMatch(/Clients cannot use shop for about \d+ s.*after a pause of.*From now on, beta can take over/s)
+    expect(said).toMatch(/Clients cannot use shop for about \d+ s.*after a pause of.*beta has a full copy/s)
+    expect(said).toMatch(/not tried on beta. To try it, type:\s+tandem setup beta --prove\n$/)
+    expect(said).not.toContain('beta can take over')
     await expectPair()
     expect(await beta.sh('cat /etc/ha.d/haresources')).toBe(
       'alpha name=main drbddisk::r0 Filesystem::/dev/drbd0::/srv/shop::ext4 shop 10.0.0.100/24/eth0',

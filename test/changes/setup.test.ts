@@ -6,6 +6,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { findProgram } from '../../src/system/program.ts'
 import { put, shell } from '../hosts/ownSystem.ts'
 import { needs } from '../needs.ts'
+import { isLong } from '../size.ts'
 import { forCluster, openCluster, type RunningCluster } from './runningCluster.ts'
 
 const names = ['alpha', 'beta']
@@ -94,6 +95,21 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
     await type('tandem check')
     cluster.edit('alpha', 'haresources', text => `${text}alpha name=shop mine::shop\n`)
     expect((await cluster.type('alpha', 'tandem push --dry-run')).output).toContain('deadtime 4 s is short for shop')
+  })
+
+  const steps = [
+    ...['beta: write ha.cf', 'alpha: write ha.cf', 'beta: check the files', 'alpha: check the files'],
+    ...['alpha: start tandemd', 'beta: start tandemd', 'alpha: wait until main runs'],
+  ]
+
+  test.for(isLong ? steps : [steps[5]!])('killed at "%s", the same command goes on', async step => {
+    const command = `${setup} --service mine --data none --yes`
+    const kill = `mkfifo /run/said; ${command} >/run/said 2>&1 & while read -r line; do
+      case $line in '${step}'*) sleep 0.3; kill -KILL $!; echo killed; break ;; esac; done </run/said; rm /run/said; wait`
+    expect(await shell(cluster.lab.node('alpha'), kill)).toContain('killed')
+    expect(await type(command)).toMatch(/was broken off.*The pair runs/)
+    await cluster.untilServed()
+    expect(await type('ls /var/lib/tandem')).not.toContain('setup.json')
   })
 
   // Only in the long form, to keep the short one short.

@@ -2,6 +2,7 @@
  * `tandem setup` with a disk or a database on virtual machines, each time from a service that has data. With `LAB_MODULES`, the
  * machines have DRBD 9.
  */
+import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, inject, test } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { type GuestName, guests, type Laboratory, type Machine, openLaboratory } from '../lab/laboratory.ts'
@@ -83,6 +84,22 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
   })
 
+  test('the disk grows as the manual says', async () => {
+    await boot(withPostgresql)
+    const volume = 'vgcreate -q vg0 /dev/ubdb; lvcreate -qy --zero n --size 140M --name data vg0; vgmknodes'
+    await Promise.all(guests.map(guest => lab.sh(guest, volume)))
+    await lab.sh('n1', psql('CREATE TABLE old AS SELECT generate_series(1, 10000) i'))
+    await type(`${setup} --disk /dev/vg0/data --service postgresql --person-decides`)
+    const megabytes = 'df -m --output=size /var/lib/postgresql | tail -n 1'
+    const before = Number(await lab.sh('n1', megabytes))
+    const [, section] = /## Grow the disk\n(.*?)\n## /s.exec(readFileSync('docs/tasks/drbd.md', 'utf8'))!
+    for (const [, host, command] of section!.matchAll(/^(alpha|beta)# (.*)/gm))
+      await lab.sh(host === 'alpha' ? 'n1' : 'n2', command!, patienceMs)
+    await lab.sh('n1', 'until tandem status >/dev/null; do sleep 2; done', patienceMs)
+    expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
+    expect(Number(await lab.sh('n2', megabytes))).toBeGreaterThan(before + 80)
+  })
+
   test('Nagios with its page and a database', async () => {
     await boot(withNagios)
     await lab.sh('n1', `systemctl enable --now nagios4; ${fillMariadb}`)
@@ -116,7 +133,7 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
       echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports`,
     )
     const said = await type(
-      `${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --witness client --prove`,
+      `${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --name home_dirs --witness client --prove`,
     )
     expect(said).toMatch(/drill passed.*to \/srv\/files were confirmed, and none is missing/)
     await lab.sh('client', 'mkdir /mnt/files; mount -t nfs4 -o hard,timeo=100 10.77.0.100:/ /mnt/files', patienceMs)
@@ -125,7 +142,7 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
   })
 
   // The other refusals are played on stand-ins: test/changes/setup-disk.test.ts.
-  test('refuses disks of LVM and of a RAID, and a PostgreSQL with data elsewhere', async () => {
+  test('refuses disks of LVM and of a RAID, and a PostgreSQL with data on another disk', async () => {
     await boot(withPostgresql)
     const refusal = (more = '') => type(`${setup} --disk /dev/ubdb --service postgresql --person-decides ${more}`, 4)
     await lab.sh('n2', 'pvcreate -q /dev/ubdb')
@@ -139,8 +156,9 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     expect(await refusal()).toContain('it has a member of a RAID')
     await lab.sh('n2', psql('CREATE DATABASE wiki'))
     expect(await refusal('--erase n2=/dev/ubdb')).toContain('n2 has databases of its own')
-    await lab.sh('n1', `install -d -o postgres /srv/fast; ${psql("CREATE TABLESPACE fast LOCATION '/srv/fast'")}`)
-    expect(await refusal('--erase n2=/dev/ubdb')).toContain('keeps data in /srv/fast')
+    const tablespace = psql("CREATE TABLESPACE fast LOCATION '/srv/fast'")
+    await lab.sh('n1', `mkdir /srv/fast; mount -t tmpfs -o mode=700,uid=postgres tmpfs /srv/fast; ${tablespace}`)
+    expect(await refusal('--erase n2=/dev/ubdb')).toContain('a file system is mounted on /srv/fast')
   })
 
   /** It notes a record outside its folder only after that record is on disk. */

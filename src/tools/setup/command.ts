@@ -5,24 +5,7 @@ import type { Terminal } from '../../system/terminal.ts'
 import { addPrepareOptions } from './prepare.ts'
 import type { SetupFlags } from './session.ts'
 
-const about = `
-Type this command as root on the machine that is to run the services. It logs in to the other
-machine with your own ssh settings, and asks for a password if it needs one. It leaves no ssh key
-and no entry in known_hosts behind.
-
-The command asks for what the options do not say, checks both machines, and shows what it will
-do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
-it undoes all steps. On a pair that is set up already, it changes nothing.
-
-With --disk, the data of the services move to a disk that DRBD replicates. With --database, the
-MariaDB or MySQL of this host gets a replica. Both need --fence, --witness or --person-decides.
-The command never takes a disk that is in use, erases only what --erase names, and keeps the
-original data. If it is broken off, type it again: it undoes its steps and begins anew, or, if
-the service has already run on the new disk, it finishes them.
-
-The other node takes over after 1 s if the group has only an address and a check, there is a ping
-node, and nftables works on both machines; after 4 s with --data none; otherwise after 10 s.
-
+const examples = `Examples:
   tandem setup beta
   tandem setup beta --yes --address 10.0.0.100 --check http://127.0.0.1:8080/health
   tandem setup anna@10.0.0.2 --address 10.0.0.100 --service nginx --dry-run
@@ -30,6 +13,27 @@ node, and nftables works on both machines; after 4 s with --data none; otherwise
       --fence alpha=10.1.0.11 --fence beta=10.1.0.12 --fence-user ha --fence-password-file pw
   tandem setup beta --address 10.0.0.100 --disk /dev/vdb --service postgresql --witness gamma
   tandem setup beta --address 10.0.0.100 --database
+  tandem setup beta --prove
+`
+
+const about = `
+Type this command as root on the machine that is to run the services. It logs in to the other
+machine with your own ssh settings, and asks for a password if it needs one. It leaves no ssh key
+and no entry in known_hosts behind.
+
+The command asks for what the options do not say, checks both machines, and shows what it will
+do. Then it installs the missing packages, writes the files, and starts Tandem. If a step fails,
+it undoes all steps. If it is broken off, type it again. On a pair that is set up already, it
+changes nothing.
+
+With --disk, the data of the services move to a disk that DRBD replicates. With --database, the
+MariaDB or MySQL of this host gets a replica. Both need --fence, --witness or --person-decides.
+The command never takes a disk that is in use, erases only what --erase names, and keeps the
+original data. It asks the running service what it needs, and gives that to the other machine.
+At the end it tries the service there; --yes alone leaves that out.
+
+The other node takes over after 1 s if the group has only an address and a check, there is a ping
+node, and nftables works on both machines; after 4 s with --data none; otherwise after 10 s.
 
 Exit codes: 0 the pair runs, 1 a step has failed, 4 refused before anything was changed.`
 
@@ -38,6 +42,7 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .command('setup')
     .description('Make a pair of this host and another machine: install, configure and start both')
     .argument('<node>', 'the name or address of the other machine, as ssh takes it')
+    .optionsGroup('Address and services:')
     .option('--address <address>', 'the service address: an unused address in the network of the clients')
     .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
     .option(
@@ -51,19 +56,12 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
     .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
     .option(
-      '--fence <node=switch>',
-      'the power switch of a node: the address of its Redfish board, or a fence program with its parameters; write it for each node, or write none',
-      repeatable,
-      [],
-    )
-    .option('--fence-user <name>', 'the user on the Redfish boards')
-    .option('--fence-password-file <file>', 'a file with the password of the power switches')
-    .option(
       '--interface <name>',
       'send heartbeats only over this interface; can be repeated; default: all that lead to the other machine',
       repeatable,
       [],
     )
+    .optionsGroup('Data:')
     .option(
       '--disk <device>',
       'an empty disk on each machine, which DRBD replicates; for different names write NODE=DEVICE twice',
@@ -83,13 +81,28 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       '--copy-config <yes|no>',
       'with data: copy differing settings of the services to the other machine; default: yes',
     )
+    .optionsGroup('Fencing, and the protection of data:')
+    .option(
+      '--fence <node=switch>',
+      'the power switch of a node: the address of its Redfish board, or a fence program with its parameters; write it for each node, or write none',
+      repeatable,
+      [],
+    )
+    .option('--fence-user <name>', 'the user on the Redfish boards')
+    .option('--fence-password-file <file>', 'a file with the password of the power switches')
     .option('--witness <host>', 'protect the data by a third host, which is set up too')
     .option('--watchdog <device>', 'with data: the watchdog of each node; a database with a witness needs one')
     .option('--person-decides', 'protect the data by taking over from a silent node only on your order')
-    .option('--prove', 'with data: at the end, prove the fencing and run a drill while a client writes, without asking')
-    .option('--undo', 'only undo a setup with data that was broken off')
+    .optionsGroup('The run:')
+    .option(
+      '--prove',
+      'with data: try the service on the other machine, prove the fencing and run a drill while a client writes, without asking; also for a pair that exists',
+    )
+    .option('--undo', 'only undo a setup that was broken off')
     .option('--dry-run', 'check both machines and show what would be done, but change nothing', false)
+    .optionsGroup('Package and login:')
   addRemoteOptions(addPrepareOptions(command))
+    .addHelpText('before', examples)
     .addHelpText('after', about)
     .action(async (node: string) => {
       const { setup } = await import('./setup.ts')

@@ -1,6 +1,8 @@
 /** The questions and options that only a pair with a disk or a database has: where the data are, and what protects them. */
 import { posix } from 'node:path'
+import { unitsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
+import { ofSystem } from './folders.ts'
 import type { Pair } from './networks.ts'
 import type { Ask } from './questions.ts'
 import { recipesOf } from './recipes.ts'
@@ -65,7 +67,7 @@ export async function askForData(
   ask: Ask,
 ): Promise<DataAnswers | string> {
   const hasDatabase = flags.database === true
-  const server = services.units.find(unit => /^(mariadb|mysqld?)$/.test(unit))
+  const server = services.units.find(unit => unitsOf.mariadb.test(unit))
   if (hasDatabase && server !== undefined)
     return `with --database, ${server} runs on both machines all the time; leave out --service ${server}`
   const disk = wantsDisk(flags) ? await askDisk(pair, services, flags, ask) : undefined
@@ -106,11 +108,7 @@ async function askDisk(
   return typeof mount === 'string' ? mount : { devices, mount: mount.path }
 }
 
-/** Each node needs these for itself, also while the other one has the disk. */
-const ofSystem =
-  /^\/((boot|dev|proc|sys|run|tmp|root|s?bin|lib\w*|etc\/ha\.d|var\/(tmp|lib\/tandem))(\/.*)?|etc|home|usr(\/\w+)?|var(\/(lib|log|spool|cache))?|)$/
-
-function readMount(text: string): { readonly path: string } | string {
+export function readMount(text: string): { readonly path: string } | string {
   // haresources separates words by blanks, and arguments by `::`.
   if (!/^\/[\w./+@-]*$/.test(text)) return 'write a full path of letters, digits and . _ + @ -, such as /srv/data'
   const path = posix.resolve(text)

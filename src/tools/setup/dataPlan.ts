@@ -5,24 +5,32 @@
 import { randomUUID } from 'node:crypto'
 import { span } from '../../common/duration.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { settingsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
 import { megabytes, type ProgressBar } from '../../system/progress.ts'
 import type { SetupAnswers } from './answers.ts'
-import type { DataAnswers } from './dataAnswers.ts'
+import { type DataAnswers, readMount } from './dataAnswers.ts'
 import {
   accountsStep,
   awaitCopyStep,
   credentialsFile,
   databaseResource,
   databaseSection,
+  firstSettingsSteps,
   hasDebianPassword,
+  hasRootPassword,
   lookAtServer,
   newPasswords,
+  ownFilesStep,
+  reachStep,
   restartStep,
+  type Server,
   serverUnit,
   settingsFile,
+  startServerStep,
   whyServerIsUnfit,
 } from './database.ts'
 import {
@@ -38,17 +46,22 @@ import {
 import { chooseDisks } from './disks.ts'
 import { chooseResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
 import type { Storage } from './files.ts'
-import { findFolders, hasRoom, isWithin } from './folders.ts'
+import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
 import type { Machine } from './machine.ts'
+import { findNeeds, lookAtPaths, type Paths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
+import { sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
 import type { Ask } from './questions.ts'
-import { mariadb, type Recipe, recipesOf, settingsOf } from './recipes.ts'
+import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { copySettingsSteps, editSteps } from './serviceSettings.ts'
+import { copySettingsSteps, type Edit, editSteps } from './serviceSettings.ts'
+import { dependentsOf } from './services.ts'
+import { shell } from './shell.ts'
 import { filesStep, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
+import { joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
 
@@ -58,6 +71,8 @@ export interface DataTools {
   readonly bar: ProgressBar
   /** The option `--copy-config`. */
   readonly copyConfig?: string | undefined
+  /** Whether a trial follows: by `--prove`, or unless the administrator declines it. */
+  readonly trial: 'ordered' | 'offered' | 'none'
 }
 
 /** The steps of a disk or a database, by their place among the usual ones. */
@@ -85,8 +100,8 @@ export interface DataPlan extends Part {
   readonly settings: readonly Step[]
   readonly outline: Outline
   readonly mayUndo: string | undefined
-  /** Says for how long the service is stopped. */
-  readonly aboutStop: string
+  /** Paragraphs on the other users of the service, and on how long it is stopped. */
+  readonly about: readonly string[]
 }
 
 interface Site {
@@ -99,6 +114,33 @@ interface Site {
   readonly tools: DataTools
 }
 
+/** What the services of this host have said. */
+interface Asked {
+  /** Of the services that move. */
+  readonly moved: Survey
+  /** The database that runs on both machines. */
+  readonly server: Server | undefined
+  /** Of both. */
+  readonly all: Survey
+  readonly paths: Paths
+}
+
+async function askServices({ pair: [here], answers, data }: Site): Promise<Asked | string> {
+  const { units } = answers.services
+  const moved = data.disk ? await surveyServices(here, units, answers.group) : await surveyUnits(here, units)
+  if (typeof moved === 'string') return moved
+  const unit = data.hasDatabase ? ((await serverUnit(here)) ?? 'mariadb') : undefined
+  const server = unit === undefined ? undefined : await lookAtServer(here, unit, data.roundFloats)
+  if (typeof server === 'string') return server
+  const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}
+  if (typeof ofUnit === 'string') return ofUnit
+  const all = joinSurveys([moved, server?.survey ?? {}, ofUnit])
+  if (all.obstacles[0] !== undefined) return all.obstacles[0]
+  const usual = data.disk ? recipesOf(units).flatMap(({ mount }) => mount?.[here.installer] ?? []) : []
+  const paths = await lookAtPaths(here, all, usual)
+  return typeof paths === 'string' ? paths : { moved: joinSurveys([moved]), server, all, paths }
+}
+
 /** Returns the plan, or the problem. It changes nothing. */
 export async function planData(
   pair: Pair,
@@ -107,29 +149,54 @@ export async function planData(
   links: readonly Network[],
   tools: DataTools,
 ): Promise<DataPlan | string> {
+  const [here, there] = pair
   const { services, group, address } = answers
   const ending = `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
   // A cable between the machines is better than the network of the clients.
   const site = { pair, answers, data, network: links.at(-1)!, ending, tools }
-  const disk = data.disk && (await planDisk(site, data.disk))
+  const asked = await askServices(site)
+  if (typeof asked === 'string') return asked
+  const { server, paths } = asked
+  const disk = data.disk && (await planDisk(site, data.disk, asked))
   if (typeof disk === 'string') return disk
-  const database = data.hasDatabase ? await planDatabase(site) : undefined
+  const database = server && (await planDatabase(site, server, paths, disk?.moving ?? []))
   if (typeof database === 'string') return database
-  const units = [...services.units, ...(database ? [database.server.unit] : [])]
-  const versions = await compareVersions(pair, units)
+  const moving = disk?.moving ?? []
+  const needs = await findNeeds(pair, asked.all, paths, [...moving, ...(database?.folders ?? [])])
+  if (typeof needs === 'string') return needs
+  const units = [...services.units, ...(server ? [server.unit] : [])]
+  const versions = await compareVersions(pair, units, needs.packages)
   if (typeof versions === 'string') return versions
   const recipes = [...(disk ? recipesOf(services.units) : []), ...(database ? [mariadb] : [])]
   const ownData = await whyNotEmpty(site, recipes)
   if (ownData !== undefined) return ownData
-  const settings = await planSettings(site, units, disk?.moving ?? [])
-  if (typeof settings === 'string') return settings
+  // Settings in the moving folders go to the disk, so they need no copy.
+  const usual = settingsOf(units).filter(
+    path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
+  )
+  const further = needs.files.filter(file => !usual.some(path => isWithin(file, path)))
+  const copy = await copySettingsSteps(pair, [...usual, ...further], { ...tools, given: tools.copyConfig, ending })
+  if (typeof copy === 'string') return copy
+  const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
+  if (typeof changes === 'string') return changes
+  const others = await sayOtherUsers(pair, {
+    units,
+    programs: recipes.flatMap(({ programs }) => programs ?? []),
+    folders: moving,
+    address: address.address,
+    letsRootWrite: server !== undefined && !server.variables.has('super_read_only'),
+  })
+  if (typeof others === 'string') return others
+  const dependents = await dependentsOf(here.remote, services.units)
+  if (typeof dependents === 'string') return dependents
+  for (const warning of asked.all.warnings) tools.warn(warning)
   const parts: readonly Part[] = [disk, database].filter(part => part !== undefined)
   const all = <Key extends keyof Part>(key: Key) => parts.flatMap(part => part[key] as readonly Part[Key][number][])
   // The database is first. If it refuses a promotion, no storage has been used, so the group may return to the other node by itself.
   const resources = [...(database?.resources ?? []), ...(disk?.resources ?? [])]
   const check: Step = {
-    node: pair[1].name,
-    says: `see that it has the versions of ${pair[0].name}, and no data that would be lost`,
+    node: there.name,
+    says: `see that it has the versions of ${here.name}, and no data that would be lost`,
     async run() {
       const now = await compareVersions(pair, units)
       if (typeof now === 'string') return now
@@ -142,32 +209,86 @@ export async function planData(
       return whyNotEmpty(site, recipes)
     },
   }
-  const stopMs = 5_000 + 25 * (await startOfProgramMs(pair[0])) + (disk?.copyMs ?? 0) + (database ? 5_000 : 0)
-  const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || data.disk!.mount
+  const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
+  const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
+  const sections = sectionsFor(site, asked.moved, further, database?.section)
+  const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
     shown: all('shown'),
     first: all('first'),
     prepare: [...(database?.prepare ?? []), ...(disk?.prepare ?? [])],
     stopped: all('stopped'),
-    storage: { resources, section: database?.section, files: database?.files ?? [] },
-    packages: versions.missing,
-    checks: [check, ...pair.map(guardStep).reverse()],
-    settings,
+    storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
+    packages: [...new Set([...versions.missing, ...needs.locales])],
+    checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
+    settings: [...needs.steps, ...copy, ...(copy.length > 0 ? needs.check : []), ...changes],
     outline: {
       group,
       address: address.address,
       units: [...services.units],
       hasSwitches: data.hasSwitches,
-      ...(recipes.includes(mariadb) && { hasDebianPassword: await hasDebianPassword(pair[0]) }),
-      ...(disk && { disk: disk.outline }),
-      ...(database && {
-        database: { port: database.server.port, unit: database.server.unit, roundFloats: data.roundFloats },
+      ...(dependents.length > 0 && { dependents }),
+      ...(hasLogins && {
+        hasDebianPassword: await hasDebianPassword(here),
+        hasRootPassword: await hasRootPassword(here),
       }),
+      ...(disk && { disk: disk.outline }),
+      ...(server && { database: { port: server.port, unit: server.unit, roundFloats: data.roundFloats } }),
     },
     mayUndo: disk?.mayUndo,
-    aboutStop: `Clients cannot use ${stopped} for about ${span(Math.ceil(stopMs / 5_000) * 5)}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
+    about: [
+      ...others,
+      `Clients cannot use ${stopped} for about ${roughly(restartMs + (disk?.copyMs ?? 0))}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
+      sayTrial(there.name, tools.trial, restartMs),
+    ],
   }
+}
+
+const roughly = (ms: number): string => span(Math.ceil(ms / 5_000) * 5)
+
+function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): string {
+  if (trial === 'none') return `The service is not tried on ${other}, because of --yes without --prove.`
+  return `At the end${trial === 'offered' ? ', unless you decline it' : ''}, the service is tried: it moves to ${other} and back, while a test client writes. That takes about ${roughly(2 * restartMs + 10_000)}, and clients lose the service twice, each time for as long as a restart takes.`
+}
+
+/**
+ * The sections of agents.ini, and the scripts of their checks. Those lie in resource.d, because `tandem push` and `tandem node replace`
+ * copy that folder. A check is patient, because its failure restarts the service.
+ */
+function sectionsFor(
+  { answers }: Site,
+  { checks }: Survey,
+  compared: readonly string[],
+  ofDatabase: string | undefined,
+) {
+  const { words, units } = answers.services
+  const wordOf = (unit: string): string | undefined =>
+    words.find(word => word.replace(/^systemd::|\.service$/g, '') === unit)
+  const own = checks.flatMap(one => {
+    const word = wordOf(one.unit)
+    return word === undefined || word === answers.check?.resource ? [] : { ...one, word }
+  })
+  const pathOf = (name: string): string => `${usualFolders.configDir}/resource.d/${name}`
+  const sections = new Map(
+    own.map(({ word, script, args }) => [
+      word,
+      [`[${word}]`, `check = command ${[pathOf(script), ...args].join(' ')}`, 'check_timeout = 20s', 'fall = 3'].join(
+        '\n',
+      ),
+    ]),
+  )
+  if (ofDatabase !== undefined) sections.set(databaseResource, ofDatabase.trimEnd())
+  // Blanks separate the paths. The many files of a server that is in no package would make the line unreadable.
+  const plain = compared.filter(path => /^[\w./+@-]+$/.test(path))
+  const paths = plain.length > 20 ? plain.filter(path => path.startsWith('/etc/')) : plain
+  const owner = [...sections.keys()].at(0) ?? units.map(wordOf).find(word => word !== answers.check?.resource)
+  if (owner !== undefined && paths.length > 0)
+    sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
+  const files = [...new Set(own.map(({ script }) => script))].map(
+    (name): NewFile => ({ path: pathOf(name), text: `#!/bin/sh -e\n${shell(name)}`, mode: '755' }),
+  )
+  return { text: [...sections.values()].map(text => `${text}\n`).join('\n') || undefined, files }
 }
 
 /** Most of the pause is spent in starting programs, which some hosts do twenty times faster than others. */
@@ -188,47 +309,113 @@ const guardStep = ({ remote, name }: Machine): Step => ({
 async function whyNotEmpty({ pair: [here, there], data }: Site, recipes: readonly Recipe[]): Promise<Problem> {
   const word = `${there.name}=databases`
   if (data.erased.includes(word)) return undefined
-  const found = await printedLines(there.remote, recipes.map(({ ownData = ':' }) => `(${ownData})`).join('\n'))
+  const found = await printedLines(
+    there.remote,
+    recipes.map(({ ownData }) => (ownData ? `(${shell(ownData)})` : ':')).join('\n'),
+  )
   if (typeof found === 'string') return found
   if (found.length === 0) return undefined
   return `${there.name} has databases of its own: ${listed(found.slice(0, 5))}\nThe data of ${here.name} would take their place. If the data to keep are on ${there.name}, type this command there. To give them up, add the option: --erase ${word}`
 }
 
-/** Settings in the `moving` folders go to the disk, so they need no copy. */
-async function planSettings(site: Site, units: readonly string[], moving: readonly string[]): Promise<Step[] | string> {
-  const { pair, answers, data, ending, tools } = site
-  const paths = settingsOf(units).filter(
-    path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
+/** A file in the `moving` folders goes to the disk, so only this host has it. */
+async function planEdits(
+  { pair, ending }: Site,
+  edits: readonly Edit[],
+  moving: readonly string[],
+): Promise<Step[] | string> {
+  const planned = await Promise.all(
+    edits.map(async edit => {
+      const [real = ''] = [await printedLines(pair[0].remote, 'realpath -m "$1"', edit.files.slice(0, 1))].flat()
+      const isMoving = moving.some(folder => isWithin(real, folder))
+      return editSteps(isMoving ? [pair[0]] : pair.toReversed(), pair[0], edit, ending)
+    }),
   )
-  const planned = [await copySettingsSteps(pair, paths, { ...tools, given: tools.copyConfig, ending })]
-  const machines = pair.toReversed()
-  for (const { edits = [], files } of data.disk ? recipesOf(answers.services.units) : []) {
-    for (const edit of edits) {
-      const isMoving = moving.some(folder => isWithin(edit.files.split(' ')[0]!, folder))
-      planned.push(await editSteps(isMoving ? [pair[0]] : machines, pair[0], edit, ending))
-    }
-    for (const machine of files ? machines : []) {
-      const step = await filesStep(machine, () => files!(data.disk!.mount, answers.group))
-      planned.push(typeof step === 'string' ? step : [step])
-    }
-  }
   return planned.find(one => typeof one === 'string') ?? (planned as Step[][]).flat()
+}
+
+/** The steps that change the settings of the services for the disk, and ask them whether their next start will follow. */
+async function planChanges(
+  site: Site,
+  { edits, files, readBack }: Survey,
+  { mount, linked }: { readonly mount: string; readonly linked: readonly string[] },
+): Promise<Step[] | string> {
+  const { pair } = site
+  const filesNow = (): NewFile[] => files.map(file => file(mount, linked.map(nameOnDisk)))
+  const writes = await Promise.all(
+    (files.length === 0 ? [] : pair.toReversed()).map(machine => filesStep(machine, filesNow)),
+  )
+  const edited = await planEdits(site, edits, [mount, ...linked])
+  const problem = [...writes, edited].find(one => typeof one === 'string')
+  if (problem !== undefined) return problem
+  const ask: Step = {
+    node: pair[0].name,
+    says: 'ask the service whether its next start will have these settings',
+    run: async () => (await Promise.all(readBack.map(why => why()))).find(Boolean),
+  }
+  return [...(writes as Step[]), ...(edited as Step[]), ...(readBack.length > 0 ? [ask] : [])]
 }
 
 /** The usual speed of the last copy, in bytes a millisecond. */
 const copySpeed = 50_000
 
+/** A folder that has another owner, such as /var/log, has other files too. */
+const belongsTo = (users: readonly string[], path: string, { folders }: Paths): boolean =>
+  !ofSystem.test(path) && folders.some(folder => folder.path === path && users.includes(folder.owner))
+
+/** The usual folder of a service may be a link, or unused. Then the disk goes where the data are. */
+function mountFor(
+  typed: string,
+  recipes: readonly Recipe[],
+  installer: Machine['installer'],
+  { moved, paths }: Asked,
+): string {
+  const recipe = recipes.find(({ mount }) => mount?.[installer] === typed)
+  if (recipe === undefined) return typed
+  const [main] = moved.data.map(paths.real)
+  const real = paths.real(typed)
+  const chosen = recipe.folders === undefined && main !== undefined && !isWithin(main, real) ? main : real
+  return typeof readMount(chosen) === 'string' ? typed : chosen
+}
+
 async function planDisk(
   { pair, answers, data, network, ending, tools }: Site,
   wanted: NonNullable<DataAnswers['disk']>,
+  asked: Asked,
 ) {
   const [here, there] = pair
+  const { moved, paths } = asked
+  const recipes = recipesOf(answers.services.units)
+  if (here.architecture !== there.architecture && recipes.some(({ isBinary }) => isBinary))
+    return `${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
   const disks = await chooseDisks(pair, wanted.devices, data.erased)
   if (typeof disks === 'string') return disks
-  const recipes = recipesOf(answers.services.units)
-  const folders = await findFolders(pair, wanted.mount, recipes, tools.warn)
+  const mount = mountFor(wanted.mount, recipes, here.installer, asked)
+  if (mount !== wanted.mount)
+    tools.warn(`the data are in ${mount}, so the disk is mounted there, and not on ${wanted.mount}`)
+  const real = outermost(moved.data.map(paths.real))
+  const usual = recipes.flatMap(({ folders = [] }) => folders).map(paths.real)
+  const folders = await findFolders(
+    pair,
+    mount,
+    {
+      moving: [...usual, ...real.filter(path => belongsTo(moved.users, path, paths))],
+      inside: [...real, ...moved.served],
+    },
+    tools.warn,
+  )
   if (typeof folders === 'string') return folders
   const moving = [folders.mount, ...folders.linked]
+  const [confined] = moved.profiles
+  const renamed = folders.linked.find(path => real.some(data => isWithin(data, path)))
+  if (
+    confined !== undefined &&
+    renamed !== undefined &&
+    !recipes.some(recipe => recipe.mount?.[here.installer] === mount)
+  )
+    return `AppArmor confines the service by the profile ${confined}, which goes by real paths, and ${renamed} would become a link into ${mount}\nLeave out --mount, or move ${renamed} below ${mount} and allow that in the profile.`
+  if (here.release !== there.release && moved.locales.length > 0)
+    tools.warn('two releases may sort texts differently, which spoils the indexes of a database at a move')
   if (!hasRoom(disks[0].bytes, folders))
     return `${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const first = await ownersSteps(pair, folders)
@@ -241,6 +428,11 @@ async function planDisk(
   if (typeof resource === 'string') return resource
   const closed = await whyPortIsClosed(pair, network, resource.port, 'DRBD')
   if (closed !== undefined) return closed
+  for (const port of tools.trial === 'none' ? [] : moved.ports) {
+    const barred = await whyPortIsClosed(pair, answers.address.network, port, 'the test client of the trial')
+    if (barred !== undefined && tools.trial === 'ordered') return barred
+    if (barred !== undefined) tools.warn(barred.replace('\n', '. '))
+  }
   const disk = { resource, folders, ending, uuid: randomUUID() }
   // The handler is safe only if a power switch or a witness says which node is dead.
   const asksTandem = !data.personDecides
@@ -259,14 +451,19 @@ async function planDisk(
       ...handler(there),
     ],
     stopped: [
-      lastCopyStep(here, disk, recipes),
+      lastCopyStep(
+        here,
+        disk,
+        recipes.flatMap(({ afterCopy }) => afterCopy ?? []),
+      ),
       releaseStep(here, disk),
       ...handler(here),
       moveAsideStep(here, disk, true),
     ],
+    folders,
     moving,
     copyMs: 5 * folders.scanMs + folders.busyBytes / copySpeed,
-    mayUndo: unusedScript(here, disks[0], disk),
+    mayUndo: unusedScript(disks[0], disk),
     outline: {
       resource: resource.name,
       mount: folders.mount,
@@ -276,14 +473,16 @@ async function planDisk(
   }
 }
 
-async function planDatabase({ pair, answers, data }: Site) {
+async function planDatabase(site: Site, server: Server, paths: Paths, moving: readonly string[]) {
+  const { pair, answers, data, ending } = site
   const [here, there] = pair
   if (!data.hasSwitches && data.witness !== undefined && !isReliable(data.watchdog, { watchdog: watchdogFacts }))
     return `a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
-  const server = await lookAtServer(here, (await serverUnit(here)) ?? 'mariadb', data.roundFloats)
-  if (typeof server === 'string') return server
-  if (data.disk && isWithin('/var/lib/mysql', data.disk.mount))
-    return `--mount ${data.disk.mount}: with --database, each node keeps its own copy of the databases; name another folder`
+  const [datadir = '', ...others] = server.survey.data.map(paths.real)
+  const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
+  const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
+  if (folders.some(path => moving.some(folder => isWithin(path, folder))))
+    return `--mount ${moving[0]}: with --database, each node keeps its own copy of the databases; name another folder`
   const theirUnit = await serverUnit(there)
   if (theirUnit !== undefined && theirUnit !== server.unit)
     return `${here.name} has the database server ${server.unit}, but ${there.name} has ${theirUnit}; install the same on both`
@@ -300,27 +499,28 @@ async function planDatabase({ pair, answers, data }: Site) {
   )
   const { deadtimeMs } = timesOf.usual
   const servesMs = data.hasSwitches ? servesUnheardMs(deadtimeMs) : deadtimeMs
-  const start: Step = {
-    node: there.name,
-    says: `start ${server.unit}`,
-    run: async () =>
-      (await script(there.remote, 'systemctl start "$1"', [server.unit], { timeoutMs: 900_000 })) ??
-      whyServerIsUnfit(there),
-  }
+  const includes = await planEdits(site, server.include, [])
+  if (typeof includes === 'string') return includes
+  const first = (machine: Machine, at: number): Step[] => [
+    ...firstSettingsSteps(machine, server, at),
+    ...includes.filter(({ node }) => node === machine.name),
+  ]
   return {
     resources: [databaseResource],
     programs: [],
     shown: [settingsFile(server, 0)],
     first: [],
+    checks: [startServerStep(there, server, runsThere)],
     prepare: [
-      ...(runsThere ? [] : [start]),
+      ...first(there, 1),
+      ownFilesStep(there, server, folders, ending),
       accountsStep(there, server, passwords),
       restartStep(there, server, 1),
       awaitCopyStep(there, server, data.erased.includes(`${there.name}=databases`)),
       accountsStep(here, server, passwords),
     ],
-    stopped: [restartStep(here, server, 0)],
-    server,
+    stopped: [...first(here, 0), restartStep(here, server, 0), reachStep(pair, server, network[0].address)],
+    folders,
     section: databaseSection(server, places, servesMs),
     files: [credentialsFile(passwords)],
   }

@@ -1,5 +1,4 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
-import { randomBytes } from 'node:crypto'
 import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
 import {
   tablesWithoutTransactions,
@@ -17,50 +16,48 @@ import {
   unsupported,
 } from '../../agents/mysql/sql/statements.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Machine } from './machine.ts'
-import type { Pair } from './networks.ts'
-import type { Client } from './recipes.ts'
 import {
-  type NewFile,
-  type Problem,
-  patient,
-  printedLines,
-  readTexts,
-  type Step,
-  script,
-  undoneBy,
-  writeFiles,
-} from './steps.ts'
+  askServer,
+  linesNotIn,
+  neededLines,
+  query,
+  type RunningServer,
+  sayNoLogin,
+  variablesOf,
+  whyOverridden,
+} from './mariadb.ts'
+import type { Pair } from './networks.ts'
+import { shell } from './shell.ts'
+import { type NewFile, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+import { newPassword } from './writers.ts'
 
-export const databaseResource = 'mysqlrole::main'
+const databaseAgent = 'mysqlrole'
+export const databaseResource = `${databaseAgent}::main`
+export const isDatabase = ({ agent }: { readonly agent: string }): boolean => agent === databaseAgent
+
+/** The server that a host gets if it has none. */
+export const usualServer = { package: 'mariadb-server', unit: 'mariadb' } as const
 
 const accounts = { own: 'tandem', replication: 'tandem_repl' } as const
 
 const credentialsPath = '/etc/ha.d/database.cnf'
 
 /** The server of this host. */
-export interface Server {
-  readonly unit: string
+export interface Server extends RunningServer {
   readonly version: string
   readonly port: number
   readonly socket: string
   readonly serverId: number
+  /** For the other machine. Two replicas with one id would throw each other off. */
+  readonly otherId: number
   readonly hasBinlog: boolean
-  /** The folder from which the server reads its last option files. */
-  readonly folder: string
 }
-
-/** Defines the shell function `sql`, which runs its input as the administrator of the local server. */
-const asAdministrator = `client=$(command -v mariadb || command -v mysql)
-login=; "$client" --protocol=socket --host=localhost -e 'DO 1' </dev/null 2>/dev/null || [ ! -e /etc/mysql/debian.cnf ] || login=--defaults-file=/etc/mysql/debian.cnf
-sql() { "$client" $login --protocol=socket --host=localhost --batch --skip-column-names; }`
-
-const query = (remote: Remote, statements: string): Promise<string[] | string> =>
-  printedLines(remote, `${asAdministrator}\nsql`, [], { ...patient, input: statements })
 
 const execute = async (remote: Remote, statements: string): Promise<Problem> => {
   const rows = await query(remote, statements)
@@ -87,8 +84,7 @@ export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Probl
     remote,
     `SELECT @@version;\nSHOW VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON';\n${obstacles}`,
   )
-  if (typeof rows === 'string')
-    return `root cannot log in to the database server of ${name}: ${rows}\nStart the server. If it needs a password, write that into the section [client] of /root/.my.cnf there.`
+  if (typeof rows === 'string') return sayNoLogin(name, rows)
   const [version = '', obstacle] = rows
   const sources = await query(
     remote,
@@ -108,14 +104,14 @@ const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
 
 /** The agent finds these obstacles too, but only when no undo is possible any more. */
 async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
-  const print = 'command -v my_print_defaults >/dev/null || exit 0; my_print_defaults mysqld mariadbd mariadb server'
+  const print =
+    'command -v my_print_defaults >/dev/null || exit 0; my_print_defaults --mysqld 2>/dev/null || my_print_defaults mysqld server'
   const options = await printedLines(remote, print)
   if (typeof options === 'string') return `cannot read the option files of the database server of ${name}: ${options}`
   const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
   if (filter !== undefined)
     return `the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
-  const dump = `"$(command -v mariadb-dump || command -v mysqldump)" $login --protocol=socket --host=localhost "$@" >/dev/null`
-  const failure = await script(remote, `${asAdministrator}\n${dump}`, [...dumpAll, '--where=0'], patient)
+  const failure = await script(remote, shell('mariadb-try-dump'), [...dumpAll, '--where=0'], patient)
   return failure && `a dump of ${name} fails, so no copy is possible: ${failure}`
 }
 
@@ -125,23 +121,36 @@ const debianCnf = '/etc/mysql/debian.cnf'
 export const hasDebianPassword = async ({ remote }: Machine): Promise<boolean> =>
   (await script(remote, `grep -qs '^ *password *= *[^ ]' ${debianCnf}`)) === undefined
 
-export const debianLoginStep = ([here, there]: Pair): Step => ({
+/** Whether root logs in with a password from its own files. */
+export const hasRootPassword = async ({ remote }: Machine): Promise<boolean> =>
+  (await script(remote, `${shell('lib-mariadb')}\n[ -z "$login" ]; login=--no-defaults; ! sql -e 'DO 1'`)) === undefined
+
+export const loginFiles = (ofDebian = false, ofRoot = false): string[] => [
+  ...(ofDebian ? [debianCnf] : []),
+  ...(ofRoot ? ['/root/.my.cnf', '/root/.mylogin.cnf'] : []),
+]
+
+export const loginFilesStep = ([here, there]: Pair, paths: readonly string[]): Step => ({
   node: there.name,
-  says: `copy ${debianCnf} from ${here.name}, because its accounts now count on both machines; the old file stays as ${debianCnf}.old`,
+  says: `copy ${listed(paths)} from ${here.name}, because its accounts now count on both machines; an old file stays with the ending .old`,
   async run() {
-    const texts = await readTexts(here.remote, [debianCnf])
-    if (typeof texts === 'string') return texts
-    return (
-      (await script(there.remote, '[ ! -e "$1" ] || [ -e "$1.old" ] || cp -p "$1" "$1.old"', [debianCnf])) ??
-      writeFiles(there.remote, [{ path: debianCnf, text: texts[0] ?? '', mode: '600' }])
-    )
+    const receive =
+      'umask 077; [ ! -e "$1" ] || [ -e "$1.old" ] || cp -p "$1" "$1.old"; base64 -d >"$1.new"; sync "$1.new"; mv "$1.new" "$1"'
+    for (const path of paths) {
+      const lines = await printedLines(here.remote, '[ ! -e "$1" ] || base64 "$1"', [path])
+      if (typeof lines === 'string') return lines
+      const problem =
+        lines.length === 0 ? undefined : await script(there.remote, receive, [path], { input: lines.join('\n') })
+      if (problem !== undefined) return problem
+    }
+    return undefined
   },
 })
 
 /** Returns the server, or the problem. */
 export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
-  const unfit = await whyServerIsUnfit(here)
-  if (unfit !== undefined) return unfit
+  const running = (await whyServerIsUnfit(here)) ?? (await askServer(here, unit))
+  if (typeof running === 'string') return running
   // The rows of MEMORY are meant to be lost, and the copy checks them itself.
   const tables = await query(here.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
   if (typeof tables === 'string') return tables
@@ -150,28 +159,35 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
       `${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:`,
       ...tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`),
     ].join('\n')
-  const rows = await query(
-    here.remote,
-    `SELECT @@version, IF(@@port = 0, 3306, @@port), @@socket, @@server_id, @@log_bin`,
-  )
-  if (typeof rows === 'string') return rows
-  const [version = '', port, socket = '', serverId, logBin] = rows[0]!.split('\t')
+  const setting = (name: string): string => running.variables.get(name) ?? ''
+  const version = setting('version')
   const select = (text: string) => query(here.remote, `${statementsFor(version).noTimeLimit};\n${text}`)
   const noCopy =
     (await whyNoCopy(here)) ??
     (await whyHistoryIsLost(here.name, select)) ??
     (roundFloats ? undefined : await whyFloatsAreRounded(here.name, select))
   if (noCopy !== undefined) return noCopy
-  const ofDebian = flavourOf(version) === 'MariaDB' ? '/etc/mysql/mariadb.conf.d' : '/etc/mysql/mysql.conf.d'
-  return {
-    unit,
+  const replicas = await query(here.remote, flavourOf(version) === 'MariaDB' ? 'SHOW SLAVE HOSTS' : 'SHOW REPLICAS')
+  if (typeof replicas === 'string') return replicas
+  if (replicas.length > 0 && setting('gtid_mode').startsWith('OFF'))
+    return `the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
+  const serverId = Math.max(1, Number(setting('server_id')))
+  const warnings =
+    replicas.length === 0
+      ? []
+      : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]
+  const server = {
+    ...running,
+    survey: { ...running.survey, warnings },
     version,
-    port: Number(port),
-    socket,
-    serverId: Math.max(1, Number(serverId)),
-    hasBinlog: logBin === '1',
-    folder: here.installer === 'dnf' ? '/etc/my.cnf.d' : ofDebian,
+    port: running.survey.ports[0]!,
+    socket: setting('socket'),
+    serverId,
+    otherId: Math.max(serverId, ...replicas.map(row => Number(row.split('\t')[0]))) + 1,
+    hasBinlog: setting('log_bin') === 'ON',
   }
+  // The other machine gets the same command line, and needs another server_id.
+  return whyOverridden(running, [...settingsLines(server, 1), ...settingsLines(server, 0)]) ?? server
 }
 
 const settingsOfFlavour = {
@@ -198,28 +214,27 @@ const settingsOfFlavour = {
 /** Without an end, the new binary log would fill the disk. MySQL keeps it for 30 days by itself. */
 const newBinlog = ['log_bin = mysql-bin', 'binlog_expire_logs_seconds = 864000']
 
+type Settled = Pick<Server, 'version' | 'serverId' | 'otherId' | 'hasBinlog' | 'lastFile'>
+
 /** @param at 0 for this host, 1 for the other machine. */
-export function settingsFile({ version, serverId, hasBinlog, folder }: Server, at: number): NewFile {
-  const lines = [
+const settingsLines = ({ version, serverId, otherId, hasBinlog }: Settled, at: number): string[] => [
+  `server_id = ${at === 0 ? serverId : otherId}`,
+  ...(hasBinlog && at === 0 ? [] : newBinlog),
+  // Otherwise the new binary log would forbid an application to create its triggers and functions.
+  ...(hasBinlog ? [] : ['log_bin_trust_function_creators = ON']),
+  ...settingsOfFlavour[flavourOf(version)],
+  ...neededLines,
+]
+
+export function settingsFile(server: Settled, at: number): NewFile {
+  const header = [
     '# Written by tandem setup. The server starts read-only; Tandem makes one of the two writable.',
     '[mysqld]',
-    `server_id = ${serverId + at}`,
-    ...(hasBinlog && at === 0 ? [] : newBinlog),
-    // Otherwise the new binary log would forbid an application to create its triggers and functions.
-    ...(hasBinlog ? [] : ['log_bin_trust_function_creators = ON']),
-    'sync_binlog = 1',
-    'innodb_flush_log_at_trx_commit = 1',
-    ...settingsOfFlavour[flavourOf(version)],
-    'skip_networking = OFF',
-    'bind_address = *',
   ]
-  return { path: `${folder}/zz-tandem.cnf`, text: `${lines.join('\n')}\n`, mode: '644' }
+  return { path: server.lastFile, text: `${[...header, ...settingsLines(server, at)].join('\n')}\n`, mode: '644' }
 }
 
 export type Passwords = Readonly<Record<keyof typeof accounts, string>>
-
-/** MySQL takes at most 32 bytes for replication. The ending satisfies the usual rules for passwords. */
-const newPassword = (): string => `${randomBytes(18).toString('base64url')}-Aa1`
 
 export const newPasswords = (): Passwords => ({ own: newPassword(), replication: newPassword() })
 
@@ -250,7 +265,7 @@ export function accountsStep(machine: Machine, { unit }: Server, passwords: Pass
   const create = `SET SESSION sql_log_bin = 0;
 CREATE USER ${own} IDENTIFIED BY '${passwords.own}'; GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
 CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}'; GRANT REPLICATION SLAVE ON *.* TO ${replication};`
-  const drop = `systemctl start "$1"\n${asAdministrator}\necho "$2" | sql`
+  const drop = `systemctl start "$1"\necho "$2" | (${shell('mariadb-sql')})`
   return {
     node: name,
     says: `create the database accounts ${accounts.own} and ${accounts.replication}, with new random passwords`,
@@ -259,23 +274,107 @@ CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}'; GRANT REPLI
   }
 }
 
-export function restartStep({ remote, name }: Machine, server: Server, at: number): Step {
+const restart = `systemctl -q enable "$1"; systemctl restart "$1" || { journalctl -q -o cat -n 5 -u "$1" >&2; exit 1; }`
+
+/**
+ * What the file of the settings has before `restartStep`. A server cannot start while it is told to include a file that is missing. And that
+ * of the other machine must start with the settings of this host, which may name an address of this host.
+ */
+function firstSettings({ include }: Server, at: number): string | undefined {
+  if (at === 1) return `${['[mysqld]', ...neededLines].join('\n')}\n`
+  return include.length > 0 ? '' : undefined
+}
+
+export function firstSettingsSteps({ remote, name }: Machine, server: Server, at: number): Step[] {
+  const [path, text] = [server.lastFile, firstSettings(server, at)]
+  if (text === undefined) return []
+  const run = (): Promise<Problem> => writeFiles(remote, [{ path, text, mode: '644' }])
+  return [{ node: name, says: `make ${path}`, run, ...undoneBy(remote, 'rm -f "$1"', [path]) }]
+}
+
+export function restartStep(machine: Machine, server: Server, at: number): Step {
+  const { remote, name } = machine
   const file = settingsFile(server, at)
-  const restart = `systemctl -q enable "$1"; systemctl restart "$1" || { journalctl -q -o cat -n 5 -u "$1" >&2; exit 1; }`
+  const first = firstSettings(server, at)
+  const remove = first === undefined ? 'rm -f "$2"' : `printf %s ${shellWord(first)} >"$2"`
   return {
     node: name,
     says: `write ${file.path}, and restart ${server.unit} read-only`,
     async run() {
       const problem = (await writeFiles(remote, [file])) ?? (await script(remote, restart, [server.unit], patient))
-      const rows = problem ?? (await query(remote, 'SELECT @@server_id, @@log_bin, @@read_only + 0, @@port, @@socket'))
-      if (typeof rows === 'string') return rows
-      const wanted = [server.serverId + at, 1, 1, server.port, server.socket].join('\t')
-      if (rows[0] === wanted) return undefined
-      return `server_id, log_bin, read_only, port and socket are ${rows[0]?.replaceAll('\t', ', ')}, and should be ${wanted.replaceAll('\t', ', ')}; another option file overrides ${file.path}, or the server does not read it`
+      const variables = problem ?? (await variablesOf(machine))
+      if (typeof variables === 'string') return variables
+      const wanted = [...settingsLines(server, at), `port = ${server.port}`, `socket = ${server.socket}`]
+      // The older name of this setting may be in use.
+      const wrong = linesNotIn(variables, wanted).filter(line => !line.startsWith('binlog_expire'))
+      if (wrong.length === 0) return undefined
+      return `the server runs without ${listed(wrong)}; another option file overrides ${file.path}, or the server does not read it`
     },
-    ...undoneBy(remote, 'rm -f "$2"; systemctl restart "$1"', [server.unit, file.path]),
+    ...undoneBy(remote, `${remove}; systemctl restart "$1"`, [server.unit, file.path]),
   }
 }
+
+/**
+ * Before the settings are copied, so that the server can say how its own files are laid out. The undo comes after theirs. The server of
+ * a clone may not start yet, because it names an address of this host.
+ */
+export const startServerStep = ({ remote, name }: Machine, { unit }: Server, wasRunning: boolean): Step => ({
+  node: name,
+  says: `start ${unit}`,
+  run: () => script(remote, 'systemctl start "$1" || systemctl reset-failed "$1"', [unit], patient),
+  ...undoneBy(
+    remote,
+    `systemctl ${wasRunning ? 'restart' : 'stop'} "$1" || { journalctl -q -o cat -n 12 -u "$1" >&2; exit 1; }`,
+    [unit],
+  ),
+})
+
+/** A server cannot start on files that were made with other values of these. */
+const layout = [
+  ...['datadir', 'innodb_page_size', 'lower_case_table_names', 'innodb_data_home_dir', 'innodb_data_file_path'],
+  ...['innodb_log_group_home_dir', 'innodb_undo_directory', 'aria_log_dir_path', 'aria_block_size'],
+]
+
+/**
+ * The server of the other machine still runs with its former settings.
+ * @param folders the real paths of the data on this host, the datadir first.
+ */
+export function ownFilesStep(there: Machine, server: Server, folders: readonly string[], ending: string): Step {
+  const { remote, name } = there
+  const { unit, program, user, variables } = server
+  return {
+    node: name,
+    says: `restart ${unit} with those settings; if they do not fit its files, give it empty folders, and keep the old ones with the ending ${ending}`,
+    async run() {
+      const theirs = await variablesOf(there)
+      const differs = typeof theirs !== 'string' && layout.some(key => theirs.get(key) !== variables.get(key))
+      // The datadir may have become a link to a folder that this machine lacks.
+      const hasFiles = (await script(remote, '[ -d "$1/mysql" ]', folders.slice(0, 1))) === undefined
+      const problem = await (differs || !hasFiles
+        ? script(remote, shell('mariadb-new-folders'), [unit, ending, program, user, ...folders], patient)
+        : script(
+            remote,
+            shell('mariadb-keep-folders'),
+            [unit, variables.get('server_uuid') ?? '', user, ...folders],
+            patient,
+          ))
+      return problem ?? whyServerIsUnfit(there)
+    },
+    ...undoneBy(remote, shell('mariadb-old-folders'), [unit, ending, ...folders]),
+  }
+}
+
+/** The copy logs in like this, but only when no undo is possible any more. */
+export const reachStep = ([here, there]: Pair, { port }: Server, address: string): Step => ({
+  node: there.name,
+  says: `see that it can log in to the database of ${here.name}`,
+  run: () =>
+    script(
+      there.remote,
+      `"$(command -v mariadb || command -v mysql)" --defaults-file=${credentialsPath} --loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key --connect-timeout=20 --host="$1" --port="$2" -e 'DO 1'`,
+      [address, `${port}`],
+    ),
+})
 
 const recordsDir = `${usualFolders.stateDir}/agents`
 
@@ -292,9 +391,6 @@ async function unfinishedCopyFiles(): Promise<NewFile[]> {
   await memoryFiles({ lasting: files, sinceBoot, clock: monotonicClock }, 'main').begin('rebuilding')
   return [...texts].map(([name, text]) => ({ path: files.path(name), text, mode: '600' }))
 }
-
-/** A shell condition: the database of this node still waits for its first copy. */
-export const lacksCopy = `grep -qs '"rebuilding"' ${recordsDir}/mysqlrole-main.json`
 
 const ownDatabases = `SELECT CONCAT('\`', REPLACE(SCHEMA_NAME, '\`', '\`\`'), '\`') FROM information_schema.SCHEMATA
   WHERE SCHEMA_NAME NOT IN (${systemSchemas.map(name => `'${name}'`).join()}) AND SCHEMA_NAME NOT LIKE '#mysql50#%'`
@@ -315,30 +411,16 @@ export function awaitCopyStep({ remote, name }: Machine, { version }: Server, ma
       if (typeof names === 'string') return names
       if (names.length > 0 && !mayErase) return `${name} has databases of its own now: ${listed(names)}`
       const drops = ['SET SESSION sql_log_bin = 0, foreign_key_checks = 0', ...names.map(one => `DROP DATABASE ${one}`)]
+      // An event may write until its database is gone.
       return (
-        (await execute(remote, [...texts(resetAll), ...drops, ...texts(readOnly(true))].join(';\n'))) ??
+        (await execute(
+          remote,
+          [...texts(resetAll), ...drops, ...texts(resetAll), ...texts(readOnly(true))].join(';\n'),
+        )) ??
         (await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])) ??
         writeFiles(remote, await unfinishedCopyFiles())
       )
     },
     ...undoneBy(remote, 'rm -f "$1"/mysqlrole-main.*', [recordsDir]),
-  }
-}
-
-/** It uses the service address and an ordinary account, because a privileged one could write to a read-only server. */
-export function databaseClient(address: string, port: number): Client {
-  const client = 'client=$(command -v mariadb || command -v mysql)'
-  const asTandem = (statements: string): string =>
-    `${client}; "$client" --defaults-file=${credentialsPath} --host=${address} --port=${port} --batch --skip-column-names <<END\n${statements}\nEND`
-  // No user of the host can read the password of the drill on a command line, because it is made from a file of root.
-  const password = `$(sha256sum <${credentialsPath} | cut -c1-24)-Aa1`
-  return {
-    where: 'to the database',
-    prepare:
-      asTandem(`CREATE DATABASE tandem_drill; CREATE TABLE tandem_drill.writes (id BIGINT PRIMARY KEY) ENGINE = InnoDB;
-CREATE USER tandem_drill@'%' IDENTIFIED BY '${password}'; GRANT INSERT ON tandem_drill.writes TO tandem_drill@'%';`),
-    write: `${client}; MYSQL_PWD=${password} "$client" --no-defaults --host=${address} --port=${port} --connect-timeout=2 --user=tandem_drill -e "INSERT INTO tandem_drill.writes VALUES ($1)"`,
-    read: asTandem('SELECT id FROM tandem_drill.writes'),
-    remove: asTandem(`DROP USER tandem_drill@'%'; DROP DATABASE tandem_drill`),
   }
 }

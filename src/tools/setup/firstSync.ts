@@ -2,9 +2,10 @@
 import type { Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { isFailed, isServing } from '../../views/verdicts.ts'
-import { debianLoginStep, lacksCopy } from './database.ts'
+import { loginFiles, loginFilesStep } from './database.ts'
 import type { Pair } from './networks.ts'
 import { type Outline, workDir } from './record.ts'
+import { shell } from './shell.ts'
 import { untilStatus } from './start.ts'
 import { endless, printedLines, type Step, script, whileWorking } from './steps.ts'
 
@@ -17,10 +18,12 @@ export const serveStep = ([{ remote, name }]: Pair, { group }: Outline): Step =>
     untilStatus(remote, status => (serves(status) ? 'done' : status.groups.some(isFailed) ? 'failed' : 'not yet')),
 })
 
-export function firstSyncSteps(pair: Pair, { disk, database, hasDebianPassword }: Outline, bar: ProgressBar): Step[] {
+export function firstSyncSteps(pair: Pair, outline: Outline, bar: ProgressBar): Step[] {
+  const { disk, database } = outline
+  const logins = loginFiles(outline.hasDebianPassword, outline.hasRootPassword)
   return [
     ...(database ? [databaseCopyStep(pair, database, bar)] : []),
-    ...(hasDebianPassword ? [debianLoginStep(pair)] : []),
+    ...(logins.length > 0 ? [loginFilesStep(pair, logins)] : []),
     ...(disk ? [diskSyncStep(pair, disk, bar)] : []),
   ]
 }
@@ -42,11 +45,6 @@ function diskSyncStep([here, there]: Pair, { resource, bytes }: NonNullable<Outl
 
 const log = `${workDir}/reseed.log`
 
-/** The copy goes on if the connection is lost. A second call waits for it, and then finds nothing to do. */
-const reseed = `mkdir -p -m 700 ${workDir}; exec 9>${workDir}/reseed.lock; flock 9
-${lacksCopy} || exit 0
-tandem mysql reseed "$@" >${log} 2>&1 </dev/null || { tail -n 3 ${log} >&2; exit 1; }`
-
 function databaseCopyStep(
   [here, there]: Pair,
   { roundFloats }: NonNullable<Outline['database']>,
@@ -56,7 +54,7 @@ function databaseCopyStep(
     node: there.name,
     says: `replace its databases by a copy of those of ${here.name}; before that, ${there.name} cannot take over`,
     async run(interrupt) {
-      const copying = script(there.remote, reseed, roundFloats ? ['--round-floats'] : [], endless)
+      const copying = script(there.remote, shell('copy-database'), roundFloats ? ['--round-floats'] : [], endless)
       await whileWorking(copying, async () => {
         const lines = await printedLines(there.remote, `tail -n 1 ${log}`)
         if (typeof lines !== 'string' && lines[0] !== undefined) bar.show({ doing: lines[0] })

@@ -1,9 +1,8 @@
 /** The folders whose data move to the replicated disk: which they are, how large they are, and whether they can be moved. */
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
-import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import type { Recipe } from './recipes.ts'
+import { shell } from './shell.ts'
 import { endless, type Problem, printedLines } from './steps.ts'
 
 export interface Folders {
@@ -25,60 +24,45 @@ export interface Folders {
 
 export const isWithin = (path: string, folder: string): boolean => `${path}/`.startsWith(`${folder}/`)
 
+/** Without the paths that lie within another one. */
+export const outermost = (paths: readonly string[]): string[] =>
+  [...new Set(paths)].filter((path, _, all) => !all.some(other => other !== path && isWithin(path, other)))
+
+/** Each node needs these for itself, also while the other one has the disk. */
+export const ofSystem =
+  /^\/((boot|dev|proc|sys|run|tmp|root|s?bin|lib\w*|etc\/ha\.d|var\/(tmp|lib\/tandem))(\/.*)?|etc|home|usr(\/\w+)?|var(\/(lib|log|spool|cache))?|)$/
+
 /** The name of a linked folder on the disk, such as `var-lib-nagios4`. */
 export const nameOnDisk = (path: string): string => path.slice(1).replaceAll('/', '-')
 
-/** awk keeps the memory small for any number of files. A file that vanishes meanwhile is no error. */
-const measure = `for path; do [ ! -d "$path" ] || find "$path" -ignore_readdir_race -printf '%b %n %y %U %G %T@\\n'; done |
-awk -v since="$(($(date +%s) - 3600))" '
-  { size = $1 * 512 / ($3 == "f" ? $2 : 1); bytes += size; if ($6 > since) { busy += size; if (size > most) most = size } uids[$4]; gids[$5] }
-  END { printf "%.0f %.0f %.0f %.0f\\n", bytes, NR, busy, most; for (id in uids) print "u" id; for (id in gids) print "g" id }'`
-
-/** Defines a shell function. For a folder and files like /proc/PID/mountinfo, it prints FILE TARGET of each mount that shows its data. */
-export const mountsOf = `mounts_of() {
-  folder=$1; shift
-  findmnt -rno MAJ:MIN,FSROOT,TARGET -T "$folder" | tail -n 1 | { read -r device root target
-    grep -sH " $device " "$@" | awk -v device="$device" -v within="\${root%/}\${folder#"\${target%/}"}/" '
-      $3 == device && index($4 "/", within) == 1 { sub(/:[0-9]+$/, "", $1); print $1, $5 }'; }
-}`
-
-/** Prints the first reason why one of the folders cannot be renamed, or is not what it seems. */
-const obstacles = `${mountsOf}
-for path; do
-  real=$(realpath -m "$path")
-  [ "$real" = "$path" ] || { echo "$path leads to $real by a symbolic link; name the real folder with --mount, or remove the link"; exit; }
-  [ ! -e "$path" ] || [ -d "$path" ] || { echo "$path is not a folder"; exit; }
-  findmnt -rno TARGET | awk -v path="$path" 'index($0 "/", path "/") == 1 {
-    print "a file system is mounted on " $0 ", so " path " cannot be moved aside; name a folder below that mount point with --mount"; exit }'
-  [ ! -d "$path" ] || mounts_of "$path" /proc/self/mountinfo | while read -r _ target; do
-    echo "a part of $path is also mounted on $target, where it would stay the original; unmount it"
-  done
-  awk -v path="$path" 'index($1 "/", path "/") == 1 { print "/etc/fstab mounts " $1 " on " $2 "; remove that line" }
-    $1 !~ /^#/ && index($2 "/", path "/") == 1 {
-    print "/etc/fstab mounts a file system on " $2 "; remove that line, or name another folder with --mount"; exit }' /etc/fstab 2>/dev/null || :
-done`
+export interface Wanted {
+  /** Those of these folders that exist move to the disk, also if they are not below the mount point. */
+  readonly moving: readonly string[]
+  /** Real paths with data that are not the service's own, so that the administrator must choose the mount point. */
+  readonly inside: readonly string[]
+}
 
 /** Returns the folders, or the problem. */
 export async function findFolders(
   pair: Pair,
   mount: string,
-  recipes: readonly Recipe[],
+  { moving, inside }: Wanted,
   warn: (text: string) => void,
 ): Promise<Folders | string> {
   const [here] = pair
-  const usual = recipes.flatMap(({ folders = [] }) => folders)
-  const outside = usual.filter(path => !isWithin(path, mount) && !isWithin(mount, path))
+  const outside = outermost(moving).filter(path => !isWithin(path, mount) && !isWithin(mount, path))
   const linked = await printedLines(here.remote, 'for path; do [ ! -e "$path" ] || echo "$path"; done', outside)
   if (typeof linked === 'string') return linked
   const all = [mount, ...linked]
   for (const { remote, name } of pair) {
-    const found = await printedLines(remote, obstacles, all)
+    const found = await printedLines(remote, shell('folder-obstacles'), all)
     if (found.length > 0) return `on ${name}, ${typeof found === 'string' ? found : found[0]}`
   }
-  const leftOut = (await whyLeftOut(here, all, recipes)) ?? (await whyLinksLeave(pair, all, warn))
+  const leftOut =
+    (await whyNameIsTaken(pair, mount, linked)) ?? whyLeftOut(all, inside) ?? (await whyLinksLeave(pair, all, warn))
   if (leftOut !== undefined) return leftOut
   const beganMs = performance.now()
-  const lines = await printedLines(here.remote, measure, all, endless)
+  const lines = await printedLines(here.remote, shell('measure-folders'), all, endless)
   if (typeof lines === 'string') return `cannot read ${mount}: ${lines}`
   const [bytes = 0, files = 0, busyBytes = 0, mostBusyBytes = 0] = lines[0]!.split(' ').map(Number)
   const ids = (kind: string): number[] => lines.flatMap(line => (line.startsWith(kind) ? Number(line.slice(1)) : []))
@@ -95,11 +79,20 @@ export async function findFolders(
   }
 }
 
+/** The copy of a linked folder would take the place of other data. */
+async function whyNameIsTaken([here]: Pair, mount: string, linked: readonly string[]): Promise<Problem> {
+  const places = linked.map(path => `${mount}/${nameOnDisk(path)}`)
+  const find = 'for path; do if [ -e "$path" ] || [ -L "$path" ]; then echo "$path"; fi; done'
+  const taken = places.length === 0 ? [] : await printedLines(here.remote, find, places)
+  if (typeof taken === 'string') return taken
+  const at = places.findIndex((place, nth) => taken.includes(place) || places.indexOf(place) < nth)
+  return at < 0
+    ? undefined
+    : `${linked[at]} would be copied to ${places[at]}, but that name is taken\nRename one of the two, or name another folder with --mount.`
+}
+
 /** Data outside the moving folders would stay behind at a take-over. */
-async function whyLeftOut({ remote }: Machine, all: readonly string[], recipes: readonly Recipe[]): Promise<Problem> {
-  const where = recipes.map(recipe => `(${recipe.where ?? ':'})`).join('\n')
-  const used = await printedLines(remote, `{ :; ${where}\n} | xargs -r -d '\\n' realpath -m`)
-  if (typeof used === 'string') return used
+function whyLeftOut(all: readonly string[], used: readonly string[]): Problem {
   const outside = used.find(path => !all.some(folder => isWithin(path, folder)))
   return (
     outside &&
@@ -114,11 +107,7 @@ async function whyLinksLeave(
   warn: (text: string) => void,
 ): Promise<Problem> {
   const inside = [...all, '/usr', '/etc', '/run', '/tmp', '/proc', '/dev'].join(' ')
-  const leaving = `inside=$1; shift
-for path; do [ ! -d "$path" ] || find "$path" -ignore_readdir_race -type l -xtype d -exec realpath -qe {} + || :; done |
-awk -v inside="$inside" 'BEGIN { split(inside, folders, " ") }
-  { for (at in folders) if (index($0 "/", folders[at] "/") == 1) next; if (count < 20 && !seen[$0]++) { count++; print } }'`
-  const targets = await printedLines(here.remote, leaving, [inside, ...all], endless)
+  const targets = await printedLines(here.remote, shell('links-that-leave'), [inside, ...all], endless)
   if (typeof targets === 'string') return targets
   const sayLink = (target: string): string =>
     `a symbolic link in ${listed(all)} leads to ${target}, which is not replicated`

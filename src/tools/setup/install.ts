@@ -5,13 +5,16 @@ import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { OwnPackage } from './ownPackage.ts'
-import { type Problem, type Step, script } from './steps.ts'
+import { hasState } from './record.ts'
+import { type Problem, type Step, script, undoneBy, withArgs } from './steps.ts'
 
 export interface Wanted {
   /** The package of Tandem, unless the node has this version already. */
   readonly own: OwnPackage | undefined
   /** Names of packages from the repositories of the node. dnf also takes the path of a program. */
   readonly others: readonly string[]
+  /** Without the packages that these recommend. */
+  readonly isExact?: boolean
 }
 
 interface Tool {
@@ -19,8 +22,8 @@ interface Tool {
   readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<Problem>
   /** What to do about a problem that `check` has found. */
   readonly advise: (problem: string, node: string) => string
-  /** Notes what is installed now. Returns the function that removes what is added later, or the problem. */
-  readonly remember: (remote: Remote) => Promise<(() => Promise<Problem>) | string>
+  /** Notes what is installed now. Returns the function that gives a script to remove what was added since, or the problem. */
+  readonly remember: (remote: Remote) => Promise<(() => Promise<string>) | string>
   readonly install: (remote: Remote, wanted: Wanted) => Promise<Problem>
 }
 
@@ -42,15 +45,23 @@ export async function installSteps(
   const problem = await tool.check(remote, wanted, isDryRun)
   if (problem !== undefined)
     return `${installer} cannot install ${listed(names)} on ${remote.name}:\n${problem}\n${tool.advise(problem, remote.name)}`
-  let removeAdded: (() => Promise<Problem>) | undefined
+  // Only the names of what this step has added. Until a later undo, the administrator may install more.
+  let removeAdded = ':'
   const run = async (): Promise<Problem> => {
     const remembered = await tool.remember(remote)
     if (typeof remembered === 'string') return remembered
-    removeAdded = remembered
-    return tool.install(remote, wanted)
+    const failure = await tool.install(remote, wanted)
+    removeAdded = await remembered()
+    return failure
   }
-  const undo = async (): Promise<Problem> => removeAdded?.()
-  return [{ node: remote.name, says: `install ${listed(names)} with ${installer}`, run, undo }]
+  return [
+    {
+      node: remote.name,
+      says: `install ${listed(names)} with ${installer}`,
+      run,
+      ...undoneBy(remote, () => removeAdded),
+    },
+  ]
 }
 
 /** Runs a script whose arguments are the options, the names of the packages, and a file with the package of Tandem. */
@@ -95,7 +106,7 @@ const tools: Readonly<Record<Installer, Tool>> = {
     },
     async remember(remote) {
       const before = await installedRpms(remote)
-      const hadState = (await remote.run(['test', '-e', usualFolders.stateDir])).code !== 1
+      const hadState = await hasState(remote, usualFolders.stateDir)
       return before === undefined ? cannotListRpms : () => removeAddedRpms(remote, before, hadState)
     },
     install: (remote, wanted) => dnf(remote, wanted, '--assumeyes'),
@@ -106,7 +117,8 @@ const aptGet = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Time
 
 /** The lists of a new machine are often empty or old. `mayUpdate` allows fetching them after a failure. */
 function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpdate: boolean): Promise<Problem> {
-  const install = `${aptGet} --no-remove --allow-downgrades install "$@" </dev/null`
+  const exact = wanted.isExact ? ' --no-install-recommends' : ''
+  const install = `${aptGet} --no-remove --allow-downgrades${exact} install "$@" </dev/null`
   const first = mayUpdate ? `${install} 2>/dev/null && exit; ${aptGet} update >/dev/null 2>&1 || true` : ''
   // apt prints the unmet dependencies on stdout.
   const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }`
@@ -120,15 +132,14 @@ async function packageStates(remote: Remote): Promise<ReadonlyMap<string, string
   return code === 0 ? new Map(states.map(([, name = '', state = '']) => [name, state])) : undefined
 }
 
-async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, string>): Promise<Problem> {
-  const now = await packageStates(remote)
-  if (now === undefined) return 'dpkg cannot list the installed packages'
+async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, string>): Promise<string> {
+  const now = (await packageStates(remote)) ?? before
   const added = [...now.keys()].filter(name => !before.has(name))
   // These had left their settings behind when they were removed earlier. A purge would delete them.
   const returned = [...now.keys()].filter(name => before.get(name) === 'config-files')
-  const remove = (verb: string, names: readonly string[]): Promise<Problem> | undefined =>
-    names.length === 0 ? undefined : script(remote, `${aptGet} ${verb} "$@"`, names, { timeoutMs: installMs })
-  return (await remove('remove', returned)) ?? (await remove('purge', added))
+  const remove = (verb: string, names: readonly string[]): string =>
+    names.length === 0 ? ':' : withArgs(`${aptGet} ${verb} "$@"`, names)
+  return `${remove('remove', returned)}\n${remove('purge', added)}`
 }
 
 /** With --assumeno, dnf fails even if it has found all packages. It then says that the operation was aborted. */
@@ -148,15 +159,15 @@ async function installedRpms(remote: Remote): Promise<ReadonlySet<string> | unde
   return code === 0 ? new Set(stdout.match(/^\S+\.\w+$/gm)) : undefined
 }
 
-async function removeAddedRpms(remote: Remote, before: ReadonlySet<string>, hadState: boolean): Promise<Problem> {
-  const now = await installedRpms(remote)
-  if (now === undefined) return cannotListRpms
+async function removeAddedRpms(remote: Remote, before: ReadonlySet<string>, hadState: boolean): Promise<string> {
+  const now = (await installedRpms(remote)) ?? before
   const added = [...now].filter(name => !before.has(name))
-  if (added.length === 0) return undefined
+  if (added.length === 0) return ':'
   // dnf would also remove older packages that now need one of these. rpm refuses that.
-  const remove = 'rpm -e --test "$@"; dnf remove -q --assumeyes --setopt=clean_requirements_on_remove=0 "$@"'
+  const remove =
+    '! rpm -q "$1" >/dev/null || { rpm -e --test "$@"; dnf remove -q --assumeyes --setopt=clean_requirements_on_remove=0 "$@"; }'
   // An RPM has no purge, and the next setup must not find the state of this one.
   const isNew = !hadState && added.some(name => name.startsWith('tandem.'))
   const purge = isNew ? `rm -rf ${usualFolders.stateDir} ${usualFolders.runDir}` : ''
-  return script(remote, `${remove}\n${purge}`, added, { timeoutMs: installMs })
+  return withArgs(`${remove}\n${purge}`, added)
 }

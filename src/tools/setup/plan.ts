@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { packagesOf } from '../../config/fencePrograms.ts'
 import type { SetupAnswers } from './answers.ts'
-import type { DataAnswers } from './dataAnswers.ts'
+import { databaseResource } from './database.ts'
 import { type DataPlan, type DataTools, planData } from './dataPlan.ts'
 import { filesFor, mistakesIn } from './files.ts'
 import { hostsSteps } from './hosts.ts'
@@ -11,6 +11,8 @@ import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
 import { choosePace, planLease, wantsExactLease } from './pace.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
+import { programsOn } from './programs.ts'
+import type { Outline } from './record.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
 import { filesStep, type NewFile, type Problem, type Step } from './steps.ts'
@@ -22,16 +24,25 @@ export interface PlanFlags extends PrepareFlags {
 
 export interface Plan {
   readonly files: readonly NewFile[]
-  /** With data: the steps before the service is stopped. */
-  readonly steps: readonly Step[]
+  /** While the services of this host run. */
+  readonly before: readonly Step[]
+  /** From their stop on. A failure of these still undoes all steps. With data, more follow that cannot be undone. */
+  readonly stopped: readonly Step[]
   /** Says which times the files have, and why. */
   readonly aboutTimes: string
-  readonly data?: DataPlan
+  /** Paragraphs for the end of the plan. */
+  readonly about: readonly string[]
+  readonly outline: Outline
+  /** See `SetupRecord`. */
+  readonly mayUndo: string | undefined
 }
 
 export interface PlanTools extends DataTools {
   readonly witness?: Machine | undefined
 }
+
+/** The warning of `tandem check` that nothing protects the data, as with a watchdog that does not count. */
+const unprotected = ['HA163']
 
 /** Returns the plan, or the problem. `warn` is also called while the steps run. */
 export async function makePlan(
@@ -40,96 +51,83 @@ export async function makePlan(
   flags: PlanFlags,
   tools: PlanTools,
 ): Promise<Plan | string> {
-  const links = await findLinks(pair, answers.address.network, flags.interface, tools.warn)
-  if (typeof links === 'string') return links
-  return answers.data
-    ? planWithData(pair, answers, answers.data, links, flags, tools)
-    : planWithoutData(pair, answers, links, flags, tools.warn)
+  const [here, there] = pair
+  const { witness, warn } = tools
+  const { address, services, fencing, group } = answers
+  const found = await findLinks(pair, address.network, flags.interface, warn)
+  if (typeof found === 'string') return found
+  const link = witness && (await findWitnessLink(pair, found[0]!, witness))
+  if (typeof link === 'string') return link
+  const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
+  const data = answers.data && (await planData(pair, answers, answers.data, links, tools))
+  if (typeof data === 'string') return data
+  const pace = await planPace(pair, answers, flags, warn)
+  const storage = data && { ...data.storage, protection: { ...answers.data, witness: link } }
+  const key = randomBytes(32)
+  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage)
+  const usual = await usualSteps(pair, answers, flags, filesNow, data)
+  if (typeof usual === 'string') return usual
+  const forWitness = link ? filesForWitness(pair, answers, links[0]!, key, storage!, link) : []
+  const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
+  if (typeof ofWitness === 'string') return ofWitness
+  // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
+  const check = (machine: Machine): Step =>
+    data
+      ? checkStep(machine.remote, () => undefined, {
+          errors: unprotected,
+          unready: machine === there ? databaseResource : undefined,
+        })
+      : checkStep(machine.remote, warn)
+  const hasSwitches = fencing.devices.length > 0
+  // The machine that may serve clients already is this one, so each change reaches it last.
+  const before = data
+    ? [
+        ...data.first,
+        ...usual.install,
+        ...data.checks,
+        ...usual.handOver[1]!,
+        ...data.settings,
+        ...usual.write,
+        ...data.prepare,
+      ]
+    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!]
+  // Without data the start can be undone too. The other node then stops first, or it would take over.
+  const start = [
+    ...pair.map(({ remote }) => startStep(remote)),
+    ...(hasSwitches ? pair.toReversed().map(({ remote }) => fenceTestStep(remote)) : []),
+    waitStep(here.remote, group),
+  ]
+  return {
+    files: [...filesNow(), ...(data?.shown ?? [])],
+    before: [...before, check(there), ...ofWitness],
+    stopped: [...usual.handOver[0]!, ...(data?.stopped ?? []), check(here), ...(data ? [] : start)],
+    aboutTimes: pace.now().says,
+    about:
+      data?.about ?? (hasSwitches ? [] : ['Without fencing, do not add a shared disk or a database to this pair.']),
+    outline: data?.outline ?? { group, address: address.address, units: [...services.units], hasSwitches },
+    mayUndo: data?.mayUndo,
+  }
 }
 
-async function planWithoutData(
-  pair: Pair,
-  answers: SetupAnswers,
-  links: readonly Network[],
-  flags: PlanFlags,
-  warn: (text: string) => void,
-): Promise<Plan | string> {
+/** The times still change if one of the `steps` installs nftables, and its trial then fails. */
+async function planPace(pair: Pair, answers: SetupAnswers, flags: PlanFlags, warn: (text: string) => void) {
   let whyNoLease: Problem
   let isPlanned = false
   const leaseFailed = (why: string): void => {
     if (whyNoLease === undefined && isPlanned) warn(choosePace(answers, why).says)
     whyNoLease ??= why
   }
-  const key = randomBytes(32)
-  // The times still change if a step installs nftables, and its trial then fails.
-  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, choosePace(answers, whyNoLease).pace)
   const leases = await Promise.all(
     pair.map(machine => (wantsExactLease(answers) ? planLease(machine, flags.dryRun === true, leaseFailed) : [])),
   )
   isPlanned = true
-  const files = filesNow()
-  const usual = await usualSteps(pair, answers, flags, filesNow)
-  if (typeof usual === 'string') return usual
-  const onBoth = (steps: (machine: Machine, at: number) => Step | Step[]): Step[] => pair.map(steps).reverse().flat()
-  const steps = [
-    ...usual.install,
-    ...onBoth((_, at) => (whyNoLease === undefined ? leases[at]! : [])),
-    ...usual.write,
-    ...onBoth((_, at) => usual.handOver[at]!),
-    ...onBoth(({ remote }) => checkStep(remote, warn)),
-    // The undo must stop the other node first: otherwise that one would take over.
-    ...pair.map(({ remote }) => startStep(remote)),
-    ...onBoth(({ remote }) => (answers.fencing.devices.length === 0 ? [] : fenceTestStep(remote))),
-    waitStep(pair[0].remote, answers.group),
-  ]
-  return { files, steps, aboutTimes: choosePace(answers, whyNoLease).says }
-}
-
-/** The warning of `tandem check` that nothing protects the data, as with a watchdog that does not count. */
-const unprotected = ['HA163']
-
-export async function planWithData(
-  pair: Pair,
-  answers: SetupAnswers,
-  wanted: DataAnswers,
-  found: readonly Network[],
-  flags: PlanFlags,
-  tools: PlanTools,
-): Promise<Plan | string> {
-  const [here, there] = pair
-  const { witness } = tools
-  const link = witness && (await findWitnessLink(pair, found[0]!, witness))
-  if (typeof link === 'string') return link
-  const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
-  const data = await planData(pair, answers, wanted, links, tools)
-  if (typeof data === 'string') return data
-  const storage = { ...data.storage, protection: { ...wanted, witness: link } }
-  const key = randomBytes(32)
-  const files = filesFor(pair, answers, links, key, 'usual', storage)
-  const usual = await usualSteps(pair, answers, flags, () => files, data)
-  if (typeof usual === 'string') return usual
-  const forWitness = link ? filesForWitness(pair, answers, links[0]!, key, storage, link) : []
-  const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
-  if (typeof ofWitness === 'string') return ofWitness
-  // Before the start, most warnings only say that the copy is not finished. The last status shows those that remain.
-  const check = ({ remote }: Machine): Step => checkStep(remote, () => undefined, unprotected)
-  const steps = [
-    ...[...data.first, ...usual.install, ...data.checks, ...usual.handOver[1]!, ...data.settings, ...usual.write],
-    ...[...data.prepare, check(there), ...ofWitness],
-  ]
-  const stopped = [...usual.handOver[0]!, ...data.stopped, check(here)]
   return {
-    files: [...files, ...data.shown],
-    steps,
-    aboutTimes: choosePace(answers, undefined).says,
-    data: { ...data, stopped },
+    steps: whyNoLease === undefined ? leases.toReversed().flat() : [],
+    now: () => choosePace(answers, whyNoLease),
   }
 }
 
-/**
- * The steps that each pair needs. The machine that may serve clients already is this one, so each change reaches it last.
- * `handOver` is in the order of the pair.
- */
+/** The steps that each pair needs. `handOver` is in the order of the pair. */
 async function usualSteps(
   pair: Pair,
   answers: SetupAnswers,
@@ -146,7 +144,16 @@ async function usualSteps(
     pair.map(async (machine, at) => {
       const ofServices = [...services.packages[at]!, ...(machine === here ? [] : (data?.packages ?? []))]
       const packages = [...new Set(ofServices), ...(await fencePackages(machine, fencing.devices))]
-      return planInstall(here, machine, flags, programs, packages)
+      // A recommended plugin that this host lacks would be a difference for good.
+      const isExact = machine !== here && (data?.packages.length ?? 0) > 0
+      return planInstall(
+        here,
+        machine,
+        flags,
+        [...programs, ...(isExact ? await programsOn(here) : [])],
+        packages,
+        isExact,
+      )
     }),
   )
   const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
@@ -158,8 +165,10 @@ async function usualSteps(
   const problem = [...installs, ...writes, ...handOvers].find(one => typeof one === 'string')
   if (problem !== undefined) return problem
   const hosts = pair.map((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address))
+  const install = (installs as Step[][]).toReversed().flat()
   return {
-    install: (installs as Step[][]).toReversed().flat(),
+    // The purge of a database deletes its data.
+    install: data ? install.map(step => ({ ...step, undo: undefined })) : install,
     write: [...(writes as Step[]).toReversed(), ...hosts.toReversed().flat()],
     handOver: handOvers.map(step => [step as Step | Step[]].flat()),
   }

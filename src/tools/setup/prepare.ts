@@ -31,11 +31,12 @@ export async function planInstall(
   flags: PrepareFlags,
   programs: readonly Program[],
   others: readonly string[] = [],
+  isExact = false,
 ): Promise<Step[] | string> {
   const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
   if (typeof own === 'string') return own
   const names = [...others, ...(await missingPackages(machine, programs))]
-  const wanted = { own: own?.version === machine.version ? undefined : own, others: names }
+  const wanted = { own: own?.version === machine.version ? undefined : own, others: names, isExact }
   return installSteps(machine, wanted, flags.dryRun === true)
 }

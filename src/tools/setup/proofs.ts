@@ -1,5 +1,4 @@
-/** What `tandem setup` offers when a pair with data runs: the proof of fencing, and a drill while a client writes. */
-import { setTimeout as sleep } from 'node:timers/promises'
+/** What `tandem setup` offers when a pair with data runs: the trial, the proof of fencing, and a drill while a client writes. */
 import { askAndShow } from '../../cli/frame/client.ts'
 import { tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
@@ -9,59 +8,126 @@ import { clean } from '../../common/untrustedText.ts'
 import { readSettings } from '../../config/readSettings.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type AdvisedTurn, advisedTurn, readMeasured } from '../../daemon/fencing/turnAdvice.ts'
-import { longestGapMs } from '../../features/drill/clientProbe.ts'
 import { drillCommand } from '../../features/drill/command.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import { confirm } from '../../remote/questions.ts'
-import { notFinished, type Remote } from '../../remote/remote.ts'
+import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { databaseClient, semiSyncLine } from './database.ts'
-import { type Client, recipesOf } from './recipes.ts'
-import type { Outline } from './record.ts'
+import { type Run, undoAll } from './carryOutPlan.ts'
+import { semiSyncLine } from './database.ts'
+import type { Pair } from './networks.ts'
+import { runRecorded, type SetupRecord } from './record.ts'
+import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
-import { carryOut, type Problem, printedLines, readTexts, type Step, script, writeStep } from './steps.ts'
+import { carryOut, type Problem, readTexts, type Step, script, writeStep } from './steps.ts'
+import { forgetFailure, holderOf, runTrial, surveyForTrial, type Trial } from './trial.ts'
+import { clientSteps, keepWriting, newPassword } from './writers.ts'
 
 export interface Offer {
-  readonly here: Remote
-  readonly other: string
-  /** Returns a login to the other node, a new one if that node has been off; or the problem. */
-  readonly reach: () => Promise<Remote | string>
-  readonly outline: Outline
+  readonly pair: Pair
+  /** For the steps of the test clients. */
+  readonly record: SetupRecord
+  /** Runs work that Ctrl-C must not cut short. */
+  readonly guarded: <T>(work: (run: Run) => Promise<T>) => Promise<T>
   readonly terminal: Terminal
-  /** The option `--prove`: yes to all offers. `--yes` alone switches no machine off. */
+  /** The option `--prove`: yes to all offers. `--yes` alone moves nothing, and switches no machine off. */
   readonly isWanted: boolean
   /** With `--yes`, nothing is asked. */
   readonly mayAsk: boolean
 }
 
-/** Makes the offers. Returns the commands that are still to be typed for a proven fail-over, or the problem. */
-export async function offerProofs(offer: Offer): Promise<string[] | string> {
-  const { here, other, outline, terminal, isWanted, mayAsk } = offer
-  const agrees = async (question: string): Promise<boolean> =>
-    isWanted || (mayAsk && confirm(terminal, `\n${question}`))
-  const onOther = outline.hasSwitches
-    ? [`tandem fence prove    # on ${other}; it switches ${here.name} off and on`]
-    : []
-  const drill = outline.hasSwitches ? 'tandem drill node' : 'tandem drill'
-  if (outline.hasSwitches) {
+export interface Proven {
+  readonly isTried: boolean
+  /** The commands that are still to be typed for a proven fail-over. */
+  readonly left: readonly string[]
+}
+
+/** Makes the offers. Returns what is proven, or the problem. */
+export async function offerProofs(offer: Offer): Promise<Proven | string> {
+  const { pair, record, terminal, isWanted, mayAsk } = offer
+  const [here, { name: other }] = pair
+  const { hasSwitches, group } = record.outline
+  const agrees = async (question: string, usual = false): Promise<boolean> =>
+    isWanted || (mayAsk && confirm(terminal, `\n${question}`, false, usual))
+  if (!(await agrees(`Try the service on ${other}? It moves there and back, so clients are interrupted twice.`, true)))
+    return { isTried: false, left: [] }
+  await forgetFailure(pair, group)
+  const untried = await whileWriting(offer, runTrial)
+  if (untried !== undefined) return untried
+  terminal.out(`The service has worked on both nodes. From now on, ${other} can take over.\n`)
+  const notProven = (why: string): string => `${why}\nThe pair is set up, but its fail-over is not proven.`
+  const onOther = hasSwitches ? [`tandem fence prove    # on ${other}; it switches ${here.name} off and on`] : []
+  const drill = hasSwitches ? 'tandem drill node' : 'tandem drill'
+  if (hasSwitches) {
     if (
       !(await agrees(
         `Prove that fencing works? That switches ${other} off and on again; writes may wait for about a minute.`,
       ))
     )
-      return ['tandem fence prove', drill, ...onOther]
-    const problem = (await proveFencing(offer)) ?? (await writeTurn(offer))
-    if (problem !== undefined) return problem
+      return { isTried: true, left: ['tandem fence prove', drill, ...onOther] }
+    const problem = (await proveFencing(offer)) ?? (await offer.guarded(run => writeTurn(offer, run)))
+    if (problem !== undefined) return notProven(problem)
   }
-  const how = outline.hasSwitches
+  const how = hasSwitches
     ? `moves the service to ${other}, and cuts the power there`
     : `moves the service to ${other} and back`
   if (!(await agrees(`Run a drill while a test client writes? It ${how}, so clients are interrupted.`)))
-    return [drill, ...onOther]
-  return (await drillWithWrites(offer)) ?? (await waitStep(here, outline.group).run()) ?? onOther
+    return { isTried: true, left: [drill, ...onOther] }
+  const problem = (await whileWriting(offer, runDrill)) ?? (await waitStep(here.remote, group).run())
+  return problem === undefined ? { isTried: true, left: onOther } : notProven(problem)
 }
 
-async function proveFencing({ here, other, outline, terminal }: Offer): Promise<Problem> {
+/** Lets the test clients write during the work, judges their writes, and removes all that they have needed. */
+function whileWriting(
+  { pair: [here, known], record, guarded }: Offer,
+  work: (trial: Trial, run: Run) => Promise<Problem>,
+): Promise<Problem> {
+  const { address, group, units } = record.outline
+  return guarded(async run => {
+    const { terminal, interrupt, reach } = run
+    const remote = await reach(known.name)
+    if (typeof remote === 'string') return remote
+    const survey = (await waitStep(here.remote, group).run(interrupt)) ?? (await surveyForTrial(here, record.outline))
+    if (typeof survey === 'string') return survey
+    const dependents = await dependentsOf(here.remote, units)
+    const [nodes, password] = [[here.remote, remote], newPassword()]
+    const clients = survey.clients.map(client => client(address))
+    const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
+    const [begun, unprepared] = await runRecorded(here.remote, record, steps, terminal, interrupt)
+    const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
+    const problems = [unprepared ?? (await work({ pair: [here, { ...known, remote }], record, survey, writers }, run))]
+    const holder = await holderOf(here.remote, group)
+    const judge =
+      holder === undefined ? `${group} does not run` : holder === here.name ? here.remote : await reach(holder)
+    for (const writer of writers) {
+      const result = await writer.judge(judge)
+      if (typeof result === 'string') problems.push(result)
+      else terminal.out(`${result.says}\n`)
+    }
+    if (holder === here.name && typeof dependents !== 'string') await startAgain(here.remote, dependents)
+    problems.push(
+      holder === undefined
+        ? 'The test data and their account are still there. When the service runs, type the same command again.'
+        : await undoAll(here.remote, begun, run),
+    )
+    return problems.filter(Boolean).join('\n') || undefined
+  })
+}
+
+async function runDrill({ record: { outline }, writers }: Trial, { terminal }: Run): Promise<Problem> {
+  const whyNoWrite = async (): Promise<Problem> =>
+    (await Promise.all(writers.map(writer => writer.next()))).find(Boolean)
+  const flags = { runDir: usualFolders.runDir, yes: true, dryRun: false, json: false }
+  const before = await whyNoWrite()
+  if (before !== undefined) return `no drill was run, because ${before}`
+  if ((await drillCommand(outline.hasSwitches ? 'node' : undefined, flags, terminal)) !== exit.done)
+    return 'the drill has not passed; to see the state, type: tandem status'
+  const after = await whyNoWrite()
+  return after && `since the drill, ${after}`
+}
+
+async function proveFencing({ pair, record: { outline }, terminal }: Offer): Promise<Problem> {
+  const [{ remote: here }, { name: other }] = pair
   const print = (text: string): void => terminal.out(`${clean(text)}\n`)
   const request = { verb: 'fence-prove', node: other } as const
   const show = ({ code = exit.failed, text = '' }: { readonly code?: number; readonly text?: string }): number => {
@@ -89,7 +155,8 @@ export async function turnToWrite(
   return advised?.turnMs === usualTurnMs || programs.size > 1 ? undefined : advised
 }
 
-async function writeTurn({ here, other, reach, terminal }: Offer): Promise<Problem> {
+async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<Problem> {
+  const [{ remote: here }, { name: other }] = pair
   const { configDir, stateDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
   if (settings === undefined) return `the files in ${configDir} have errors; to see them, type: tandem check`
@@ -113,7 +180,7 @@ async function writeTurn({ here, other, reach, terminal }: Offer): Promise<Probl
     },
     ...(newIni === agentsIni ? [] : [{ path: paths[1]!, text: newIni!, mode: '600' }]),
   ]
-  const there = await reach()
+  const there = await reach(other)
   if (typeof there === 'string') return there
   const reload = (remote: Remote): Step => ({
     node: remote.name,
@@ -121,102 +188,12 @@ async function writeTurn({ here, other, reach, terminal }: Offer): Promise<Probl
     run: () => script(remote, 'tandem reload', [], { timeoutMs: 300_000 }),
   })
   const nodes = [there, here]
+  const before = new Map(paths.map((path, at) => [path, texts[at]]))
   return carryOut(
-    [...nodes.map(remote => writeStep(remote, `write "${line}" into ha.cf`, () => files)), ...nodes.map(reload)],
+    [
+      ...nodes.map(remote => writeStep(remote, `write "${line}" into ha.cf`, () => files, before)),
+      ...nodes.map(reload),
+    ],
     terminal,
   )
-}
-
-/** The folder exists only on the replicated disk, so a write cannot land below the empty mount point. */
-function fileClient(mount: string): Client {
-  const folder = `${mount}/.tandem-drill`
-  return {
-    where: `to ${mount}`,
-    prepare: `mkdir ${folder}; : >${folder}/writes; sync -f ${folder}`,
-    write: `echo "$1" | dd of=${folder}/writes oflag=append conv=notrunc,nocreat,fsync status=none`,
-    read: `cat ${folder}/writes`,
-    remove: `rm -r ${folder}`,
-  }
-}
-
-function clientsOf({ disk, database, units, address }: Outline): Client[] {
-  const ofDisk = disk ? [recipesOf(units).find(({ client }) => client)?.client ?? fileClient(disk.mount)] : []
-  return [...ofDisk, ...(database ? [databaseClient(address, database.port)] : [])]
-}
-
-const pauseMs = 100
-
-/** Writes until `stop`, on whichever node has the service address. A write counts only if this process has got its answer. */
-function keepWriting(nodes: readonly Remote[], address: string, { write }: Client) {
-  const confirmed = new Map<number, number>()
-  const text = `[ -n "$(ip -o addr show to "$2")" ]\n${write}`
-  let [count, isOn] = [0, true]
-  const loop = async (remote: Remote): Promise<void> => {
-    while (isOn) {
-      const id = ++count
-      const { code } = await remote.run(['sh', '-ec', text, 'sh', `${id}`, address], { timeoutMs: 10_000 })
-      if (code === notFinished.lost) return
-      if (code === 0) confirmed.set(id, performance.now())
-      await sleep(code === 0 ? pauseMs : 3 * pauseMs)
-    }
-  }
-  const loops = nodes.map(loop)
-  /** Waits for one more confirmed write, for at most a minute. */
-  async function next(): Promise<boolean> {
-    const [before, endMs] = [confirmed.size, performance.now() + 60_000]
-    while (confirmed.size === before && performance.now() < endMs) await sleep(pauseMs)
-    return confirmed.size > before
-  }
-  const stop = async (): Promise<void> => {
-    isOn = false
-    await Promise.all(loops)
-  }
-  return { confirmed, next, stop }
-}
-
-/** The result of one client as a sentence, and whether all its confirmed writes are there. */
-export function judgeWrites(where: string, confirmed: ReadonlyMap<number, number>, stored: readonly string[]) {
-  const found = new Set(stored.map(Number))
-  const missing = [...confirmed.keys()].filter(id => !found.has(id)).length
-  const timesMs = [...confirmed.values()]
-  const gap = tenths((longestGapMs(timesMs, timesMs[0]!, timesMs.at(-1)!) ?? 0) / 1_000)
-  const result = missing === 0 ? 'none is missing' : `${missing} of them are MISSING`
-  return {
-    isWhole: missing === 0,
-    says: `${confirmed.size} writes ${where} were confirmed, and ${result}. The longest outage was ${gap}.`,
-  }
-}
-
-async function drillWithWrites({ here, reach, outline, terminal }: Offer): Promise<Problem> {
-  const there = await reach()
-  if (typeof there === 'string') return there
-  const clients = clientsOf(outline)
-  for (const { where, prepare } of clients) {
-    const problem = await script(here, prepare)
-    if (problem !== undefined) return `the test client cannot write ${where}: ${problem}`
-  }
-  const writers = clients.map(client => keepWriting([here, there], outline.address, client))
-  const allWrite = async (): Promise<boolean> => (await Promise.all(writers.map(({ next }) => next()))).every(Boolean)
-  const flags = { runDir: usualFolders.runDir, yes: true, dryRun: false, json: false }
-  const drill = async (): Promise<Problem> => {
-    const unsettled = await waitStep(here, outline.group).run()
-    if (unsettled !== undefined) return unsettled
-    if (!(await allWrite())) return 'the test client cannot write, so no drill was run'
-    if ((await drillCommand(outline.hasSwitches ? 'node' : undefined, flags, terminal)) !== exit.done)
-      return 'the drill has not passed; to see the state, type: tandem status'
-    return (await allWrite()) ? undefined : 'the test client cannot write since the drill'
-  }
-  const problems = [await drill()]
-  await Promise.all(writers.map(({ stop }) => stop()))
-  for (const [at, { where, read, remove }] of clients.entries()) {
-    const stored = await printedLines(here, read)
-    if (typeof stored === 'string') {
-      problems.push(`the writes ${where} cannot be checked, so they were not removed: ${stored}`)
-      continue
-    }
-    const { isWhole, says } = judgeWrites(where, writers[at]!.confirmed, stored)
-    if (isWhole) terminal.out(`${says}\n`)
-    problems.push(isWhole ? await script(here, remove) : says)
-  }
-  return problems.filter(Boolean).join('\n') || undefined
 }

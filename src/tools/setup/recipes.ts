@@ -1,25 +1,12 @@
 /** What is special about a service whose data move to a replicated disk. A service without a recipe needs only `--mount`. */
-import { type Installer, packageOfService } from '../../common/packages.ts'
-import type { NewFile } from './steps.ts'
-
-/** A change of settings that exist. */
-export interface Edit {
-  /** Patterns of the shell, for Debian and for the RHEL family. Only files that exist are edited. */
-  readonly files: string
-  readonly says: string
-  /** A program for sed(1). */
-  readonly sed: string
-}
-
-/** Shell scripts for a client that writes during a drill. `write` gets a number, which `read` must print afterwards. */
-export interface Client {
-  /** Where it writes, as in `to PostgreSQL`. */
-  readonly where: string
-  readonly prepare: string
-  readonly write: string
-  readonly read: string
-  readonly remove: string
-}
+import type { Installer } from '../../common/packages.ts'
+import { unitsOf } from '../../common/serviceFiles.ts'
+import type { Machine } from './machine.ts'
+import { surveyMariadb } from './mariadb.ts'
+import { surveyPostgresql } from './postgresql.ts'
+import { append } from './serviceSettings.ts'
+import { printedLines } from './steps.ts'
+import { joinSurveys, type Survey, surveyUnits } from './survey.ts'
 
 export interface Recipe {
   readonly units: RegExp
@@ -27,99 +14,87 @@ export interface Recipe {
   readonly mount?: Readonly<Record<Installer, string>>
   /** Those of these folders that exist move to the disk, also if they are not below the mount point. */
   readonly folders?: readonly string[]
-  /** A script that prints the folders in which the service keeps data, by its settings. Each must end up on the disk. */
-  readonly where?: string
-  /** A script that prints something if a user has stored data in this installation. */
+  /** Asks the service, or reads its files if it cannot be asked. Returns the problem if it cannot become a part of a pair. */
+  readonly survey?: (machine: Machine, units: readonly string[], group: string) => Promise<Partial<Survey> | string>
+  /** A script of bin/setup that prints something if a user has stored data in this installation. */
   readonly ownData?: string
-  /** Settings to compare, besides /etc/UNIT, /etc/default/UNIT and the like. */
-  readonly settings?: readonly string[]
-  /** Patterns of the packages that both machines need, with the same first `series` numbers in their versions. */
-  readonly packages?: readonly string[]
-  readonly series?: number
-  readonly edits?: readonly Edit[]
-  readonly files?: (mount: string, group: string) => readonly NewFile[]
+  /** Its files can be read only on the same kind of processor. */
+  readonly isBinary?: true
+  /** Its client programs, as a pattern for `grep -E`. */
+  readonly programs?: string
   /** A script that runs after the last copy, with the folder of the new file system as $1. */
   readonly afterCopy?: string
-  readonly client?: Client
   /** What the administrator must still do. */
   readonly note?: string
 }
 
-const append = (files: string, lines: readonly string[]): Edit => ({
-  files,
-  says: `add ${lines.map(line => `"${line}"`).join(', ')} to`,
-  sed: `$a\\\n${['# Added by tandem setup.', ...lines].join('\\\n')}`,
-})
-
-const psql = (statement: string): string => `cd /; runuser -u postgres -- psql -XqAt -v ON_ERROR_STOP=1 ${statement}`
+/** A backup that reads the whole data folder fails on this folder of root. fsck makes it again when it needs it. */
+const withoutLostAndFound = 'rmdir "$1/lost+found" 2>/dev/null || :'
 
 const postgresql: Recipe = {
-  units: /^postgresql(@.*)?$/,
+  units: unitsOf.postgresql,
   mount: { apt: '/var/lib/postgresql', dnf: '/var/lib/pgsql' },
   folders: ['/var/lib/postgresql', '/var/lib/pgsql'],
-  where: `clusters=$(pg_lsclusters -h 2>/dev/null | awk '{ print $6 }')
-    for data in \${clusters:-/var/lib/pgsql/data}; do realpath -qe "$data" "$data/pg_wal" "$data"/pg_tblspc/* || :; done`,
-  // PostgreSQL numbers what users create from 16384.
-  ownData: `find /var/lib/postgresql /var/lib/pgsql -path '*/base/*' -printf '%f\\n' 2>/dev/null |
-    awk '$1 + 0 >= 16384 { print "tables or databases of PostgreSQL"; exit }'`,
-  settings: ['/etc/postgresql'],
-  packages: ['postgresql-[0-9]*', 'postgresql-server', 'postgresql-contrib'],
-  edits: [
-    // The service address comes after the start, so it cannot be named. The others are defaults that a power loss needs.
-    append('/etc/postgresql/*/*/postgresql.conf /var/lib/pgsql/data/postgresql.conf', [
-      "listen_addresses = '*'",
-      'fsync = on',
-      'synchronous_commit = on',
-      'full_page_writes = on',
-    ]),
-  ],
-  client: {
-    where: 'to PostgreSQL',
-    prepare: psql(`-c 'CREATE DATABASE tandem_drill' -c '\\c tandem_drill' -c 'CREATE TABLE writes (id bigint)'`),
-    write: psql('-c "INSERT INTO writes VALUES ($1)" tandem_drill'),
-    read: psql(`-c 'SELECT id FROM writes' tandem_drill`),
-    remove: psql(`-c 'DROP DATABASE tandem_drill'`),
-  },
+  survey: surveyPostgresql,
+  ownData: 'postgresql-own-data',
+  isBinary: true,
+  programs: 'psql|pg_(dump|dumpall|basebackup|ctl|ctlcluster|restore)|vacuumdb|reindexdb|pgbackrest|barman|wal-g',
+  afterCopy: withoutLostAndFound,
   note: 'pg_hba.conf decides which clients PostgreSQL lets in. Make each later change of its settings on both nodes.',
 }
 
 /** Also used for `--database`, where the data stay on the disk of each node. */
 export const mariadb: Recipe = {
-  units: /^(mariadb|mysqld?)$/,
+  units: unitsOf.mariadb,
   mount: { apt: '/var/lib/mysql', dnf: '/var/lib/mysql' },
-  folders: ['/var/lib/mysql'],
-  where: `my_print_defaults mysqld mariadbd server | sed -n 's/^--\\(datadir\\|innodb.*[-_]home[-_]dir\\)=\\//\\//p'`,
-  ownData: `data=$(my_print_defaults mysqld mariadbd server 2>/dev/null | sed -n 's/^--datadir=//p' | tail -n 1)
-    find "\${data:-/var/lib/mysql}/" -mindepth 1 -maxdepth 1 -xtype d -printf '%f\\n' 2>/dev/null |
-      grep -vxE 'mysql|sys|performance_schema|lost\\+found|[#.].*' || :`,
-  settings: ['/etc/mysql', '/etc/my.cnf', '/etc/my.cnf.d'],
-  packages: ['mariadb-server', 'mariadb-plugin-*', 'mysql-server', 'mysql-server-[0-9]*', 'mysql-community-server'],
-  series: 2,
+  survey: surveyMariadb,
+  ownData: 'mariadb-own-data',
+  isBinary: true,
+  programs: '(auto)?mysql(dump|admin|check|backup|pump)?|mariadb(-[a-z]+)?|mariabackup|xtrabackup|mydumper',
+  afterCopy: withoutLostAndFound,
+}
+
+async function realPaths({ remote }: Machine, script: string): Promise<string[] | string> {
+  return printedLines(remote, `{ ${script}\n} | sort -u | xargs -r -d '\\n' realpath -m`)
 }
 
 const nagios: Recipe = {
-  units: /^nagios4?$/,
+  units: unitsOf.nagios,
   mount: { apt: '/srv/nagios', dnf: '/srv/nagios' },
   folders: ['/etc/nagios4', '/var/lib/nagios4', '/etc/nagios', '/var/log/nagios', '/var/spool/nagios'],
-  where: `cat /etc/nagios4/nagios.cfg /etc/nagios/nagios.cfg 2>/dev/null |
-    sed -n 's/^state_retention_file=\\(.*\\)\\/.*/\\1/p' | tail -n 1`,
-  packages: [
-    'nagios4',
-    'nagios4-core',
-    'nagios4-cgi',
-    'nagios',
-    'monitoring-plugins*',
-    'nagios-plugins*',
-    'nagios-nrpe-plugin',
-  ],
-  edits: [
-    append('/etc/nagios4/nagios.cfg /etc/nagios/nagios.cfg', ['retention_update_interval=1']),
-    {
-      files: '/etc/nagios4/objects/commands.cfg /etc/nagios/objects/commands.cfg',
-      says: 'add "&& /usr/lib/tandem/told", which saves the state after each notification, to the mail commands in',
-      sed: '/command_line.*CONTACTEMAIL\\$$/s,$, \\&\\& /usr/lib/tandem/told,',
-    },
-  ],
+  async survey(machine) {
+    const settings = 'cat /etc/nagios4/nagios.cfg /etc/nagios/nagios.cfg 2>/dev/null'
+    const values = (names: string): string => `${settings} | sed -nE 's/^(${names})=(\\/[^ ]*).*/\\2/p'`
+    const plugins = `${values('resource_file')} | xargs -r sed -nE 's/^[$]USER[0-9]+[$]=(\\/[^ ]*)$/\\1/p'`
+    const found = await Promise.all(
+      [
+        `${values('state_retention_file')} | tail -n 1 | sed 's,/[^/]*$,,'`,
+        values('cfg_file|resource_file|broker_module'),
+        `${values('cfg_dir')}; ${plugins}`,
+        values(
+          '[a-z_]*(log_file|log_archive_path|perfdata_file|temp_path|check_result_path|status_file|command_file)',
+        ).replace('\\2', '\\3'),
+      ].map(script => realPaths(machine, script)),
+    )
+    const problem = found.find(one => typeof one === 'string')
+    if (problem !== undefined) return problem
+    const [served = [], named = [], trees = [], folders = []] = found as string[][]
+    return {
+      served,
+      named,
+      trees,
+      folders,
+      users: ['nagios'],
+      edits: [
+        append(['/etc/nagios4/nagios.cfg', '/etc/nagios/nagios.cfg'], ['retention_update_interval=1']),
+        {
+          files: ['/etc/nagios4/objects/commands.cfg', '/etc/nagios/objects/commands.cfg'],
+          says: 'add "&& /usr/lib/tandem/told", which saves the state after each notification, to the mail commands in',
+          sed: '/command_line.*CONTACTEMAIL\\$$/s,$, \\&\\& /usr/lib/tandem/told,',
+        },
+      ],
+    }
+  },
 }
 
 const nullmailer: Recipe = {
@@ -129,59 +104,91 @@ const nullmailer: Recipe = {
   afterCopy: `find "$1" -maxdepth 2 -type d -path '*nullmailer/queue' -exec chattr +D {} +`,
 }
 
+/** hostname(1) takes only letters, digits and hyphens, and no hyphen at either end. */
+export const hostNameFor = (group: string): string =>
+  group
+    .replace(/[^a-z\d]+/gi, '-')
+    .slice(0, 63)
+    .replace(/^-|-$/g, '') || 'nfs'
+
 const nfs: Recipe = {
-  units: /^nfs-server$/,
-  where: `cat /etc/exports /etc/exports.d/*.exports 2>/dev/null | sed -n 's/^[ \\t]*"\\?\\(\\/[^ \\t"]*\\).*/\\1/p'`,
-  settings: ['/etc/exports', '/etc/exports.d', '/etc/nfs.conf', '/etc/nfs.conf.d'],
-  files: (mount, group) => [
-    {
-      path: '/etc/nfs.conf.d/tandem.conf',
-      mode: '644',
-      text: `[nfsd]
+  units: unitsOf.nfs,
+  async survey(machine, [unit = ''], group) {
+    // The files say what the next start exports, and the server what was added by hand.
+    const exported = `{ cat /etc/exports /etc/exports.d/*.exports; exportfs -s; } 2>/dev/null | sed -nE 's/^[ \\t]*("(\\/[^"]*)"|(\\/[^ \\t]*)).*/\\2\\3/p' | sed 's/\\\\040/ /g'`
+    const served = await realPaths(machine, exported)
+    if (typeof served === 'string') return served
+    const lax = await printedLines(
+      machine.remote,
+      `grep -lsE '^[^#]*[(, -]async([,) ]|$)' /etc/exports /etc/exports.d/*.exports || :`,
+    )
+    if (typeof lax === 'string') return lax
+    return {
+      served,
+      obstacles: lax.map(
+        file => `${file} has an export with async, so a crash would lose confirmed writes; write sync there`,
+      ),
+      warnings: [
+        'all clients must mount the exports again afterwards, through the service address; NFSv3 is switched off',
+      ],
+      named: ['/etc/idmapd.conf'],
+      ports: [2049],
+      checks: [{ unit, script: 'check-nfs', args: [] }],
+      files: [
+        mount => ({
+          path: '/etc/nfs.conf.d/tandem.conf',
+          mode: '644',
+          text: `[nfsd]
 # The locks of NFSv3 are kept by other programs, and would not move with the disk.
 vers3 = n
 [nfsdcld]
 # After a take-over, only the clients in this list get their open files and locks back.
 storagedir = ${mount}/.nfs-clients
 `,
-    },
-    {
-      path: '/etc/systemd/system/nfs-server.service.d/one-name.conf',
-      mode: '644',
-      text: `# A client that hears another host name after a take-over gives up its locks.
+        }),
+        () => ({
+          path: '/etc/systemd/system/nfs-server.service.d/one-name.conf',
+          mode: '644',
+          text: `# A client that hears another host name after a take-over gives up its locks.
 [Service]
 ExecStart=
-ExecStart=/usr/bin/unshare --uts /bin/sh -c 'hostname ${group} && exec /usr/sbin/rpc.nfsd'
+ExecStart=/usr/bin/unshare --uts /bin/sh -c 'hostname ${hostNameFor(group)} && exec /usr/sbin/rpc.nfsd'
 `,
-    },
-  ],
-  afterCopy: 'install -d -m 700 "$1/.nfs-clients"',
+        }),
+      ],
+    }
+  },
+  programs: 'exportfs',
+  // With SELinux the folder would get the label of the export, which nfsdcld may not use.
+  afterCopy: `install -d -m 700 "$1/.nfs-clients"
+! selinuxenabled 2>/dev/null || chcon --reference=/var/lib/nfs "$1/.nfs-clients"`,
   note: 'Clients must mount the service address, with NFSv4 and the options hard,timeo=100.',
 }
 
-const apache: Recipe = { units: /^(apache2|httpd)$/, packages: ['libapache2-mod-*'], series: 0 }
-
-const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, nullmailer, nfs, apache]
+const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, nullmailer, nfs]
 
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))
 
-/** What each unit has by custom, and what its recipe adds. */
-export const settingsOf = (units: readonly string[]): string[] => [
-  ...new Set([
-    ...units.flatMap(unit => [
-      ...['', 'default/', 'sysconfig/'].map(folder => `/etc/${folder}${unit}`),
-      ...['', '.d'].map(end => `/etc/systemd/system/${unit}.service${end}`),
-    ]),
-    ...recipesOf(units).flatMap(({ settings = [] }) => settings),
-  ]),
-]
-
-/** The patterns of the packages to compare, each with the count of numbers that their versions must share. */
-export const packagesOf = (units: readonly string[], installer: Installer): (readonly [string, number])[] => [
-  ...recipesOf(units).flatMap(({ packages = [], series = 1 }) => packages.map(name => [name, series] as const)),
-  ...units.flatMap(unit => packageOfService(installer, unit) ?? []).map(name => [name, 0] as const),
-]
+/** Asks systemd and each service that has a recipe. Returns all that they say, or the problem. */
+export async function surveyServices(
+  machine: Machine,
+  units: readonly string[],
+  group: string,
+): Promise<Survey | string> {
+  const parts = await Promise.all([
+    ...recipesOf(units).map(
+      recipe =>
+        recipe.survey?.(
+          machine,
+          units.filter(unit => recipe.units.test(unit)),
+          group,
+        ) ?? {},
+    ),
+    surveyUnits(machine, units),
+  ])
+  return parts.find(part => typeof part === 'string') ?? joinSurveys(parts as Partial<Survey>[])
+}
 
 /** Adds what belongs to a service on a disk: the list of NFS clients, and the web page of Nagios. */
 export function wordsOnDisk(text: string, installer: Installer): string {

@@ -1,5 +1,5 @@
 /**
- * The record of a `tandem setup` that carries data. It is written to disk before each step, so that the next call of the command
+ * The record of a `tandem setup`. It is written to disk before each step, so that the next call of the command
  * can undo the steps or finish them, whatever has ended this one.
  */
 import * as v from 'valibot'
@@ -7,7 +7,8 @@ import { setupRecordPath } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { type Problem, patient, readTexts, script, writeFiles } from './steps.ts'
+import { shell } from './shell.ts'
+import { type Problem, patient, readTexts, runSteps, type Step, script, writeFiles } from './steps.ts'
 
 /** For files that must be gone after a boot. */
 export const workDir = '/run/tandem-setup'
@@ -19,6 +20,10 @@ const Outline = v.object({
   hasSwitches: v.boolean(),
   /** The other machine needs the password with which Debian's scripts log in to the database. */
   hasDebianPassword: v.optional(v.boolean()),
+  /** Its database lets root in only with the password in root's files. */
+  hasRootPassword: v.optional(v.boolean()),
+  /** The units that stop with the service. They are started again when it runs. */
+  dependents: v.optional(v.array(v.string())),
   /** `kept`: the original folders, under their new names. */
   disk: v.optional(v.object({ resource: v.string(), mount: v.string(), bytes: v.number(), kept: v.array(v.string()) })),
   database: v.optional(
@@ -29,13 +34,18 @@ const Outline = v.object({
 /** What the last steps must know of the pair. */
 export type Outline = v.InferOutput<typeof Outline>
 
+export const hasData = ({ disk, database }: Outline): boolean => disk !== undefined || database !== undefined
+
 const SetupRecord = v.object({
-  version: v.literal(1),
+  /** Version 1 has only pairs with data, and no trial. */
+  version: v.picklist([1, 2]),
   /** The other hosts, each with the word that ssh takes for it. The other node of the pair is the first. */
   hosts: v.array(v.object({ name: v.string(), target: v.string() })),
   outline: Outline,
-  /** Set before tandemd starts. From then on the service may have run on its new data, so `undo` is empty. */
+  /** With data, set before tandemd starts. From then on the service may have run on its new data, so `undo` begins anew. */
   isHandedOver: v.boolean(),
+  /** The pair is finished. `undo` removes what its test clients need. */
+  isOnTrial: v.optional(v.boolean()),
   /** A script for this host that prints why an undo would lose data. If it fails, that is unknown. */
   mayUndo: v.optional(v.string()),
   /** For the steps that have begun, oldest first. */
@@ -62,30 +72,60 @@ export const saveRecord = (here: Remote, record: SetupRecord): Promise<Problem> 
 export const removeRecord = (here: Remote): Promise<Problem> =>
   script(here, `if [ -e "$1" ]; then rm "$1"; sync "\${1%/*}"; fi`, [setupRecordPath])
 
+/** Whether Tandem has run on the node before. In doubt it has. */
+export const hasState = async (remote: Remote, stateDir: string): Promise<boolean> =>
+  (await remote.run(['sh', '-c', 'ls -A "$1" 2>/dev/null | grep -qvx setup.json', 'sh', stateDir])).code !== 1
+
 /** A second command would take the steps of a running one for leftovers, and undo them. */
-export const claimHost = (here: Remote): Promise<Problem> =>
-  script(
-    here,
-    `mkdir -p -m 700 ${workDir}; exec 9>>${workDir}/pid; flock 9
-if read -r pid <${workDir}/pid && [ "$pid" != "$1" ] && grep -qsxz setup "/proc/$pid/cmdline"; then
-  echo "another setup runs on this host, as process $pid; wait until it has ended" >&2; exit 1
-fi
-echo "$1" >${workDir}/pid`,
-    [`${process.pid}`],
-  )
+export const claimHost = (here: Remote): Promise<Problem> => script(here, shell('claim-host'), [`${process.pid}`])
+
+/** Runs steps as `runSteps` does, and has the undo of each in the record before it begins. Returns the new record, and the problem. */
+export async function runRecorded(
+  here: Remote,
+  first: SetupRecord,
+  steps: readonly Step[],
+  terminal: Terminal,
+  interrupt: AbortSignal,
+): Promise<readonly [SetupRecord, Problem]> {
+  let record = first
+  const recorded = (step: Step): Step => {
+    const { node, says, undo } = step
+    if (undo === undefined) return step
+    return {
+      ...step,
+      async run() {
+        const earlier = record.undo
+        const note = (): Promise<Problem> => {
+          record = { ...record, undo: [...earlier, { node, says, script: undo.script() }] }
+          return saveRecord(here, record)
+        }
+        const problem = (await note()) ?? (await step.run(interrupt))
+        const unsaved = undo.script() === record.undo.at(-1)!.script ? undefined : await note()
+        return problem ?? unsaved
+      },
+    }
+  }
+  const problem = await runSteps(steps.map(recorded), terminal, interrupt)
+  return [record, problem]
+}
 
 /**
  * Undoes the steps of one host, the newest first, and takes each out of the record. It ends at the first failure, because an older
  * undo may be safe only after a newer one. Returns the record that is left, and the problem.
+ * @param from the place of the oldest step to undo.
  */
 export async function undoOn(
   remote: Remote,
   here: Remote,
   record: SetupRecord,
   terminal: Terminal,
+  from = 0,
 ): Promise<readonly [SetupRecord, Problem]> {
   let left = record
-  for (const step of record.undo.filter(({ node }) => node === remote.name).toReversed()) {
+  for (const step of record.undo
+    .slice(from)
+    .filter(({ node }) => node === remote.name)
+    .toReversed()) {
     terminal.out(`${step.node}: undo: ${step.says}\n`)
     // Without sync, a power cut could bring back a step that the record no longer has.
     const failed = await script(remote, `(${step.script}\n); sync`, [], patient)

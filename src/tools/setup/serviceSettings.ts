@@ -1,19 +1,17 @@
 /** The settings of the services: compares them between the machines, copies them, and changes them as a recipe says. */
+import { fileOfEachHost } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import type { Ask } from './questions.ts'
-import type { Edit } from './recipes.ts'
-import { printedLines, type Step, script, undoneBy } from './steps.ts'
-
-/** Debian keeps a password of each database server in this file. */
-const ofEachHost = 'debian.cnf'
+import { shell } from './shell.ts'
+import { printedLines, type Step, script, undoneBy, withArgs } from './steps.ts'
 
 /** One line for each file: its checksum, or the target of a link; two blanks; its path. */
 const listing = `for path; do
   [ -e "$path" ] || [ -L "$path" ] || continue
-  find "$path" -type f ! -name ${ofEachHost} -exec sha256sum {} + -o -type l -printf '%l  %p\\n'
+  find "$path" -type f ! -name ${fileOfEachHost} -exec sha256sum {} + -o -type l -printf '%l  %p\\n'
 done`
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
@@ -71,33 +69,45 @@ export async function copySettingsSteps(
 async function filesWithOwnAddress({ remote, interfaces }: Machine, paths: readonly string[]): Promise<string[]> {
   const addresses = interfaces.filter(({ device }) => device !== 'lo').flatMap(one => one.addresses)
   const input = addresses.map(({ address }) => `${address}\n`).join('')
-  const files = await printedLines(remote, 'grep -rlwFf - -- "$@" || :', paths, { input })
+  const files = await printedLines(remote, 'grep -rIlwFf - -- "$@" || :', paths, { input })
   return typeof files === 'string' ? [] : files
 }
 
-const unpack = `ending=$1; shift
-for path; do if [ -e "$path" ] || [ -L "$path" ]; then mv -T "$path" "$path$ending"; fi; done
-base64 -d | tar -xzpPf -
-for path; do [ ! -e "$path$ending/${ofEachHost}" ] || cp -p "$path$ending/${ofEachHost}" "$path/"; done
-sync; systemctl daemon-reload`
-
-const putBack = `ending=$1; shift
-for path; do if [ -e "$path$ending" ] || [ -L "$path$ending" ]; then rm -rf "$path"; mv -T "$path$ending" "$path"; fi; done
-systemctl daemon-reload`
-
 function copyStep([here, there]: Pair, paths: readonly string[], ending: string): Step {
-  const pack = `archive=$(mktemp); trap 'rm "$archive"' EXIT; tar -czPf "$archive" --exclude=${ofEachHost} -- "$@"; base64 "$archive"`
+  const pack = `archive=$(mktemp); trap 'rm "$archive"' EXIT; tar --acls -czPf "$archive" --exclude=${fileOfEachHost} -- "$@"; base64 "$archive"`
+  let added: readonly string[] = []
   return {
     node: there.name,
     says: `copy ${listed(paths)} from ${here.name}; keep what is there, with the ending ${ending}`,
     async run() {
       const packed = await here.remote.run(['sh', '-ec', pack, 'sh', ...paths])
       if (packed.code !== 0) return failureOf(packed)
-      return script(there.remote, unpack, [ending, ...paths], { input: packed.stdout })
+      const missing = await missingOn(there, paths)
+      if (typeof missing === 'string') return missing
+      added = missing
+      return script(there.remote, shell('unpack-settings'), [ending, ...paths], { input: packed.stdout })
     },
-    ...undoneBy(there.remote, putBack, [ending, ...paths]),
+    ...undoneBy(there.remote, () => withArgs(shell('put-settings-back'), [ending, ...paths, '--', ...added])),
   }
 }
+
+export const missingOn = ({ remote }: Machine, paths: readonly string[]): Promise<string[] | string> =>
+  printedLines(remote, 'for path; do [ -e "$path" ] || [ -L "$path" ] || echo "$path"; done', paths)
+
+/** A change of settings that exist. */
+export interface Edit {
+  /** Only files that exist are edited. */
+  readonly files: readonly string[]
+  readonly says: string
+  /** A program for sed(1). */
+  readonly sed: string
+}
+
+export const append = (files: readonly string[], lines: readonly string[]): Edit => ({
+  files,
+  says: `add ${lines.map(line => `"${line}"`).join(', ')} to`,
+  sed: `$a\\\n${['# Added by tandem setup.', ...lines].join('\\\n')}`,
+})
 
 /** Returns the steps that make the edit on the machines, or the problem. The files are those that this host has. */
 export async function editSteps(
@@ -106,21 +116,16 @@ export async function editSteps(
   edit: Edit,
   ending: string,
 ): Promise<Step[] | string> {
-  const files = await printedLines(here.remote, `for file in ${edit.files}; do [ ! -f "$file" ] || echo "$file"; done`)
+  const files = await printedLines(here.remote, 'for file; do [ ! -f "$file" ] || echo "$file"; done', edit.files)
   if (typeof files === 'string') return files
-  // The former file gets its name only when it is whole. The new one replaces the file at once.
-  const change = `ending=$1 program=$2; shift 2
-for file; do
-  [ -f "$file" ] || continue
-  cp -p "$file" "$file$ending.new"; sync "$file$ending.new"; mv "$file$ending.new" "$file$ending"; sync "\${file%/*}"
-  sed -i --follow-symlinks -e "$program" "$file"; sync "$file"
-done`
+  // The copy of the settings may have kept a file under the plain ending.
+  const own = `${ending}.unedited`
   const undo =
     'ending=$1; shift; for file; do if [ -e "$file$ending" ]; then cat "$file$ending" >"$file"; sync "$file"; rm "$file$ending"; fi; done'
   return (files.length === 0 ? [] : machines).map(({ remote, name }) => ({
     node: name,
     says: `${edit.says} ${listed(files)}`,
-    run: () => script(remote, change, [ending, edit.sed, ...files]),
-    ...undoneBy(remote, undo, [ending, ...files]),
+    run: () => script(remote, shell('edit-files'), [own, edit.sed, ...files]),
+    ...undoneBy(remote, undo, [own, ...files]),
   }))
 }

@@ -8,6 +8,7 @@ import { closestWord } from '../../config/problem.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
+import { shell } from './shell.ts'
 import { type Problem, patient, printedLines, type Step, script, undoneBy } from './steps.ts'
 
 /** What a machine has that haresources can name. */
@@ -57,7 +58,7 @@ export interface Services {
 export const isService = (word: string): boolean => !/^(healthy|notify|IPaddr2?|IPv6addr)::/.test(word)
 
 /** The unit that a word of haresources starts; undefined for other resources, which `tandem check` judges. */
-function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
+export function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
   const [agent = '', ...args] = word.split('::')
   if (scripts.includes(agent)) return undefined
   const ours = builtin(agent)
@@ -82,45 +83,20 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
   return `there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
 }
 
-/** systemctl does not wait for the parts of a unit, such as the clusters of PostgreSQL, unless they are named too. */
-const stopWithParts = `parts=$(systemctl show --value -p ConsistsOf -- "$@" 2>/dev/null) || :
-systemctl -q disable --now -- "$@"; [ -z "$(echo $parts)" ] || systemctl -q stop -- $parts; sync`
+/** The drop-ins of guard-units.sh, as a pattern of the shell. */
+export const guardFiles = '/etc/systemd/system.control/*.d/tandem-setup.conf'
 
-/** Not /etc/systemd/system, because the drop-ins there count as settings, and are replaced by those of the other machine. */
-const guardFolder = '/etc/systemd/system.control'
+export const endGuard = (remote: Remote): Promise<Problem> => script(remote, shell('end-guard'), [], patient)
 
-/** The drop-ins of `guard`, as a pattern of the shell. */
-export const guardFiles: string = `${guardFolder}/*.d/tandem-setup.conf`
+/** The active services that stop with these units; or the problem. */
+export async function dependentsOf(remote: Remote, units: readonly string[]): Promise<string[] | string> {
+  const found = await printedLines(remote, shell('active-neighbours'), units, patient)
+  return typeof found === 'string' ? found : found.filter(unit => unit.endsWith('.service'))
+}
 
-/**
- * A disabled unit is still started by other units, sockets, timers and people. Unlike a mask, this guard need not be lifted for
- * Tandem to start the unit, so it leaves no gap.
- */
-const guard = `mount=$1; shift; umask 022
-units=$(systemctl show --value -p Id,ConsistsOf -- "$@")
-for unit in $units; do
-  mkdir -p "${guardFolder}/$unit.d"
-  printf '%s\\n' '# Until "tandem setup" is finished or undone.' '[Unit]' "AssertPathIsMountPoint=$mount" >"${guardFolder}/$unit.d/tandem-setup.conf"
-done
-sync; systemctl daemon-reload`
-
-const removeGuard = `for file in ${guardFiles}; do
-  [ ! -e "$file" ] || { rm "$file"; rmdir --ignore-fail-on-non-empty "\${file%/*}" ${guardFolder}; }
-done
-sync; systemctl daemon-reload`
-
-export const endGuard = (remote: Remote): Promise<Problem> => script(remote, removeGuard, [], patient)
-
-/** Prints the active units that stop with these, and their sockets and timers, which fail if they cannot start them. */
-const neighbours = `set -f; all=" $* " last=$*
-while [ -n "$last" ]; do
-  found=$(systemctl show --value -p ConsistsOf,RequiredBy,BoundBy,TriggeredBy -- $last 2>/dev/null) || :; last=
-  for unit in $found; do
-    case $unit in *.target) continue ;; esac
-    case $all in *" $unit "*) continue ;; esac
-    all="$all$unit "; if systemctl -q is-active -- "$unit"; then echo "$unit"; last="$last $unit"; fi
-  done
-done`
+/** A unit that does not start must not keep the others from it. The service runs, so none starts a second copy. */
+export const startAgain = (remote: Remote, units: readonly string[]): Promise<Problem> =>
+  script(remote, 'for unit; do systemctl -q start --no-block -- "$unit" || :; done', units)
 
 /**
  * Returns the step that stops the units and disables them, or the problem. The undo enables and starts those again that are so
@@ -133,7 +109,7 @@ export async function handOverStep(
 ): Promise<Step | string> {
   const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
   if (shown.code !== 0) return failureOf(shown)
-  const others = await printedLines(remote, neighbours, units, patient)
+  const others = await printedLines(remote, shell('active-neighbours'), units, patient)
   if (typeof others === 'string') return others
   const before = shown.stdout.split('\n\n')
   const thatAre = (state: string): string[] => units.filter((_, at) => before[at]?.split('\n').includes(state))
@@ -142,7 +118,7 @@ export async function handOverStep(
   const isSocket = (unit: string): boolean => unit.endsWith('.socket')
   const undo = [
     // Refused starts count towards the start limit.
-    ...(mount === undefined ? [] : [removeGuard, ...systemctl('reset-failed', [...units, ...others], ' || :')]),
+    ...(mount === undefined ? [] : [shell('end-guard'), ...systemctl('reset-failed', [...units, ...others], ' || :')]),
     ...systemctl('enable', thatAre('UnitFileState=enabled')),
     // A socket does not start once its service runs. No other unit may keep the undo from going on.
     ...systemctl('start', others.filter(isSocket), ' || :'),
@@ -154,8 +130,8 @@ export async function handOverStep(
     node: name,
     says: `stop ${listed(units)}, and disable ${them} at boot; from now on Tandem starts ${them}`,
     run: async () =>
-      (mount === undefined ? undefined : await script(remote, guard, [mount, ...units], patient)) ??
-      script(remote, stopWithParts, units, patient),
+      (mount === undefined ? undefined : await script(remote, shell('guard-units'), [mount, ...units], patient)) ??
+      script(remote, shell('stop-units'), units, patient),
     ...undoneBy(remote, undo.join('\n')),
   }
 }

@@ -6,18 +6,19 @@ import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { failOn, type Terminal, wrap } from '../../system/terminal.ts'
-import { collectAnswers, type SetupAnswers } from './answers.ts'
-import { lastSteps, startSteps } from './carryData.ts'
-import { wantsData, wantsDisk } from './dataAnswers.ts'
-import { goOn, installServiceHere, runWithData } from './dataSetup.ts'
+import { collectAnswers } from './answers.ts'
+import { lastSteps, startSteps } from './carryOutPlan.ts'
+import { wantsDisk } from './dataAnswers.ts'
+import { goOn, installServiceHere, prove, runPlan } from './dialogue.ts'
 import { inspect, type Machine, whyNotFree } from './machine.ts'
 import { type Pair, sayNoNetwork, sharedNetworks } from './networks.ts'
 import { makePlan, type Plan } from './plan.ts'
 import { whyUnfit } from './prepare.ts'
 import { asker } from './questions.ts'
-import { claimHost, readRecord } from './record.ts'
+import { claimHost, hasData, readRecord } from './record.ts'
 import { barOn, openLogins, refuseOn, type Session, type SetupFlags, showStatus } from './session.ts'
-import { carryOut, type Problem, readTexts, renderSteps } from './steps.ts'
+import { type Problem, readTexts, renderSteps } from './steps.ts'
+import { outlineOf } from './trial.ts'
 
 /** Runs the command for `[USER@]HOST`, and returns its exit code. */
 export async function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
@@ -32,7 +33,7 @@ export async function setup(target: string, flags: SetupFlags, terminal: Termina
   try {
     const record = await readRecord(here.remote)
     if (typeof record === 'string') return refuse(record)
-    const busy = flags.dryRun || !(record || wantsData(flags)) ? undefined : await claimHost(here.remote)
+    const busy = flags.dryRun ? undefined : await claimHost(here.remote)
     if (busy !== undefined) return refuse(busy)
     if (record === undefined)
       return flags.undo ? refuse('no setup was broken off on this host') : await begin(here, session)
@@ -64,7 +65,7 @@ async function begin(here: Machine, session: Session): Promise<number> {
   const there = await logins.meet(target)
   if (typeof there === 'string') return refuse(there)
   const pair = [here, there] as const
-  if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return again(pair, flags, terminal)
+  if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return again(pair, session)
   if (here.nodes !== undefined && here.managers.includes('tandemd'))
     return refuse(
       `${here.name} is already in a cluster; to add ${there.name} to it, type: tandem node add ${there.name}`,
@@ -93,52 +94,43 @@ async function makePair(pair: Pair, session: Session): Promise<number> {
     ask: asker(terminal, flags.yes === true),
     bar: barOn(terminal),
     copyConfig: flags.copyConfig,
-  }
+    trial: flags.prove ? 'ordered' : flags.yes ? 'none' : 'offered',
+  } as const
   const plan = await makePlan(pair, answers, flags, tools)
   const giveUp = (why: string): number =>
     answers === given ? refuse(why) : failOn(terminal)(exit.refused, `${why}\nOnly the packages were installed.`)
   if (typeof plan === 'string') return giveUp(plan)
-  terminal.out(renderPlan(pair, plan, answers, tools.bar))
+  terminal.out(renderPlan(pair, plan, tools.bar))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return exit.done
   }
   if (!(await confirm(terminal, 'Go on?', flags.yes)))
     return giveUp('not confirmed; to go on without the question, add --yes')
-  if (plan.data) {
-    const hosts = [
-      { name: pair[1].name, target: session.target },
-      ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
-    ]
-    return runWithData(pair, plan.steps, plan.data, hosts, session)
-  }
-  const problem = await carryOut(plan.steps, terminal)
-  if (problem !== undefined) return failOn(terminal)(exit.failed, problem)
-  const next = answers.fencing.devices.length > 0 ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
-  terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n  ${next}\n\n`)
-  await showStatus(flags, terminal)
-  return exit.done
+  const hosts = [
+    { name: pair[1].name, target: session.target },
+    ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
+  ]
+  return runPlan(pair, plan, hosts, session)
 }
 
 function renderPlan(
   pair: Pair,
-  { files, steps, aboutTimes, data }: Plan,
-  { fencing }: SetupAnswers,
+  { files, before, stopped, aboutTimes, about, outline }: Plan,
   bar: ProgressBar,
 ): string {
   const shown = files.filter(({ mode }) => mode === '644')
   const texts = shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`)
   const paragraph = (text: string): string => `${wrap(text, 96).join('\n')}\n\n`
-  const later = data ? [...data.stopped, ...startSteps(pair, data.outline), ...lastSteps(pair, data.outline, bar)] : []
-  const risk =
-    fencing.devices.length > 0 ? '' : paragraph('Without fencing, do not add a shared disk or a database to this pair.')
+  const later = hasData(outline) ? [...startSteps(pair, outline), ...lastSteps(pair, outline, bar)] : []
   const brokenOff = 'If a power cut or a lost connection breaks this command off, type it again. No data are lost.'
-  const end = data ? paragraph(data.aboutStop) + paragraph(brokenOff) : risk
-  return `\n${texts.join('')}\n${paragraph(aboutTimes)}${renderSteps([...steps, ...later])}\n${end}`
+  const end = [...about, ...(hasData(outline) ? [brokenOff] : [])].map(paragraph).join('')
+  return `\n${texts.join('')}\n${paragraph(aboutTimes)}${renderSteps([...before, ...stopped, ...later])}\n${end}`
 }
 
-/** This host is in a cluster with the other machine already. Nothing is changed; the command only says what to type. */
-async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise<number> {
+/** This host is in a cluster with the other machine already. Only `--prove` does something; otherwise the command says what to type. */
+async function again(pair: Pair, session: Session): Promise<number> {
+  const { flags, terminal, target } = session
   const [here, there] = pair
   const refuse = refuseOn(terminal)
   const already = `${here.name} and ${there.name} are already a cluster`
@@ -164,8 +156,11 @@ async function again(pair: Pair, flags: SetupFlags, terminal: Terminal): Promise
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
   if (idle)
     return refuse(`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`)
-  if (flags.prove)
-    return refuse(`${already}, and --prove belongs to a new setup\nTo see that a fail-over works, type: tandem drill`)
+  if (flags.prove && !flags.dryRun) {
+    const outline = await outlineOf(here, flags.name)
+    if (typeof outline === 'string') return refuse(`${already}, but ${outline}`)
+    return prove(pair, { hosts: [{ name: there.name, target }], outline }, session)
+  }
   terminal.out(`${already}, with equal files. Nothing was changed.\n\n`)
   return showStatus(flags, terminal)
 }

@@ -5,7 +5,8 @@ import { usualFolders } from '../../common/folders.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { isWell } from '../../views/verdicts.ts'
-import { type Problem, type Step, script } from './steps.ts'
+import { hasState } from './record.ts'
+import { type Problem, type Step, script, undoneBy } from './steps.ts'
 import { instanceFolders, unitOf } from './witnessHost.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
@@ -29,8 +30,18 @@ async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T |
   }
 }
 
-/** @param errors the codes of warnings that count as errors. */
-export const checkStep = (remote: Remote, warn: (text: string) => void, errors: readonly string[] = []): Step => ({
+export interface Strictness {
+  /** The codes of warnings that count as errors. */
+  readonly errors?: readonly string[]
+  /** A resource that cannot start before a later step. */
+  readonly unready?: string | undefined
+}
+
+export const checkStep = (
+  remote: Remote,
+  warn: (text: string) => void,
+  { errors = [], unready }: Strictness = {},
+): Step => ({
   node: remote.name,
   says: 'check the files, and that each resource can start',
   async run() {
@@ -41,7 +52,7 @@ export const checkStep = (remote: Remote, warn: (text: string) => void, errors: 
         level: errors.includes(code) ? 'error' : level,
         text: `${text}: ${why}; ${fix}`,
       })),
-      ...(checked.live?.resources.flatMap(one => one.findings) ?? []),
+      ...(checked.live?.resources.flatMap(one => (one.resource === unready ? [] : one.findings)) ?? []),
       ...(checked.live?.host ?? []),
     ]
     const texts = (level: Finding['level']): string[] => findings.flatMap(one => (one.level === level ? one.text : []))
@@ -59,6 +70,9 @@ export const checkStep = (remote: Remote, warn: (text: string) => void, errors: 
 
 const daemonMs = 300_000
 
+/** The next setup must not find the state of this one. Its record is still needed. */
+const forget = `[ ! -d "$1" ] || find "$1" -mindepth 1 ! -name setup.json -delete; rmdir "$1" 2>/dev/null || :`
+
 /** @param instance of tandem-witness@.service, in the place of tandemd. */
 export function startStep(remote: Remote, instance?: string): Step {
   const { stateDir } = instance === undefined ? usualFolders : instanceFolders(instance)
@@ -71,18 +85,26 @@ export function startStep(remote: Remote, instance?: string): Step {
     node: remote.name,
     says: `start ${unit}, and enable it at boot`,
     async run() {
-      hadState = (await remote.run(['test', '-e', stateDir])).code !== 1
+      hadState = await hasState(remote, stateDir)
       return script(remote, start, [], limit)
     },
-    undo: () => script(remote, `systemctl -q disable --now ${unit}; rm -rf -- "$@"`, hadState ? [] : [stateDir], limit),
+    ...undoneBy(remote, () => `systemctl -q disable --now ${unit}\n${hadState ? '' : forget}`, [stateDir]),
   }
 }
 
 const settleMs = 150_000
 
-/** With short times, one delay during the start causes a warning for an hour. That is no reason to undo everything. */
-const isSettled = ({ state, groups, problems }: Status): boolean =>
-  state === 'ok' || (groups.every(isWell) && problems.length > 0 && problems.every(({ code }) => code === 'LATE'))
+/**
+ * Warnings that do not end by waiting, and are no reason to fail: one delay during the start, which is remembered for an hour with short
+ * times; a unit that could start the service; a disk that is rather full; settings that were to stay different; idle events.
+ */
+const bearable = ['LATE', 'READY', 'FULL', 'UNEQUAL', 'EVENTS']
+
+export const isSettled = ({ state, groups, problems }: Status): boolean =>
+  state === 'ok' ||
+  (groups.every(isWell) &&
+    problems.length > 0 &&
+    problems.every(({ code, level }) => level === 'warning' && bearable.includes(code)))
 
 export const askStatus = (remote: Remote): Promise<Status | string> => askJson<Status>(remote, ['status', '--json'])
 

@@ -5,9 +5,20 @@ import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
+import { shell } from './shell.ts'
 
 /** What has gone wrong, and what to type. Undefined: nothing. */
 export type Problem = string | undefined
+
+/**
+ * An undo is a shell script, so that a later call of the command can run it after a power cut. It must work whether the step has run
+ * wholly, partly or not at all, and also a second time.
+ */
+export interface Undo {
+  (): Promise<Problem>
+  /** It may know more after the step than before. */
+  readonly script: () => string
+}
 
 export interface Step {
   readonly node: string
@@ -15,13 +26,8 @@ export interface Step {
   readonly says: string
   /** A step that can take long ends early after `interrupt`. */
   readonly run: (interrupt?: AbortSignal) => Promise<Problem>
-  /** Also called if `run` itself has failed halfway. Missing if the step changes nothing. */
-  readonly undo?: () => Promise<Problem>
-  /**
-   * The undo as a shell script, which a later call of the command can run after a power cut. It must work whether the step has run
-   * wholly, partly or not at all, and also a second time.
-   */
-  readonly undoScript?: string
+  /** Missing if the step changes nothing. */
+  readonly undo?: Undo | undefined
   /** It destroys data that the user has given up. No undo brings them back. */
   readonly erases?: boolean
 }
@@ -32,14 +38,18 @@ export const patient: RunOptions = { timeoutMs: 900_000 }
 /** For a step whose time grows with the data. */
 export const endless: RunOptions = { timeoutMs: 14 * 24 * 3_600_000 }
 
-/** The undo of a step as a script, with `args` as $1, $2 and so on. */
+/** A script that has `args` as $1, $2 and so on. */
+export const withArgs = (text: string, args: readonly string[]): string =>
+  `set -- ${args.map(shellWord).join(' ')}\n${text}`
+
+/** The field `undo` of a step. A function gives a script that depends on what the step has found. */
 export function undoneBy(
   remote: Remote,
-  text: string,
+  text: string | (() => string),
   args: readonly string[] = [],
-): Required<Pick<Step, 'undo' | 'undoScript'>> {
-  const undoScript = `set -- ${args.map(shellWord).join(' ')}\n${text}`
-  return { undoScript, undo: () => script(remote, undoScript, [], patient) }
+): { readonly undo: Undo } {
+  const now = (): string => withArgs(typeof text === 'string' ? text : text(), args)
+  return { undo: Object.assign(() => script(remote, now(), [], patient), { script: now }) }
 }
 
 /** Runs a shell script on the node, with `args` as $1, $2 and so on. */
@@ -66,6 +76,10 @@ export async function printedLines(
   return isComplete ? result.stderr.trim().split('\n').slice(-5).join('\n') : failureOf(result)
 }
 
+/** The values of the lines `KEY VALUE` with this key. */
+export const valuesOf = (lines: readonly string[], key: string): string[] =>
+  lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []))
+
 /** Calls `look` each second, until the work has ended or `look` returns false. */
 export async function whileWorking(work: Promise<unknown>, look: () => Promise<boolean>): Promise<void> {
   const ended = work.then(() => true)
@@ -82,7 +96,7 @@ export function renderSteps(steps: readonly Step[]): string {
 }
 
 /**
- * Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and returns the problem
+ * For commands that keep no record. Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and returns the problem
  * together with what could not be undone.
  */
 export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<Problem> {
@@ -138,43 +152,30 @@ export interface NewFile {
   readonly mode: string
 }
 
-/** Takes path, mode and size of each file as arguments, and their texts as input. A file appears whole, or not at all. */
-const writeAll = `umask 077
-while [ $# -gt 0 ]; do
-  [ -d "\${1%/*}" ] || (umask 022; mkdir -p "\${1%/*}")
-  head -c "$3" >"$1.new"; [ "$(wc -c <"$1.new")" = "$3" ] || { rm "$1.new"; exit 1; }
-  chmod "$2" "$1.new"; sync "$1.new"; mv "$1.new" "$1"; sync "\${1%/*}"; shift 3
-done`
-
 export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
   const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
-  return script(remote, writeAll, args, { input: files.map(({ text }) => text).join('') })
+  return script(remote, shell('write-files'), args, { input: files.map(({ text }) => text).join('') })
 }
 
-/** Writes files to disk. The undo brings back the files that were there. */
-export function writeStep(remote: Remote, says: string, filesNow: () => readonly NewFile[]): Step {
-  let files: readonly NewFile[] = []
-  let before: readonly (string | undefined)[] | undefined
+/**
+ * Writes files to disk. The undo brings back the files that were there.
+ * @param before their texts now, by path.
+ */
+export function writeStep(
+  remote: Remote,
+  says: string,
+  filesNow: () => readonly NewFile[],
+  before: ReadonlyMap<string, string | undefined>,
+): Step {
+  const restore = ({ path }: NewFile): string => {
+    const text = before.get(path)
+    return text === undefined ? `rm -f ${shellWord(path)}` : `printf %s ${shellWord(text)} >${shellWord(path)}`
+  }
   return {
     node: remote.name,
     says,
-    async run() {
-      files = filesNow()
-      const texts = await readTexts(
-        remote,
-        files.map(({ path }) => path),
-      )
-      if (typeof texts === 'string') return texts
-      before = texts
-      return writeFiles(remote, files)
-    },
-    async undo() {
-      const texts = before
-      if (texts === undefined) return undefined
-      const added = files.flatMap(({ path }, at) => (texts[at] === undefined ? path : []))
-      const replaced = files.flatMap((file, at) => (texts[at] === undefined ? [] : { ...file, text: texts[at] }))
-      return (await script(remote, 'rm -f -- "$@"', added)) ?? writeFiles(remote, replaced)
-    },
+    run: () => writeFiles(remote, filesNow()),
+    ...undoneBy(remote, filesNow().toReversed().map(restore).join('\n')),
   }
 }
 
@@ -197,10 +198,6 @@ export async function filesStep(
     folder => `${names(files.filter(({ path }) => dirname(path) === folder))} in ${folder}`,
   )
   const keeps = kept.length === 0 ? '' : `; keep what is there as ${names(kept)}`
-  const restore = ({ path }: NewFile, text: string | undefined): string =>
-    text === undefined ? `rm -f ${shellWord(path)}` : `printf %s ${shellWord(text)} >${shellWord(path)}`
-  return {
-    ...writeStep(remote, `write ${places.join(', and ')}${keeps}`, () => [...kept, ...filesNow()]),
-    undoScript: [...files, ...kept].map((file, at) => restore(file, texts[at])).join('\n'),
-  }
+  const before = new Map(files.map(({ path }, at) => [path, texts[at]]))
+  return writeStep(remote, `write ${places.join(', and ')}${keeps}`, () => [...kept, ...filesNow()], before)
 }

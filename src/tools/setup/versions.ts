@@ -1,20 +1,12 @@
 /** Both machines need the packages of a service, in versions that can read the same data. */
+import { packageListing, packagesOf, versionsIn } from '../../common/serviceFiles.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import { packagesOf } from './recipes.ts'
 import { printedLines } from './steps.ts'
 
-/** Each prints `installed NAME VERSION` for the packages that match a pattern. */
-const listings = {
-  apt: `dpkg-query -W -f '\${db:Status-Status} \${Package} \${Version}\\n' "$@" 2>/dev/null || :`,
-  dnf: `rpm -qa --qf 'installed %{NAME} %{VERSION}-%{RELEASE}\\n' "$@"`,
-}
-
 async function versionsOn({ remote, installer }: Machine, patterns: readonly string[]) {
-  const lines = await printedLines(remote, listings[installer], patterns)
-  if (typeof lines === 'string') return lines
-  const rows = lines.map(line => line.split(' ')).filter(([state]) => state === 'installed')
-  return new Map(rows.map(([, name = '', version = '']) => [name, version]))
+  const lines = await printedLines(remote, '"$@" 2>/dev/null || :', [...packageListing[installer], ...patterns])
+  return typeof lines === 'string' ? lines : versionsIn(lines.join('\n'))
 }
 
 const seriesOf = (version: string, count: number): string =>
@@ -26,9 +18,18 @@ export interface Versions {
   readonly warnings: readonly string[]
 }
 
-/** Compares the packages of these units. Returns the problem if a version on the other machine could not take the data. */
-export async function compareVersions([here, there]: Pair, units: readonly string[]): Promise<Versions | string> {
-  const wanted = packagesOf(units, here.installer)
+/** Compares the packages of these units, and the `others`. Returns the problem if a version on the other machine could not take the data. */
+export async function compareVersions(
+  [here, there]: Pair,
+  units: readonly string[],
+  others: readonly string[] = [],
+): Promise<Versions | string> {
+  const wanted = [...packagesOf(units, here.installer), ...others.map(name => [name, 0] as const)]
+  // After an upgrade of the system, the former PostgreSQL is often still installed, and no archive has it any more.
+  const isLeftOver = (name: string): boolean => {
+    const major = /^postgresql-(?:pl\w+-)?(\d+)/.exec(name)?.[1]
+    return major !== undefined && !others.includes(`postgresql-${major}`)
+  }
   const [missing, warnings] = [new Set<string>(), new Map<string, string>()]
   for (const count of new Set(wanted.map(([, series]) => series))) {
     const patterns = wanted.flatMap(([pattern, series]) => (series === count ? pattern : []))
@@ -38,6 +39,7 @@ export async function compareVersions([here, there]: Pair, units: readonly strin
     for (const [name, version] of own) {
       const other = theirs.get(name)
       const differs = `${name} has version ${version} on ${here.name}, and ${other} on ${there.name}`
+      if (other === undefined && isLeftOver(name)) continue
       if (other === undefined) missing.add(name)
       else if (seriesOf(other, count) !== seriesOf(version, count))
         return `${differs}\nAfter a take-over, one version would have to read the data of the other. Install the same on both.`

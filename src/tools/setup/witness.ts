@@ -11,7 +11,7 @@ import { whyNoHeartbeats } from './probes.ts'
 import { startStep } from './start.ts'
 import { filesStep, type NewFile, printedLines, type Step } from './steps.ts'
 import type { ProtectionLines } from './texts.ts'
-import { instanceFolders, listInstances, newInstance, unitOf } from './witnessHost.ts'
+import { instanceFolders, listInstances, newInstance } from './witnessHost.ts'
 
 type WitnessLink = NonNullable<ProtectionLines['witness']> & {
   /** The interface of the witness that has its address. */
@@ -81,6 +81,5 @@ export async function witnessSteps(
   if (typeof install === 'string') return install
   const write = await filesStep(witness, () => files)
   if (typeof write === 'string') return write
-  const undoScript = `systemctl -q disable --now ${unitOf(instance)}`
-  return [...install, write, { ...startStep(witness.remote, instance), undoScript }]
+  return [...install, write, startStep(witness.remote, instance)]
 }

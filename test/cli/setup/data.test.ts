@@ -4,11 +4,11 @@ import { adviceFor, readConfig } from '../../../src/agents/drbd/readiness.ts'
 import { askForData, whyNotForData } from '../../../src/tools/setup/dataAnswers.ts'
 import { settingsFile } from '../../../src/tools/setup/database.ts'
 import { chooseResource, resourceText } from '../../../src/tools/setup/drbdResource.ts'
-import { judgeWrites } from '../../../src/tools/setup/proofs.ts'
 import { asker } from '../../../src/tools/setup/questions.ts'
 import { wordsOnDisk } from '../../../src/tools/setup/recipes.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { compareVersions } from '../../../src/tools/setup/versions.ts'
+import { judgeWrites } from '../../../src/tools/setup/writers.ts'
 import { recipeBlock } from '../../mysql/server.ts'
 import { newTerminal } from '../fake.ts'
 
@@ -140,7 +140,7 @@ test.each([
   ['10.11.6-MariaDB', '[mariadbd]'],
   ['8.4.2', '[mysqld]'],
 ])('a server %s gets each setting of the recipe, with which the agent is tested', (version, section) => {
-  const { text } = settingsFile({ version, serverId: 1, folder: '/etc' }, 0)
+  const { text } = settingsFile({ version, serverId: 1, lastFile: '/etc/my.cnf' }, 0)
   const wanted = recipeBlock(section).filter(line => !/^(\[|bind_address|skip_name_resolve)/.test(line))
   // These keep an application working: its logins as NAME@localhost over TCP, and its triggers and functions.
   expect(text).not.toContain('skip_name_resolve')

@@ -1,6 +1,6 @@
 /**
- * Runs the steps of a pair with data, and goes on after a setup that was broken off. The start of tandemd divides them. Before it,
- * the original data are the newest, and a failure undoes all steps. After it, nothing is undone, and the command can only go on.
+ * Runs the steps of a plan, and goes on after a setup that was broken off. A failure undoes all steps, with one exception: once tandemd
+ * has started on a pair with data, the original data are no longer the newest. Then the command can only go on.
  */
 import { span } from '../../common/duration.ts'
 import { setupRecordPath } from '../../common/folders.ts'
@@ -10,9 +10,12 @@ import type { ProgressBar } from '../../system/progress.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { whyUsedBelow } from './diskSteps.ts'
 import { firstSyncSteps, serveStep, serves } from './firstSync.ts'
+import { isWithin } from './folders.ts'
 import type { Pair } from './networks.ts'
-import { type Outline, removeRecord, type SetupRecord, saveRecord, undoOn } from './record.ts'
-import { endGuard, guardFiles } from './services.ts'
+import type { Plan } from './plan.ts'
+import { recipesOf, surveyServices } from './recipes.ts'
+import { hasData, type Outline, removeRecord, runRecorded, type SetupRecord, saveRecord, undoOn } from './record.ts'
+import { endGuard, guardFiles, startAgain } from './services.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
 import { type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
 
@@ -25,39 +28,32 @@ export interface Run {
   readonly reach: (name: string) => Promise<Remote | string>
 }
 
-export interface DataSteps {
-  /** While the service runs. */
-  readonly before: readonly Step[]
-  /** The first one stops the service. */
-  readonly stopped: readonly Step[]
-}
-
 const again = 'type the same command again'
 
 /** Returns what has gone wrong, where the service runs now, and what to type. */
-export async function carryData(pair: Pair, steps: DataSteps, first: SetupRecord, run: Run): Promise<Problem> {
+export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: Run): Promise<Problem> {
+  const { terminal, interrupt } = run
   const here = pair[0].remote
-  let record = first
-  let hasErased = false
-  const note = async ({ node, says, undoScript, erases = false }: Step): Promise<Problem> => {
-    hasErased ||= erases
-    if (undoScript === undefined) return undefined
-    record = { ...record, undo: [...record.undo, { node, says, script: undoScript }] }
-    return saveRecord(here, record)
-  }
-  const early = await runSteps(steps.before, run.terminal, run.interrupt, note)
+  let [record, why] = await runRecorded(here, first, plan.before, terminal, interrupt)
   const stoppedMs = performance.now()
+  if (why === undefined) [record, why] = await runRecorded(here, record, plan.stopped, terminal, interrupt)
+  if (why === undefined && !hasData(plan.outline)) return removeRecord(here)
   // Without the other node, tandemd would not start the service. The undo does.
-  const handOver = async (): Promise<Problem> =>
-    (await script(pair[1].remote, ':')) ?? saveRecord(here, { ...first, isHandedOver: true })
-  const why = early ?? (await runSteps(steps.stopped, run.terminal, run.interrupt, note)) ?? (await handOver())
-  if (why === undefined) return finish(pair, first.outline, run, stoppedMs)
+  why ??= (await script(pair[1].remote, ':')) ?? (await saveRecord(here, { ...first, isHandedOver: true }))
+  if (why === undefined) return finish(pair, plan.outline, run, stoppedMs)
+  const hasErased = plan.before.some(
+    step => step.erases && record.undo.some(({ node, says }) => node === step.node && says === step.says),
+  )
+  const left = await undoAll(here, record, run)
+  if (left !== undefined || !hasData(plan.outline)) return `${why}\n${left ?? 'All changes were undone.'}`
   const erased = hasErased ? ', and what was erased is gone' : ''
-  return `${why}\n${(await undoAll(here, record, run)) ?? `All changes were undone; only new packages and their accounts stay${erased}. ${await sayUndone(here, record.outline)}`}`
+  return `${why}\nAll changes were undone; only new packages, accounts, locales and empty folders stay${erased}. ${await sayUndone(here, plan.outline)}`
 }
 
 /** Whether the service runs, after the steps of this host are undone. */
-export async function sayUndone(here: Remote, { units, database }: Outline): Promise<string> {
+export async function sayUndone(here: Remote, outline: Outline): Promise<string> {
+  if (!hasData(outline)) return `${here.name} is as before.`
+  const { units, database } = outline
   const all = [...units, ...(database?.unit === undefined ? [] : [database.unit])]
   const stopped = await printedLines(here, 'for unit; do systemctl -q is-active "$unit" || echo "$unit"; done', all)
   const inPlace = `The newest data are in their old place on ${here.name}`
@@ -67,7 +63,10 @@ export async function sayUndone(here: Remote, { units, database }: Outline): Pro
     : `${inPlace}, but the service does not run; to start it, type "systemctl start ${stopped.join(' ')}".`
 }
 
-/** This host comes first: its service needs no other host to run again. Returns what is left, and what to type. */
+/**
+ * The steps of this host need no other host, and bring its service back. So only the newer steps of the other node come before them.
+ * Returns what is left, and what to type.
+ */
 export async function undoAll(
   here: Remote,
   record: SetupRecord,
@@ -79,14 +78,19 @@ export async function undoAll(
     return `Nothing was undone, because the check whether the new disk has been used has failed: ${harm}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}.`
   if (harm.length > 0)
     return `Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}, and on both nodes ${guardFiles}.`
-  let [left, problem] = await undoOn(here, here, record, terminal)
+  const newer = record.undo.findLastIndex(({ node }) => node === here.name) + 1
+  // Their failure shows again below. With data they are harmless, and the login may take long.
+  const other = !hasData(record.outline) && newer < record.undo.length ? await reach(record.undo[newer]!.node) : ''
+  const [rest] = typeof other === 'string' ? [record] : await undoOn(other, here, record, terminal, newer)
+  let [left, problem] = await undoOn(here, here, rest, terminal)
+  if (problem !== undefined && record.isOnTrial) return `${problem}\nCorrect that cause, then ${again}.`
   if (problem !== undefined)
     return `${problem}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
   for (const { name } of record.hosts.filter(host => record.undo.some(({ node }) => node === host.name))) {
     const remote = await reach(name)
     ;[left, problem] = typeof remote === 'string' ? [left, remote] : await undoOn(remote, here, left, terminal)
     if (problem !== undefined)
-      return `${problem}\n${await sayUndone(here, record.outline)} Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
+      return `${problem}\n${record.isOnTrial ? '' : `${await sayUndone(here, record.outline)} `}Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
   }
   return removeRecord(here)
 }
@@ -110,8 +114,29 @@ const onDiskStep = ([here, there]: Pair, mount: string): Step => ({
   run: async () => (await whyUsedBelow(here.remote, mount)) ?? (await endGuard(here.remote)) ?? endGuard(there.remote),
 })
 
+/** The files have said the same before the hand-over. But only the running service knows. */
+const readBackStep = ([here]: Pair, { units, group }: Outline, mount: string): Step => ({
+  node: here.name,
+  says: 'ask the service where its data are, and whether it has its new settings',
+  async run() {
+    // After a crash during the setup, the other node may have the disk.
+    if ((await script(here.remote, 'mountpoint -q "$1"', [mount])) !== undefined) return undefined
+    const survey = await surveyServices(here, units, group)
+    if (typeof survey === 'string') return survey
+    const real = await printedLines(here.remote, 'for path; do realpath -m "$path"; done', survey.data)
+    if (typeof real === 'string') return real
+    const outside = real.find(path => !isWithin(path, mount))
+    return outside === undefined
+      ? survey.lacks[0]
+      : `the service keeps data in ${outside}, which is not on the replicated disk`
+  },
+})
+
+const canBeAsked = ({ units }: Outline): boolean => recipesOf(units).some(({ ownData }) => ownData !== undefined)
+
 export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[] => [
   ...(outline.disk ? [onDiskStep(pair, outline.disk.mount)] : []),
+  ...(outline.disk && canBeAsked(outline) ? [readBackStep(pair, outline, outline.disk.mount)] : []),
   ...(outline.hasSwitches ? pair.map(({ remote }) => fenceTestStep(remote)) : []),
   ...firstSyncSteps(pair, outline, bar),
   waitStep(pair[0].remote, outline.group),
@@ -125,10 +150,11 @@ export async function finish(pair: Pair, outline: Outline, run: Run, stoppedMs?:
   if (why === undefined) {
     const pause = stoppedMs === undefined ? '' : `, after a pause of ${span((performance.now() - stoppedMs) / 1_000)}`
     terminal.out(`The service runs under Tandem${pause}. Clients reach it at ${outline.address}.\n`)
+    if (outline.dependents) await startAgain(here.remote, outline.dependents)
     why = interrupt.aborted ? 'interrupted' : await runSteps(lastSteps(pair, outline, bar), terminal, interrupt)
   }
   if (why !== undefined) return `${why}\n${await sayHandedOver(here.remote)}`
-  terminal.out(`From now on, ${there.name} can take over.\n`)
+  terminal.out(`${there.name} has a full copy of the data.\n`)
   return removeRecord(here.remote)
 }
 

@@ -1,4 +1,4 @@
-/** The dialogue of `tandem setup` for a pair with data: before its plan, around its steps, and after a call that was broken off. */
+/** The dialogue of `tandem setup`: before its plan, around its steps, and after a call that was broken off. */
 import { existsSync } from 'node:fs'
 import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
@@ -7,20 +7,22 @@ import type { Remote } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { failOn, wrap } from '../../system/terminal.ts'
 import type { SetupAnswers } from './answers.ts'
-import { carryData, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryData.ts'
+import { carryOutPlan, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryOutPlan.ts'
 import type { DataAnswers } from './dataAnswers.ts'
-import { serverUnit } from './database.ts'
-import type { DataPlan } from './dataPlan.ts'
+import { serverUnit, usualServer } from './database.ts'
 import { chooseDisks } from './disks.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
+import type { Plan } from './plan.ts'
 import { offerProofs } from './proofs.ts'
 import { recipesOf } from './recipes.ts'
-import { removeRecord, type SetupRecord } from './record.ts'
+import { hasData, removeRecord, type SetupRecord } from './record.ts'
 import { endGuard } from './services.ts'
 import { barOn, refuseOn, type Session, showStatus } from './session.ts'
-import { type Problem, renderSteps, runSteps, type Step } from './steps.ts'
+import { askStatus, isSettled } from './start.ts'
+import { renderSteps, runSteps } from './steps.ts'
+import { holderOf, toProve } from './trial.ts'
 
 /**
  * The plan needs the folders, owners and settings of the service, so a service that this host lacks is installed before it. Returns
@@ -34,7 +36,7 @@ export async function installServiceHere(
 ): Promise<SetupAnswers | string> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
-  const others = [...lacking, ...(hasDatabase && (await serverUnit(here)) === undefined ? ['mariadb-server'] : [])]
+  const others = [...lacking, ...(hasDatabase && (await serverUnit(here)) === undefined ? [usualServer.package] : [])]
   if (others.length === 0) return answers
   const disks = disk && (await chooseDisks(pair, disk.devices, erased))
   if (typeof disks === 'string') return disks
@@ -62,7 +64,7 @@ const remoteOf = (machine: Machine | string): Remote | string =>
   typeof machine === 'string' ? machine : machine.remote
 
 /** While `work` runs, Ctrl-C and a lost terminal only ask it to end. */
-async function guarded(record: SetupRecord, session: Session, work: (run: Run) => Promise<Problem>): Promise<Problem> {
+async function guarded<T>(record: SetupRecord, session: Session, work: (run: Run) => Promise<T>): Promise<T> {
   const { terminal } = session
   const interrupt = new AbortController()
   const release = holdSignals(() => {
@@ -73,16 +75,19 @@ async function guarded(record: SetupRecord, session: Session, work: (run: Run) =
   return work({ terminal, bar: barOn(terminal), interrupt: interrupt.signal, reach }).finally(release)
 }
 
-export async function runWithData(
-  pair: Pair,
-  before: readonly Step[],
-  { stopped, outline, mayUndo }: DataPlan,
-  hosts: SetupRecord['hosts'],
-  session: Session,
-): Promise<number> {
-  const record: SetupRecord = { version: 1, hosts, outline, isHandedOver: false, mayUndo, undo: [] }
-  const problem = await guarded(record, session, run => carryData(pair, { before, stopped }, record, run))
-  return problem === undefined ? conclude(pair, record, session) : failOn(session.terminal)(exit.failed, problem)
+export async function runPlan(pair: Pair, plan: Plan, hosts: SetupRecord['hosts'], session: Session): Promise<number> {
+  const { outline, mayUndo } = plan
+  const record: SetupRecord = { version: 2, hosts, outline, isHandedOver: false, mayUndo, undo: [] }
+  const problem = await guarded(record, session, run => carryOutPlan(pair, plan, record, run))
+  if (problem !== undefined) return failOn(session.terminal)(exit.failed, problem)
+  return hasData(outline) ? conclude(pair, record, session) : concludeWithoutData(record, session)
+}
+
+async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }: Session): Promise<number> {
+  const next = outline.hasSwitches ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
+  terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n  ${next}\n\n`)
+  await showStatus(flags, terminal)
+  return exit.done
 }
 
 /** Undoes or finishes a setup that was broken off. Returns the exit code; undefined if a new setup may begin. */
@@ -91,13 +96,22 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   const fail = (why: string): number => failOn(terminal)(exit.failed, why)
   const other = record.hosts[0]!.name
   const earlier = `An earlier "tandem setup" with ${other} was broken off`
-  const next = record.isHandedOver
-    ? 'after Tandem had got the service. This command finishes it, with its former options.'
-    : 'before Tandem got the service. This command undoes its steps first.'
+  // A pair without data may have become whole meanwhile, and serve clients.
+  const status = record.isHandedOver || hasData(record.outline) || flags.undo ? '' : await askStatus(here.remote)
+  const isWhole = typeof status !== 'string' && isSettled(status)
+  const next = record.isOnTrial
+    ? 'during its trial. This command removes the test data and their account first.'
+    : record.isHandedOver || isWhole
+      ? 'after Tandem had got the service. This command finishes it, with its former options.'
+      : 'before Tandem got the service. This command undoes its steps first.'
   terminal.out(`${wrap(`${earlier} ${next}`, 96).join('\n')}\n`)
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
     return exit.done
+  }
+  if (isWhole) {
+    const problem = await removeRecord(here.remote)
+    return problem === undefined ? concludeWithoutData(record, session) : fail(problem)
   }
   if (!record.isHandedOver) {
     const left = await guarded(record, session, run => undoAll(here.remote, record, run))
@@ -110,6 +124,14 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
     const problem = (await endGuard(here.remote)) ?? (await removeRecord(here.remote))
     return problem === undefined ? (flags.undo ? exit.done : undefined) : fail(problem)
   }
+  if (record.isOnTrial) {
+    if ((await holderOf(here.remote, record.outline.group)) === undefined)
+      return fail(
+        `${record.outline.group} does not run; to see why, type: tandem status\nWhen it runs, type the same command again.`,
+      )
+    const left = await guarded(record, session, run => undoAll(here.remote, record, run))
+    return left === undefined ? (flags.undo ? exit.done : undefined) : fail(left)
+  }
   if (flags.undo)
     return refuseOn(terminal)(
       'the service may have written new data since, so that setup cannot be undone; leave out --undo',
@@ -120,8 +142,8 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   return problem === undefined ? conclude([here, there], record, session) : fail(problem)
 }
 
-async function conclude([here, there]: Pair, record: SetupRecord, session: Session): Promise<number> {
-  const { flags, terminal } = session
+async function conclude(pair: Pair, record: SetupRecord, session: Session): Promise<number> {
+  const { terminal } = session
   const { outline } = record
   const kept = outline.disk?.kept.filter(path => existsSync(path)) ?? []
   const notes = [
@@ -134,22 +156,41 @@ async function conclude([here, there]: Pair, record: SetupRecord, session: Sessi
       : []),
   ]
   terminal.out(`\nThe pair runs.\n${notes.map(note => `${wrap(note, 96).join('\n')}\n`).join('')}`)
-  const left = await offerProofs({
-    here: here.remote,
-    other: there.name,
-    reach: () => reachIn(record, session)(there.name).then(remoteOf),
+  return prove(pair, record, session)
+}
+
+/** Offers the trial and the proofs for a pair with data that runs, and shows its status. */
+export async function prove(
+  pair: Pair,
+  { hosts, outline }: Pick<SetupRecord, 'hosts' | 'outline'>,
+  session: Session,
+): Promise<number> {
+  const { flags, terminal } = session
+  const [here, there] = pair
+  const record: SetupRecord = {
+    version: 2,
+    hosts: hosts.slice(0, 1),
     outline,
+    isHandedOver: true,
+    isOnTrial: true,
+    undo: [],
+  }
+  const result = await offerProofs({
+    pair,
+    record,
+    guarded: work => guarded(record, session, work),
     terminal,
     isWanted: flags.prove === true,
     mayAsk: !flags.yes,
   })
-  if (typeof left === 'string')
-    return failOn(terminal)(exit.failed, `${left}\nThe pair is set up, but its fail-over is not proven.`)
+  if (typeof result === 'string') return failOn(terminal)(exit.failed, result)
+  const { isTried, left } = result
   const intro =
     left.length > 1 || !outline.hasSwitches
       ? 'To see that a fail-over works'
       : `To prove the power switch of ${here.name} too`
   terminal.out(left.length === 0 ? '\n' : `\n${intro}, type:\n${left.map(command => `  ${command}\n`).join('')}\n`)
   await showStatus(flags, terminal)
+  if (!isTried) terminal.out(`\nThe service is not tried on ${there.name}. To try it, type:\n  ${toProve(hosts)}\n`)
   return exit.done
 }

@@ -1,0 +1,6 @@
+# UNIT...: prints a line for each server: its port, its user and its program.
+. ./lib-postgresql.sh
+for pid in $(servers "$@"); do
+  choose "$pid"
+  echo "$PGPORT $(stat -c %U "/proc/$pid") $(program_of "$pid")"
+done

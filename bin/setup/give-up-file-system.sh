@@ -1,0 +1,4 @@
+# RESOURCE
+. ./end-copy.sh
+. ./lib-release.sh
+release "$1"

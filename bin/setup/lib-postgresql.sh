@@ -1,0 +1,34 @@
+. ./lib-processes.sh
+
+# UNIT...: prints the process of each PostgreSQL server.
+servers() { for pid in $(main_processes "$@"); do [ ! -e "/proc/$pid/cwd/postmaster.pid" ] || echo "$pid"; done; }
+
+# PID: from now on, `client` reaches that server.
+choose() {
+  server=$1
+  PGPORT=$(sed -n 4p "/proc/$1/cwd/postmaster.pid")
+  PGHOST=$(sed -n 5p "/proc/$1/cwd/postmaster.pid")
+  PGHOST=${PGHOST:-127.0.0.1}
+  PGOPTIONS='-c statement_timeout=0 -c default_transaction_read_only=off -c client_min_messages=error'
+  export PGPORT PGHOST PGOPTIONS
+}
+
+# PORT UNIT...
+choose_by_port() {
+  port=$1; shift
+  for pid in $(servers "$@"); do choose "$pid"; [ "$PGPORT" != "$port" ] || return 0; done
+  echo "no server of PostgreSQL runs on port $port" >&2
+  return 1
+}
+
+# PROGRAM ARGUMENT...: runs a client of the version of the server, as its user.
+client() {
+  name=$(dirname "$(program_of "$server")")/$1; shift
+  as_user_of "$server" "$name" "$@"
+}
+
+# Runs its input in $PGDATABASE. The database postgres may have been dropped.
+sql() {
+  [ -n "$PGDATABASE" ] || client psql -Xw -c '' postgres </dev/null 2>/dev/null || PGDATABASE=template1
+  (export PGDATABASE="${PGDATABASE:-postgres}"; client psql -XqAtw -v ON_ERROR_STOP=1 "$@")
+}

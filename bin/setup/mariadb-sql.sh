@@ -1,0 +1,3 @@
+# Runs its input as the administrator of the local server.
+. ./lib-mariadb.sh
+sql

@@ -1,0 +1,3 @@
+# ENDING FOLDER...
+. ./lib-sums.sh
+{ inodes_of "$@"; sum_of "$exact" "$@"; sum_of "$kept_by_copy" "$@"; } >$work/copied

@@ -1,0 +1,263 @@
+/** Asks the running server of MariaDB or MySQL, and gives it settings that count last. */
+import { posix } from 'node:path'
+import { tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
+import { flavourOf } from '../../agents/mysql/sql/statements.ts'
+import type { Remote } from '../../remote/remote.ts'
+import type { Machine } from './machine.ts'
+import { append, type Edit } from './serviceSettings.ts'
+import { shell } from './shell.ts'
+import { type Problem, patient, printedLines, valuesOf } from './steps.ts'
+import { type Client, joinSurveys, pathsIn, type Survey, toStart } from './survey.ts'
+
+/** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields; or the problem. */
+export const query = (remote: Remote, statements: string): Promise<string[] | string> =>
+  printedLines(remote, shell('mariadb-sql'), [], { ...patient, input: statements })
+
+export const sayNoLogin = (name: string, why: string): string =>
+  `root cannot log in to the database server of ${name}: ${why}\nStart the server. If it needs a password, write that into the section [client] of /root/.my.cnf there.`
+
+export type Variables = ReadonlyMap<string, string>
+
+export async function variablesOf({ remote, name }: Machine): Promise<Variables | string> {
+  const rows = await query(remote, 'SHOW GLOBAL VARIABLES')
+  return typeof rows === 'string'
+    ? sayNoLogin(name, rows)
+    : new Map(rows.map(row => row.split('\t') as [string, string]))
+}
+
+export interface RunningServer {
+  readonly machine: Machine
+  readonly unit: string
+  readonly variables: Variables
+  readonly user: string
+  readonly program: string
+  /** NAME=VALUE of the settings that no option file can change. */
+  readonly fixed: readonly { readonly line: string; readonly cure: string }[]
+  /** Where a file counts after all others, and the edit that makes the server read it, if it would not. */
+  readonly lastFile: string
+  readonly include: readonly Edit[]
+  /** The folders with its data, and what it needs besides. */
+  readonly survey: Survey
+}
+
+const dataFolders = [
+  ...[
+    'datadir',
+    'innodb_data_home_dir',
+    'innodb_log_group_home_dir',
+    'innodb_undo_directory',
+    'innodb_doublewrite_dir',
+  ],
+  ...['aria_log_dir_path', 'rocksdb_datadir', 'rocksdb_wal_dir'],
+]
+/** After a crash the server does not start without its binary log. */
+const dataFiles = ['log_bin_basename', 'log_bin_index', 'keyring_file_data']
+/** It writes these itself, so only their folders are needed. */
+const isOutput = (name: string): boolean =>
+  /log|pid_file|socket|audit_file|tmpdir|secure_file_priv|_dir$|^basedir$/.test(name)
+
+/** The files of tables that were made with DATA DIRECTORY. */
+const placedTables = {
+  MariaDB: "SELECT FILENAME FROM information_schema.INNODB_SYS_TABLESPACES WHERE FILENAME LIKE '/%'",
+  MySQL: "SELECT PATH FROM information_schema.INNODB_DATAFILES WHERE PATH LIKE '/%'",
+}
+
+/** As `innodb_flush_log_at_trx_commit` for `--loose-innodb-flush-log-at-trx-commit=2`. */
+const nameIn = (line: string): string => line.replace(/^(--)?(loose.)?|\s*=.*/g, '').replaceAll('-', '_')
+const valueIn = (line: string): string => /=\s*(.*)/.exec(line)?.[1] ?? 'ON'
+
+const plain = (value: string): string =>
+  value
+    .toUpperCase()
+    .replace(/^(TRUE|1|YES)$/, 'ON')
+    .replace(/^(FALSE|0|NO)$/, 'OFF')
+
+function placeOfSettings(lines: readonly string[]): Pick<RunningServer, 'lastFile' | 'include'> {
+  const top = valuesOf(lines, 'top-file').at(-1) ?? '/etc/my.cnf'
+  const folder = /^\s*!includedir\s+(\S+?)\/?\s*$/.exec(valuesOf(lines, 'last-line').at(-1) ?? '')?.[1]
+  const usual = `${folder}/zz-tandem.cnf`
+  const isLater = (file: string): boolean => posix.dirname(file) === folder && file > usual
+  if (folder !== undefined && !valuesOf(lines, 'option-file').some(isLater)) return { lastFile: usual, include: [] }
+  const lastFile = posix.join(posix.dirname(top), posix.dirname(top) === '/etc' ? 'my.tandem.cnf' : 'tandem.cnf')
+  return { lastFile, include: [append([top], [`!include ${lastFile}`])] }
+}
+
+/** Returns the server, or the problem. */
+export async function askServer(machine: Machine, unit: string): Promise<RunningServer | string> {
+  const { remote } = machine
+  const lines = await printedLines(remote, shell('ask-mariadb'), [], patient)
+  if (typeof lines === 'string') return lines
+  const [[user], [program = '']] = [valuesOf(lines, 'user'), valuesOf(lines, 'program')]
+  if (user === undefined) return toStart(unit, machine)
+  const variables = await variablesOf(machine)
+  if (typeof variables === 'string') return variables
+  const setting = (name: string): string => variables.get(name) ?? ''
+  const datadir = setting('datadir')
+  const inData = (path: string): string => posix.resolve(datadir, path)
+  const flavour = flavourOf(setting('version'))
+  // Old versions, and MySQL without its performance schema, lack these tables.
+  const rowsOf = async (text: string): Promise<string[]> => [await query(remote, text)].filter(Array.isArray).flat()
+  const persisted = "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) FROM performance_schema.persisted_variables"
+  const linked = await printedLines(remote, 'find "$1" -mindepth 1 -maxdepth 1 -type l -xtype d', [datadir])
+  if (typeof linked === 'string') return linked
+  const paths = [...variables].flatMap(([name, value]) =>
+    pathsIn(value.replace(/^FILE:/, '')).map(path => ({ name, path })),
+  )
+  const port = Number(setting('port')) || Number(valuesOf(lines, 'port').at(-1) ?? 3306)
+  const survey = joinSurveys([
+    {
+      data: [
+        ...dataFolders.map(setting).filter(Boolean).map(inData),
+        ...dataFiles
+          .map(setting)
+          .filter(Boolean)
+          .map(file => posix.dirname(inData(file))),
+        ...pathsIn(setting('innodb_data_file_path')).map(posix.dirname),
+        ...(await rowsOf(placedTables[flavour])).map(posix.dirname),
+        ...linked,
+      ],
+      named: [
+        ...[program, ...valuesOf(lines, 'option-file'), ...valuesOf(lines, 'option-folder')],
+        ...paths.flatMap(({ name, path }) => (isOutput(name) ? [] : path)),
+      ],
+      folders: paths.flatMap(({ name, path }) => (isOutput(name) ? path : [])),
+      trees: [setting('plugin_dir')],
+      users: [user],
+      ports: [port],
+      logs: ['', 'stderr'].includes(setting('log_error')) ? [] : [inData(setting('log_error'))],
+      clients: [address => clientOf(address, port)],
+    },
+  ])
+  const fixed = [
+    ...valuesOf(lines, 'argument').map(line => ({
+      line,
+      cure: `remove it from the command line of ${unit}, and restart that`,
+    })),
+    ...(flavour === 'MySQL' ? await rowsOf(persisted) : []).map(line => ({
+      line,
+      cure: `type in its client: RESET PERSIST ${nameIn(line)}`,
+    })),
+  ]
+  const server = { machine, unit, variables, user, program, fixed, survey, ...placeOfSettings(lines) }
+  const kept = ['datadir', 'socket', ...(setting('port') === '0' ? [] : ['port'])].map(
+    name => `${name} = ${setting(name)}`,
+  )
+  const changed = await whyNextStartDiffers(server, kept)
+  const obstacles =
+    changed === undefined
+      ? []
+      : [`${changed}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]
+  return { ...server, survey: { ...survey, obstacles } }
+}
+
+/** Why these lines of an option file would have no effect. */
+export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): Problem {
+  const opposite = (line: string): string =>
+    line.replace(/^--skip.networking$/, '--skip-networking=ON').replace(/^--(skip|disable).(log.bin)$/, '--$2=OFF')
+  const found = fixed.find(one =>
+    lines.some(
+      line =>
+        nameIn(line) === nameIn(opposite(one.line)) && plain(valueIn(line)) !== plain(valueIn(opposite(one.line))),
+    ),
+  )
+  return (
+    found && `the database server of ${machine.name} has ${found.line}, which no option file can change; ${found.cure}`
+  )
+}
+
+/** The lines that these variables do not follow. A variable that the server does not have counts for nothing. */
+export const linesNotIn = (variables: Variables, lines: readonly string[]): string[] =>
+  lines.filter(line => {
+    const [name, wanted] = [nameIn(line), valueIn(line)]
+    const found = variables.get(name)?.replace(/(.)\/$/, '$1')
+    // MariaDB shows no address if it listens on all.
+    if (found === undefined || (name === 'bind_address' && found === '')) return false
+    return name === 'log_bin' ? plain(found) === 'OFF' : plain(found) !== plain(wanted.replace(/(.)\/$/, '$1'))
+  })
+
+/** The program of the server reads its files for this, as it would at a start. */
+async function whyNextStartDiffers(
+  { machine }: Pick<RunningServer, 'machine'>,
+  lines: readonly string[],
+): Promise<Problem> {
+  const title = `the database server of ${machine.name}`
+  const help = await printedLines(machine.remote, shell('mariadb-next-start'), [], patient)
+  if (typeof help === 'string') return `${title} would not start again: ${help}`
+  const table = help.slice(help.findIndex(line => /^-{20,} -{20,}/.test(line)) + 1)
+  const next = new Map(
+    table.map(line => [nameIn(line.split(' ')[0]!), line.replace(/^\S+ */, '').replace('(No default value)', '')]),
+  )
+  const [wrong] = linesNotIn(next, lines)
+  return wrong && `${title} would start with ${nameIn(wrong)} = ${next.get(nameIn(wrong))}, and not with ${wrong}`
+}
+
+/** It uses an ordinary account, because a privileged one could write to a read-only server. */
+function clientOf(address: string, port: number): Client {
+  const sql = (statements: string): string => `(${shell('mariadb-sql')}) <<END\n${statements}\nEND`
+  const drop = `DROP USER IF EXISTS tandem_drill@'%'; DROP DATABASE IF EXISTS tandem_drill;`
+  // Each of the two clients ignores the options of the other.
+  const anyServer = '--loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key'
+  return {
+    where: 'to the database',
+    isRemote: true,
+    prepare: sql(`${drop}
+CREATE DATABASE tandem_drill; CREATE TABLE tandem_drill.writes (id BIGINT PRIMARY KEY) ENGINE = InnoDB;
+CREATE USER tandem_drill@'%' IDENTIFIED BY '$password'; GRANT INSERT ON tandem_drill.writes TO tandem_drill@'%';`),
+    write: `MYSQL_PWD=$password "$(command -v mariadb || command -v mysql)" --no-defaults ${anyServer} --protocol=tcp --host=${address} --port=${port} --connect-timeout=3 --user=tandem_drill -e "INSERT INTO tandem_drill.writes VALUES ($1); COMMIT"`,
+    read: sql('SELECT id FROM tandem_drill.writes'),
+    remove: sql(drop),
+  }
+}
+
+/** A commit is on the disk before it is confirmed. The service address comes after the start, so it cannot be named. */
+export const neededLines: readonly string[] = [
+  'sync_binlog = 1',
+  'innodb_flush_log_at_trx_commit = 1',
+  'skip_networking = OFF',
+  'bind_address = *',
+]
+
+/** For a server whose data move to the replicated disk. */
+export async function surveyMariadb(machine: Machine, [unit = '']: readonly string[]): Promise<Survey | string> {
+  const server = await askServer(machine, unit)
+  if (typeof server === 'string') return server
+  const { variables, lastFile } = server
+  const isGalera = plain(variables.get('wsrep_on') ?? '') === 'ON'
+  const obstacle = isGalera
+    ? `the database server of ${machine.name} is a node of a Galera cluster`
+    : whyOverridden(server, neededLines)
+  const tables = await query(machine.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
+  if (typeof tables === 'string') return tables
+  // Otherwise MariaDB takes each folder beside its databases for one more, and a dump fails on it. fsck may make lost+found again.
+  const ignoring = (names: readonly string[]): string[] =>
+    variables.has('ignore_db_dirs') ? ['lost+found', ...names].map(name => `ignore_db_dirs = ${name}`) : []
+  const header = [
+    '# Written by tandem setup. A replicated disk keeps only what the server has written to it.',
+    '[mysqld]',
+  ]
+  const [first] = tables.map(row => row.split('\t')[0])
+  return joinSurveys([
+    server.survey,
+    {
+      obstacles: obstacle === undefined ? [] : [obstacle],
+      warnings: first
+        ? [
+            `${first} has no transactions, so a crash can damage it, and lose its last rows; convert such tables to InnoDB`,
+          ]
+        : [],
+      edits: server.include,
+      files: [
+        (_, onDisk) => ({
+          path: lastFile,
+          mode: '644',
+          text: `${[...header, ...neededLines, ...ignoring(onDisk)].join('\n')}\n`,
+        }),
+      ],
+      readBack: [() => whyNextStartDiffers(server, neededLines)],
+      lacks: linesNotIn(variables, neededLines).map(
+        line => `the database server of ${machine.name} runs without ${line}`,
+      ),
+      checks: [{ unit, script: 'check-mariadb', args: [] }],
+    },
+  ])
+}

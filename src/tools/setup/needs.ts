@@ -1,0 +1,232 @@
+/** What the services need outside their data, by their own word: packages, files, folders, groups and locales. Gives them to the other machine. */
+import { listed } from '../../common/words.ts'
+import { isWithin, outermost } from './folders.ts'
+import type { Machine } from './machine.ts'
+import type { Pair } from './networks.ts'
+import { missingOn } from './serviceSettings.ts'
+import { shell } from './shell.ts'
+import { type Problem, patient, printedLines, type Step, script } from './steps.ts'
+import type { Survey } from './survey.ts'
+
+interface Folder {
+  readonly path: string
+  readonly mode: string
+  readonly owner: string
+  readonly group: string
+  /** Of its file system. */
+  readonly type: string
+}
+
+/** What this host has at the paths of a survey. */
+export interface Paths {
+  real(path: string): string
+  /** The outer ones first. */
+  readonly folders: readonly Folder[]
+  /** Files and links, each with its package if it has one. */
+  readonly files: readonly { readonly path: string; readonly bytes: number; readonly from: string | undefined }[]
+}
+
+/** Returns the paths, or the problem. */
+export async function lookAtPaths(
+  { remote }: Machine,
+  survey: Survey,
+  more: readonly string[],
+): Promise<Paths | string> {
+  const isOfHost = (path: string): boolean => /^\/(dev|proc|sys)(\/|$)/.test(path)
+  const asked = (kind: string, paths: readonly string[]): string[] =>
+    paths.filter(path => path.startsWith('/') && !isOfHost(path)).map(path => `${kind} ${path}\n`)
+  const { named, trees, folders, data } = survey
+  const input = [
+    ...asked('named', named),
+    ...asked('tree', trees),
+    ...asked('folder', [...folders, ...data, ...more]),
+  ].join('')
+  const lines = input === '' ? [] : await printedLines(remote, shell('look-at-paths'), [], { ...patient, input })
+  if (typeof lines === 'string') return lines
+  const rows = (kind: string): string[][] =>
+    lines.flatMap(line => (line.startsWith(`${kind}\t`) ? [line.split('\t').slice(1)] : []))
+  const [reals, packages] = ['real', 'package'].map(kind => new Map(rows(kind) as [string, string][]))
+  return {
+    real: path => reals!.get(path) ?? path,
+    folders: rows('folder').map(([path = '', mode = '', owner = '', group = '', type = '']) => ({
+      path,
+      mode,
+      owner,
+      group,
+      type,
+    })),
+    files: [...rows('file'), ...rows('link')].map(([path = '', bytes = '0']) => ({
+      path,
+      bytes: Number(bytes),
+      from: packages!.get(path),
+    })),
+  }
+}
+
+export interface Needs {
+  /** Those of this host. */
+  readonly packages: readonly string[]
+  /** The packages for the missing locales, which this host need not have. */
+  readonly locales: readonly string[]
+  /** Files and links to copy, besides the usual settings. */
+  readonly files: readonly string[]
+  /** On the other machine, after its packages and before its settings. */
+  readonly steps: readonly Step[]
+  /** After its settings. */
+  readonly check: readonly Step[]
+}
+
+/** A larger file is no setting, key or extension. */
+const mostBytes = 30 * 2 ** 20
+/** Debian makes this certificate for each host. */
+const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
+/** The links of the system, and what packages and the services themselves write. */
+const notCopied =
+  /^\/((s?bin|lib\w*|var\/(run|lock))$|(run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
+const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
+
+/** @param moving the folders that go to the replicated disk, or that each node has for its own data. */
+export async function findNeeds(
+  pair: Pair,
+  survey: Survey,
+  paths: Paths,
+  moving: readonly string[],
+): Promise<Needs | string> {
+  const [here, there] = pair
+  const stays = ({ path }: { readonly path: string }): boolean => !moving.some(folder => isWithin(path, folder))
+  const all = paths.files.filter(stays)
+  const isOwn = ({ path, from }: Paths['files'][number]): boolean => from === undefined || path.startsWith('/etc/')
+  const own = all.filter(one => isOwn(one) && !notCopied.test(one.path) && !ofEachHost.test(one.path))
+  const large = own.find(({ bytes }) => bytes > mostBytes)
+  if (large && (await missingOn(there, [large.path])).length > 0)
+    return `the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
+  const folders = paths.folders.filter(stays)
+  const missing =
+    folders.length === 0
+      ? []
+      : await missingOn(
+          there,
+          folders.map(({ path }) => path),
+        )
+  if (typeof missing === 'string') return missing
+  const lacking = folders.filter(({ path }) => missing.includes(path))
+  const shared = lacking.find(({ type }) => networkTypes.test(type))
+  if (shared)
+    return `the service uses ${shared.path}, which ${here.name} mounts from a file server, and which ${there.name} lacks\nMount it on ${there.name} too.`
+  const locales = await planLocales(pair, survey.locales)
+  if (typeof locales === 'string') return locales
+  const ofBoot = await filesThatMake(
+    here,
+    lacking.flatMap(({ path }) => (path.startsWith('/run/') ? path : [])),
+  )
+  const files = [...own.filter(({ bytes }) => bytes <= mostBytes).map(({ path }) => path), ...ofBoot]
+  // A link to the data leads nowhere yet, and systemd makes the folders below /run at the start of a service.
+  const access = await planAccess(pair, survey.users, [
+    ...files.filter(path => stays({ path: paths.real(path) })),
+    ...folders.flatMap(({ path }) => (path.startsWith('/run/') ? [] : path)),
+  ])
+  if (typeof access === 'string') return access
+  const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
+  return {
+    packages: [...new Set([...all.flatMap(({ from }) => from ?? []), ...certificate])],
+    locales: locales.packages,
+    files,
+    steps: [...locales.steps, ...access.steps, ...(lacking.length === 0 ? [] : [foldersStep(there, lacking)])],
+    check: access.check,
+  }
+}
+
+/** The folders below /run are gone after a boot. */
+async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[]> {
+  const input = folders.map(path => `${path}\n`).join('')
+  const files =
+    input === '' ? [] : await printedLines(remote, 'grep -slFf - /etc/tmpfiles.d/*.conf || :', [], { input })
+  return typeof files === 'string' ? [] : files
+}
+
+function foldersStep({ remote, name }: Machine, folders: readonly Folder[]): Step {
+  const args = folders.flatMap(({ path, mode, owner, group }) => [path, mode, owner, group])
+  // Packages make most of these.
+  const own = outermost(folders.map(({ path }) => path)).filter(path => !/^\/(usr\/(lib|share)|run|etc)\//.test(path))
+  return {
+    node: name,
+    says: `make the folders of the service that are still missing${own.length === 0 ? '' : `, such as ${listed(own)}`}`,
+    run: () => script(remote, shell('make-folders'), args),
+  }
+}
+
+/** The C library takes de_DE.UTF-8 and de_DE.utf8 for the same. */
+const sameLocale = (name: string): string => name.replace(/\.[^@]*/, set => `.${set.toLowerCase().replace(/\W/g, '')}`)
+
+async function planLocales([here, there]: Pair, wanted: readonly string[]) {
+  const names = [
+    ...new Map(wanted.filter(name => !/^(C(\..*)?|POSIX|)$/.test(name)).map(name => [sameLocale(name), name])).values(),
+  ]
+  const lackedBy = async ({ remote }: Machine): Promise<string[] | string> => {
+    const has = names.length === 0 ? [] : await printedLines(remote, 'locale -a')
+    return typeof has === 'string' ? has : names.filter(name => !has.map(sameLocale).includes(sameLocale(name)))
+  }
+  const [[unknown], missing] = [[await lackedBy(here)].flat(), await lackedBy(there)]
+  if (unknown !== undefined)
+    return `the service uses the locale ${unknown}, which ${here.name} does not have any more, so it would not start again\nInstall that locale.`
+  if (typeof missing === 'string') return missing
+  if (missing.length === 0) return { packages: [], steps: [] }
+  const lines = await printedLines(
+    here.remote,
+    'for name; do echo "$name $(LC_ALL=$name locale charmap)"; done',
+    missing,
+  )
+  if (typeof lines === 'string') return lines
+  const isDebian = there.installer === 'apt'
+  // locale-gen knows a character set only by its official name.
+  const official = lines.map(line => line.replace(/^([^.\s]+)\.[^@\s]*(\S*) (\S+)$/, '$1.$3$2 $3'))
+  const step: Step = {
+    node: there.name,
+    says: `add the ${missing.length > 1 ? 'locales' : 'locale'} ${listed(missing)}`,
+    async run() {
+      const problem = isDebian ? await script(there.remote, shell('add-locales'), official, patient) : undefined
+      const [still] = [problem ?? (await lackedBy(there))].flat()
+      return still && `${there.name} still lacks a locale: ${still}`
+    },
+  }
+  return {
+    packages: isDebian ? ['locales'] : missing.map(name => `glibc-langpack-${name.split(/[_.]/)[0]}`),
+    steps: [step],
+  }
+}
+
+/** The user of a service may read its key through a group. */
+async function planAccess([here, there]: Pair, users: readonly string[], paths: readonly string[]) {
+  const [steps, allowed] = [[] as Step[], new Map<string, readonly string[]>()]
+  const mayUse = ({ remote }: Machine, user: string): Promise<string[] | string> =>
+    printedLines(remote, shell('may-use'), [user, ...paths])
+  const groupsOn = async ({ remote }: Machine, user: string): Promise<string[]> =>
+    (await remote.run(['id', '-Gn', '--', user])).stdout.match(/\S+/g) ?? []
+  for (const user of users.filter(name => name !== 'root')) {
+    const [own, theirs] = await Promise.all([groupsOn(here, user), groupsOn(there, user)])
+    if (own.length === 0) continue // systemd makes the user at each start
+    const uses = await mayUse(here, user)
+    if (typeof uses === 'string') return uses
+    allowed.set(user, uses)
+    const groups = own.slice(1).filter(group => !theirs.includes(group))
+    const add = 'user=$1; shift; for group; do groupadd --system -f "$group"; usermod -aG "$group" "$user"; done'
+    if (groups.length > 0)
+      steps.push({
+        node: there.name,
+        says: `add ${user} to the ${groups.length > 1 ? 'groups' : 'group'} ${listed(groups)}`,
+        run: () => script(there.remote, add, [user, ...groups]),
+      })
+  }
+  async function run(): Promise<Problem> {
+    for (const [user, uses] of allowed) {
+      const theirs = await mayUse(there, user)
+      if (typeof theirs === 'string') return theirs
+      const [, how, path] = /^(.) (.*)/.exec(uses.find(line => !theirs.includes(line)) ?? '') ?? []
+      if (path !== undefined)
+        return `${user} may ${how === 'w' ? 'write to' : 'read'} ${path} on ${here.name}, but not on ${there.name}; make them equal`
+    }
+    return undefined
+  }
+  const says = `see that ${listed([...allowed.keys()])} can use the same files and folders as on ${here.name}`
+  return { steps, check: allowed.size === 0 ? [] : [{ node: there.name, says, run }] }
+}

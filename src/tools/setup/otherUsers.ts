@@ -1,0 +1,59 @@
+/** The units and jobs that start a service or use it. On a pair they meet it on one node only. */
+import { listed } from '../../common/words.ts'
+import type { Pair } from './networks.ts'
+import { shell } from './shell.ts'
+import { patient, printedLines, valuesOf } from './steps.ts'
+
+export interface Used {
+  readonly units: readonly string[]
+  /** Patterns for `grep -E`. */
+  readonly programs: readonly string[]
+  readonly folders: readonly string[]
+  readonly address: string
+  /** A database that runs on both nodes, and lets root write to the replica. */
+  readonly letsRootWrite: boolean
+}
+
+const literal = (text: string): string => text.replace(/[.*+?^$(){}|[\]\\]/g, '\\$&')
+
+/** Returns paragraphs for the plan, or the problem. */
+export async function sayOtherUsers(
+  pair: Pair,
+  { units, programs, folders, address, letsRootWrite }: Used,
+): Promise<string[] | string> {
+  const words = [...programs, ...[...units, ...folders].map(literal)]
+  const pattern = `(^|[^[:alnum:]_.-])(${words.join('|')})([^[:alnum:]_-]|$)`
+  const found = await Promise.all(
+    pair.map(({ remote }) => printedLines(remote, shell('find-service-users'), [pattern, ...units], patient)),
+  )
+  const problem = found.find(lines => typeof lines === 'string')
+  if (problem !== undefined) return problem
+  const on = (key: string) =>
+    pair.flatMap(({ name }, at) => valuesOf(found[at] as string[], key).map(text => ({ name, text })))
+  const guard = `ip -o addr show to ${address} | grep -q . &&`
+  const jobs = on('job').map(({ name, text }) => {
+    const [user, does, ...place] = text.split(' ')
+    return {
+      name,
+      place: `${place.join(' ')} on ${name}`,
+      harms: letsRootWrite && user === 'root' && does === 'writes',
+    }
+  })
+  const harm = 'root can write to a read-only MariaDB, which spoils the replica'
+  const spoiler = jobs.find(({ name, harms }) => harms && name === pair[1].name)
+  if (spoiler)
+    return `the job in ${spoiler.place} writes to the database, and ${harm}\nRemove that job, or write before its command: ${guard}`
+  const starters = on('unit').map(({ name, text }) => `${text} on ${name}`)
+  return [
+    ...(starters.length === 0
+      ? []
+      : [
+          `These units depend on the service: ${listed(starters)}.${folders.length > 0 ? ' They cannot start it while its data move.' : ''} Afterwards it serves on one node only, so add those that need it on their own node to its line in haresources. From the others, remove the dependency, and let them use ${address}.`,
+        ]),
+    ...(jobs.length === 0
+      ? []
+      : [
+          `These jobs use the service or its data: ${listed(jobs.map(({ place }) => place))}. Switch off those that start it, or write to its files, until the setup has ended.${jobs.some(({ harms }) => harms) ? ` Mind that ${harm}.` : ''} Afterwards, give each job to both nodes, and write before its command, so that it runs only where the service does: ${guard}`,
+        ]),
+  ]
+}

@@ -1,0 +1,258 @@
+/** Asks the running servers of PostgreSQL. */
+import { posix } from 'node:path'
+import * as v from 'valibot'
+import { shellWord } from '../../common/shellWord.ts'
+import type { Machine } from './machine.ts'
+import { append } from './serviceSettings.ts'
+import { shell } from './shell.ts'
+import { type Problem, patient, printedLines, valuesOf, withArgs } from './steps.ts'
+import { type Client, joinSurveys, pathsIn, type Survey, toStart } from './survey.ts'
+
+interface Server {
+  readonly machine: Machine
+  readonly units: readonly string[]
+  readonly port: string
+  readonly user: string
+  readonly program: string
+}
+
+/** The service address comes after the start, so it cannot be named. The others are defaults that a power loss needs. */
+const needed: Readonly<Record<string, string>> = {
+  listen_addresses: '*',
+  fsync: 'on',
+  synchronous_commit: 'on',
+  full_page_writes: 'on',
+}
+
+const lineOf = (name: string): string => `${name} = ${needed[name] === '*' ? "'*'" : needed[name]}`
+
+const Text = v.nullish(v.string(), '')
+const rows = <Entries extends v.ObjectEntries>(entries: Entries) => v.nullish(v.array(v.object(entries)), [])
+const texts = v.nullish(v.array(Text), [])
+
+const Facts = v.object({
+  settings: rows({ name: Text, setting: Text, source: Text, context: Text, pending_restart: v.boolean() }),
+  /** The lines of its files as they are now, in the order in which they count. */
+  lines: rows({ name: Text, setting: Text, sourcefile: Text, sourceline: v.nullish(v.number()), error: Text }),
+  rules: rows({ file_name: Text, line_number: v.nullish(v.number()), error: Text }),
+  databases: rows({ datname: Text, datcollate: Text, datctype: Text, datallowconn: v.boolean() }),
+  /** NAME=VALUE of ALTER ROLE and ALTER DATABASE. */
+  ofRoles: texts,
+  tablespaces: texts,
+  folders: texts,
+  isStandby: v.boolean(),
+  standbys: v.number(),
+  accessFile: Text,
+})
+type Facts = v.InferOutput<typeof Facts>
+
+const all = (from: string): string => `(SELECT jsonb_agg(one) FROM (SELECT * FROM ${from}) one)`
+const factsQuery = `SELECT jsonb_build_object(
+  'settings', (SELECT jsonb_agg(one) FROM (SELECT name, reset_val AS setting, source, context, pending_restart FROM pg_settings) one),
+  'lines', ${all('pg_file_settings ORDER BY seqno')},
+  'rules', ${all('pg_hba_file_rules')},
+  'databases', (SELECT jsonb_agg(one) FROM (SELECT datname, datcollate, datctype, datallowconn FROM pg_database) one),
+  'ofRoles', (SELECT jsonb_agg(one) FROM pg_db_role_setting, unnest(setconfig) one),
+  'tablespaces', (SELECT jsonb_agg(pg_tablespace_location(oid)) FROM pg_tablespace),
+  'folders', (SELECT jsonb_agg(setting) FROM pg_config WHERE name IN ('PKGLIBDIR', 'SHAREDIR')),
+  'isStandby', pg_is_in_recovery(),
+  'standbys', (SELECT count(*) FROM pg_stat_replication) + (SELECT count(*) FROM pg_replication_slots),
+  'accessFile', current_setting('hba_file'))`
+
+/** The locales of the C library that columns and indexes use, and the libraries of functions that lie outside the usual folder. */
+const databaseQuery = `SELECT DISTINCT 'locale ' || unnest(ARRAY[collcollate::text, collctype::text]) FROM pg_collation
+  WHERE collprovider = 'c' AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass AND deptype <> 'p');
+SELECT DISTINCT 'library ' || probin FROM pg_proc WHERE probin LIKE '/%'`
+
+const sqlScript = ({ port, units }: Server, database = ''): string =>
+  withArgs(shell('postgresql-sql'), [database, port, ...units])
+
+const query = (server: Server, input: string, database?: string): Promise<string[] | string> =>
+  printedLines(server.machine.remote, sqlScript(server, database), [], { ...patient, input })
+
+async function factsOf(server: Server): Promise<Facts | string> {
+  const lines = await query(server, factsQuery)
+  if (typeof lines === 'string')
+    return `${server.user} cannot log in to PostgreSQL on port ${server.port} of ${server.machine.name}: ${lines}\nWrite "local all ${server.user} peer" at the top of its pg_hba.conf and reload it, or write the password into ~${server.user}/.pgpass.`
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), Facts), lines.join('\n'))
+  return read.success ? read.output : `PostgreSQL has given an answer that cannot be read: ${read.issues[0].message}`
+}
+
+/** The settings on which the plan depends. */
+const decisive = /^(port|data_directory|\w+_file|unix_socket_directories|shared_preload_libraries|logging_collector)$/
+
+function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): Problem {
+  const current = (name: string): string => settings.find(one => one.name === name)?.setting ?? ''
+  if (isStandby) return 'is the standby of another server; make the pair of that server'
+  if (current('synchronous_standby_names') !== '')
+    return 'waits for the standbys of synchronous_standby_names, which would not follow a move; let them connect to the service address later, and empty that setting until then'
+  if (ofRoles.some(one => /^synchronous_commit=(off|false|no|0)$/i.test(one)))
+    return 'has a role or database with synchronous_commit = off, so a crash would lose confirmed writes\nFind it with \\drds in psql, and type there: ALTER ROLE NAME RESET synchronous_commit, or the same with ALTER DATABASE.'
+  const fixed = settings.find(
+    ({ name, setting, source }) => source === 'command line' && (needed[name] ?? setting) !== setting,
+  )
+  if (fixed)
+    return `is started with ${fixed.name}=${fixed.setting}, which no file can change; remove that from its command line, and restart it`
+  const isChanged = (name: string): boolean => lines.some(one => one.name === name && one.error !== '')
+  const pending = settings.find(
+    ({ name, pending_restart }) => decisive.test(name) && (pending_restart || isChanged(name)),
+  )
+  if (pending) return `would start with another ${pending.name} than it has now; restart it first`
+  // A new value of a setting that needs a restart has the same error as a wrong one.
+  const restartOnly = new Set(settings.filter(({ context }) => context === 'postmaster').map(({ name }) => name))
+  const line = lines.find(({ name, error }) => error !== '' && !restartOnly.has(name))
+  if (line)
+    return `would not start again, because of line ${line.sourceline} of ${line.sourcefile}: ${line.error}; correct that line`
+  const rule = rules.find(({ error }) => error !== '')
+  return (
+    rule &&
+    `would not start again, because of line ${rule.line_number} of ${rule.file_name || accessFile}: ${rule.error}; correct that line`
+  )
+}
+
+const isOn = (text: string): boolean => /^(on|true|yes|1)$/i.test(text)
+
+const isAsNeeded = (name: string, text: string): boolean =>
+  text === needed[name] || (needed[name] === 'on' && isOn(text))
+
+/** The server reads its files again for this. */
+async function whyNextStartDiffers(server: Server): Promise<Problem> {
+  const facts = await factsOf(server)
+  if (typeof facts === 'string') return facts
+  for (const name of Object.keys(needed)) {
+    const last = facts.lines.findLast(line => line.name.toLowerCase() === name)
+    if (last === undefined || !isAsNeeded(name, last.setting))
+      return `PostgreSQL would not start with "${lineOf(name)}"${last ? `, because of line ${last.sourceline} of ${last.sourcefile}` : ''}`
+  }
+  return obstacleIn(facts)
+}
+
+function clientOf(server: Server, accessFile: string, address: string): Client {
+  const sql = (statements: string, database?: string): string =>
+    `(${sqlScript(server, database)}\n) <<END\n${statements}\nEND`
+  const drop = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'tandem_drill';
+DROP DATABASE IF EXISTS tandem_drill; DROP ROLE IF EXISTS tandem_drill;`
+  const access = (verb: string): string => withArgs(shell('postgresql-access'), [verb, accessFile, ...server.units])
+  const psql = shellWord(posix.join(posix.dirname(server.program), 'psql'))
+  return {
+    where: `to PostgreSQL${server.port === '5432' ? '' : ` on port ${server.port}`}`,
+    isRemote: true,
+    prepare: sql(`${drop}
+CREATE ROLE tandem_drill LOGIN PASSWORD '$password'; CREATE DATABASE tandem_drill TEMPLATE template0;
+\\connect tandem_drill
+CREATE TABLE public.writes (id bigint); GRANT INSERT ON public.writes TO tandem_drill;`),
+    access: { add: access('add'), remove: access('remove') },
+    write: `PGPASSWORD=$password PGCONNECT_TIMEOUT=3 ${psql} -Xqw -h ${address} -p ${server.port} -U tandem_drill -c "INSERT INTO public.writes VALUES ($1)" tandem_drill`,
+    read: sql('SELECT id FROM public.writes', 'tandem_drill'),
+    remove: sql(drop),
+  }
+}
+
+async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
+  const facts = await factsOf(server)
+  if (typeof facts === 'string') return facts
+  const title = `PostgreSQL on port ${server.port} of ${server.machine.name}`
+  const obstacle = obstacleIn(facts)
+  const ofDatabases: string[] = []
+  for (const { datname } of facts.databases.filter(one => one.datallowconn)) {
+    const lines = await query(server, databaseQuery, datname)
+    if (typeof lines === 'string') return `${title} cannot be asked about its database ${datname}: ${lines}`
+    ofDatabases.push(...lines)
+  }
+  const values = new Map(facts.settings.map(({ name, setting }) => [name, setting]))
+  const current = (name: string): string => values.get(name) ?? ''
+  const data = current('data_directory')
+  const inData = (path: string): string => posix.resolve(data, path)
+  const ofRoles = facts.ofRoles.map(one => one.split(/=(.*)/s) as [string, string])
+  const all = [...values, ...facts.lines.map(({ name, setting }) => [name, setting] as const), ...ofRoles]
+  const isOutput = (name: string): boolean => /^(external_pid_file|log_directory|stats_temp_directory)$/.test(name)
+  // The server reads these only with ssl = on.
+  const isUsed = (name: string): boolean => !isOutput(name) && (!name.startsWith('ssl_') || isOn(current('ssl')))
+  const accessFiles = [
+    ...new Set([facts.accessFile, current('ident_file'), ...facts.rules.map(one => one.file_name)]),
+  ].filter(Boolean)
+  const ofFiles = await printedLines(
+    server.machine.remote,
+    `for file; do sed -nE "s/#.*//; s/^[[:space:]]*include_dir[ =]*'([^']+)'.*/\\1/p; s/.*[[:space:],]@([^[:space:],]+).*/\\1/p" "$file" |
+      while read -r path; do (cd "\${file%/*}/"; realpath -sm "$path"); done; done`,
+    [current('config_file'), ...accessFiles],
+  )
+  if (typeof ofFiles === 'string') return ofFiles
+  const logs = isOn(current('logging_collector')) ? [inData(current('log_directory'))] : []
+  const automatic = `${data}/postgresql.auto.conf`
+  const overridden = Object.keys(needed).filter(name =>
+    facts.lines.some(
+      one => one.sourcefile === automatic && one.name.toLowerCase() === name && !isAsNeeded(name, one.setting),
+    ),
+  )
+  const archives = current('archive_mode') !== 'off'
+  // A program without a path, such as pgbackrest, and the settings that it usually has.
+  const archivers = archives
+    ? [...current('archive_command').matchAll(/(?:^|[;&|])\s*([a-z][\w-]*)/g)].map(([, name = '']) => name)
+    : []
+  const ofArchivers = await printedLines(server.machine.remote, 'for name; do command -v "$name" || :; done', archivers)
+  if (typeof ofArchivers === 'string') return ofArchivers
+  const told = (key: string): string[] => valuesOf(ofDatabases, key)
+  return {
+    data: [data, `${data}/pg_wal`, ...facts.tablespaces.filter(Boolean).map(inData)],
+    named: [
+      ...[
+        server.program,
+        ...accessFiles,
+        ...ofFiles,
+        ...ofArchivers,
+        ...facts.lines.map(one => one.sourcefile).filter(Boolean),
+      ],
+      ...all.flatMap(([name, value]) => (isUsed(name) ? pathsIn(value) : [])),
+      ...told('library').flatMap(path => [path, `${path}.so`]),
+      ...['environment', 'pg_ctl.conf', 'start.conf'].map(file =>
+        posix.join(posix.dirname(current('config_file')), file),
+      ),
+    ],
+    folders: [...logs, ...['external_pid_file', 'stats_temp_directory'].flatMap(name => pathsIn(current(name)))],
+    trees: [...facts.folders, ...archivers.flatMap(name => [`/etc/${name}`, `/etc/${name}.conf`])],
+    locales: [
+      ...facts.databases.flatMap(one => [one.datcollate, one.datctype]),
+      ...all.flatMap(([name, value]) => (name.startsWith('lc_') ? value : [])),
+      ...told('locale'),
+    ],
+    users: [server.user],
+    ports: [Number(server.port)],
+    logs: [...logs, '/var/log/postgresql'],
+    obstacles: obstacle === undefined ? [] : [`${title} ${obstacle}`],
+    warnings: [
+      ...(archives
+        ? [
+            `${title} archives its log. The archive must take it from the other node too; a local folder would get only a part`,
+          ]
+        : []),
+      ...(facts.standbys > 0
+        ? [`${title} has standbys or replication slots; their clients must connect to the service address from now on`]
+        : []),
+    ],
+    // What ALTER SYSTEM has written counts last.
+    edits: [
+      append([current('config_file')], Object.keys(needed).map(lineOf)),
+      ...(overridden.length > 0 ? [append([automatic], overridden.map(lineOf))] : []),
+    ],
+    readBack: [() => whyNextStartDiffers(server)],
+    lacks: Object.keys(needed)
+      .filter(name => !isAsNeeded(name, current(name)))
+      .map(name => `${title} runs with ${name} = ${current(name)}, and needs ${lineOf(name)}`),
+    clients: [address => clientOf(server, facts.accessFile, address)],
+  }
+}
+
+export async function surveyPostgresql(machine: Machine, units: readonly string[]): Promise<Survey | string> {
+  const lines = await printedLines(machine.remote, shell('ask-postgresql'), units, patient)
+  if (typeof lines === 'string') return lines
+  if (lines.length === 0) return toStart(units[0]!, machine)
+  const parts: Partial<Survey>[] = [{ checks: units.map(unit => ({ unit, script: 'check-postgresql', args: [unit] })) }]
+  for (const line of lines) {
+    const [port = '', user = '', ...program] = line.split(' ')
+    const part = await surveyServer({ machine, units, port, user, program: program.join(' ') })
+    if (typeof part === 'string') return part
+    parts.push(part)
+  }
+  return joinSurveys(parts)
+}

@@ -1,0 +1,106 @@
+/** What a running service says about itself. `recipes.ts` lists the services that can be asked. */
+import { shellWord } from '../../common/shellWord.ts'
+import type { Machine } from './machine.ts'
+import type { Edit } from './serviceSettings.ts'
+import { shell } from './shell.ts'
+import { type NewFile, type Problem, patient, printedLines, valuesOf } from './steps.ts'
+
+/** Shell scripts for a client that writes during a trial or a drill. Each gets a new random password as $password. */
+export interface Client {
+  /** Where it writes, as in `to PostgreSQL`. */
+  readonly where: string
+  /** It uses the service address, so it works from each node. Otherwise it works only on the node that serves. */
+  readonly isRemote: boolean
+  /** On the node that serves. It may find what an earlier call has left. */
+  readonly prepare: string
+  /** For each node: lets the client in, and takes that back. */
+  readonly access?: { readonly add: string; readonly remove: string }
+  /** Gets a number as $1, which `read` must print afterwards. */
+  readonly write: string
+  /** These two run on the node that serves. */
+  readonly read: string
+  readonly remove: string
+}
+
+/** All paths are as the service names them, and may lead through links. */
+export interface Survey {
+  /** The folders with data that belong to the service alone. The first is the main one. */
+  readonly data: readonly string[]
+  /** Other folders that it serves. */
+  readonly served: readonly string[]
+  /** The files and folders that its settings name: further settings, keys, programs, and places for logs and sockets. */
+  readonly named: readonly string[]
+  /** Only the folder is needed, as that of a log. */
+  readonly folders: readonly string[]
+  /** The folders from which it loads extensions. */
+  readonly trees: readonly string[]
+  readonly locales: readonly string[]
+  readonly users: readonly string[]
+  /** The profiles that AppArmor enforces on it. */
+  readonly profiles: readonly string[]
+  /** ADDRESS:PORT, as ss(8) prints them. */
+  readonly listens: readonly string[]
+  /** The TCP ports of its clients. */
+  readonly ports: readonly number[]
+  /** Files, or folders of files, in which it says why it does not start. */
+  readonly logs: readonly string[]
+  /** Why it cannot become a part of a new pair, each with what to do. */
+  readonly obstacles: readonly string[]
+  readonly warnings: readonly string[]
+  /** The changes of its settings that a replicated disk needs. */
+  readonly edits: readonly Edit[]
+  /** @param onDisk the names of the linked folders on the disk. */
+  readonly files: readonly ((mount: string, onDisk: readonly string[]) => NewFile)[]
+  /** Each says why the next start would not have those changes. */
+  readonly readBack: readonly (() => Promise<Problem>)[]
+  /** Those of the changes that the running server lacks, as sentences. */
+  readonly lacks: readonly string[]
+  /** A script of bin/setup that asks the unit as a client would, and its arguments. */
+  readonly checks: readonly { readonly unit: string; readonly script: string; readonly args: readonly string[] }[]
+  readonly clients: readonly ((address: string) => Client)[]
+}
+
+const nothing: Survey = {
+  ...{
+    data: [],
+    served: [],
+    named: [],
+    folders: [],
+    trees: [],
+    locales: [],
+    users: [],
+    profiles: [],
+    listens: [],
+    ports: [],
+  },
+  ...{ logs: [], obstacles: [], warnings: [], edits: [], files: [], readBack: [], lacks: [], checks: [], clients: [] },
+}
+
+export const joinSurveys = (parts: readonly Partial<Survey>[]): Survey =>
+  Object.fromEntries(
+    (Object.keys(nothing) as (keyof Survey)[]).map(key => [
+      key,
+      [...new Set(parts.flatMap((part): unknown => part[key] ?? []))],
+    ]),
+  ) as unknown as Survey
+
+/** The full paths in a value or a command. A path with a placeholder, such as /backup/%f, ends before that. */
+export const pathsIn = (text: string): string[] =>
+  [...text.matchAll(/(?<![\w./%-])(?<!\w{3}:)\/[\w./+@~-]+/g)].map(([path]) => path.replace(/(.)\/+$/, '$1'))
+
+export const toStart = (unit: string, { name }: Machine): string =>
+  `${unit} does not run on ${name}, so it cannot say where its data are and what it needs\nType there: systemctl restart ${shellWord(unit)}`
+
+/** What systemd knows of any service. */
+export async function surveyUnits({ remote }: Machine, units: readonly string[]): Promise<Partial<Survey> | string> {
+  const lines = units.length === 0 ? [] : await printedLines(remote, shell('ask-units'), units, patient)
+  if (typeof lines === 'string') return lines
+  // Generators and this command itself write units for each host.
+  const named = valuesOf(lines, 'named').filter(path => !/^\/(run|etc\/systemd\/system\.control)\//.test(path))
+  return {
+    named,
+    users: valuesOf(lines, 'user'),
+    listens: valuesOf(lines, 'listens'),
+    profiles: valuesOf(lines, 'profile'),
+  }
+}

@@ -1,0 +1,176 @@
+/** The trial of a pair with data: the service moves to the other node and back, and a client writes to it on both. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { mountOf } from '../../agents/filesystem/line.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { clean } from '../../common/untrustedText.ts'
+import { readSettings } from '../../config/readSettings.ts'
+import { serviceAddresses } from '../../daemon/network/interfaces.ts'
+import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
+import type { Status } from '../../protocol/status.ts'
+import { failureOf, type Remote } from '../../remote/remote.ts'
+import type { Terminal } from '../../system/terminal.ts'
+import { isServing } from '../../views/verdicts.ts'
+import type { Run } from './carryOutPlan.ts'
+import { isDatabase, serverUnit, usualServer } from './database.ts'
+import type { Machine } from './machine.ts'
+import { askServer } from './mariadb.ts'
+import type { Pair } from './networks.ts'
+import { surveyServices } from './recipes.ts'
+import type { Outline, SetupRecord } from './record.ts'
+import { findInstalled, unitOf } from './services.ts'
+import { shell } from './shell.ts'
+import { askStatus, untilStatus, waitStep } from './start.ts'
+import { type Problem, patient, printedLines, runSteps, type Step, script } from './steps.ts'
+import { joinSurveys, type Survey } from './survey.ts'
+import { fileClient, type Writer } from './writers.ts'
+
+export const toProve = (hosts: SetupRecord['hosts']): string => `tandem setup ${shellWord(hosts[0]!.target)} --prove`
+
+const groupIn = (status: Status | string, name: string) =>
+  typeof status === 'string' ? undefined : status.groups.find(group => group.name === name)
+
+/** The node that serves the group; undefined if none does. */
+export async function holderOf(here: Remote, group: string): Promise<string | undefined> {
+  const found = groupIn(await askStatus(here), group)
+  return found && isServing(found) ? found.on[0] : undefined
+}
+
+/** For a pair that exists: the outline of the group with that name, or of its first with a disk or a database. Or why there is none. */
+export async function outlineOf(here: Machine, name: string | undefined): Promise<Outline | string> {
+  const { configDir } = usualFolders
+  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  if (settings === undefined) return `the files in ${configDir} have errors\nTo see them, type: tandem check`
+  const group = settings.groups.find(
+    one => (name ?? one.name) === one.name && one.resources.some(resource => mountOf(resource) || isDatabase(resource)),
+  )
+  const [address] = group ? serviceAddresses(group) : []
+  if (group === undefined || address === undefined)
+    return '--prove needs a group with an address, and with a disk or a database\nTo see that a fail-over works, type: tandem drill'
+  const holder = await holderOf(here.remote, group.name)
+  if (holder !== here.name)
+    return holder === undefined
+      ? `${group.name} does not run\nTo see why, type: tandem status`
+      : `${group.name} runs on ${holder}\nType there: tandem setup ${here.name} --prove`
+  const installed = await findInstalled(here)
+  if (typeof installed === 'string') return installed
+  const [mount] = group.resources.flatMap(resource => mountOf(resource)?.directory ?? [])
+  const units = group.resources.flatMap(one => (one.address ? [] : (unitOf(one.name, installed, here) ?? [])))
+  return {
+    group: group.name,
+    address: address.address,
+    units,
+    hasSwitches: settings.fences.size > 0,
+    // The trial needs no more of these.
+    ...(mount !== undefined && { disk: { resource: '', mount, bytes: 0, kept: [] } }),
+    ...(group.resources.some(isDatabase) && { database: { port: 0, unit: await serverUnit(here) } }),
+  }
+}
+
+/** What the services say now that they run under Tandem, with a client for each kind of data. Or the problem. */
+export async function surveyForTrial(
+  here: Machine,
+  { units, group, disk, database }: Outline,
+): Promise<Survey | string> {
+  const moved = disk ? await surveyServices(here, units, group) : joinSurveys([])
+  if (typeof moved === 'string') return moved
+  const server = database && (await askServer(here, database.unit ?? usualServer.unit))
+  if (typeof server === 'string') return server
+  const ofFiles = disk && moved.clients.length === 0 ? { clients: [() => fileClient(disk.mount)] } : {}
+  return joinSurveys([moved, ofFiles, server?.survey ?? {}])
+}
+
+/** The ports that the service has on all addresses. One that it has drawn by chance is another one after a move. */
+const publicPorts = ({ ports, listens }: Survey): number[] => [
+  ...new Set([
+    ...ports,
+    ...listens.map(place => Number(/^(?:\*|0\.0\.0\.0|\[::\]):(\d+)$/.exec(place)?.[1])).filter(port => port < 32_768),
+  ]),
+]
+
+async function whyNotReached(from: Remote, address: string, survey: Survey): Promise<Problem> {
+  // A service may open its port a moment after its start.
+  const connect = `for _ in $(seq 30); do timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null && exit; sleep 1; done; exit 1`
+  for (const port of publicPorts(survey))
+    if ((await script(from, connect, [address, `${port}`], patient)) !== undefined)
+      return `${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
+  return undefined
+}
+
+async function move(here: Remote, group: string, to: string): Promise<Problem> {
+  const moved = await here.run(['tandem', 'move', group, '--to', to], patient)
+  // The command gives up before a slow start has ended.
+  const problem = await untilStatus(here, status => {
+    const { state, on = [], owner, failedOn = [] } = groupIn(status, group) ?? {}
+    if (on.join() === to && (state === 'running' || state === 'alone')) return 'done'
+    if (owner !== to || failedOn.includes(to) || state === 'blocked') return 'failed'
+    return state === 'starting' || state === 'stopping' ? 'goes on' : 'not yet'
+  })
+  return problem && (moved.code === 0 ? problem : moved.stderr.trim().replace(/^tandem: /, '') || failureOf(moved))
+}
+
+/** Whatever has failed, the service must run here again. Returns a sentence on where it runs. */
+async function bringBack([here]: Pair, { group }: Outline, terminal: Terminal): Promise<string> {
+  const { remote, name } = here
+  terminal.out(`${name}: bring ${group} back\n`)
+  let problem: Problem
+  // The order is refused until the other node has let go of all.
+  for (const endMs = performance.now() + 150_000; performance.now() < endMs; await sleep(1_000)) {
+    problem = (await holderOf(remote, group)) === name ? undefined : await move(remote, group, name)
+    if (problem === undefined) break
+  }
+  return problem === undefined
+    ? `The service runs on ${name} again, with all its data.`
+    : `The service has not returned to ${name}: ${problem}\nNo data are lost. To see what to do, type: tandem status`
+}
+
+export interface Trial {
+  readonly pair: Pair
+  readonly record: SetupRecord
+  readonly survey: Survey
+  readonly writers: readonly Writer[]
+}
+
+/** Returns what has gone wrong, where the service runs now, and what to type. */
+export async function runTrial(
+  { pair, record, survey, writers }: Trial,
+  { terminal, interrupt }: Run,
+): Promise<Problem> {
+  const [here, there] = pair
+  const { outline } = record
+  const { group, address, units, database } = outline
+  const [since = '0'] = [await printedLines(there.remote, 'date +%s')].flat()
+  const writes = (from: Machine, to: Machine): Step => ({
+    node: from.name,
+    says: `use the service on ${to.name}, through ${address}`,
+    run: async () =>
+      (await whyNotReached(from.remote, address, survey)) ??
+      (await Promise.all(writers.map(writer => writer.next(from.name)))).find(Boolean),
+  })
+  const moves = (to: Machine): Step => ({
+    node: to.name,
+    says: `take ${group} over`,
+    run: async () =>
+      (await waitStep(here.remote, group).run(interrupt)) ??
+      (interrupt.aborted ? undefined : move(here.remote, group, to.name)),
+  })
+  const steps = [writes(there, here), moves(there), writes(here, there), moves(here), writes(there, here)]
+  const why = await runSteps(steps, terminal, interrupt)
+  if (why === undefined) return undefined
+  const all = [...units, ...(database?.unit ? [database.unit] : [])].join(' ')
+  const words = interrupt.aborted
+    ? []
+    : [await printedLines(there.remote, shell('last-words'), [since, all, ...survey.logs])].flat()
+  return [
+    why,
+    ...(words.length === 0 ? [] : [`The service has said on ${there.name}:`, ...words.map(line => `  ${clean(line)}`)]),
+    await bringBack(pair, outline, terminal),
+    `Do not count on ${there.name} yet. ${interrupt.aborted ? 'To try it' : 'Correct the cause; to try it again'}, type: ${toProve(record.hosts)}`,
+  ].join('\n')
+}
+
+/** The administrator has corrected what an earlier trial has found. */
+export async function forgetFailure([here, there]: Pair, group: string): Promise<void> {
+  if (groupIn(await askStatus(here.remote), group)?.failedOn.includes(there.name))
+    await there.remote.run(['tandem', 'clear', group], patient)
+}
