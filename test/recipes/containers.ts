@@ -18,6 +18,8 @@ export interface Containers {
   readonly places: Readonly<Record<GuestName, Place>>
   /** The hosts see this folder as /share. */
   readonly share: string
+  /** The folder with the files that a host has changed. */
+  changesOf(host: GuestName): string
   /** Runs a shell command, and returns its output. Throws if it fails. */
   sh(host: GuestName, command: string): Promise<string>
   /** The words that run the program after them on this host. */
@@ -33,8 +35,19 @@ export interface Containers {
 const limitMs = 300_000
 const networks = [0, 1]
 
+export interface Extras {
+  /** More options of systemd-nspawn. */
+  readonly more?: (host: GuestName) => readonly string[]
+  /** Folders whose files lie on top of the tree. */
+  readonly layers?: Partial<Record<GuestName, string>>
+}
+
 /** @param tree the files of both hosts; it is not changed. */
-export async function openContainers(tree: string, hostnames = { n1: 'n1', n2: 'n2' }): Promise<Containers> {
+export async function openContainers(
+  tree: string,
+  hostnames = { n1: 'n1', n2: 'n2' },
+  extras: Extras = {},
+): Promise<Containers> {
   const dir = mkdtempSync(join(diskFolder(), 'tandem-containers-'))
   const lan = await newPlace()
   const places = { n1: await newPlace(), n2: await newPlace() }
@@ -47,6 +60,7 @@ export async function openContainers(tree: string, hostnames = { n1: 'n1', n2: '
     lan,
     places,
     share: join(dir, 'share'),
+    changesOf: host => join(dir, host, 'upper'),
     enter: host => [
       ...['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'LC_ALL=C.UTF-8'],
       ...['nsenter', '-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w'],
@@ -68,7 +82,14 @@ export async function openContainers(tree: string, hostnames = { n1: 'n1', n2: '
         place,
         networks.flatMap(k => [`addr add 10.77.${k}.${host[1]}/24 dev eth${k}`, `link set eth${k} up`]),
       )
-      const container = startContainer({ tree, dir, name: host, hostname: hostnames[host], netns: place.netns })
+      const container = startContainer({
+        tree: [extras.layers?.[host] ?? [], tree].flat().join(':'),
+        dir,
+        name: host,
+        hostname: hostnames[host],
+        netns: place.netns,
+        more: extras.more?.(host),
+      })
       running.set(host, container)
       await until(`sshd on ${host}`, limitMs, () => {
         const { exitCode } = container.nspawn

@@ -1,0 +1,173 @@
+/** Makes a pair of a server while a client outside writes, and judges by what that client and the administrator were told. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { execa } from 'execa'
+import { expect } from 'vitest'
+import { inNetwork } from '../../hosts/place.ts'
+import { until } from '../../hosts/shell.ts'
+import { type GuestName, guests } from '../../lab/laboratory.ts'
+import type { Server } from './generate.ts'
+import { oldRows, products } from './products.ts'
+import { openSite, type Site } from './site.ts'
+
+const address = '10.77.0.100'
+const patienceMs = 180_000
+
+export type Pair = Awaited<ReturnType<typeof openPair>>
+
+/** The two servers before the setup. */
+export async function openPair(server: Server, deb: string) {
+  const product = products[server.kind.split(' ')[0] as keyof typeof products]
+  const site = await openSite(product, deb, server.beta === 'bare')
+  try {
+    return await live(site, server)
+  } catch (error) {
+    await site.close()
+    throw error
+  }
+}
+
+async function live(site: Site, server: Server) {
+  const { lab } = site
+  const product = products[server.kind.split(' ')[0] as keyof typeof products]
+  const sh = (host: GuestName, script: string) =>
+    lab.sh(host, `set -e; export DEBIAN_FRONTEND=noninteractive; ${product.functions}\n${script}`)
+  // The service may have failed at the boot, before the host had its names.
+  await sh('n1', `start\n${product.fill}`)
+  for (const { script } of server.traits) await sh('n1', script)
+  await sh('n1', 'stop; start')
+  if (server.beta === 'cloned') await site.clone()
+  await sh(
+    'n1',
+    'dpkg --install /stand-in/tandem.deb; for unit in $(ls /etc/systemd/system | grep ^app-); do systemctl start $unit; done',
+  )
+
+  const port = server.traits.find(one => one.port)?.port ?? product.port
+  const confirmed: { readonly id: number; readonly to: string; readonly sentMs: number }[] = []
+  let isOn = true
+  // The application is told of the service address only afterwards, so it tries both.
+  const writing = ['10.77.0.1', address].map(async (to, nth) => {
+    for (let id = (nth + 1) * 1e6; isOn; await sleep(300)) {
+      const sentMs = performance.now()
+      const [file, ...words] = inNetwork(lab.lan, product.write(to, port, ++id))
+      if (!(await execa(file!, words, { reject: false, timeout: 20_000 })).failed) confirmed.push({ id, to, sentMs })
+    }
+  })
+
+  async function type(line: string, host: GuestName = 'n1', onOutput = (_said: string) => {}) {
+    const [file, ...words] = lab.enter(host)
+    const child = execa(file!, [...words, 'env', 'HOME=/root', 'sh', '-c', line], {
+      reject: false,
+      all: true,
+      stdin: 'ignore',
+      timeout: 900_000,
+    })
+    let said = ''
+    child.all.on('data', data => {
+      said += data
+      onOutput(said)
+    })
+    const { exitCode } = await child
+    return { code: exitCode, said, flat: said.replace(/\s+/g, ' ') }
+  }
+
+  const status = async (host: GuestName) => JSON.parse((await type('tandem status --json', host)).said)
+
+  function untilWrites() {
+    const sinceMs = performance.now()
+    return until('a confirmed write', patienceMs, () =>
+      confirmed.some(({ to, sentMs }) => to === address && sentMs > sinceMs),
+    )
+  }
+
+  async function expectAllWrites(host: GuestName) {
+    const wanted = [...Array.from({ length: oldRows }, (_, at) => at + 1), ...confirmed.map(({ id }) => id)]
+    const stored = new Set((await sh(host, product.read)).split('\n').map(Number))
+    expect(
+      wanted.filter(id => !stored.has(id)),
+      'confirmed writes that are lost',
+    ).toEqual([])
+  }
+
+  const data =
+    server.kind === 'mariadb' || server.kind === 'mysql' ? '--database' : `--disk /dev/vdb --service ${product.unit}`
+  const options = [
+    ...server.traits.flatMap(one => one.options ?? []),
+    ...(server.beta === 'cloned' ? ['--erase beta=databases'] : []),
+  ]
+
+  return {
+    site,
+    product,
+    sh,
+    type,
+    status,
+    untilWrites,
+    expectAllWrites,
+    writes: () => confirmed.length,
+    command: `tandem setup beta --address ${address} --person-decides --yes ${data} ${options.join(' ')}`,
+    /** All that a refusal must leave as it is. */
+    traces: () =>
+      Promise.all(
+        guests.map(host =>
+          lab.sh(
+            host,
+            `find /etc /srv /var/lib -maxdepth 2 ! -path '/var/lib/*/*' ! -path '/srv/*/*' | sort; cat /var/lib/dpkg/status /etc/passwd | cksum; wipefs --no-act /dev/vdb`,
+          ),
+        ),
+      ),
+    /** alpha loses its power, and the administrator types what the status of beta says. */
+    async crash() {
+      await site.cutPower('n1')
+      let order: string | undefined
+      await until('the advice to take over', patienceMs, async () => {
+        order = /tandem (?:fence confirm|takeover)[\w -]*/.exec(JSON.stringify(await status('n2')))?.[0]
+        return order !== undefined || sleep(1_000, false)
+      })
+      await type(order!, 'n2')
+      await untilWrites()
+    },
+    async close() {
+      isOn = false
+      await Promise.all(writing)
+      await site.close()
+    },
+  }
+}
+
+/** Returns a line about the outcome, which begins with `pair` or `refused`. Throws after any other outcome. */
+export async function play(server: Server, pair: Pair): Promise<string> {
+  const { sh, product } = pair
+  const before = await pair.traces()
+  const { code, said, flat } = await pair.type(`${pair.command} --prove`)
+  if (process.env['TANDEM_SAID']) console.log(said.slice(said.indexOf('No data are lost')))
+  if (code === 4) {
+    expect(await pair.traces(), said).toEqual(before)
+    const why = flat.slice(flat.lastIndexOf('tandem: '))
+    expect(
+      server.traits.some(({ isRare, named }) => isRare && named?.test(why)),
+      `a refusal without its cause:\n${said}`,
+    ).toBe(true)
+    return `refused: ${why}`
+  }
+  expect(code, said).toBe(0)
+  for (const { named } of server.traits) if (named) expect(flat).toMatch(named)
+  expect(flat).toMatch(/beta can take over/)
+  await pair.untilWrites()
+  expect(await sh('n1', product.leftovers)).toBe('')
+  await sh(
+    'n1',
+    `${product.backup}\nfor unit in $(ls /etc/systemd/system | grep ^app-); do systemctl is-active $unit; done`,
+  )
+  for (const host of guests) {
+    const { groups, problems } = await pair.status(host)
+    expect([groups[0].state, groups[0].takeover.untried]).toEqual(['running', undefined])
+    // Only a unit that depends on the service may leave a warning.
+    expect(problems.filter(({ level, code }) => level === 'error' || code !== 'READY')).toEqual([])
+  }
+  await pair.crash()
+  await pair.expectAllWrites('n2')
+  expect(await sh('n2', product.leftovers)).toBe('')
+  await sh('n2', product.backup)
+  for (const { holds } of server.traits) if (holds) await sh('n2', holds)
+  return `pair: ${pair.writes()} writes, none lost`
+}

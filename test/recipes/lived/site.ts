@@ -1,0 +1,132 @@
+/** alpha and beta as containers with systemd, apt and ssh, an empty disk each, and a stand-in for DRBD. */
+import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { diskFolder } from '../../../scripts/debSystem.mjs'
+import { type GuestName, guests } from '../../lab/laboratory.ts'
+import { getProduct } from '../../mysql/products.ts'
+import { type Containers, openContainers } from '../containers.ts'
+import { debianWith } from '../debian.ts'
+import { hostnames } from '../servers.ts'
+import { type Product, products } from './products.ts'
+import { traits } from './traits.ts'
+
+/** Node.js must find /proc/drbd, which only the module could make. */
+const withProcDrbd = `const fs = require('fs')
+for (const name of ['existsSync', 'readFileSync', 'openSync']) {
+  const real = fs[name]
+  fs[name] = (path, ...more) => real(path === '/proc/drbd' ? '/etc/proc-drbd' : path, ...more)
+}`
+
+const standIn = `cd /usr/local/sbin
+for name in drbdadm drbdsetup; do install /stand-in/drbd.pl $name; done
+printf '#!/bin/sh\\necho 8.4.11\\n' >modinfo; printf '#!/bin/sh\\n' >modprobe; chmod +x modinfo modprobe
+echo 'version: 8.4.11 (api:1/proto:86-101)' >/etc/proc-drbd; cp /stand-in/proc.cjs /etc/proc-drbd.cjs
+if [ ! -e /usr/lib/node ]; then
+  mv /usr/bin/node /usr/lib/node; printf '#!/bin/sh\\nexec /usr/lib/node --require /etc/proc-drbd.cjs "$@"\\n' >/usr/bin/node; chmod +x /usr/bin/node
+fi`
+
+const network = `sed -i '/^127.0.1.1/d; /^10.77/d; /localhost/d' /etc/hosts; printf '127.0.0.1 localhost\\n10.77.0.1 alpha\\n10.77.0.2 beta\\n' >>/etc/hosts
+sed -i 's/^n1,n2/alpha,beta/' /root/.ssh/known_hosts
+ip route replace default via 10.77.0.254
+systemctl is-system-running --wait >/dev/null || :`
+
+/** The hosts cannot reach the archive, so all packages that setup or a trait may install are in their cache. */
+const tree = (): string =>
+  debianWith(
+    ['drbd-utils', 'rsync', 'cron', 'openssl', 'acl'],
+    [...new Set([...Object.values(products), ...traits].flatMap(({ packages = [] }) => packages)), 'locales'].sort(),
+  )
+
+function bindsFor(product: Product): string[] {
+  if (product !== products.mysql) return []
+  const mysql = getProduct('mysql-8.4')
+  if (typeof mysql === 'string') throw new Error(mysql)
+  return [`--bind-ro=${mysql.home}:/opt/mysql`]
+}
+
+/** The files that the installation of a product adds. They are made once and reused. */
+async function layerOf(product: Product): Promise<string> {
+  const layer = `${tree()}-${product.unit}`
+  if (existsSync(layer)) return layer
+  const lab = await openContainers(tree(), hostnames, { more: () => bindsFor(product) })
+  try {
+    await lab.sh(
+      'n1',
+      `set -e; export DEBIAN_FRONTEND=noninteractive; ${product.install}\nsystemctl stop ${product.stops}`,
+    )
+    await lab.crash('n1')
+    await execa('cp', ['-aT', lab.changesOf('n1'), `${layer}.new`])
+    renameSync(`${layer}.new`, layer)
+    return layer
+  } finally {
+    await lab.close()
+  }
+}
+
+export interface Site {
+  readonly lab: Containers
+  /** Replaces beta by a copy of alpha. Its service is stopped meanwhile. */
+  clone(): Promise<void>
+  /** What the replicated disk had not been told to keep is lost. */
+  cutPower(host: GuestName): Promise<void>
+  boot(host: GuestName): Promise<void>
+  close(): Promise<void>
+}
+
+/** EXT4_IOC_SHUTDOWN, without writing the journal. */
+const dropUnwritten = `for folder in $(findmnt -no TARGET /dev/drbd0); do
+  perl -e 'open my $in, "<", $ARGV[0] or die; my $how = pack "L", 2; ioctl $in, 0x8004587d, $how or die $!' "$folder"
+done`
+
+export async function openSite(product: Product, deb: string, isBare: boolean): Promise<Site> {
+  const layer = await layerOf(product)
+  const dir = mkdtempSync(join(diskFolder(), 'tandem-lived-'))
+  const loops: string[] = []
+  let lab: Containers | undefined
+  async function close() {
+    await lab?.close()
+    for (const loop of loops) await execa('losetup', ['--detach', loop])
+    rmSync(dir, { recursive: true })
+  }
+  try {
+    for (const name of ['n1', 'n2', 'shared']) {
+      const attach = 'truncate -s 1G "$1"; losetup --find --show "$1"'
+      loops.push((await execa('sh', ['-ec', attach, 'sh', join(dir, `${name}.disk`)])).stdout)
+    }
+    writeFileSync(join(dir, 'device'), (await execa('stat', ['-c', '%Hr %Lr', loops[2]!])).stdout)
+    writeFileSync(join(dir, 'proc.cjs'), withProcDrbd)
+    copyFileSync(join(import.meta.dirname, 'drbd.pl'), join(dir, 'drbd.pl'))
+    copyFileSync(deb, join(dir, 'tandem.deb'))
+    const more = (host: GuestName) => [
+      `--bind=${dir}:/stand-in`,
+      `--bind=${loops[guests.indexOf(host)]}:/dev/vdb`,
+      ...bindsFor(product),
+    ]
+    const own = await openContainers(tree(), hostnames, { more, layers: { n1: layer, ...(!isBare && { n2: layer }) } })
+    lab = own
+    await Promise.all(guests.map(host => own.sh(host, `set -e; ${network}\n${standIn}`)))
+    const boot = async (host: GuestName) => {
+      await own.boot(host)
+      await own.sh(host, network)
+    }
+    return {
+      lab: own,
+      close,
+      boot,
+      async clone() {
+        await Promise.all([own.crash('n2'), own.sh('n1', `systemctl stop ${product.stops}`)])
+        await execa('sh', ['-ec', 'rm -r "$2"; cp -aT "$1" "$2"', 'sh', own.changesOf('n1'), own.changesOf('n2')])
+        await Promise.all([boot('n2'), own.sh('n1', `systemctl start ${product.unit}`)])
+      },
+      async cutPower(host) {
+        await own.sh(host, dropUnwritten)
+        await own.crash(host)
+        rmSync(join(dir, hostnames[host]), { force: true })
+      },
+    }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
