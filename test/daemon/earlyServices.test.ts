@@ -8,35 +8,49 @@ const [group] = settingsOf({
   haResources: 'alpha before Filesystem::/dev/drbd0::/data db app shared 10.0.0.9\n',
 }).groups
 
-async function mount({ running = ['before', 'db', 'app', 'shared'], wasMounted = false, stops = true } = {}) {
+async function mount({
+  running = ['before', 'db', 'app', 'shared'],
+  late = [],
+  wasMounted = false,
+  stops = true,
+} = {}) {
   const fake = fakeHost()
   if (wasMounted) fake.mounts.push(drbd)
-  const stopped: string[] = []
+  const runs = new Set([...running, ...(wasMounted ? [group.resources[1].name] : [])])
+  const calls: string[] = []
   const bounds = group.resources.map(({ name }) => ({
     resource: name,
-    monitor: async () => ({ status: running.includes(name) ? 'running' : 'stopped' }),
-    stop: async () => (stopped.push(name) && stops ? { ok: true } : { ok: false, why: 'it hangs' }),
+    monitor: async () => ({ status: runs.has(name) ? 'running' : 'stopped' }),
+    kill: async () => void calls.push(`kill ${name}`),
+    async stop() {
+      calls.push(`stop ${name}`)
+      return stops && runs.delete(name) ? { ok: true } : { ok: false, why: 'it hangs' }
+    },
   }))
   const line = { group, bounds, isIndependent: (at: number) => bounds[at].resource === 'shared' }
-  const outcome = await stoppingEarlyServices(
-    { op: 'start', first: 1, last: 1 },
-    line,
-    { ...fake.host, alone: oneAtATime() },
-    async () => {
-      fake.mounts = [drbd]
-      return { ok: true }
-    },
-  )
-  return { outcome, stopped }
+  const host = { ...fake.host, alone: oneAtATime() }
+  const outcome = await stoppingEarlyServices({ op: 'start', first: 1, last: 1 }, line, host, async () => {
+    for (const name of late) runs.add(name)
+    calls.push('mount')
+    fake.mounts = [drbd]
+    return { ok: true }
+  })
+  return { outcome, calls }
 }
 
-test('the later services that run at the mount are stopped, the last one first', async () =>
-  expect(await mount()).toEqual({ outcome: { ok: true }, stopped: ['app', 'db'] }))
+test('the later services that run are stopped before the mount, the last one first', async () =>
+  expect(await mount()).toEqual({ outcome: { ok: true }, calls: ['stop app', 'stop db', 'mount'] }))
 
-test('none is stopped if none runs, or if the file system was mounted before', async () =>
-  expect([(await mount({ running: [] })).stopped, (await mount({ wasMounted: true })).stopped]).toEqual([[], []]))
+test('one that was started during the mount is killed, so that it writes nothing to the disk', async () =>
+  expect((await mount({ running: [], late: ['db'] })).calls).toEqual(['mount', 'kill db', 'stop db']))
 
-test('the start fails if one goes on running', async () =>
-  expect((await mount({ stops: false })).outcome.why).toMatch(
-    /app was started before \/data was mounted, and cannot be stopped: it hangs/,
-  ))
+test('none is stopped if none runs, or if the file system was mounted before', async () => {
+  expect((await mount({ running: [] })).calls).toEqual(['mount'])
+  expect((await mount({ wasMounted: true })).calls).toEqual(['mount'])
+})
+
+test('nothing is mounted if one goes on running', async () => {
+  const { outcome, calls } = await mount({ stops: false })
+  expect(outcome.why).toMatch(/app was started before \/data was mounted, and cannot be stopped: it hangs/)
+  expect(calls).toEqual(['stop app'])
+})

@@ -109,6 +109,8 @@ export interface Bound {
   start(host: Host, options: StartOptions): Promise<Outcome>
   /** Stops the resource. Also succeeds if the resource is already stopped. */
   stop(host: Host): Promise<Outcome>
+  /** Ends its processes at once, so that they write nothing more. `stop` must follow. */
+  kill?(host: Host): Promise<void>
   /** `probe`: the caller does not know whether the resource should run, as after maintenance. */
   monitor(host: Host, purpose?: 'probe'): Promise<Seen>
   /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */

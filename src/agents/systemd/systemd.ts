@@ -31,7 +31,7 @@ export function systemd(unit: string, context: BindContext): Bound {
   const timeouts = { ...timeoutsFor(unitTimeouts, context) }
   const deaths = watchDeaths()
   let last: Family | undefined
-  /** The unit runs, but not on its file system. It is broken until its stop. */
+  /** The unit runs, but not on its file system. It is broken, and must be killed: see `earlyServices.ts`. */
   let early: string | undefined
   /** The starts for which that is known. No probe follows a start by hand during maintenance. */
   let checkedStarts = ''
@@ -74,7 +74,7 @@ export function systemd(unit: string, context: BindContext): Bound {
     const refused = before && refusal(unit, before, context)
     if (refused !== undefined) return failedBy(refused)
     if (early !== undefined) {
-      host.note(`${resource}: ${early}, so it is stopped first`)
+      host.note(`${resource}: ${early}, so it is killed first`)
       const stopped = await stop(host)
       if (!stopped.ok) return stopped
     } else if (before !== undefined && deaths.hollow(before) !== undefined) await stop(host)
@@ -85,7 +85,15 @@ export function systemd(unit: string, context: BindContext): Bound {
     return isEmptyShell(last, host, context) ? failedBy(emptyShell(last)) : done
   }
 
+  async function kill(host: Host): Promise<void> {
+    const family = await known(host)
+    const names = family === undefined ? [unit] : notGone(family, host).map(({ id }) => id)
+    // A failure shows at the stop.
+    for (const name of names) await systemctl({ ...asking(host), action: 'stop' }, 'kill', '--signal=KILL', name)
+  }
+
   async function stop(host: Host): Promise<Outcome> {
+    if (early !== undefined) await kill(host)
     const before = await known(host)
     const isGone = before?.main.load === 'not-found' && notGone(before, host).length === 0
     const outcome = isGone ? done : await stopUnit(workOf(host, 'stop'), before)
@@ -125,6 +133,7 @@ export function systemd(unit: string, context: BindContext): Bound {
     },
     start,
     stop,
+    kill,
     monitor,
     troubles: () => (last === undefined ? [] : failedJobs(resource, last)),
     async ready(host) {
