@@ -15,6 +15,7 @@ export const unitsOf = {
   mariadb: /^(mariadb|mysqld?)$/,
   nagios: /^nagios4?$/,
   nfs: /^nfs-server$/,
+  apache: /^(apache2|httpd)$/,
 } as const
 
 /** The units that an agent may drive, although its arguments name none. */
@@ -42,7 +43,7 @@ const usual: readonly Usual[] = [
     ],
   },
   { units: unitsOf.nfs, settings: ['/etc/exports', '/etc/exports.d', '/etc/nfs.conf', '/etc/nfs.conf.d'] },
-  { units: /^(apache2|httpd)$/, packages: ['libapache2-mod-*'], series: 0 },
+  { units: unitsOf.apache, packages: ['libapache2-mod-*'], series: 0 },
 ]
 
 const usualOf = (units: readonly string[]): Usual[] => usual.filter(one => units.some(unit => one.units.test(unit)))

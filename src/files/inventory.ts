@@ -3,6 +3,7 @@
  * key of the cluster, so nobody else can try passwords against it.
  */
 import { createHash, createHmac } from 'node:crypto'
+import type { Stats } from 'node:fs'
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import type { Host } from '../agents/base/host.ts'
@@ -30,10 +31,12 @@ export type Inventory = ReadonlyMap<string, string>
 
 type Compared = Pick<Settings, 'groups' | 'operations' | 'keys' | 'self'>
 
-/** Copies that editors, packages and `tandem setup` leave, and the files that setup writes for each host. */
+/** Copies that editors, packages and `tandem setup` leave, and the file that each host has for itself. */
 const ignored = new RegExp(
-  String.raw`(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+|before-tandem-[\w.]+)|/(${fileOfEachHost}|(zz-)?tandem\.cnf))$`,
+  String.raw`(~|\.(old|bak|orig|swp|rpm(new|save)|(dpkg|ucf)-\w+|before-tandem-[\w.]+)|/${fileOfEachHost})$`,
 )
+/** Setup writes it for each server of a replicating pair. */
+const ofEachServer = /\/(zz-)?tandem\.cnf$/
 /** Empty lines, comments, and the settings in which the two servers of a database must differ. */
 const meaningless = /^\s*(#(?!include)|$|(server.id|report.host|auto.increment.offset|bind.address)\s*=)/
 
@@ -72,8 +75,17 @@ function scopeOf(settings: Compared, installer: Installer) {
       ...words.flatMap(word => (word.startsWith('!') ? word.slice(1) : [])),
       ...resources.flatMap(resource => mountOf(resource)?.directory ?? []),
     ],
+    replicates: resources.some(({ agent }) => unitsOfAgent.has(agent)),
     patterns: [...new Set(packagesOf(units, installer).map(([pattern]) => pattern))],
   }
+}
+
+/** Who may read a secret, by name, because the numbers may differ between the nodes. Of other files, only whether they can be run. */
+async function accessTo({ mode, uid, gid }: Stats): Promise<string> {
+  if (mode & 0o004) return `${mode & 0o001}`
+  const nameIn = async (file: string, id: number): Promise<string | number> =>
+    new RegExp(`^([^:\\n]+):[^:\\n]*:${id}:`, 'm').exec(await readFile(file, 'utf8'))?.[1] ?? id
+  return `${mode & 0o777} ${await nameIn('/etc/passwd', uid)} ${await nameIn('/etc/group', gid)}`
 }
 
 const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '/var/lib/rpm/rpmdb.sqlite-wal']
@@ -81,7 +93,7 @@ const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '
 /** Returns a function that takes the inventory. It reads again only what has changed. Empty if there is nothing to compare. */
 export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): () => Promise<Inventory> {
   const installer = ownInstaller() ?? 'apt'
-  const { paths, leftOut, patterns } = scopeOf(settings, installer)
+  const { paths, leftOut, replicates, patterns } = scopeOf(settings, installer)
   const secret = settings.keys.secrets.get(settings.keys.send)
   if (secret === undefined || paths.length === 0) return async () => new Map()
   const key = createHash('sha256').update('inventory of Tandem').update(secret).digest()
@@ -94,19 +106,20 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
   const known = new Map<string, { readonly stamp: string | undefined; readonly hash: string }>()
   let packages = { stamp: '', versions: new Map<string, string>() }
 
-  async function hashOfFile(path: string, size: number): Promise<string> {
+  async function hashOfFile(path: string, facts: Stats): Promise<string> {
     const stamp = await stampOf(path)
     const before = known.get(path)
     if (before && before.stamp === stamp) return before.hash
-    const lines = size > mostBytes ? [`${size}`] : (await readFile(path, 'latin1')).split('\n')
-    const now = hash(`${path}\n${lines.filter(line => !meaningless.test(line)).join('\n')}`)
+    const lines = facts.size > mostBytes ? [`${facts.size}`] : (await readFile(path, 'latin1')).split('\n')
+    const now = hash(`${path} ${await accessTo(facts)}\n${lines.filter(line => !meaningless.test(line)).join('\n')}`)
     known.set(path, { stamp, hash: now })
     return now
   }
 
   /** It follows a link only within /etc, as to a renewed certificate. Another one could lead to a disk that hangs. */
   async function walk(path: string, into: Map<string, string>): Promise<void> {
-    const isLeftOut = into.has(`file ${path}`) || ignored.test(path) || leftOut.some(folder => isWithin(path, folder))
+    const isIgnored = ignored.test(path) || (replicates && ofEachServer.test(path))
+    const isLeftOut = into.has(`file ${path}`) || isIgnored || leftOut.some(folder => isWithin(path, folder))
     if (isLeftOut || into.size > mostFiles || path.length > longestPath || !isPrintable(path)) return
     try {
       const facts = await lstat(path)
@@ -115,8 +128,11 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
         into.set(`file ${path}`, hash(`link ${to}`))
         const target = resolve(dirname(path), to)
         if (/^\/etc\/(?!alternatives\/)/.test(target)) await walk(target, into)
-      } else if (facts.isFile()) into.set(`file ${path}`, await hashOfFile(path, facts.size))
-      else if (facts.isDirectory()) for (const name of (await readdir(path)).sort()) await walk(`${path}/${name}`, into)
+      } else if (facts.isFile()) into.set(`file ${path}`, await hashOfFile(path, facts))
+      else if (facts.isDirectory()) {
+        if (!paths.includes(path)) into.set(`file ${path}`, 'folder')
+        for (const name of (await readdir(path)).sort()) await walk(`${path}/${name}`, into)
+      }
     } catch (error) {
       if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) into.set('key', unreadable)
     }
@@ -164,7 +180,12 @@ export function differencesOf(first: NodeInventory, second: NodeInventory): read
           : `package ${name} has version ${own} on ${from} and ${other} on ${to}`,
         ...advise(isMissing ? `install it on ${to}, or remove it on ${from}` : 'install the same version on both'),
       }
-    const copy = `tar -cPf - ${shellWord(name)} | ssh ${shellWord(to)} tar -xPf -`
+    const parent = [first, second].map(({ inventory }) => inventory.has(`file ${dirname(name)}`))
+    if (isMissing && parent[0] !== parent[1]) return [] // the folder is named
+    // systemd makes a unit for each folder of a PostgreSQL cluster.
+    const isOfSystemd = name.startsWith('/etc/systemd/') || (own ?? other) === 'folder'
+    const unpack = isOfSystemd ? `'tar -xPf - && systemctl daemon-reload'` : 'tar -xPf -'
+    const copy = `tar -cPf - ${shellWord(name)} | ssh ${shellWord(to)} ${unpack}`
     return {
       text: isMissing ? `${name} exists on ${from} but not on ${to}` : `${name} differs between ${from} and ${to}`,
       ...advise(toType(`if the file of ${from} is the right one`, copy, from)),

@@ -134,6 +134,8 @@ test.each([
   ['reading the settings\ngiving up', /^giving up$/],
   ['x.service: Failed to locate executable /bin/x: No such file or directory', /^Failed to locate executable/],
   ['', /^Main process exited, code=exited, status=1/],
+  ['0 [Warning] Could not increase the number of files\n0 [ERROR] InnoDB: no redo log', /no redo log/],
+  ['Error: pg_ctl start exited with status 1:\nUTC [7] FATAL:  the locale is missing', /locale is missing/],
 ])('the useful line of a journal with %j', (said, line) => {
   const end =
     "x.service: Main process exited, code=exited, status=1/FAILURE\nx.service: Failed with result 'exit-code'."

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
@@ -53,12 +53,31 @@ test('so are a new file, a link and a package', async () => {
   ])
 })
 
+test('a new folder is named once, and its copy reaches systemd', async () => {
+  const make = () => {
+    mkdirSync(join(dir, 'main/second/conf.d'), { recursive: true })
+    write('second/start.conf', 'auto')
+  }
+  expect(await after(make)).toEqual([expect.stringMatching(/^\/main\/second exists on beta.*daemon-reload'$/)])
+})
+
+test('the mode counts only if it decides who may read the file', async () => {
+  const chmod = (mode: number) => () => chmodSync(join(dir, 'main/pg_hba.conf'), mode)
+  chmod(0o644)()
+  expect(await after(chmod(0o664))).toEqual([])
+  expect(await after(chmod(0o600))).toEqual([expect.stringContaining('pg_hba.conf differs')])
+})
+
+test('the settings that setup has written count for a database on a disk', async () =>
+  expect(await after(() => write('zz-tandem.cnf', 'x'))).toEqual([expect.stringContaining('zz-tandem.cnf exists')]))
+
 test.for([
   ['pg_hba.conf', '# for all\n\nlocal all all peer\n'],
   ['pg_hba.conf', 'local all all peer\nserver-id = 2\n'],
-  ...['pg_hba.conf~', 'a.conf.dpkg-old', 'a.before-tandem-20270101T101010.unedited', 'debian.cnf', 'zz-tandem.cnf'].map(
-    name => [name, 'x'],
-  ),
+  ...['pg_hba.conf~', 'a.conf.dpkg-old', 'a.before-tandem-20270101T101010.unedited', 'debian.cnf'].map(name => [
+    name,
+    'x',
+  ]),
 ])('%s with %j is no difference', async ([name, text]) => expect(await after(() => write(name, text))).toEqual([]))
 
 test.for([

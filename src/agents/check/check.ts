@@ -14,16 +14,25 @@ import { type AtEnd, type Failure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
 import { askPage, letInAdvice, notLetIn } from './page.ts'
 
+/** What a check has found that no restart would cure. */
+export interface Remark {
+  readonly level: 'warning' | 'error'
+  readonly text: string
+}
+
 /**
  * Returns why the check fails or is turned away, in one line that begins with the check; undefined if it passes. Never rejects.
+ * @param onRemarks gets the lines `tandem-warning: TEXT` and `tandem-error: TEXT` of a command that has passed.
  */
 export async function tryCheck(
   check: Check,
   resource: string,
   host: Host,
   cancel?: AbortSignal,
+  onRemarks?: (remarks: readonly Remark[]) => void,
 ): Promise<string | Refusal | undefined> {
   const answer = await ask(check, resource, host, cancel)
+  if ('remarks' in answer) onRemarks?.(answer.remarks as Remark[])
   if (!('failure' in answer)) return undefined
   const why = withoutKeys(clean(`${check.target.shown}: ${answer.failure}`))
   if (!('isRefusal' in answer)) return why
@@ -36,6 +45,8 @@ export async function runCheck(...args: Parameters<typeof tryCheck>): Promise<st
   const found = await tryCheck(...args)
   return typeof found === 'object' ? found.why : found
 }
+
+const mostRemarks = 10
 
 /** `inTime` sets the limit of a command. This one is never reached. */
 const noLimitMs = 2 ** 31 - 1
@@ -67,7 +78,11 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
     })
     if (!ran.ok) return { failure: whyFailed(target, ran) }
     const refusal = refusalLine.exec(ran.output)?.[1]
-    return refusal === undefined ? {} : { failure: withoutSecrets(target, refusal), isRefusal: true }
+    if (refusal !== undefined) return { failure: withoutSecrets(target, refusal), isRefusal: true }
+    const lines = [...withoutSecrets(target, ran.output).matchAll(/^tandem-(warning|error): (.+)$/gm)]
+    return {
+      remarks: lines.slice(0, mostRemarks).map(([, level, text = '']) => ({ level, text: withoutKeys(clean(text)) })),
+    }
   }
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
 }

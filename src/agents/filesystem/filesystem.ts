@@ -1,6 +1,5 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
-import { wholeNumber } from '../../config/values.ts'
 import { ownMs } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
@@ -15,13 +14,13 @@ import {
   type Seen,
   startsAtBoot,
 } from '../base/results.ts'
+import { warnFullKey, warnPercentIn, watchRoom } from '../base/room.ts'
 import { isOtherDrbd } from '../drbd/devices.ts'
 import { mountStatus, newAccessCheck, newErrorCheck, newSubvolumeCheck } from './health.ts'
 import { appearsWith, mountOf, providersOf, resourcesBefore } from './line.ts'
 import type { Mount } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf, parseMountSpec, usage } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
-import { usualFullPercent, watchRoom } from './room.ts'
 import { checkerFor, planStart, startFilesystem } from './start.ts'
 import { stopFilesystem } from './stop.ts'
 
@@ -59,14 +58,7 @@ export const filesystem: Agent = {
         summary:
           'makes each check read from the file system and fail if that takes longer than this time, which reveals a hanging disk or file server; off: checks do not read',
       },
-      {
-        name: 'warn_full',
-        kind: 'count',
-        default: `${usualFullPercent}`,
-        summary:
-          'from this percentage of used space or inodes on, the status has a warning and an alert is sent; a file system that is full is an error. Only for a file system on a disk',
-        read: wholeNumber(1, 100),
-      },
+      warnFullKey,
     ],
   },
   movingFolder: args => args[1],
@@ -83,7 +75,7 @@ export const filesystem: Agent = {
   bind(args, context) {
     const within = context.operations?.own.get('read_within')
     const read = typeof within === 'number' ? { readWithinMs: within } : {}
-    const warnPercent = Number(context.operations?.own.get('warn_full') ?? usualFullPercent)
+    const warnPercent = warnPercentIn(context.operations?.own)
     return bindFilesystem(args, context, { ...read, warnPercent, timeouts: timeoutsFor(timeouts, context) })
   },
 }

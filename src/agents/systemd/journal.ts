@@ -7,11 +7,15 @@ const routine =
   /^(-- |(Starting|Started|Stopping|Stopped|Finished|Mounting|Failed to (start|mount|listen on)|Assertion failed for|Dependency failed for) )|^\S+: (Failed with result|Consumed|Scheduled restart|Deactivated)/
 const complaint = /error|fatal|emerg|panic|fail|cannot|can't|could not|unable|denied|invalid|no such|not found|in use/i
 
-/** The first complaint of the program; else its last line; else the first remark of systemd. */
+/** Databases mark the level of each line, and their notes have words of complaint too. */
+const grave = /\[ERROR\]|\b(FATAL|PANIC): |invalid value for parameter/
+
+/** The first grave line or complaint of the program; else its last line; else the first remark of systemd. */
 export function usefulLine(unit: string, journal: string): string | undefined {
   const lines = journal.split('\n').filter(line => line.trim() !== '' && !routine.test(line))
   const own = lines.filter(line => !line.startsWith(`${unit}: `))
-  const line = own.find(one => complaint.test(one)) ?? own.at(-1) ?? lines[0]?.slice(unit.length + 2)
+  const first = (pattern: RegExp): string | undefined => own.find(one => pattern.test(one))
+  const line = first(grave) ?? first(complaint) ?? own.at(-1) ?? lines[0]?.slice(unit.length + 2)
   return line === undefined ? undefined : lastLine(line)
 }
 

@@ -3,7 +3,7 @@
  * DRBD copies, disk space and memory.
  */
 import { type DataReport, type GroupPresence, wholeProblem } from '../../agents/base/agent.ts'
-import { tryCheck } from '../../agents/check/check.ts'
+import { type Remark, tryCheck } from '../../agents/check/check.ts'
 import { withFix } from '../../common/advice.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -65,6 +65,13 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     (found: Map<string, StatusProblem>) =>
     (resource: string, problem: StatusProblem | undefined): void =>
       void (problem === undefined ? found.delete(resource) : found.set(resource, problem))
+  const remarks = new Map<string, readonly StatusProblem[]>()
+  const noteRemarks = (resource: string, found: readonly Remark[]): void => {
+    const now = found.map(({ level, text }) => ({ level, code: 'REMARK', text: `${resource}: ${text}` }))
+    for (const { text } of now) if (!remarks.get(resource)?.some(one => one.text === text)) say(text)
+    remarks.set(resource, now)
+  }
+  const isChecked = (resource: string): boolean => checks.results().some(one => one.resource === resource)
   const checks = startChecks({
     ...shared,
     groups,
@@ -74,7 +81,8 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     addressesOf: knownAddresses,
     isStale: host => lookUpState(host) === 'stale',
     sources: peer => options.heartbeat.sources(peer),
-    run: (check, resource, cancel) => tryCheck(check, resource, resources.host, cancel),
+    run: (check, resource, cancel) =>
+      tryCheck(check, resource, resources.host, cancel, found => noteRemarks(resource, found)),
   })
   const ends = [
     checks.end,
@@ -111,6 +119,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
       ...strays.values(),
       ...refusals.values(),
       ...checks.problems(),
+      ...[...remarks].flatMap(([resource, found]) => (isChecked(resource) ? found : [])),
       ...readiness.problems(isTold),
     ],
     results: checks.results,

@@ -20,6 +20,7 @@ const kinds = [
   'silent',
   'commits',
   'full',
+  'remark',
   'moved',
   'dead',
   'unfit',
@@ -83,6 +84,7 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...c.config.nodes.flatMap(node => sickCondition(c, node)),
     ...status.groups.flatMap(group => waitConditions(c, status, group)),
     ...status.problems.flatMap(problem => roomCondition(c, problem)),
+    ...remarkCondition(c, status),
     ...endingSuspension(c, nowMs),
   ]
   return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
@@ -152,6 +154,13 @@ function roomCondition(
   if (code !== 'FULL') return []
   const [kind, text] = level === 'error' ? (['full', 'is full'] as const) : (['filling', 'is nearly full'] as const)
   return [{ kind, about: diskOn(self), text, why, ...(fix && { fix }), forMs: 0, by: self }]
+}
+
+const isGrave = ({ code, level }: StatusProblem): boolean => code === 'REMARK' && level === 'error'
+
+function remarkCondition({ config: { self } }: Cluster, { problems }: Status): readonly Condition[] {
+  const why = problems.find(isGrave)?.text
+  return why ? [{ kind: 'remark', about: `a check on ${self}`, text: 'reports an error', why, forMs: 0, by: self }] : []
 }
 
 /** Longer than the restart of a service usually takes. */
@@ -259,6 +268,8 @@ function overText(
       return on && `commits again on ${on}`
     case 'replication':
       return on && 'has a replica that goes on again'
+    case 'remark':
+      return groups.some(group => group.on.includes(self)) ? 'reports no error any more' : undefined
     case 'full':
     case 'filling':
       // After a move, the other node reports the disk.

@@ -390,14 +390,14 @@ test('is not promoted if a transaction fails after the last check of the relay l
   await pairOn(host).memory.saveSighting(sighting)
   alpha.onStatement = text => {
     if (text !== 'STOP SLAVE IO_THREAD') return
-    const error = { Last_SQL_Errno: 1062, Last_SQL_Error: 'Duplicate entry' }
+    const error = { Last_SQL_Errno: 1062, Last_SQL_Error: "Duplicate entry: CREATE USER a IDENTIFIED BY 'secret'" }
     alpha.replica = { ...alpha.replica, Gtid_IO_Pos: '0-1-51', Slave_SQL_Running: 'No', ...error }
   }
   expect(await start(host)).toEqual({
     ok: false,
     commands: [expect.objectContaining({ on: 'alpha', command: expect.stringMatching(/^tandem mysql promote/) })],
     why: expect.stringMatching(
-      /not promoted: its replication stopped at a transaction that failed \(1062: Duplicate entry\)/,
+      /not promoted: its replication stopped at a transaction that failed \(1062: Duplicate entry: CREATE USER a IDENTIFIED \.{3}\)/,
     ),
   })
   expect(alpha.variables['read_only']).toBe('ON')

@@ -1,6 +1,8 @@
 /** The settings of a mysqlrole resource in agents.ini: where the databases are, which accounts to use, and time limits. */
+
 import type { AgentKey, Operations } from '../../../config/operations.ts'
 import { isProblem, type ResourceProblem } from '../../base/results.ts'
+import { warnFullKey, warnPercentIn } from '../../base/room.ts'
 import { readFilters } from '../sql/riskySettings.ts'
 import { type Credentials, credentialsKey, readCredentials } from './credentials.ts'
 
@@ -90,6 +92,7 @@ export const keys: readonly AgentKey[] = [
     default: '5s',
     summary: 'commits or replication that have waited this long, for a lock or a disk, are shown as a problem',
   },
+  warnFullKey,
   {
     name: 'move_if_stuck',
     kind: 'switch',
@@ -142,6 +145,7 @@ export interface MysqlSettings extends Credentials {
   readonly semiSync: boolean
   readonly semiSyncTimeoutMs: number
   readonly waitLimitMs: number
+  readonly warnPercent: number
   readonly movesIfStuck: boolean
   readonly pauseLimitMs: number
   /** The key `accept_filters`, each as NAME=VALUE. */
@@ -186,6 +190,7 @@ export function readMysqlSettings(
     semiSync: operations.own.get('semi_sync') !== false,
     semiSyncTimeoutMs: ms('semi_sync_timeout'),
     waitLimitMs: ms('wait_limit'),
+    warnPercent: warnPercentIn(operations.own),
     movesIfStuck: operations.own.get('move_if_stuck') === true,
     pauseLimitMs: ms('pause_limit'),
     acceptedFilters: 'wrong' in filters ? [] : filters,

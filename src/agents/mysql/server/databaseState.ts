@@ -308,7 +308,8 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
     receiverErrno: number('Last_IO_Errno'),
     receiverError: text('Last_IO_Error'),
     applierErrno: number('Last_SQL_Errno'),
-    applierError: text('Last_SQL_Error'),
+    // The server quotes the statement that has failed, with its password.
+    applierError: text('Last_SQL_Error').replace(/\b(IDENTIFIED|SET PASSWORD)\b.*/is, '$1 ...'),
     usesGtid: usesGtid(flavour, row),
     readTo: {
       file: text('Master_Log_File', 'Source_Log_File'),

@@ -5,6 +5,7 @@ import { advise, type Step, toType } from '../../../common/advice.ts'
 import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { DataProblem } from '../../base/agent.ts'
+import { roomProblem } from '../../base/room.ts'
 import type { MysqlSettings } from '../config/settings.ts'
 import type { Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
@@ -46,6 +47,8 @@ export interface Watch {
   /** The folders of the data and logs of this node's server, as it last told them. */
   folders: readonly string[]
   isAskingDisks: boolean
+  /** The warning about the first of those disks that fills up. */
+  filling?: DataProblem | undefined
   /** Why the primary on this node should give the group away. */
   stuck: string | undefined
   /** The databases that answered at the last check. */
@@ -75,15 +78,23 @@ export async function readFolders(session: Session): Promise<readonly string[]> 
 const leastFreeBytes = 1_048_576
 
 /** A server tells of a full disk only while a session waits for it, and MySQL not even then. */
-export async function findFullFolder(watch: Watch, withinMs: number): Promise<string | undefined> {
+export async function findFullFolder(
+  watch: Watch,
+  { answerWithinMs: withinMs, warnPercent }: MysqlSettings,
+): Promise<string | undefined> {
   if (watch.isAskingDisks || watch.folders.length === 0) return undefined // each question to a hanging disk would cost a thread
   watch.isAskingDisks = true
   const find = async (): Promise<string | undefined> => {
+    let full: string | undefined
+    let filling: DataProblem | undefined
     for (const folder of watch.folders) {
       const disk = await statfs(folder).catch(() => undefined)
-      if (disk !== undefined && disk.blocks > 0 && disk.bavail * disk.bsize < leastFreeBytes) return folder
+      if (disk === undefined || disk.blocks === 0) continue
+      if (disk.bavail * disk.bsize < leastFreeBytes) full ??= folder
+      filling ??= roomProblem(folder, disk, warnPercent)
     }
-    return undefined
+    watch.filling = full === undefined ? filling : undefined // a full one is a hold-up
+    return full
   }
   const found = find().finally(() => {
     watch.isAskingDisks = false

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
+import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../../../common/duration.ts'
 import { againAfterDelay, monotonicClock, ownTime } from '../../../system/clock.ts'
@@ -126,8 +127,24 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
       found instanceof DatabaseError &&
       (found.isCutOff || found.kind === 'not-running' || found.errno === badHandshake),
   )
-  if (result instanceof Error) throw result
-  return result
+  if (!(result instanceof Error)) return result
+  const isGone = result instanceof DatabaseError && result.kind === 'not-running'
+  const session = isGone ? await withoutSocketFile(address, withinMs) : undefined
+  if (session === undefined) throw result
+  return session
+}
+
+/** A server runs on if its socket file is removed, as by a job that cleans /tmp. Only a login to that very server counts. */
+async function withoutSocketFile(
+  { socket, ...address }: DatabaseAddress,
+  withinMs: number,
+): Promise<Session | undefined> {
+  if (socket === undefined || address.host === undefined || existsSync(socket)) return undefined
+  const session = await logIn(address, withinMs).catch(() => undefined)
+  const [row] = (await session?.query('SELECT @@socket AS socket, @@hostname AS host').catch(() => [])) ?? []
+  if (row?.['socket'] === socket && row['host'] === hostname()) return session
+  session?.close()
+  return undefined
 }
 
 const badHandshake = 1043

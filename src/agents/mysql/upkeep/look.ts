@@ -46,7 +46,7 @@ export function newLook(pair: Pair, watch: Watch): Look {
     if (node === pair.node) watch.folders = await readFolders(session)
     const activity = {
       ...(await unlessRefused(readActivity(session, settings), nothing)),
-      fullFolder: node === pair.node ? await findFullFolder(watch, settings.answerWithinMs) : undefined,
+      fullFolder: node === pair.node ? await findFullFolder(watch, settings) : undefined,
     }
     const note = (state: DatabaseState | undefined): void =>
       void holdUps.push(...holdUpsOf(watch, settings, [node, state], activity, host.clock.nowMs()))
@@ -69,7 +69,8 @@ export function newLook(pair: Pair, watch: Watch): Look {
     return { ...state, lacksPrivileges: await lacksForRoles(session, version) }
   }
 
-  function addTo(report: DataReport): DataReport {
+  function addTo(told: DataReport): DataReport {
+    const report = watch.filling ? { ...told, problems: [...told.problems, watch.filling] } : told
     const ofReplica = holdUps.find(({ who }) => who === 'replication') ?? locked
     const why = ofReplica && `clients would wait until the replica has caught up (${holdUpText(ofReplica)})`
     const ofWait = why ?? ofRollback

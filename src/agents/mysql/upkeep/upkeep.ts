@@ -221,7 +221,7 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
     })
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
-    return look.addTo(statusWithoutAnswer(pair, error, await findFullFolder(watch, pair.settings.answerWithinMs)))
+    return look.addTo(statusWithoutAnswer(pair, error, await findFullFolder(watch, pair.settings)))
   }
 }
 

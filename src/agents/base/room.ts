@@ -1,11 +1,26 @@
 /** Warns when a file system fills up. That is no failure of the resource: the other node would find the same disk. */
+import type { StatsFs } from 'node:fs'
 import { advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import type { AgentKey } from '../../config/operations.ts'
+import { wholeNumber } from '../../config/values.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { megabytes } from '../../system/progress.ts'
-import type { Host } from '../base/host.ts'
+import type { Host } from './host.ts'
 
-export const usualFullPercent = 90
+const usualFullPercent = 90
+
+export const warnFullKey: AgentKey = {
+  name: 'warn_full',
+  kind: 'count',
+  default: `${usualFullPercent}`,
+  summary:
+    'from this percentage of used space or inodes on a disk, the status has a warning and an alert is sent; a disk that is full is an error',
+  read: wholeNumber(1, 100),
+}
+
+export const warnPercentIn = (own: ReadonlyMap<string, unknown> | undefined): number =>
+  Number(own?.get(warnFullKey.name) ?? usualFullPercent)
 
 const everyMs = 15_000
 /** A database needs more than a few blocks to let a client in. */
@@ -38,7 +53,8 @@ export function watchRoom(resource: string, directory: string, warnPercent: numb
     dueAtMs = host.clock.nowMs() + everyMs
     if (!ran.ok || during !== mounts) return
     const before = found
-    found = roomProblem(directory, ran.output, warnPercent)
+    const [bsize = 0, blocks = 0, bfree = 0, bavail = 0, files = 0, ffree = 0] = ran.output.split(' ').map(Number)
+    found = roomProblem(directory, { bsize, blocks, bfree, bavail, files, ffree }, warnPercent)
     if (found && found.level !== before?.level) host.note(`${resource}: ${found.text}`)
   }
 
@@ -53,8 +69,12 @@ export function watchRoom(resource: string, directory: string, warnPercent: numb
 }
 
 /** Counts as df(1) does: the blocks that are reserved for root do not help a service. */
-function roomProblem(directory: string, printed: string, warnPercent: number): StatusProblem | undefined {
-  const [size = 0, blocks = 0, free = 0, available = 0, inodes = 0, freeInodes = 0] = printed.split(' ').map(Number)
+export function roomProblem(
+  directory: string,
+  disk: Pick<StatsFs, 'bsize' | 'blocks' | 'bfree' | 'bavail' | 'files' | 'ffree'>,
+  warnPercent: number,
+): StatusProblem | undefined {
+  const { bsize: size, blocks, bfree: free, bavail: available, files: inodes, ffree: freeInodes } = disk
   if (!(blocks > 0)) return undefined
   const ofBlocks = (100 * (blocks - free)) / (blocks - free + available)
   // btrfs does not count inodes.
