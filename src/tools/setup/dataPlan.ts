@@ -7,6 +7,7 @@ import { span } from '../../common/duration.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
@@ -189,7 +190,7 @@ export async function planData(
   if (typeof others === 'string') return others
   const dependents = await dependentsOf(here.remote, services.units)
   if (typeof dependents === 'string') return dependents
-  for (const warning of asked.all.warnings) tools.warn(warning)
+  for (const warning of [...asked.all.warnings, ...needs.warnings]) tools.warn(warning)
   const parts: readonly Part[] = [disk, database].filter(part => part !== undefined)
   const all = <Key extends keyof Part>(key: Key) => parts.flatMap(part => part[key] as readonly Part[Key][number][])
   // The database is first. If it refuses a promotion, no storage has been used, so the group may return to the other node by itself.
@@ -211,7 +212,7 @@ export async function planData(
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
-  const sections = sectionsFor(site, asked.moved, further, database?.section)
+  const sections = sectionsFor(site, asked.moved, further, database?.section, disk?.folders.mount ?? '')
   const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
@@ -222,7 +223,7 @@ export async function planData(
     storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
     packages: [...new Set([...versions.missing, ...needs.locales])],
     checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
-    settings: [...needs.steps, ...copy, ...(copy.length > 0 ? needs.check : []), ...changes],
+    settings: [...needs.steps, ...copy, ...(copy.length > 0 ? needs.check : []), ...needs.sameData, ...changes],
     outline: {
       group,
       address: address.address,
@@ -258,9 +259,10 @@ function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): 
  */
 function sectionsFor(
   { answers }: Site,
-  { checks }: Survey,
+  { checks, named }: Survey,
   compared: readonly string[],
   ofDatabase: string | undefined,
+  mount: string,
 ) {
   const { words, units } = answers.services
   const wordOf = (unit: string): string | undefined =>
@@ -281,13 +283,15 @@ function sectionsFor(
   if (ofDatabase !== undefined) sections.set(databaseResource, ofDatabase.trimEnd())
   // Blanks separate the paths. The many files of a server that is in no package would make the line unreadable.
   const plain = compared.filter(path => /^[\w./+@-]+$/.test(path))
-  const paths = plain.length > 20 ? plain.filter(path => path.startsWith('/etc/')) : plain
+  const paths = plain.length > 20 ? plain.filter(path => path.startsWith('/etc/') || named.includes(path)) : plain
   const owner = [...sections.keys()].at(0) ?? units.map(wordOf).find(word => word !== answers.check?.resource)
   if (owner !== undefined && paths.length > 0)
     sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
-  const files = [...new Set(own.map(({ script }) => script))].map(
-    (name): NewFile => ({ path: pathOf(name), text: `#!/bin/sh -e\n${shell(name)}`, mode: '755' }),
-  )
+  const files = [...new Map(own.map(one => [one.script, one.variables]))].map(([name, variables]): NewFile => {
+    const all = Object.entries({ mount, address: answers.address.address, ...variables })
+    const head = all.map(([key, value]) => `${key}=${shellWord(value)}\n`).join('')
+    return { path: pathOf(name), text: `#!/bin/sh -e\n${head}${shell(name)}`, mode: '755' }
+  })
   return { text: [...sections.values()].map(text => `${text}\n`).join('\n') || undefined, files }
 }
 

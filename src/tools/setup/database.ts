@@ -31,6 +31,7 @@ import {
   sayNoLogin,
   variablesOf,
   whyOverridden,
+  whyReplica,
 } from './mariadb.ts'
 import type { Pair } from './networks.ts'
 import { shell } from './shell.ts'
@@ -86,16 +87,10 @@ export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Probl
   )
   if (typeof rows === 'string') return sayNoLogin(name, rows)
   const [version = '', obstacle] = rows
-  const sources = await query(
-    remote,
-    flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0],
-  )
   const why =
     unsupported(version) ??
     (obstacle?.startsWith('wsrep_on') ? 'it is a node of a Galera cluster' : obstacle) ??
-    (sources.length > 0
-      ? 'it is set up as a replica of another server; end that replication, or make the pair by hand'
-      : undefined)
+    (await whyReplica(remote, version))
   return why && `the database server of ${name} cannot be used: ${why}`
 }
 
@@ -151,8 +146,8 @@ export const loginFilesStep = ([here, there]: Pair, paths: readonly string[]): S
 export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
   const running = (await whyServerIsUnfit(here)) ?? (await askServer(here, unit))
   if (typeof running === 'string') return running
-  // The rows of MEMORY are meant to be lost, and the copy checks them itself.
-  const tables = await query(here.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
+  // MEMORY too: a replica that was restarted lacks those rows, and stops at the first change of one.
+  const tables = await query(here.remote, tablesWithoutTransactions)
   if (typeof tables === 'string') return tables
   if (tables.length > 0)
     return [
@@ -172,10 +167,17 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   if (replicas.length > 0 && setting('gtid_mode').startsWith('OFF'))
     return `the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
   const serverId = Math.max(1, Number(setting('server_id')))
-  const warnings =
-    replicas.length === 0
+  const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
+  const warnings = [
+    ...(replicas.length === 0
       ? []
-      : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]
+      : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]),
+    ...(persisted.length === 0
+      ? []
+      : [
+          `SET PERSIST has set ${listed(persisted)} on ${here.name} alone; type the same on the other server afterwards`,
+        ]),
+  ]
   const server = {
     ...running,
     survey: { ...running.survey, warnings },
@@ -263,8 +265,8 @@ export function accountsStep(machine: Machine, { unit }: Server, passwords: Pass
   const { remote, name } = machine
   const [own, replication] = [accounts.own, accounts.replication].map(user => `${user}@'%'`)
   const create = `SET SESSION sql_log_bin = 0;
-CREATE USER ${own} IDENTIFIED BY '${passwords.own}'; GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
-CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}'; GRANT REPLICATION SLAVE ON *.* TO ${replication};`
+CREATE USER ${own} IDENTIFIED BY '${passwords.own}' PASSWORD EXPIRE NEVER; GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
+CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}' PASSWORD EXPIRE NEVER; GRANT REPLICATION SLAVE ON *.* TO ${replication};`
   const drop = `systemctl start "$1"\necho "$2" | (${shell('mariadb-sql')})`
   return {
     node: name,

@@ -1,7 +1,8 @@
-/** Adds another node to /etc/hosts. A node needs that address to find out whether a silent node is alive. */
+/** Adds lines to /etc/hosts. A node needs the address of another one to find out whether it is alive, and a service the names of its clients. */
 import { comparable } from '../../common/addresses.ts'
 import { nodeInHosts } from '../../files/readFiles.ts'
 import type { Machine } from './machine.ts'
+import type { Pair } from './networks.ts'
 import { type Step, script, undoneBy } from './steps.ts'
 
 /** No step if the file has the line already. `address` is that of `node` in the network of the clients. */
@@ -19,4 +20,20 @@ export function hostsSteps({ remote, hosts }: Machine, node: string, address: st
       ...undoneBy(remote, remove, [line]),
     },
   ]
+}
+
+/** Gives the other machine the lines by which this host knows the clients with such names. */
+export function clientHostsSteps([here, there]: Pair, names: readonly string[]): Step[] {
+  const patterns = names
+    .filter(name => /[a-z]/i.test(name))
+    .map(name => new RegExp(`^${name.replace(/[^\w*]/g, '\\$&').replaceAll('*', '.*')}$`, 'i'))
+  const isClient = (name: string): boolean =>
+    ![here.name, there.name].includes(name) && patterns.some(pattern => pattern.test(name))
+  return here.hosts.split('\n').flatMap(line => {
+    const [address = '', ...all] = line.replace(/#.*/, '').trim().split(/\s+/)
+    const name = all.find(isClient)
+    return name === undefined || /^(127\.|::1$|f[ef]0)/.test(address)
+      ? []
+      : hostsSteps(there, name.toLowerCase(), address)
+  })
 }

@@ -1,13 +1,13 @@
 /** Asks the running server of MariaDB or MySQL, and gives it settings that count last. */
 import { posix } from 'node:path'
 import { tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
-import { flavourOf } from '../../agents/mysql/sql/statements.ts'
+import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell } from './shell.ts'
 import { type Problem, patient, printedLines, valuesOf } from './steps.ts'
-import { type Client, joinSurveys, pathsIn, type Survey, toStart } from './survey.ts'
+import { type Client, joinSurveys, pathsIn, type Survey, timeZone, toStart } from './survey.ts'
 
 /** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields; or the problem. */
 export const query = (remote: Remote, statements: string): Promise<string[] | string> =>
@@ -123,6 +123,8 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       folders: paths.flatMap(({ name, path }) => (isOutput(name) ? path : [])),
       trees: [setting('plugin_dir')],
       users: [user],
+      clientNames: (await rowsOf('SELECT DISTINCT Host FROM mysql.user')).map(host => host.replaceAll('%', '*')),
+      alike: ['', 'SYSTEM'].includes(setting('time_zone')) ? [timeZone] : [],
       ports: [port],
       logs: ['', 'stderr'].includes(setting('log_error')) ? [] : [inData(setting('log_error'))],
       clients: [address => clientOf(address, port)],
@@ -217,15 +219,38 @@ export const neededLines: readonly string[] = [
   'bind_address = *',
 ]
 
+export async function whyReplica(remote: Remote, version: string): Promise<Problem> {
+  const sources = await query(
+    remote,
+    flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0],
+  )
+  return sources.length > 0
+    ? 'it is set up as a replica of another server; end that replication, or make the pair by hand'
+    : undefined
+}
+
+/** By default the binary log may be named after the host. The other node would not find it, and could not recover after a crash. */
+function binlogLines(variables: Variables): string[] {
+  const [path = '', index = '', host = ''] = ['log_bin_basename', 'log_bin_index', 'hostname'].map(name =>
+    variables.get(name),
+  )
+  const isOfHost = path !== '' && posix.basename(path).startsWith(host.split('.')[0]!)
+  return isOfHost ? [`log_bin = ${path}`, `log_bin_index = ${index}`] : []
+}
+
 /** For a server whose data move to the replicated disk. */
 export async function surveyMariadb(machine: Machine, [unit = '']: readonly string[]): Promise<Survey | string> {
   const server = await askServer(machine, unit)
   if (typeof server === 'string') return server
   const { variables, lastFile } = server
+  const binlog = binlogLines(variables)
+  const replica = await whyReplica(machine.remote, variables.get('version') ?? '')
   const isGalera = plain(variables.get('wsrep_on') ?? '') === 'ON'
   const obstacle = isGalera
     ? `the database server of ${machine.name} is a node of a Galera cluster`
-    : whyOverridden(server, neededLines)
+    : replica
+      ? `the database server of ${machine.name} cannot be used: ${replica}`
+      : whyOverridden(server, [...neededLines, ...binlog])
   const tables = await query(machine.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
   if (typeof tables === 'string') return tables
   // Otherwise MariaDB takes each folder beside its databases for one more, and a dump fails on it. fsck may make lost+found again.
@@ -250,14 +275,21 @@ export async function surveyMariadb(machine: Machine, [unit = '']: readonly stri
         (_, onDisk) => ({
           path: lastFile,
           mode: '644',
-          text: `${[...header, ...neededLines, ...ignoring(onDisk)].join('\n')}\n`,
+          text: `${[...header, ...neededLines, ...binlog, ...ignoring(onDisk)].join('\n')}\n`,
         }),
       ],
       readBack: [() => whyNextStartDiffers(server, neededLines)],
       lacks: linesNotIn(variables, neededLines).map(
         line => `the database server of ${machine.name} runs without ${line}`,
       ),
-      checks: [{ unit, script: 'check-mariadb', args: [] }],
+      checks: [
+        {
+          unit,
+          script: 'check-mariadb',
+          args: [],
+          variables: { data_folders: dataFolders.join('|'), data_files: dataFiles.join('|') },
+        },
+      ],
     },
   ])
 }

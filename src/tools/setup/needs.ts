@@ -1,6 +1,7 @@
 /** What the services need outside their data, by their own word: packages, files, folders, groups and locales. Gives them to the other machine. */
 import { listed } from '../../common/words.ts'
 import { isWithin, outermost } from './folders.ts'
+import { clientHostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { missingOn } from './serviceSettings.ts'
@@ -17,13 +18,20 @@ interface Folder {
   readonly type: string
 }
 
+interface File {
+  readonly path: string
+  readonly bytes: number
+  readonly isLink: boolean
+  readonly from: string | undefined
+}
+
 /** What this host has at the paths of a survey. */
 export interface Paths {
   real(path: string): string
   /** The outer ones first. */
   readonly folders: readonly Folder[]
   /** Files and links, each with its package if it has one. */
-  readonly files: readonly { readonly path: string; readonly bytes: number; readonly from: string | undefined }[]
+  readonly files: readonly File[]
 }
 
 /** Returns the paths, or the problem. */
@@ -55,9 +63,10 @@ export async function lookAtPaths(
       group,
       type,
     })),
-    files: [...rows('file'), ...rows('link')].map(([path = '', bytes = '0']) => ({
+    files: [...rows('file'), ...rows('link')].map(([path = '', bytes]) => ({
       path,
-      bytes: Number(bytes),
+      bytes: Number(bytes ?? 0),
+      isLink: bytes === undefined,
       from: packages!.get(path),
     })),
   }
@@ -74,6 +83,9 @@ export interface Needs {
   readonly steps: readonly Step[]
   /** After its settings. */
   readonly check: readonly Step[]
+  /** The same, also if no settings are copied. */
+  readonly sameData: readonly Step[]
+  readonly warnings: readonly string[]
 }
 
 /** A larger file is no setting, key or extension. */
@@ -83,6 +95,14 @@ const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
 /** The links of the system, and what packages and the services themselves write. */
 const notCopied =
   /^\/((s?bin|lib\w*|var\/(run|lock))$|(run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
+
+function isCopied({ path, isLink, from }: File): boolean {
+  // The administrator may have replaced a folder of a package, or one for logs, by a link.
+  if (isLink && /^\/var\/(lib|log|spool|cache)\/./.test(path)) return true
+  const isOwn = from === undefined || path.startsWith('/etc/')
+  return isOwn && !notCopied.test(path) && !ofEachHost.test(path)
+}
+
 const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
 
 /** @param moving the folders that go to the replicated disk, or that each node has for its own data. */
@@ -95,8 +115,7 @@ export async function findNeeds(
   const [here, there] = pair
   const stays = ({ path }: { readonly path: string }): boolean => !moving.some(folder => isWithin(path, folder))
   const all = paths.files.filter(stays)
-  const isOwn = ({ path, from }: Paths['files'][number]): boolean => from === undefined || path.startsWith('/etc/')
-  const own = all.filter(one => isOwn(one) && !notCopied.test(one.path) && !ofEachHost.test(one.path))
+  const own = all.filter(isCopied)
   const large = own.find(({ bytes }) => bytes > mostBytes)
   if (large && (await missingOn(there, [large.path])).length > 0)
     return `the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
@@ -131,8 +150,39 @@ export async function findNeeds(
     packages: [...new Set([...all.flatMap(({ from }) => from ?? []), ...certificate])],
     locales: locales.packages,
     files,
-    steps: [...locales.steps, ...access.steps, ...(lacking.length === 0 ? [] : [foldersStep(there, lacking)])],
+    warnings: (await Promise.all(survey.alike.map(fact => whyNotAlike(pair, fact)))).flat(),
+    steps: [
+      ...clientHostsSteps(pair, survey.clientNames),
+      ...locales.steps,
+      ...access.steps,
+      ...(lacking.length === 0 ? [] : [foldersStep(there, lacking)]),
+    ],
     check: access.check,
+    sameData: survey.data.length === 0 ? [] : [sameDataStep(pair, survey.data, paths, moving)],
+  }
+}
+
+async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[]> {
+  const [own = [], theirs = []] = await Promise.all(pair.map(({ remote }) => printedLines(remote, text)))
+  const line = typeof own === 'string' ? undefined : own.find(one => ![theirs].flat().includes(one))
+  return line === undefined ? [] : [warning(line, pair[1].name)]
+}
+
+/** Otherwise the service would start there on other data, such as the empty database of its package. */
+function sameDataStep([here, there]: Pair, data: readonly string[], { real }: Paths, moving: readonly string[]): Step {
+  // The links within the data come with the data.
+  const ways = outermost(data)
+  return {
+    node: there.name,
+    says: `see that the paths of the data lead to the same folders as on ${here.name}`,
+    async run() {
+      const theirs = await printedLines(there.remote, 'realpath -m -- "$@"', ways)
+      if (typeof theirs === 'string') return theirs
+      const isMoving = (path: string): boolean => moving.some(folder => isWithin(path, folder))
+      const at = ways.findIndex((path, nth) => theirs[nth] !== real(path) && !isMoving(theirs[nth] ?? ''))
+      if (at < 0) return undefined
+      return `${ways[at]} leads to ${real(ways[at]!)} on ${here.name}, but to ${theirs[at]} on ${there.name}; make the symbolic links equal`
+    },
   }
 }
 

@@ -31,10 +31,10 @@ const rows = <Entries extends v.ObjectEntries>(entries: Entries) => v.nullish(v.
 const texts = v.nullish(v.array(Text), [])
 
 const Facts = v.object({
-  settings: rows({ name: Text, setting: Text, source: Text, context: Text, pending_restart: v.boolean() }),
+  settings: rows({ name: Text, setting: Text, source: Text, pending_restart: v.boolean() }),
   /** The lines of its files as they are now, in the order in which they count. */
   lines: rows({ name: Text, setting: Text, sourcefile: Text, sourceline: v.nullish(v.number()), error: Text }),
-  rules: rows({ file_name: Text, line_number: v.nullish(v.number()), error: Text }),
+  rules: rows({ file_name: Text, line_number: v.nullish(v.number()), address: Text, error: Text }),
   databases: rows({ datname: Text, datcollate: Text, datctype: Text, datallowconn: v.boolean() }),
   /** NAME=VALUE of ALTER ROLE and ALTER DATABASE. */
   ofRoles: texts,
@@ -47,8 +47,10 @@ const Facts = v.object({
 type Facts = v.InferOutput<typeof Facts>
 
 const all = (from: string): string => `(SELECT jsonb_agg(one) FROM (SELECT * FROM ${from}) one)`
-const factsQuery = `SELECT jsonb_build_object(
-  'settings', (SELECT jsonb_agg(one) FROM (SELECT name, reset_val AS setting, source, context, pending_restart FROM pg_settings) one),
+/** The first statement makes the session mark each new value that only needs a restart as pending. */
+const factsQuery = `SELECT count(*) FROM pg_file_settings \\g /dev/null
+SELECT jsonb_build_object(
+  'settings', (SELECT jsonb_agg(one) FROM (SELECT name, reset_val AS setting, source, pending_restart FROM pg_settings) one),
   'lines', ${all('pg_file_settings ORDER BY seqno')},
   'rules', ${all('pg_hba_file_rules')},
   'databases', (SELECT jsonb_agg(one) FROM (SELECT datname, datcollate, datctype, datallowconn FROM pg_database) one),
@@ -59,10 +61,11 @@ const factsQuery = `SELECT jsonb_build_object(
   'standbys', (SELECT count(*) FROM pg_stat_replication) + (SELECT count(*) FROM pg_replication_slots),
   'accessFile', current_setting('hba_file'))`
 
-/** The locales of the C library that columns and indexes use, and the libraries of functions that lie outside the usual folder. */
+/** The locales of the C library that columns and indexes use, the libraries of functions outside the usual folder, and an unlogged table. */
 const databaseQuery = `SELECT DISTINCT 'locale ' || unnest(ARRAY[collcollate::text, collctype::text]) FROM pg_collation
   WHERE collprovider = 'c' AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass AND deptype <> 'p');
-SELECT DISTINCT 'library ' || probin FROM pg_proc WHERE probin LIKE '/%'`
+SELECT DISTINCT 'library ' || probin FROM pg_proc WHERE probin LIKE '/%';
+SELECT 'unlogged ' || oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' LIMIT 1`
 
 const sqlScript = ({ port, units }: Server, database = ''): string =>
   withArgs(shell('postgresql-sql'), [database, port, ...units])
@@ -86,7 +89,7 @@ function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: 
   if (isStandby) return 'is the standby of another server; make the pair of that server'
   if (current('synchronous_standby_names') !== '')
     return 'waits for the standbys of synchronous_standby_names, which would not follow a move; let them connect to the service address later, and empty that setting until then'
-  if (ofRoles.some(one => /^synchronous_commit=(off|false|no|0)$/i.test(one)))
+  if (ofRoles.some(one => /^synchronous_commit=(off?|f.*|no?|0)$/i.test(one)))
     return 'has a role or database with synchronous_commit = off, so a crash would lose confirmed writes\nFind it with \\drds in psql, and type there: ALTER ROLE NAME RESET synchronous_commit, or the same with ALTER DATABASE.'
   const fixed = settings.find(
     ({ name, setting, source }) => source === 'command line' && (needed[name] ?? setting) !== setting,
@@ -99,8 +102,9 @@ function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: 
   )
   if (pending) return `would start with another ${pending.name} than it has now; restart it first`
   // A new value of a setting that needs a restart has the same error as a wrong one.
-  const restartOnly = new Set(settings.filter(({ context }) => context === 'postmaster').map(({ name }) => name))
-  const line = lines.find(({ name, error }) => error !== '' && !restartOnly.has(name))
+  const isPending = (name: string): boolean =>
+    settings.some(one => one.pending_restart && one.name.toLowerCase() === name.toLowerCase())
+  const line = lines.find(({ name, error }) => !/^$|without restarting/.test(error) && !isPending(name))
   if (line)
     return `would not start again, because of line ${line.sourceline} of ${line.sourcefile}: ${line.error}; correct that line`
   const rule = rules.find(({ error }) => error !== '')
@@ -217,6 +221,7 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
       ...told('locale'),
     ],
     users: [server.user],
+    clientNames: facts.rules.map(({ address }) => address.replace(/^\./, '*.')),
     ports: [Number(server.port)],
     logs: [...logs, '/var/log/postgresql'],
     obstacles: obstacle === undefined ? [] : [`${title} ${obstacle}`],
@@ -226,6 +231,9 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
             `${title} archives its log. The archive must take it from the other node too; a local folder would get only a part`,
           ]
         : []),
+      ...told('unlogged')
+        .slice(0, 1)
+        .map(table => `${title} has the unlogged table ${table}; a take-over after a crash empties such tables`),
       ...(facts.standbys > 0
         ? [`${title} has standbys or replication slots; their clients must connect to the service address from now on`]
         : []),

@@ -5,8 +5,9 @@ import type { Machine } from './machine.ts'
 import { surveyMariadb } from './mariadb.ts'
 import { surveyPostgresql } from './postgresql.ts'
 import { append } from './serviceSettings.ts'
-import { printedLines } from './steps.ts'
-import { joinSurveys, type Survey, surveyUnits } from './survey.ts'
+import { shell } from './shell.ts'
+import { patient, printedLines, valuesOf } from './steps.ts'
+import { joinSurveys, type Survey, surveyUnits, timeZone } from './survey.ts'
 
 export interface Recipe {
   readonly units: RegExp
@@ -62,29 +63,13 @@ const nagios: Recipe = {
   units: unitsOf.nagios,
   mount: { apt: '/srv/nagios', dnf: '/srv/nagios' },
   folders: ['/etc/nagios4', '/var/lib/nagios4', '/etc/nagios', '/var/log/nagios', '/var/spool/nagios'],
-  async survey(machine) {
-    const settings = 'cat /etc/nagios4/nagios.cfg /etc/nagios/nagios.cfg 2>/dev/null'
-    const values = (names: string): string => `${settings} | sed -nE 's/^(${names})=(\\/[^ ]*).*/\\2/p'`
-    const plugins = `${values('resource_file')} | xargs -r sed -nE 's/^[$]USER[0-9]+[$]=(\\/[^ ]*)$/\\1/p'`
-    const found = await Promise.all(
-      [
-        `${values('state_retention_file')} | tail -n 1 | sed 's,/[^/]*$,,'`,
-        values('cfg_file|resource_file|broker_module'),
-        `${values('cfg_dir')}; ${plugins}`,
-        values(
-          '[a-z_]*(log_file|log_archive_path|perfdata_file|temp_path|check_result_path|status_file|command_file)',
-        ).replace('\\2', '\\3'),
-      ].map(script => realPaths(machine, script)),
-    )
-    const problem = found.find(one => typeof one === 'string')
-    if (problem !== undefined) return problem
-    const [served = [], named = [], trees = [], folders = []] = found as string[][]
+  async survey({ remote }) {
+    const lines = await printedLines(remote, shell('ask-nagios'), [], patient)
+    if (typeof lines === 'string') return lines
     return {
-      served,
-      named,
-      trees,
-      folders,
+      ...Object.fromEntries(['served', 'named', 'trees', 'folders'].map(key => [key, valuesOf(lines, key)])),
       users: ['nagios'],
+      alike: [timeZone],
       edits: [
         append(['/etc/nagios4/nagios.cfg', '/etc/nagios/nagios.cfg'], ['retention_update_interval=1']),
         {
@@ -94,6 +79,14 @@ const nagios: Recipe = {
         },
       ],
     }
+  },
+}
+
+const apache: Recipe = {
+  units: unitsOf.apache,
+  async survey({ remote }) {
+    const lines = await printedLines(remote, shell('ask-apache'), [], patient)
+    return typeof lines === 'string' ? lines : { named: valuesOf(lines, 'named'), folders: valuesOf(lines, 'folder') }
   },
 }
 
@@ -111,6 +104,14 @@ export const hostNameFor = (group: string): string =>
     .slice(0, 63)
     .replace(/^-|-$/g, '') || 'nfs'
 
+/** With manage-gids, the server asks its own lists for the groups of a client. */
+const groupsOfPeople: Survey['alike'][number] = {
+  script: `nfsconf --isset mountd manage-gids 2>/dev/null || exit 0
+awk -F: '$3 >= 1000 && $3 < 60000 { print $1 }' /etc/passwd | while read -r name; do echo "$name $(id -u "$name") $(id -G "$name" | tr ' ' '\\n' | awk '$1 >= 1000' | sort -n | xargs)"; done`,
+  warning: (line, other) =>
+    `${other} lacks the account ${line.split(' ')[0]}, or gives it other groups, so NFS may refuse that user after a move; make the accounts equal`,
+}
+
 const nfs: Recipe = {
   units: unitsOf.nfs,
   async survey(machine, [unit = ''], group) {
@@ -123,8 +124,15 @@ const nfs: Recipe = {
       `grep -lsE '^[^#]*[(, -]async([,) ]|$)' /etc/exports /etc/exports.d/*.exports || :`,
     )
     if (typeof lax === 'string') return lax
+    const clientNames = await printedLines(
+      machine.remote,
+      `cat /etc/exports /etc/exports.d/*.exports 2>/dev/null | sed 's/#.*//' | tr -s ' \\t' '\\n' | sed -n 's/(.*//p'`,
+    )
+    if (typeof clientNames === 'string') return clientNames
     return {
       served,
+      clientNames,
+      alike: [groupsOfPeople],
       obstacles: lax.map(
         file => `${file} has an export with async, so a crash would lose confirmed writes; write sync there`,
       ),
@@ -165,7 +173,7 @@ ExecStart=/usr/bin/unshare --uts /bin/sh -c 'hostname ${hostNameFor(group)} && e
   note: 'Clients must mount the service address, with NFSv4 and the options hard,timeo=100.',
 }
 
-const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, nullmailer, nfs]
+const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, apache, nullmailer, nfs]
 
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))

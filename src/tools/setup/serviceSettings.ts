@@ -8,10 +8,11 @@ import type { Ask } from './questions.ts'
 import { shell } from './shell.ts'
 import { printedLines, type Step, script, undoneBy, withArgs } from './steps.ts'
 
-/** One line for each file: its checksum, or the target of a link; two blanks; its path. */
+/** Each line has a fact, two blanks and a path: a checksum, the target of a link, a folder, or who may read a secret. */
 const listing = `for path; do
   [ -e "$path" ] || [ -L "$path" ] || continue
   find "$path" -type f ! -name ${fileOfEachHost} -exec sha256sum {} + -o -type l -printf '%l  %p\\n'
+  find "$path" -type d ! -path "$path" -printf 'folder  %p\\n' -o -type f ! -name ${fileOfEachHost} ! -perm -o=r -printf '%m %u %g  %p\\n'
 done`
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)

@@ -22,6 +22,15 @@ export interface Client {
   readonly remove: string
 }
 
+/** A script of bin/setup that asks the unit as a client would. */
+interface UnitCheck {
+  readonly unit: string
+  readonly script: string
+  readonly args: readonly string[]
+  /** Variables for the script, besides `mount` and `address`. */
+  readonly variables?: Readonly<Record<string, string>>
+}
+
 /** All paths are as the service names them, and may lead through links. */
 export interface Survey {
   /** The folders with data that belong to the service alone. The first is the main one. */
@@ -36,6 +45,10 @@ export interface Survey {
   readonly trees: readonly string[]
   readonly locales: readonly string[]
   readonly users: readonly string[]
+  /** The names by which it lets clients in. `*` stands for any text. */
+  readonly clientNames: readonly string[]
+  /** Facts of the host that this command cannot make equal: the lines that a script prints, and what to do if the other machine lacks one. */
+  readonly alike: readonly { readonly script: string; readonly warning: (line: string, other: string) => string }[]
   /** The profiles that AppArmor enforces on it. */
   readonly profiles: readonly string[]
   /** ADDRESS:PORT, as ss(8) prints them. */
@@ -55,8 +68,7 @@ export interface Survey {
   readonly readBack: readonly (() => Promise<Problem>)[]
   /** Those of the changes that the running server lacks, as sentences. */
   readonly lacks: readonly string[]
-  /** A script of bin/setup that asks the unit as a client would, and its arguments. */
-  readonly checks: readonly { readonly unit: string; readonly script: string; readonly args: readonly string[] }[]
+  readonly checks: readonly UnitCheck[]
   readonly clients: readonly ((address: string) => Client)[]
 }
 
@@ -69,6 +81,8 @@ const nothing: Survey = {
     trees: [],
     locales: [],
     users: [],
+    clientNames: [],
+    alike: [],
     profiles: [],
     listens: [],
     ports: [],
@@ -87,6 +101,12 @@ export const joinSurveys = (parts: readonly Partial<Survey>[]): Survey =>
 /** The full paths in a value or a command. A path with a placeholder, such as /backup/%f, ends before that. */
 export const pathsIn = (text: string): string[] =>
   [...text.matchAll(/(?<![\w./%-])(?<!\w{3}:)\/[\w./+@~-]+/g)].map(([path]) => path.replace(/(.)\/+$/, '$1'))
+
+export const timeZone: Survey['alike'][number] = {
+  script: `realpath -m /etc/localtime | sed -n 's,.*/zoneinfo/,,p' | sed 's,^Etc/,,'`,
+  warning: (zone, other) =>
+    `${other} has another time zone, so the local times of the service would jump at a move; type there: timedatectl set-timezone ${shellWord(zone)}`,
+}
 
 export const toStart = (unit: string, { name }: Machine): string =>
   `${unit} does not run on ${name}, so it cannot say where its data are and what it needs\nType there: systemctl restart ${shellWord(unit)}`

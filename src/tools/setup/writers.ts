@@ -43,6 +43,7 @@ export const clientSteps = (nodes: readonly Remote[], address: string, client: C
   }))
 
 const pauseMs = 100
+const longestPauseMs = 2_000
 const patienceMs = 60_000
 
 export interface Writer {
@@ -73,7 +74,9 @@ export function keepWriting(nodes: readonly Remote[], address: string, client: C
           remote.name,
           result.stderr.trim().replace(/^.*unknown (option|variable).*\n/gm, '') || failureOf(result),
         )
-      await sleep(result.code === 0 ? pauseMs : 3 * pauseMs)
+      // On a slow host, the client would otherwise take the processor from the service.
+      const tookMs = performance.now() - beganMs
+      await sleep(Math.max(Math.min(2 * tookMs, longestPauseMs), result.code === 0 ? pauseMs : 3 * pauseMs))
     }
   }
   const loops = nodes.map(loop)

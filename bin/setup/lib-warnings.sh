@@ -1,0 +1,35 @@
+# What an administrator may change after the setup, and what only a take-over would show.
+: "${mount:?}" "${address:?}"
+warn() { echo "tandem-warning: $*"; }
+alarm() { echo "tandem-error: $*"; }
+is_on_disk() { [ "$(stat -Lc %d "$1")" = "$(stat -Lc %d "$mount")" ]; }
+
+# PATH...: the data must be on the replicated disk. Names the first that is not.
+on_disk() {
+  for path; do
+    if [ ! -e "$path" ] || is_on_disk "$path"; then continue; fi
+    alarm "the data in $(realpath "$path") are not on the replicated disk, so a move or a take-over would lose them; move them to $mount"
+    return
+  done
+}
+
+# FILE: it must be on the replicated disk, or among the files that the nodes compare.
+on_both() {
+  case $1 in /etc/postgresql/* | /etc/mysql/* | *snakeoil* | *[!A-Za-z0-9_./+@-]*) return 0 ;; /*) ;; *) return 0 ;; esac
+  if [ ! -f "$1" ] || is_on_disk "$1"; then return 0; fi
+  real=$(realpath "$1")
+  # shellcheck disable=SC2013
+  for path in $(sed -n 's/^compare *=//p' /etc/ha.d/agents.ini | tr -d '!'); do
+    case $1/:$real/ in "$path"/* | *:"$path"/*) return 0 ;; esac
+  done
+  warn "the service needs $1, which the other node may lack; copy it, and add it to the key compare in agents.ini"
+}
+
+# PORT
+listens() {
+  ss -Htln "sport = :$1" | awk '{ print $4 }' | grep -qxF -e "*:$1" -e "0.0.0.0:$1" -e "[::]:$1" -e "$address:$1" -e "[$address]:$1" ||
+    alarm "the service does not listen on $address, so its clients cannot reach it; let it listen on all addresses"
+}
+
+# NAME VALUE NEEDED
+durable() { [ "$2" = "$3" ] || alarm "the service runs with $1 = $2, so a crash can lose confirmed writes; set it to $3"; }
