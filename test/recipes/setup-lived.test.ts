@@ -6,14 +6,17 @@ import { describe, expect, inject, test } from 'vitest'
 import { needs } from '../needs.ts'
 import { seed } from '../seed.ts'
 import { isLong } from '../size.ts'
+import { forRecipes } from './debian.ts'
 import { fullServer, type Server, sayServer, serverOf, serverWith } from './lived/generate.ts'
+import { openMachines } from './lived/machines.ts'
 import { openPair, type Pair, play } from './lived/play.ts'
+import { openSite } from './lived/site.ts'
 import { report, roundLimitMs } from './site.ts'
 
 const forServers = needs('root', 'mmdebstrap', 'systemd-container', 'postgresql', 'mariadb-server')
 
-async function on<T>(server: Server, work: (pair: Pair) => Promise<T>): Promise<T> {
-  const pair = await openPair(server, process.env['TANDEM_DEB'] ?? inject('deb'))
+async function on<T>(server: Server, work: (pair: Pair) => Promise<T>, open = openSite): Promise<T> {
+  const pair = await openPair(server, process.env['TANDEM_DEB'] ?? inject('deb'), open)
   try {
     return await work(pair)
   } catch (error) {
@@ -42,6 +45,8 @@ describe('one trait', { ...forServers, timeout: roundLimitMs }, () => {
       serverWith('mariadb on a disk', 'installed', 'bind-address 0.0.0.0'),
       serverWith('postgresql', 'installed', 'the disk on the data folder'),
       serverWith('mysql', 'cloned'),
+      serverWith('mariadb on a disk', 'installed', 'a binary log that is named after the host'),
+      serverWith('postgresql', 'installed', 'a linked home'),
     ].map(server => [sayServer(server), server] as const),
   )('%s', async ([, server]) => expect(await on(server, pair => play(server, pair))).toMatch(/^pair/))
 })
@@ -54,17 +59,107 @@ describe('all traits', { ...forServers, timeout: roundLimitMs }, () => {
     ['mariadb', 'installed', 2],
     ['mysql', 'cloned', 1],
     ['mysql on a disk', 'installed', 0],
+    ['nagios', 'bare', 0],
   ] as const)('of %s, beta %s', async ([kind, beta, nth]) => {
     const server = fullServer(kind, beta, nth)
     expect(await on(server, pair => play(server, pair))).toMatch(/^pair/)
   })
 })
 
+const problemsOf = async (pair: Pair, host: 'n1' | 'n2') =>
+  (await pair.status(host)).problems.map(({ level, text, fix }) => `${level}: ${text}; ${fix}`)
+const keepAlerts = (pair: Pair) =>
+  pair.sh(
+    'n1',
+    `printf '#!/bin/sh\\n{ echo "$*"; cat; } >>/root/alerts\\n' >/usr/local/bin/tell; chmod +x /usr/local/bin/tell; : >/root/alerts
+        echo 'alert program /usr/local/bin/tell' >>/etc/ha.d/ha.cf; tandem reload`,
+  )
+const soon = { timeout: 60_000, interval: 1_000 }
+
+describe('what is changed after the setup gets a warning', { ...forServers, timeout: roundLimitMs }, () => {
+  test.for([
+    [
+      'postgresql',
+      `own /srv/fast; q "CREATE TABLESPACE fast LOCATION '/srv/fast'"; q 'ALTER ROLE app SET synchronous_commit = false'; q 'ALTER SYSTEM SET fsync = off'
+      own /srv/tls; cp /etc/ssl/certs/ssl-cert-snakeoil.pem /srv/tls/ca.pem; q "ALTER SYSTEM SET ssl_ca_file = '/srv/tls/ca.pem'"; q 'SELECT pg_reload_conf()'
+      for on in 'sh -c' 'ssh beta'; do $on "echo host shop app 10.9.0.1 md5 >>$etc/pg_hba.conf; echo shared_buffers = 2G >>$etc/postgresql.conf; echo max_connections = 150 >>$etc/postgresql.conf"; done`,
+      [
+        /data in \/srv\/fast are not on the replicated disk/,
+        /synchronous_commit = off/,
+        /fsync = off/,
+        /would not start again, because of line \d+ of pg_hba/,
+        /would not start again, because of line \d+ of \S+postgresql.conf/,
+        /needs \/srv\/tls\/ca.pem/,
+      ],
+    ],
+    [
+      'mariadb on a disk',
+      `own /srv/fast; q "CREATE TABLE shop.far (id INT) DATA DIRECTORY = '/srv/fast'; SET GLOBAL innodb_flush_log_at_trx_commit = 2"`,
+      [/data in \/srv\/fast\/shop are not on the replicated disk/, /innodb_flush_log_at_trx_commit = 2/],
+    ],
+  ] as const)('%s', ([kind, change, wanted]) =>
+    on(serverWith(kind, 'installed'), async pair => {
+      await pair.type(pair.command)
+      await pair.sh('n1', change)
+      const warnings = expect.arrayContaining(wanted.map(one => expect.stringMatching(one)))
+      await expect.poll(() => problemsOf(pair, 'n1'), soon).toEqual(warnings)
+      expect(await problemsOf(pair, 'n1')).toHaveLength(wanted.length)
+      await pair.untilWrites()
+    }),
+  )
+})
+
+test(
+  'a datadir that has left the disk, and a server on localhost, get a warning',
+  { ...forServers, timeout: roundLimitMs },
+  () =>
+    on(serverWith('mariadb on a disk', 'installed'), async pair => {
+      await pair.type(pair.command)
+      await keepAlerts(pair)
+      await pair.sh(
+        'n1',
+        `tandem maintenance on main --for 5m; stop; cp -a /var/lib/mysql /srv/big; conf 'datadir = /srv/big'; rm $folder/zz-tandem.cnf
+      own /srv/redo; mv /srv/big/ib_logfile0 /srv/redo; conf 'innodb_log_group_home_dir = /srv/redo'
+      echo 'DO 1;' >/srv/init.sql; conf 'init_file = /srv/init.sql'
+      start; tandem maintenance off main`,
+      )
+      const wanted = [
+        /^error: .*data in \/srv\/big are not on the/,
+        /data in \/srv\/redo are not on the/,
+        /needs \/srv\/init.sql/,
+        /does not listen on 10.77.0.100/,
+        /zz-tandem.cnf exists on beta/,
+      ]
+      await expect
+        .poll(() => problemsOf(pair, 'n1'), soon)
+        .toEqual(expect.arrayContaining(wanted.map(one => expect.stringMatching(one))))
+      expect((await pair.type('tandem status')).said).not.toContain('all well')
+      await expect.poll(() => pair.sh('n1', 'cat /root/alerts'), soon).toContain('a check on alpha reports an error')
+    }),
+)
+
+test('a primary whose socket file is removed goes on serving', { ...forServers, timeout: roundLimitMs }, () =>
+  on(serverWith('mariadb', 'installed', 'a client that only /etc/hosts names', 'a time zone'), async pair => {
+    expect((await pair.type(pair.command)).flat).toMatch(/set-timezone Asia\/Tokyo.*add "10.77.0.254 web1" to/)
+    await pair.sh('n1', 'rm /run/mysqld/mysqld.sock; sleep 25')
+    expect(await pair.status('n1')).toMatchObject({ problems: [], groups: [{ state: 'running', on: ['alpha'] }] })
+    await pair.crash()
+    await pair.expectAllWrites('n2')
+  }),
+)
+
 describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () => {
   const plain = serverWith('postgresql', 'installed')
-  const problemsOf = async (pair: Pair, host: 'n1' | 'n2') =>
-    (await pair.status(host)).problems.map(({ level, text, fix }) => `${level}: ${text}; ${fix}`)
-  const soon = { timeout: 60_000, interval: 1_000 }
+
+  test('is refused if a value that needs a restart is wrong', () =>
+    on(plain, async pair => {
+      await pair.sh('n1', `conf 'max_connections = 150'; conf 'shared_buffers = 2G'`)
+      const line = await pair.sh('n1', 'wc -l <$etc/postgresql.conf')
+      expect(await pair.type(pair.command)).toMatchObject({
+        code: 4,
+        flat: expect.stringContaining(`would not start again, because of line ${line} of`),
+      })
+    }))
 
   test('is not tried after --yes alone, and the command that it names tries it', () =>
     on(plain, async pair => {
@@ -96,11 +191,7 @@ describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () =>
   test('warns before its disk is full, sends an alert, and stays where it is', () =>
     on(plain, async pair => {
       await pair.type(pair.command)
-      await pair.sh(
-        'n1',
-        `printf '#!/bin/sh\\n{ echo "$*"; cat; } >>/root/alerts\\n' >/usr/local/bin/tell; chmod +x /usr/local/bin/tell; : >/root/alerts
-        echo 'alert program /usr/local/bin/tell' >>/etc/ha.d/ha.cf; tandem reload`,
-      )
+      await keepAlerts(pair)
       const fill = (name: string, share: number) =>
         pair.sh(
           'n1',
@@ -162,6 +253,24 @@ describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () =>
       ]).toEqual(['', ''])
     }))
 
+  test('loses nothing if an application starts the service just before its folder is renamed', () =>
+    on(serverWith('postgresql', 'installed', 'an application that wants it'), async pair => {
+      await pair.sh(
+        'n1',
+        `cat >/usr/local/bin/mv <<'END'; chmod +x /usr/local/bin/mv
+#!/bin/sh
+case $* in '-T /var/lib/postgresql '*) systemctl restart app-Wants; sleep 3; touch /root/restarted ;; esac
+exec /usr/bin/mv "$@"
+END`,
+      )
+      const { code, said } = await pair.type(pair.command)
+      expect([code, await pair.sh('n1', 'ls /root')], said).toEqual([0, 'restarted'])
+      await pair.untilWrites()
+      await pair.sh('n1', 'q CHECKPOINT')
+      await pair.crash()
+      await pair.expectAllWrites('n2')
+    }))
+
   test('restarts a server that was started before its disk was mounted by hand', () =>
     on(plain, async pair => {
       await pair.type(pair.command)
@@ -181,19 +290,40 @@ describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () =>
     }))
 })
 
-describe('generated servers', { ...forServers, timeout: roundLimitMs }, () => {
-  const first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1
-  const [from = first, to = first + (isLong ? 99 : 2)] = process.env['TANDEM_SERVERS']?.split('-').map(Number) ?? []
-  const outcomes: string[] = []
-
-  test.for(Array.from({ length: to - from + 1 }, (_, at) => from + at))('server %i', async number => {
-    const server = serverOf(number)
-    report(`server ${number}: ${sayServer(server)}`)
-    outcomes.push(await on(server, pair => play(server, pair)))
-    report(`server ${number} => ${outcomes.at(-1)}`)
-  })
-
-  test('at least 85 % become a pair', needs('long form'), () =>
-    expect(outcomes.filter(one => one.startsWith('pair')).length).toBeGreaterThanOrEqual(0.85 * (to - from + 1)),
-  )
+const onMachines = (number: number): Server => ({
+  ...serverOf(number, number % 2 ? 'postgresql' : 'mariadb on a disk'),
+  beta: 'installed',
 })
+
+for (const [title, wants, short, long, draw, open] of [
+  ['generated databases', forServers, 3, 100, serverOf, openSite],
+  ['generated servers of Nagios', forServers, 1, 10, (number: number) => serverOf(number, 'nagios'), openSite],
+  [
+    'generated virtual machines',
+    needs(...forRecipes, 'systemd-container', 'postgresql', 'mariadb-server'),
+    1,
+    6,
+    onMachines,
+    openMachines,
+  ],
+] as const)
+  describe(title, { ...wants, timeout: 2 * roundLimitMs }, () => {
+    const first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1
+    const [from = first, to = first + (isLong ? long : short) - 1] =
+      process.env['TANDEM_SERVERS']?.split('-').map(Number) ?? []
+    const outcomes: string[] = []
+
+    test.for(Array.from({ length: to - from + 1 }, (_, at) => from + at))('server %i', async number => {
+      const server = draw(number)
+      report(`server ${number}: ${sayServer(server)}`)
+      outcomes.push(await on(server, pair => play(server, pair), open))
+      report(`server ${number} => ${outcomes.at(-1)}`)
+    })
+
+    // Of a few servers, one may be refused.
+    test('at least 85 % become a pair', needs('long form'), () =>
+      expect(outcomes.filter(one => one.startsWith('pair')).length).toBeGreaterThanOrEqual(
+        Math.floor(0.85 * (to - from + 1)),
+      ),
+    )
+  })

@@ -24,13 +24,13 @@ const kinds: readonly Kind[] = [
   'mysql on a disk',
 ]
 
-export function serverOf(number: number): Server {
+export function serverOf(number: number, kind = kinds[number % kinds.length]!): Server {
   const chance = (about: string): number =>
     createHash('sha256').update(`${number} ${about}`).digest().readUInt32BE() / 2 ** 32
-  const kind = kinds[number % kinds.length]!
   // No package installs MySQL here.
   const seconds: Second[] = kind.startsWith('mysql') ? ['installed', 'cloned'] : ['bare', 'installed', 'cloned']
-  const drawn = traits.filter(one => one.kinds.includes(kind) && chance(one.name) < (one.isRare ? 0.03 : 0.2))
+  const usual = kind === 'nagios' ? 0.35 : 0.2 // it has fewer traits
+  const drawn = traits.filter(one => one.kinds.includes(kind) && chance(one.name) < (one.isRare ? 0.03 : usual))
   const first = (set: string) => drawn.filter(one => one.set === set).sort((a, b) => chance(a.name) - chance(b.name))[0]
   return {
     kind,

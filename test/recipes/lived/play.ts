@@ -2,12 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
 import { expect } from 'vitest'
-import { inNetwork } from '../../hosts/place.ts'
 import { until } from '../../hosts/shell.ts'
 import { type GuestName, guests } from '../../lab/laboratory.ts'
 import type { Server } from './generate.ts'
 import { oldRows, products } from './products.ts'
-import { openSite, type Site } from './site.ts'
+import { openSite, type Site, treeOf } from './site.ts'
 
 const address = '10.77.0.100'
 const patienceMs = 180_000
@@ -15,9 +14,9 @@ const patienceMs = 180_000
 export type Pair = Awaited<ReturnType<typeof openPair>>
 
 /** The two servers before the setup. */
-export async function openPair(server: Server, deb: string) {
+export async function openPair(server: Server, deb: string, open = openSite) {
   const product = products[server.kind.split(' ')[0] as keyof typeof products]
-  const site = await openSite(product, deb, server.beta === 'bare')
+  const site = await open(product, deb, server.beta === 'bare')
   try {
     return await live(site, server)
   } catch (error) {
@@ -27,10 +26,9 @@ export async function openPair(server: Server, deb: string) {
 }
 
 async function live(site: Site, server: Server) {
-  const { lab } = site
   const product = products[server.kind.split(' ')[0] as keyof typeof products]
   const sh = (host: GuestName, script: string) =>
-    lab.sh(host, `set -e; export DEBIAN_FRONTEND=noninteractive; ${product.functions}\n${script}`)
+    site.sh(host, `set -e; export DEBIAN_FRONTEND=noninteractive; ${product.functions}\n${script}`)
   // The service may have failed at the boot, before the host had its names.
   await sh('n1', `start\n${product.fill}`)
   for (const { script } of server.traits) await sh('n1', script)
@@ -38,36 +36,31 @@ async function live(site: Site, server: Server) {
   if (server.beta === 'cloned') await site.clone()
   await sh(
     'n1',
-    'dpkg --install /stand-in/tandem.deb; for unit in $(ls /etc/systemd/system | grep ^app-); do systemctl start $unit; done',
+    `dpkg --install ${site.deb}; for unit in $(ls /etc/systemd/system | grep ^app-); do systemctl start $unit; done`,
   )
 
   const port = server.traits.find(one => one.port)?.port ?? product.port
   const confirmed: { readonly id: number; readonly to: string; readonly sentMs: number }[] = []
   let isOn = true
-  // The application is told of the service address only afterwards, so it tries both.
+  const key = `${treeOf(product)}/root/.ssh/id_ed25519`
+  const hasTls = server.traits.some(one => one.needsTls)
+  // The application tries both addresses, until the service address works.
+  const isUsed = (to: string) => isOn && (to === address || !confirmed.some(one => one.to === address))
   const writing = ['10.77.0.1', address].map(async (to, nth) => {
-    for (let id = (nth + 1) * 1e6; isOn; await sleep(300)) {
+    for (let id = (nth + 1) * 1e6; isUsed(to); await sleep(product === products.nagios ? 1_000 : 300)) {
       const sentMs = performance.now()
-      const [file, ...words] = inNetwork(lab.lan, product.write(to, port, ++id))
+      const [file, ...words] = site.outside(product.write({ address: to, port, id: ++id, hasTls, key }))
       if (!(await execa(file!, words, { reject: false, timeout: 20_000 })).failed) confirmed.push({ id, to, sentMs })
     }
   })
 
   async function type(line: string, host: GuestName = 'n1', onOutput = (_said: string) => {}) {
-    const [file, ...words] = lab.enter(host)
-    const child = execa(file!, [...words, 'env', 'HOME=/root', 'sh', '-c', line], {
-      reject: false,
-      all: true,
-      stdin: 'ignore',
-      timeout: 900_000,
-    })
     let said = ''
-    child.all.on('data', data => {
-      said += data
+    const code = await site.type(host, line, text => {
+      said += text
       onOutput(said)
     })
-    const { exitCode } = await child
-    return { code: exitCode, said, flat: said.replace(/\s+/g, ' ') }
+    return { code, said, flat: said.replace(/\s+/g, ' ') }
   }
 
   const status = async (host: GuestName) => JSON.parse((await type('tandem status --json', host)).said)
@@ -89,7 +82,9 @@ async function live(site: Site, server: Server) {
   }
 
   const data =
-    server.kind === 'mariadb' || server.kind === 'mysql' ? '--database' : `--disk /dev/vdb --service ${product.unit}`
+    server.kind === 'mariadb' || server.kind === 'mysql'
+      ? '--database'
+      : `--disk ${site.disk} --service ${product.unit}`
   const options = [
     ...server.traits.flatMap(one => one.options ?? []),
     ...(server.beta === 'cloned' ? ['--erase beta=databases'] : []),
@@ -109,9 +104,9 @@ async function live(site: Site, server: Server) {
     traces: () =>
       Promise.all(
         guests.map(host =>
-          lab.sh(
+          site.sh(
             host,
-            `find /etc /srv /var/lib -maxdepth 2 ! -path '/var/lib/*/*' ! -path '/srv/*/*' | sort; cat /var/lib/dpkg/status /etc/passwd | cksum; wipefs --no-act /dev/vdb`,
+            `find /etc /srv /var/lib -maxdepth 2 ! -path '/var/lib/*/*' ! -path '/srv/*/*' | sort; cat /var/lib/dpkg/status /etc/passwd | cksum; wipefs --no-act ${site.disk}`,
           ),
         ),
       ),
@@ -150,7 +145,8 @@ export async function play(server: Server, pair: Pair): Promise<string> {
     return `refused: ${why}`
   }
   expect(code, said).toBe(0)
-  for (const { named } of server.traits) if (named) expect(flat).toMatch(named)
+  for (const { named, isOfAlpha } of server.traits)
+    if (named && !(isOfAlpha && server.beta === 'cloned')) expect(flat).toMatch(named)
   expect(flat).toMatch(/beta can take over/)
   await pair.untilWrites()
   expect(await sh('n1', product.leftovers)).toBe('')
@@ -164,6 +160,7 @@ export async function play(server: Server, pair: Pair): Promise<string> {
     // Only a unit that depends on the service may leave a warning.
     expect(problems.filter(({ level, code }) => level === 'error' || code !== 'READY')).toEqual([])
   }
+  for (const { load } of server.traits) if (load) await sh('n1', load)
   await pair.crash()
   await pair.expectAllWrites('n2')
   expect(await sh('n2', product.leftovers)).toBe('')

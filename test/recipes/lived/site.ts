@@ -3,6 +3,7 @@ import { copyFileSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSyn
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { diskFolder } from '../../../scripts/debSystem.mjs'
+import { inNetwork } from '../../hosts/place.ts'
 import { type GuestName, guests } from '../../lab/laboratory.ts'
 import { getProduct } from '../../mysql/products.ts'
 import { type Containers, openContainers } from '../containers.ts'
@@ -26,17 +27,21 @@ if [ ! -e /usr/lib/node ]; then
   mv /usr/bin/node /usr/lib/node; printf '#!/bin/sh\\nexec /usr/lib/node --require /etc/proc-drbd.cjs "$@"\\n' >/usr/bin/node; chmod +x /usr/bin/node
 fi`
 
-const network = `sed -i '/^127.0.1.1/d; /^10.77/d; /localhost/d' /etc/hosts; printf '127.0.0.1 localhost\\n10.77.0.1 alpha\\n10.77.0.2 beta\\n' >>/etc/hosts
+export const network = `sed -i '/^127.0.1.1/d; /^10.77.0.[12]\\s/d; /localhost/d' /etc/hosts; printf '127.0.0.1 localhost\\n10.77.0.1 alpha\\n10.77.0.2 beta\\n' >>/etc/hosts
 sed -i 's/^n1,n2/alpha,beta/' /root/.ssh/known_hosts
 ip route replace default via 10.77.0.254
 systemctl is-system-running --wait >/dev/null || :`
 
 /** The hosts cannot reach the archive, so all packages that setup or a trait may install are in their cache. */
-const tree = (): string =>
-  debianWith(
-    ['drbd-utils', 'rsync', 'cron', 'openssl', 'acl'],
-    [...new Set([...Object.values(products), ...traits].flatMap(({ packages = [] }) => packages)), 'locales'].sort(),
-  )
+export function treeOf(product: Product): string {
+  const isNagios = product === products.nagios
+  const parts = [
+    ...(isNagios ? [product] : [products.postgresql, products.mariadb]),
+    ...traits.filter(({ kinds }) => kinds.includes('nagios') === isNagios),
+  ]
+  const cached = [...new Set(parts.flatMap(({ packages = [] }) => packages)), 'locales'].sort()
+  return debianWith(['drbd-utils', 'rsync', 'cron', 'openssl', 'acl'], cached)
+}
 
 function bindsFor(product: Product): string[] {
   if (product !== products.mysql) return []
@@ -46,10 +51,10 @@ function bindsFor(product: Product): string[] {
 }
 
 /** The files that the installation of a product adds. They are made once and reused. */
-async function layerOf(product: Product): Promise<string> {
-  const layer = `${tree()}-${product.unit}`
+export async function layerOf(product: Product): Promise<string> {
+  const layer = `${treeOf(product)}-${product.unit}`
   if (existsSync(layer)) return layer
-  const lab = await openContainers(tree(), hostnames, { more: () => bindsFor(product) })
+  const lab = await openContainers(treeOf(product), hostnames, { more: () => bindsFor(product) })
   try {
     await lab.sh(
       'n1',
@@ -65,12 +70,19 @@ async function layerOf(product: Product): Promise<string> {
 }
 
 export interface Site {
-  readonly lab: Containers
+  /** The paths of the empty disk, and of the package of Tandem. */
+  readonly disk: string
+  readonly deb: string
+  /** Returns the output. Throws if the command fails. */
+  sh(host: GuestName, command: string): Promise<string>
+  /** Returns the exit code. */
+  type(host: GuestName, line: string, onOutput: (text: string) => void): Promise<number | undefined>
+  /** The words that run these in the network of the clients. */
+  outside(words: string[]): readonly string[]
   /** Replaces beta by a copy of alpha. Its service is stopped meanwhile. */
   clone(): Promise<void>
   /** What the replicated disk had not been told to keep is lost. */
   cutPower(host: GuestName): Promise<void>
-  boot(host: GuestName): Promise<void>
   close(): Promise<void>
 }
 
@@ -103,7 +115,10 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
       `--bind=${loops[guests.indexOf(host)]}:/dev/vdb`,
       ...bindsFor(product),
     ]
-    const own = await openContainers(tree(), hostnames, { more, layers: { n1: layer, ...(!isBare && { n2: layer }) } })
+    const own = await openContainers(treeOf(product), hostnames, {
+      more,
+      layers: { n1: layer, ...(!isBare && { n2: layer }) },
+    })
     lab = own
     await Promise.all(guests.map(host => own.sh(host, `set -e; ${network}\n${standIn}`)))
     const boot = async (host: GuestName) => {
@@ -111,9 +126,18 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
       await own.sh(host, network)
     }
     return {
-      lab: own,
+      disk: '/dev/vdb',
+      deb: '/stand-in/tandem.deb',
+      sh: own.sh,
+      async type(host, line, onOutput) {
+        const [file, ...words] = own.enter(host)
+        const options = { reject: false, all: true, stdin: 'ignore', timeout: 900_000 } as const
+        const child = execa(file!, [...words, 'env', 'HOME=/root', 'sh', '-c', line], options)
+        child.all.on('data', data => onOutput(String(data)))
+        return (await child).exitCode
+      },
+      outside: words => inNetwork(own.lan, words),
       close,
-      boot,
       async clone() {
         await Promise.all([own.crash('n2'), own.sh('n1', `systemctl stop ${product.stops}`)])
         await execa('sh', ['-ec', 'rm -r "$2"; cp -aT "$1" "$2"', 'sh', own.changesOf('n1'), own.changesOf('n2')])

@@ -4,7 +4,7 @@
  */
 
 /** The product, and how its data are replicated. */
-export type Kind = 'postgresql' | 'mariadb on a disk' | 'mariadb' | 'mysql on a disk' | 'mysql'
+export type Kind = 'postgresql' | 'mariadb on a disk' | 'mariadb' | 'mysql on a disk' | 'mysql' | 'nagios'
 
 export interface Trait {
   readonly name: string
@@ -15,9 +15,14 @@ export interface Trait {
   readonly script: string
   /** It must still succeed on beta, after alpha has crashed. */
   readonly holds?: string
+  /** It runs on alpha just before the crash. */
+  readonly load?: string
   /** It must be in the output of the command. */
   readonly named?: RegExp
   readonly port?: number
+  readonly needsTls?: true
+  /** A clone has it too, so nothing is named then. */
+  readonly isOfAlpha?: true
   readonly options?: string
   /** The generator draws it so much less often. */
   readonly isRare?: true
@@ -27,7 +32,8 @@ const pg: Kind[] = ['postgresql']
 const maria: Kind[] = ['mariadb on a disk', 'mariadb']
 const mysql: Kind[] = ['mysql on a disk', 'mysql']
 const both = [...maria, ...mysql]
-const all = [...pg, ...both]
+const databases = [...pg, ...both]
+const all: Kind[] = [...databases, 'nagios']
 
 const certificate = (folder: string, owner: string) => `install -d -m 750 -g ${owner} ${folder}
   openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db.example.com -keyout ${folder}/key.pem -out ${folder}/cert.pem 2>/dev/null
@@ -40,6 +46,9 @@ const application = (
 
 const dropIn = (text: string) => `mkdir -p /etc/systemd/system/\${unit:-postgresql@}.service.d
   printf '[Service]\\n${text}\\n' >>/etc/systemd/system/\${unit:-postgresql@}.service.d/local.conf`
+
+/** Then the crash leaves a prepared transaction, which only the binary log can decide. */
+const commits = `for _ in 1 2 3 4; do (exec >/dev/null 2>&1; q "$(yes 'INSERT INTO shop.notes (at) VALUES (NOW());' | head -n 2500)") & done; sleep 1`
 
 const ofPostgresql: Omit<Trait, 'kinds'>[] = [
   {
@@ -173,6 +182,10 @@ const ofPostgresql: Omit<Trait, 'kinds'>[] = [
     script: `q "ALTER ROLE postgres PASSWORD 'Admin-123'"; echo '*:*:*:postgres:Admin-123' | as tee ~postgres/.pgpass; chmod 600 ~postgres/.pgpass
     sed -i -E 's/^(local +all +postgres +)peer/\\1scram-sha-256/' $etc/pg_hba.conf`,
   },
+  {
+    name: 'a client that only /etc/hosts names',
+    script: `echo '10.77.0.254 web1.shop.test' >>/etc/hosts; sed -i 's,10.77.0.254/32,.shop.test,' $etc/pg_hba.conf`,
+  },
   { name: 'a last rule that rejects', script: `echo 'host all all 0.0.0.0/0 reject' >>$etc/pg_hba.conf` },
   {
     name: 'a time limit for statements',
@@ -183,6 +196,7 @@ const ofPostgresql: Omit<Trait, 'kinds'>[] = [
     script: `echo '0 3 * * * postgres pg_dumpall >/tmp/all.sql' >/etc/cron.d/dump`,
     named: /line 1 of \/etc\/cron.d\/dump on alpha/,
   },
+  { name: 'an unlogged table', script: `q 'CREATE UNLOGGED TABLE carts ()'`, named: /unlogged table carts/ },
   {
     name: 'a synchronous standby',
     isRare: true,
@@ -253,9 +267,24 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   },
   {
     name: 'the binary log in /var/log/mysql',
+    load: commits,
     set: 'binlog',
     kinds: maria,
     script: `own /var/log/mysql; conf 'log_bin = /var/log/mysql/mysql-bin.log'; conf 'server-id = 1'`,
+  },
+  {
+    name: 'a binary log that is named after the host',
+    load: commits,
+    set: 'binlog',
+    kinds: ['mariadb on a disk', 'mysql on a disk'],
+    script: `sed -i '/^pid-file/d' $folder/*.cnf; conf log-bin`,
+    holds: `q 'SELECT @@log_bin_basename' | grep /alpha-bin`,
+  },
+  {
+    name: 'passwords that expire',
+    kinds: ['mariadb', 'mysql'],
+    script: `conf 'default_password_lifetime = 90'`,
+    holds: `for user in $(q "SELECT User FROM mysql.user WHERE User LIKE 'tandem%'"); do q "SHOW CREATE USER $user" | grep 'EXPIRE NEVER'; done`,
   },
   {
     name: 'logs in a folder of their own',
@@ -269,6 +298,7 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   },
   {
     name: 'only TLS',
+    needsTls: true,
     set: 'tls',
     script: `${certificate('/etc/mysql/tls', 'mysql')}; conf 'ssl_cert = /etc/mysql/tls/cert.pem'; conf 'ssl_key = /etc/mysql/tls/key.pem'; conf 'require_secure_transport = ON'`,
   },
@@ -305,8 +335,13 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     script: `mkdir -p /opt/site; printf '[mysqld]\\nwait_timeout = 777\\n' >/opt/site/db.cnf; echo '!include /opt/site/db.cnf' >$folder/80-site.cnf`,
     holds: `[ $(q 'SELECT @@GLOBAL.wait_timeout') = 777 ]`,
   },
+  {
+    name: 'a client that only /etc/hosts names',
+    set: 'names',
+    script: `echo '10.77.0.254 web1' >>/etc/hosts; q "RENAME USER app@'10.77.0.254' TO app@web1"`,
+  },
   { name: 'ANSI quotes', script: `conf 'sql_mode = ANSI_QUOTES,STRICT_ALL_TABLES'` },
-  { name: 'skip-name-resolve', script: 'conf skip-name-resolve' },
+  { name: 'skip-name-resolve', set: 'names', script: 'conf skip-name-resolve' },
   { name: 'names in lower case', kinds: maria, script: `conf 'lower_case_table_names = 1'` },
   {
     name: 'a trigger and a view',
@@ -329,6 +364,20 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     named: /line 1 of \/etc\/cron.d\/purge on/,
   },
   {
+    name: 'a table in memory',
+    kinds: ['mariadb', 'mysql'],
+    isRare: true,
+    script: `q 'CREATE TABLE shop.sessions (id INT) ENGINE = MEMORY'`,
+    named: /sessions/,
+  },
+  {
+    name: 'a source of its own',
+    kinds: maria,
+    isRare: true,
+    script: `conf 'server-id = 7'; conf skip-slave-start; q "CHANGE MASTER TO MASTER_HOST = '10.77.0.254'"`,
+    named: /set up as a replica/,
+  },
+  {
     name: 'a table of MyISAM',
     isRare: true,
     script: `q 'CREATE TABLE shop.visits (id INT) ENGINE = MyISAM'`,
@@ -336,7 +385,78 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   },
 ]
 
-const ofAll: Omit<Trait, 'kinds'>[] = [
+const site = (text: string) => `printf '${text}\\n' >>/etc/apache2/conf-enabled/site.conf`
+
+const ofNagios: Omit<Trait, 'kinds'>[] = [
+  {
+    name: 'objects in a folder elsewhere',
+    script: `mkdir -p /opt/site/objects; watch far '$USER1$/check_dummy 0' /opt/site/objects/far.cfg; echo cfg_dir=/opt/site/objects >>$etc/nagios.cfg`,
+    holds: 'grep -q far /var/*/nagios4/objects.cache',
+  },
+  {
+    name: 'plugins in $USER2$',
+    script: `plugin /opt/plugins/check_shop; echo '$USER2$=/opt/plugins' >>$etc/resource.cfg; watch shop '$USER2$/check_shop'`,
+    holds: '/opt/plugins/check_shop',
+  },
+  {
+    name: 'a plugin with a full path',
+    script: 'plugin /usr/local/bin/check_site; watch site /usr/local/bin/check_site',
+    holds: '/usr/local/bin/check_site',
+  },
+  {
+    name: 'a plugin beside those of the packages',
+    script: `plugin /usr/lib/nagios/plugins/check_own; watch own '$USER1$/check_own'`,
+    holds: '/usr/lib/nagios/plugins/check_own',
+  },
+  {
+    name: 'a plugin from a package',
+    packages: ['nagios-nrpe-plugin'],
+    script: `apt-get -qy --no-install-recommends install nagios-nrpe-plugin; watch remote '$USER1$/check_nrpe -H 127.0.0.1'`,
+    holds: '[ -x /usr/lib/nagios/plugins/check_nrpe ]',
+  },
+  {
+    name: 'the log in a folder of its own',
+    script:
+      'own /srv/log/nagios /srv/log/nagios/old; conf log_file=/srv/log/nagios/nagios.log; conf log_archive_path=/srv/log/nagios/old',
+    holds: '[ -s /srv/log/nagios/nagios.log ]',
+  },
+  {
+    name: 'performance data in a spool',
+    script: `own /var/spool/perf; conf process_performance_data=1; conf service_perfdata_file=/var/spool/perf/services`,
+    holds: '[ -f /var/spool/perf/services ]',
+  },
+  {
+    name: 'results in memory',
+    script: `echo 'd /run/results 755 nagios nagios' >/etc/tmpfiles.d/results.conf; systemd-tmpfiles --create results.conf; conf check_result_path=/run/results`,
+  },
+  {
+    name: 'a linked state folder',
+    script: 'stop; mkdir /data; mv /var/lib/nagios4 /data/; ln -s /data/nagios4 /var/lib/; start',
+  },
+  {
+    name: 'pages with a certificate',
+    script: `${certificate('/etc/ssl/web', 'root')}; a2enmod -q ssl
+    ${site('<VirtualHost *:443>\\nSSLEngine on\\nSSLCertificateFile /etc/ssl/web/cert.pem\\nSSLCertificateKeyFile /etc/ssl/web/key.pem\\n</VirtualHost>')}`,
+    holds: 'openssl s_client -connect 10.77.0.100:443 </dev/null 2>&1 | grep -q db.example.com',
+  },
+  {
+    name: 'a log of Apache elsewhere',
+    script: `mkdir -p /srv/weblog; ${site('CustomLog /srv/weblog/all.log common')}`,
+  },
+  {
+    name: 'a module of Apache from a package',
+    packages: ['libapache2-mod-xsendfile'],
+    script: 'apt-get -qy install libapache2-mod-xsendfile',
+  },
+  {
+    name: 'the saved state elsewhere',
+    isRare: true,
+    script: `stop; own /srv/state; mv /var/lib/nagios4/retention.dat /srv/state/; ln -s /srv/state/retention.dat /var/lib/nagios4/; conf state_retention_file=/srv/state/retention.dat; start`,
+    named: /keeps data in \/srv\/state/,
+  },
+]
+
+const ofAll: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   { name: 'an application that wants it', script: application('Wants'), named: /app-Wants.service on alpha/ },
   { name: 'an application that requires it', script: application('Requires'), named: /app-Requires.service on alpha/ },
   { name: 'limits in a drop-in', script: dropIn('LimitNOFILE=32768') },
@@ -346,7 +466,15 @@ const ofAll: Omit<Trait, 'kinds'>[] = [
     script: `printf '#!/bin/sh\\n' >/usr/local/sbin/before-db; chmod +x /usr/local/sbin/before-db; ${dropIn('ExecStartPre=/usr/local/sbin/before-db')}`,
   },
   {
+    name: 'a time zone',
+    kinds: [...both, 'nagios'],
+    script: 'ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime',
+    named: /set-timezone Asia\/Tokyo/,
+    isOfAlpha: true,
+  },
+  {
     name: 'a timer for its backup',
+    kinds: databases,
     script: `printf '[Service]\\nExecStart=/usr/bin/env %s\\n' "$(command -v pg_dumpall || command -v mysqldump || command -v mariadb-dump)" >/etc/systemd/system/backup.service
     printf '[Timer]\\nOnCalendar=yearly\\n[Install]\\nWantedBy=timers.target\\n' >/etc/systemd/system/backup.timer; systemctl daemon-reload; systemctl enable --now backup.timer`,
     named: /backup.timer on alpha/,
@@ -356,5 +484,6 @@ const ofAll: Omit<Trait, 'kinds'>[] = [
 export const traits: readonly Trait[] = [
   ...ofPostgresql.map(one => ({ kinds: pg, ...one })),
   ...ofBoth.map(one => ({ kinds: both, ...one })),
+  ...ofNagios.map(one => ({ kinds: ['nagios' as const], ...one })),
   ...ofAll.map(one => ({ kinds: all, ...one })),
 ]
