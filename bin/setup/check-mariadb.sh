@@ -20,5 +20,5 @@ cd "$(values datadir)" || exit 0
 } | sort -u | while read -r path; do on_disk "$path"; done | sort -u
 values 'ssl_(cert|key|ca|crl)|file_key_management_file(name|key)|init_file' | while read -r path; do on_both "$path"; done
 listens "$(values port)"
-durable sync_binlog "$(values sync_binlog)" 1
+[ "$(values log_bin)" != ON ] || durable sync_binlog "$(values sync_binlog)" 1
 durable innodb_flush_log_at_trx_commit "$(values innodb_flush_log_at_trx_commit | tr 3 1)" 1
