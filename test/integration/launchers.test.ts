@@ -46,7 +46,8 @@ const calls: Readonly<Record<string, readonly [words: string, code: number, prin
 }
 
 test('the table has every launcher of a bundle', () => {
-  const found = readdirSync(bin).filter(name => /dist\/\S+\.cjs/.test(readFileSync(join(bin, name), 'utf8')))
+  const files = readdirSync(bin, { withFileTypes: true }).flatMap(one => (one.isDirectory() ? [] : one.name))
+  const found = files.filter(name => /dist\/\S+\.cjs/.test(readFileSync(join(bin, name), 'utf8')))
   expect(found.sort()).toEqual(Object.keys(calls))
 })
 
