@@ -15,9 +15,13 @@ import { patienceMs, report, roundLimitMs } from './site.ts'
 
 const command = 'tandem setup beta --address 10.77.0.100 --database --person-decides --yes'
 
-/** Those from the first account on. The earlier ones are the same with a disk. */
+/** The other ones are the same with a disk. */
 const steps = [
   'beta: create the database accounts',
+  'beta: start mariadb',
+  'beta: make /etc/mysql',
+  'beta: restart mariadb with those settings',
+  'beta: see that it can log in',
   'beta: write /etc/mysql',
   'beta: delete the binary log',
   'alpha: create the database accounts',
@@ -102,6 +106,7 @@ describe('tandem setup --database', {
   })
 
   test('refuses a second server with a database of its own, also with --yes', async () => {
+    await lab.sh('n2', 'systemctl start mariadb') // the undo has stopped it
     await sql('n2', 'CREATE DATABASE wiki')
     expect(await type(command)).toMatchObject({
       code: 4,
@@ -145,12 +150,15 @@ describe('tandem setup --database', {
 
   const breaks = steps.map((step, at) => ({ step, way: ways[at % ways.length]! }))
 
-  test.for(isLong ? breaks.slice(1) : [breaks[7]!])('$way at $step loses no row', async ({ step, way }) => {
-    const { code, said } = await breaker(step, way)
-    report(`${way} at ${step}: ${code}\n${said.split('\n').slice(-5).join('\n')}`)
-    if (/The service runs on alpha/.test(said.split('\n').slice(-3).join())) await expectToWrite()
-    else if (code !== undefined && code !== 0) expect(said).toContain('type the same command again')
-  })
+  test.for(isLong ? breaks.slice(1) : breaks.filter(({ step }) => step === 'alpha: start tandemd'))(
+    '$way at $step loses no row',
+    async ({ step, way }) => {
+      const { code, said } = await breaker(step, way)
+      report(`${way} at ${step}: ${code}\n${said.split('\n').slice(-5).join('\n')}`)
+      if (/The service runs on alpha/.test(said.split('\n').slice(-3).join())) await expectToWrite()
+      else if (code !== undefined && code !== 0) expect(said).toContain('type the same command again')
+    },
+  )
 
   test('the command finishes the pair, and its drill loses no write', async () => {
     const { code, said } = await type(`${command} --round-floats --prove`)
@@ -210,7 +218,7 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
       [/^Service address/, '10.77.0.100'],
       [/^(Services \[none\]|Ping node \[10\.77\.0\.254\])/, ''],
       [/^Protection of the data/, ['', 'person']],
-      [/\[y\/N\] $/, 'y'],
+      [/\[y\/n\] $/i, 'y'],
     ],
   )
   report(said)

@@ -32,7 +32,9 @@ export async function surfaceOf(tree: string, change?: (copy: string) => void): 
         .map(name => [join(copy, 'src', name), readFileSync(join(copy, 'src', name), 'utf8')]),
     )
     const lines = [
-      ...readdirSync(join(copy, 'bin')).map(name => `program ${name}`),
+      ...readdirSync(join(copy, 'bin'), { withFileTypes: true }).flatMap(one =>
+        one.isDirectory() ? [] : `program ${one.name}`,
+      ),
       ...(await fromTables(copy, sources)),
       ...(await fromParseArgs(copy, sources)),
       ...fromTypes(copy, sources),
