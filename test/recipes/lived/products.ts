@@ -104,6 +104,7 @@ printf '[client]\\nsocket=/run/mysqld/mysqld.sock\\n!includedir /etc/mysql/mysql
 printf '[mysqld]\\nuser=mysql\\nbasedir=/opt/mysql\\ndatadir=/var/lib/mysql\\nsocket=/run/mysqld/mysqld.sock\\nbind-address=127.0.0.1\\n' >/etc/mysql/mysql.conf.d/10-mysqld.cnf
 cat >/usr/lib/systemd/system/mysql.service <<'END'
 [Service]
+Type=exec
 User=mysql
 RuntimeDirectory=mysqld
 ExecStart=/opt/mysql/bin/mysqld
