@@ -178,6 +178,12 @@ function notFound(agent: string, isHeartbeats: boolean, { configDir }: BindConte
   return `no resource script ${agent}: not in ${places.join(', not in ')}, and no systemd unit of that name${hint}`
 }
 
+/** `nginx` and `systemd::nginx.service` are one service. */
+export const serviceOf = (word: string): string => word.replace(/^systemd::|\.service$/g, '')
+
+export const isNamedTwice = (word: string, groups: readonly Group[]): boolean =>
+  groups.flatMap(({ resources }) => resources.filter(({ name }) => serviceOf(name) === serviceOf(word))).length > 1
+
 /** What the agent of a resource gets to know about the resource, its group and the cluster. */
 export const bindContext = (
   { name, address }: Resource,
@@ -190,8 +196,7 @@ export const bindContext = (
   node: self,
   homes: group.homes,
   line: group.resources,
-  isInOtherGroup:
-    !address && rest.groups.some(one => one !== group && one.resources.some(other => other.name === name)),
+  isShared: !address && isNamedTwice(name, rest.groups),
   configDir,
   directives,
   operations: operations.get(name),

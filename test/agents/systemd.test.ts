@@ -156,3 +156,65 @@ test('haresources takes the escapes of systemd in a name, and no other backslash
   expect(codesOf('srv-my\\x2ddata.mount')).not.toContain('HA211')
   expect(codesOf('srv-my\\data.mount')).toContain('HA211')
 })
+
+describe('a unit that was started before its file system was mounted', () => {
+  const line = [
+    { name: 'fs', agent: 'Filesystem', args: ['/dev/drbd0', '/data'] },
+    { name: 'db', agent: 'db', args: [] },
+  ]
+
+  /** `faults.silent` names the unit about which systemd does not answer. */
+  function early() {
+    const clock = fakeClock()
+    const faults = { silent: '', refusesKill: false }
+    const db = { ActiveState: 'active', ControlGroup: '/db', TasksCurrent: '6', InvocationID: 'first' }
+    const units = {
+      'db.service': Object.assign(db, { InactiveExitTimestampMonotonic: '1000000' }),
+      '/data': { ActiveState: 'active', Where: '/data', ActiveEnterTimestampMonotonic: '9000000' },
+    }
+    const calls: string[] = []
+    async function run({ args: [, verb, , , ...names] }) {
+      const ended = (code, output = '') => ({ command: 'systemctl', ok: code === 0, end: { by: 'exit', code }, output })
+      if (verb !== 'show') calls.push(verb)
+      if (names.includes(faults.silent) || (verb === 'kill' && faults.refusesKill)) return ended(1, 'Timed out')
+      if (verb !== 'show') Object.assign(db, { ActiveState: 'inactive', ControlGroup: '' })
+      const shown = name => Object.entries({ Id: name, LoadState: 'loaded', ...units[name] }).map(one => one.join('='))
+      return ended(0, names.map(name => shown(name).join('\n')).join('\n\n'))
+    }
+    const host = { clock, run, exists: () => true, read: () => undefined, note() {} }
+    const bound = systemd('db.service', { resource: 'db', operations: usualOperations, line })
+    async function stop() {
+      const stopping = bound.stop(host)
+      await clock.advance(5 * minuteMs)
+      return stopping
+    }
+    return { faults, calls, stop, monitor: purpose => bound.monitor(host, purpose) }
+  }
+  const broken = { status: 'unknown', why: 'db.service was started before /data was mounted', isBroken: true }
+
+  test('is killed before its stop, also if no monitor has seen it', async () => {
+    const { stop, calls } = early()
+    expect([await stop(), calls]).toEqual([{ ok: true }, ['kill', 'stop']])
+  })
+
+  test.each([
+    [{ refusesKill: true }, /^db.service still has processes after SIGKILL.*Timed out/],
+    [{ silent: 'db.service' }, /Timed out/],
+  ])('gets no orderly stop with %o', async (fault, why) => {
+    const { faults, monitor, stop, calls } = early()
+    expect(await monitor('probe')).toEqual(broken)
+    Object.assign(faults, fault)
+    expect((await stop()).why).toMatch(why)
+    expect(calls).not.toContain('stop')
+  })
+
+  test('is found when systemd answers again, and not forgotten when it does not', async () => {
+    const { faults, monitor } = early()
+    faults.silent = '/data'
+    await monitor('probe')
+    faults.silent = ''
+    expect(await monitor()).toEqual(broken)
+    faults.silent = '/data'
+    expect(await monitor('probe')).toEqual(broken)
+  })
+})

@@ -13,6 +13,7 @@ async function mount({
   late = [],
   wasMounted = false,
   stops = true,
+  dies = true,
 } = {}) {
   const fake = fakeHost()
   if (wasMounted) fake.mounts.push(drbd)
@@ -21,7 +22,10 @@ async function mount({
   const bounds = group.resources.map(({ name }) => ({
     resource: name,
     monitor: async () => ({ status: runs.has(name) ? 'running' : 'stopped' }),
-    kill: async () => void calls.push(`kill ${name}`),
+    async kill() {
+      calls.push(`kill ${name}`)
+      return dies ? { ok: true } : { ok: false, why: 'it lives' }
+    },
     async stop() {
       calls.push(`stop ${name}`)
       return stops && runs.delete(name) ? { ok: true } : { ok: false, why: 'it hangs' }
@@ -43,6 +47,12 @@ test('the later services that run are stopped before the mount, the last one fir
 
 test('one that was started during the mount is killed, so that it writes nothing to the disk', async () =>
   expect((await mount({ running: [], late: ['db'] })).calls).toEqual(['mount', 'kill db', 'stop db']))
+
+test('one that outlives the kill gets no orderly stop, and the start fails', async () => {
+  const { outcome, calls } = await mount({ running: [], late: ['db'], dies: false })
+  expect(outcome.why).toMatch(/db was started before \/data was mounted, and cannot be stopped: it lives/)
+  expect(calls).toEqual(['mount', 'kill db'])
+})
 
 test('none is stopped if none runs, or if the file system was mounted before', async () => {
   expect((await mount({ running: [] })).calls).toEqual(['mount'])

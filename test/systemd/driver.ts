@@ -13,7 +13,7 @@ import { heldFileText } from '../../src/daemon/host/held.ts'
 import { scriptFinder } from '../../src/files/readFiles.ts'
 
 export interface Request {
-  readonly op: 'sh' | 'start' | 'stop' | 'monitor' | 'check' | 'about' | 'held'
+  readonly op: 'sh' | 'start' | 'stop' | 'kill' | 'monitor' | 'check' | 'about' | 'held'
   /** The shell script, or the resource as in haresources. */
   readonly text: string
   readonly movingFolders?: readonly string[]
@@ -47,6 +47,8 @@ async function answer(request: Request): Promise<unknown> {
       return bound.start(host, { holdUntilMs: undefined })
     case 'stop':
       return bound.stop(host)
+    case 'kill':
+      return bound.kill!(host)
     case 'monitor':
       return bound.monitor(host)
     case 'check':

@@ -120,6 +120,7 @@ const asks =
 const sh = asks<string>('sh')
 const start = asks<Outcome>('start')
 const stop = asks<Outcome>('stop')
+const kill = asks<Outcome>('kill')
 const monitor = asks<Seen>('monitor')
 const check = asks<readonly string[]>('check')
 const about = asks<object>('about')
@@ -207,6 +208,21 @@ describe('with real systemd', needs(...forMachines, ...inGuest), () => {
       expect(await stop('postgresql')).toEqual(ok)
     })
   })
+
+  test.each(['app.target', 'loop', 'forks', 'left', 'sock.socket'])(
+    'a kill of %s leaves no old process',
+    async unit => {
+      const all = async () => (await sh("pgrep -f '^(/bin/)?sleep [12]d' || :")).split('\n').filter(Boolean)
+      const others = await all()
+      expect(await start(unit)).toEqual(ok)
+      if (unit === 'sock.socket') await connect('sock').then(() => untilIs('sock', 'active'))
+      const own = (await all()).filter(pid => !others.includes(pid))
+      expect(own).not.toEqual([])
+      expect([await kill(unit), (await all()).filter(pid => own.includes(pid))]).toEqual([ok, []])
+      expect(await stop(unit)).toEqual(ok)
+      await sh('systemctl reset-failed')
+    },
+  )
 
   describe('parts', () => {
     test('a start waits for all parts; those that are left out, masked or done do not count', async () => {

@@ -73,8 +73,8 @@ export interface BindContext {
   readonly movingFolders?: readonly string[]
   /** All resources of the group, in the order of haresources. */
   readonly line?: readonly Resource[]
-  /** The line of another group has this resource too. */
-  readonly isInOtherGroup?: boolean
+  /** haresources names this service a second time, so it may run without this group. */
+  readonly isShared?: boolean
 }
 
 export interface StartOptions {
@@ -109,8 +109,8 @@ export interface Bound {
   start(host: Host, options: StartOptions): Promise<Outcome>
   /** Stops the resource. Also succeeds if the resource is already stopped. */
   stop(host: Host): Promise<Outcome>
-  /** Ends its processes at once, so that they write nothing more. `stop` must follow. */
-  kill?(host: Host): Promise<void>
+  /** Ends its processes at once, so that they write nothing more. `stop` must follow a success, and only that. */
+  kill?(host: Host): Promise<Outcome>
   /** `probe`: the caller does not know whether the resource should run, as after maintenance. */
   monitor(host: Host, purpose?: 'probe'): Promise<Seen>
   /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */

@@ -118,9 +118,11 @@ export function isShell({ id, sub, has }: Unit): boolean {
 export const endsAtOnce = ({ has }: Unit): boolean => has['Type'] === 'oneshot' && has['RemainAfterExit'] === 'no'
 
 /** Whether a stopped unit has left processes behind, as `KillMode=process` and `KillMode=none` allow. */
-export function hasLeftovers(unit: Unit, host: Host): boolean {
+export const hasLeftovers = (unit: Unit, host: Host): boolean => isDown(unit) && hasProcesses(unit, host)
+
+export function hasProcesses(unit: Unit, host: Host): boolean {
   const { ControlGroup: group, TasksCurrent: tasks = '' } = unit.has
-  if (!isDown(unit) || !group) return false
+  if (!group) return false
   if (/^\d{1,9}$/.test(tasks)) return tasks !== '0'
   const events = ['', '/unified'].map(folder => host.read(`/sys/fs/cgroup${folder}${group}/cgroup.events`))
   return events.some(text => text?.includes('populated 1'))

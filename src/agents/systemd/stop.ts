@@ -5,7 +5,16 @@ import { ownMs } from '../../system/clock.ts'
 import { explain } from '../../system/ran.ts'
 import { done, failed } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
-import { type Family, hasLeftovers, innerTriggers, leftText, notGone, outerTriggers, ownUnit } from './family.ts'
+import {
+  type Family,
+  hasLeftovers,
+  hasProcesses,
+  innerTriggers,
+  leftText,
+  notGone,
+  outerTriggers,
+  ownUnit,
+} from './family.ts'
 import { hasJob, isChanging, isDown, isUnknown, listed, show, systemctl, type Unit, unitsIn } from './show.ts'
 import { settle, triggersFile, type Work } from './work.ts'
 
@@ -64,6 +73,33 @@ async function stopTheRest(work: Work, mode: readonly string[]): Promise<Outcome
   if (isUnknown(now)) return failed(now.unknown)
   const left = notGone(now.family, host)
   return left.length === 0 ? done : failed(`after the stop, ${leftText(left)}${refusal}`)
+}
+
+/** A process that waits for its disk, or has much memory, takes a while to die. */
+const dyingMs = 60_000
+
+/**
+ * Succeeds only if the processes that the family had are gone. The exit code of `systemctl kill` does not tell: it also fails if a
+ * process ends meanwhile. What `Restart=` starts afterwards is another invocation.
+ */
+export async function killUnit(work: Work): Promise<Outcome> {
+  const { asker, limit } = work
+  const before = await settle(work, () => [])
+  if (isUnknown(before)) return failed(before.unknown)
+  const doomed = before.family.all.filter(unit => hasProcesses(unit, asker.host))
+  let refusal = ''
+  for (const { id } of doomed) {
+    const ran = await systemctl({ ...asker, action: 'stop' }, 'kill', '--signal=KILL', id)
+    if (!ran.ok) refusal = `; ${explain(ran)}`
+  }
+  const wasDoomed = ({ id, has }: Unit): boolean =>
+    doomed.some(one => one.id === id && (!has['InvocationID'] || one.has['InvocationID'] === has['InvocationID']))
+  const after = await settle({ ...work, limit: { ms: Math.min(limit.ms, dyingMs), isOwn: limit.isOwn } }, ({ all }) =>
+    all.filter(unit => wasDoomed(unit) && hasProcesses(unit, asker.host)),
+  )
+  if (isUnknown(after)) return failed(after.unknown)
+  const [alive] = after.late
+  return alive === undefined ? done : failed(`${alive.id} still has processes after SIGKILL${refusal}`)
 }
 
 const isShutdown = (shown: string): boolean => /^ActiveState=deactivating$/m.test(shown.split(/\n\n/)[1] ?? '')

@@ -16,7 +16,7 @@ import { adviceOn, emptyShell, isEmptyShell, obstacleProperties, obstacles, refu
 import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
-import { stopUnit } from './stop.ts'
+import { killUnit, stopUnit } from './stop.ts'
 import type { Work } from './work.ts'
 
 const lookAgainMs = 250
@@ -85,16 +85,29 @@ export function systemd(unit: string, context: BindContext): Bound {
     return isEmptyShell(last, host, context) ? failedBy(emptyShell(last)) : done
   }
 
-  async function kill(host: Host): Promise<void> {
-    const family = await known(host)
-    const names = family === undefined ? [unit] : notGone(family, host).map(({ id }) => id)
-    // A failure shows at the stop.
-    for (const name of names) await systemctl({ ...asking(host), action: 'stop' }, 'kill', '--signal=KILL', name)
+  /** Without an answer, what was known stays, and the next look asks again. */
+  async function checkOrder(host: Host, family: Family, purpose?: 'probe'): Promise<void> {
+    const starts = startsOf(family)
+    if (starts === checkedStarts && (purpose !== 'probe' || early !== undefined)) return
+    const found = await whyBeforeMount(asking(host), family, context)
+    checkedStarts = isUnknown(found) ? '' : starts
+    if (!isUnknown(found)) early = found.why
+  }
+
+  async function kill(host: Host): Promise<Outcome> {
+    const outcome = await killUnit(workOf(host, 'stop'))
+    if (!outcome.ok) early ??= outcome.why
+    return outcome
   }
 
   async function stop(host: Host): Promise<Outcome> {
-    if (early !== undefined) await kill(host)
-    const before = await known(host)
+    let before = await known(host)
+    if (before !== undefined && early === undefined) await checkOrder(host, before)
+    if (early !== undefined) {
+      const killed = await kill(host)
+      if (!killed.ok) return killed
+      before = await known(host)
+    }
     const isGone = before?.main.load === 'not-found' && notGone(before, host).length === 0
     const outcome = isGone ? done : await stopUnit(workOf(host, 'stop'), before)
     if (outcome.ok) early = undefined
@@ -112,9 +125,7 @@ export function systemd(unit: string, context: BindContext): Bound {
       if (!broken(family).some(isChanging) || ownMs(host.clock) >= untilMs) {
         const seen = judgeFamily(family, host)
         if (seen.status !== 'running') return seen
-        const starts = startsOf(family)
-        if (purpose === 'probe' || starts !== checkedStarts) early = await whyBeforeMount(asking(host), family, context)
-        checkedStarts = starts
+        await checkOrder(host, family, purpose)
         const why = early ?? (await deaths.since(asking(host), family))
         return why === undefined ? seen : { status: 'unknown', why, isBroken: true }
       }

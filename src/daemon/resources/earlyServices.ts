@@ -45,8 +45,8 @@ export async function stoppingEarlyServices(
     for (const [bound, status] of services.toReversed()) {
       const early = `${bound.resource} was started before ${mount!.directory} was mounted`
       host.note(`${early}, so it is ${bound.kill ? how : 'stopped'} first`)
-      if (how === 'killed') await bound.kill?.(host)
-      const stop = await host.alone(bound.resource, () => bound.stop(host))
+      const killed = (how === 'killed' && (await bound.kill?.(host))) || done
+      const stop = killed.ok ? await host.alone(bound.resource, () => bound.stop(host)) : killed
       // With an unclear status, nothing shows that it runs. Its start reports what is wrong with it.
       if (!stop.ok && status === 'running')
         return failed(`${group.resources[job.first]!.name}: ${early}, and cannot be stopped: ${stop.why}`)

@@ -10,7 +10,7 @@ import { failed, type Hindrance, isProblem, might, type Seen } from '../../agent
 import { builtins } from '../../agents/builtins.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
-import { bindContext, resolve } from '../../agents/resolve.ts'
+import { bindContext, isNamedTwice, resolve } from '../../agents/resolve.ts'
 import { bindHere } from '../../agents/startedBy.ts'
 import { scoped } from '../../common/hostNetwork.ts'
 import { lifetimeSeconds } from '../../common/lease.ts'
@@ -229,17 +229,7 @@ export function openLocalResources(
     return stops.filter(stop => stop !== undefined).reverse()
   }
 
-  function unitOf(bound: Bound): string | undefined {
-    const stop = bound.kind === 'systemd' ? bound.lastStop?.(host) : undefined
-    return stop?.by === 'unit' ? stop.unit : undefined
-  }
-
-  function isShared(own: Bound): boolean {
-    const unit = unitOf(own)
-    return all.some(
-      bound => bound !== own && (unit === undefined ? bound.resource === own.resource : unitOf(bound) === unit),
-    )
-  }
+  const isShared = ({ resource }: Bound): boolean => isNamedTwice(resource, settings.groups)
 
   return {
     host,
@@ -354,7 +344,7 @@ export function openLocalResources(
     missingScripts: () => withoutAgent().flatMap(({ resource, why, mayRun }) => (mayRun ? `${resource}: ${why}` : [])),
     findsCopy(group, at) {
       const own = boundAt(group, at)
-      if (unitOf(own) !== undefined) return isShared(own) ? undefined : 'any'
+      if (own.kind === 'systemd') return isShared(own) ? undefined : 'any'
       return !isOnEachNode(own) && own.tellsStopped?.() && !isShared(own) ? 'running' : undefined
     },
     validate: (resource, group, next) =>
