@@ -22,17 +22,17 @@ export interface Remark {
 
 /**
  * Returns why the check fails or is turned away, in one line that begins with the check; undefined if it passes. Never rejects.
- * @param onRemarks gets the lines `tandem-warning: TEXT` and `tandem-error: TEXT` of a command that has passed.
+ * @param onRemarks gets the lines `tandem-warning: TEXT` and `tandem-error: TEXT` of a command that has passed, or undefined.
  */
 export async function tryCheck(
   check: Check,
   resource: string,
   host: Host,
   cancel?: AbortSignal,
-  onRemarks?: (remarks: readonly Remark[]) => void,
+  onRemarks?: (remarks: readonly Remark[] | undefined) => void,
 ): Promise<string | Refusal | undefined> {
   const answer = await ask(check, resource, host, cancel)
-  if ('remarks' in answer) onRemarks?.(answer.remarks as Remark[])
+  onRemarks?.('remarks' in answer ? (answer.remarks as Remark[]) : undefined)
   if (!('failure' in answer)) return undefined
   const why = withoutKeys(clean(`${check.target.shown}: ${answer.failure}`))
   if (!('isRefusal' in answer)) return why

@@ -3,7 +3,7 @@
  * DRBD copies, disk space and memory.
  */
 import { type DataReport, type GroupPresence, wholeProblem } from '../../agents/base/agent.ts'
-import { type Remark, tryCheck } from '../../agents/check/check.ts'
+import { tryCheck } from '../../agents/check/check.ts'
 import { withFix } from '../../common/advice.ts'
 import type { GroupName, NodeFlag } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -20,6 +20,7 @@ import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
 import { startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
+import { keepRemarks } from './remarks.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
 
 export interface PeriodicChecksOptions {
@@ -65,13 +66,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     (found: Map<string, StatusProblem>) =>
     (resource: string, problem: StatusProblem | undefined): void =>
       void (problem === undefined ? found.delete(resource) : found.set(resource, problem))
-  const remarks = new Map<string, readonly StatusProblem[]>()
-  const noteRemarks = (resource: string, found: readonly Remark[]): void => {
-    const now = found.map(({ level, text }) => ({ level, code: 'REMARK', text: `${resource}: ${text}` }))
-    for (const { text } of now) if (!remarks.get(resource)?.some(one => one.text === text)) say(text)
-    remarks.set(resource, now)
-  }
-  const isChecked = (resource: string): boolean => checks.results().some(one => one.resource === resource)
+  const remarks = keepRemarks(say)
   const checks = startChecks({
     ...shared,
     groups,
@@ -82,7 +77,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
     isStale: host => lookUpState(host) === 'stale',
     sources: peer => options.heartbeat.sources(peer),
     run: (check, resource, cancel) =>
-      tryCheck(check, resource, resources.host, cancel, found => noteRemarks(resource, found)),
+      tryCheck(check, resource, resources.host, cancel, found => remarks.note(resource, found, check.fall)),
   })
   const ends = [
     checks.end,
@@ -119,7 +114,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
       ...strays.values(),
       ...refusals.values(),
       ...checks.problems(),
-      ...[...remarks].flatMap(([resource, found]) => (isChecked(resource) ? found : [])),
+      ...[...new Set(checks.results().map(one => one.resource))].flatMap(remarks.of),
       ...readiness.problems(isTold),
     ],
     results: checks.results,
