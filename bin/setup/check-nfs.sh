@@ -9,5 +9,5 @@ case $answer in 80000018000000010000000100000000*00000000) ;; *) echo "the NFS s
 . ./lib-warnings.sh
 while read -r path options; do
   on_disk "$(printf %b "$path")"
-  case $options in *[\(,]async[,\)]*) durable "the export $path" async sync ;; esac
+  case $options in *[\(,]async[,\)]*) alarm "the export $path has the option async, so a crash can lose confirmed writes; write sync there" ;; esac
 done </var/lib/nfs/etab | sort -u

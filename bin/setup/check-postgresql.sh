@@ -5,10 +5,10 @@
 found=$(servers "$@")
 [ -n "$found" ] || { echo "no server of PostgreSQL runs"; exit 1; }
 # A new value that needs a restart has the same error as a wrong one. It is marked as pending once the session has read the files.
-query="SELECT name, setting FROM pg_settings WHERE name IN ('fsync', 'full_page_writes', 'synchronous_commit') AND setting = 'off'
+query="SELECT name, setting FROM pg_settings WHERE name ~ '^(${durable_names:?})\$' AND setting = 'off'
   OR name LIKE 'ssl%file' AND current_setting('ssl') = 'on'
   UNION SELECT 'synchronous_commit', 'off for a role or database' FROM pg_db_role_setting, unnest(setconfig) one
-    WHERE one ~* '^synchronous_commit=(off?|f.*|no?|0)\$'
+    WHERE one ~* '${quick_commits:?}'
   UNION SELECT 'wrong', 'line ' || line_number || ' of pg_hba.conf: ' || error FROM pg_hba_file_rules WHERE error IS NOT NULL
   UNION SELECT 'wrong', 'line ' || sourceline || ' of ' || sourcefile || ': ' || error FROM pg_file_settings
     WHERE error NOT LIKE '%without restarting%' AND NOT EXISTS (SELECT FROM pg_settings one WHERE one.name = lower(pg_file_settings.name) AND pending_restart)"
@@ -22,7 +22,7 @@ for pid in $found; do
       case $name in
         ssl* | file) on_both "$value" ;;
         wrong) warn "the service would not start again, because of $value; correct that line on both nodes" ;;
-        fsync | full_page_writes | synchronous_commit) durable "$name" "$value" on ;;
+        ?*) [ "${value%% *}" != off ] || durable "$name" "$value" on ;;
       esac
     done
     continue

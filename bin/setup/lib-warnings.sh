@@ -1,14 +1,17 @@
 # What an administrator may change after the setup, and what only a take-over would show.
-: "${mount:?}" "${address:?}"
+: "${address:?}"
 warn() { echo "tandem-warning: $*"; }
 alarm() { echo "tandem-error: $*"; }
-is_on_disk() { [ "$(stat -Lc %d "$1")" = "$(stat -Lc %d "$mount")" ]; }
+# The mount point may have changed since the setup, and a second disk may have come.
+mounts=$(while read -r device folder _; do case $device in /dev/drbd*) printf '%b\n' "$folder" ;; esac; done </proc/self/mounts)
+devices=$(printf %s "$mounts" | xargs -rd '\n' stat -Lc ' %d ' 2>/dev/null) || :
+is_on_disk() { case $devices in *" $(stat -Lc %d "$1") "*) ;; *) return 1 ;; esac; }
 
 # PATH...: the data must be on the replicated disk. Names the first that is not.
 on_disk() {
   for path; do
     if [ ! -e "$path" ] || is_on_disk "$path"; then continue; fi
-    alarm "the data in $(realpath "$path") are not on the replicated disk, so a move or a take-over would lose them; move them to $mount"
+    alarm "the data in $(realpath "$path") are not on the replicated disk, so a move or a take-over would lose them; move them to $(echo "${mounts:-that disk}" | head -n 1)"
     return
   done
 }

@@ -2,7 +2,9 @@
  * The checks and steps that a disk or a database adds to `tandem setup`. The service of this host runs during all steps but the
  * last few.
  */
+
 import { randomUUID } from 'node:crypto'
+import { serviceOf } from '../../agents/resolve.ts'
 import { span } from '../../common/duration.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
@@ -212,7 +214,7 @@ export async function planData(
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
-  const sections = sectionsFor(site, asked.moved, further, database?.section, disk?.folders.mount ?? '')
+  const sections = sectionsFor(site, asked.moved, further, database?.section)
   const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
@@ -262,11 +264,9 @@ function sectionsFor(
   { checks, named }: Survey,
   compared: readonly string[],
   ofDatabase: string | undefined,
-  mount: string,
 ) {
   const { words, units } = answers.services
-  const wordOf = (unit: string): string | undefined =>
-    words.find(word => word.replace(/^systemd::|\.service$/g, '') === unit)
+  const wordOf = (unit: string): string | undefined => words.find(word => serviceOf(word) === unit)
   const own = checks.flatMap(one => {
     const word = wordOf(one.unit)
     return word === undefined || word === answers.check?.resource ? [] : { ...one, word }
@@ -288,7 +288,7 @@ function sectionsFor(
   if (owner !== undefined && paths.length > 0)
     sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
   const files = [...new Map(own.map(one => [one.script, one.variables]))].map(([name, variables]): NewFile => {
-    const all = Object.entries({ mount, address: answers.address.address, ...variables })
+    const all = Object.entries({ address: answers.address.address, ...variables })
     const head = all.map(([key, value]) => `${key}=${shellWord(value)}\n`).join('')
     return { path: pathOf(name), text: `#!/bin/sh -e\n${head}${shell(name)}`, mode: '755' }
   })

@@ -24,6 +24,16 @@ const needed: Readonly<Record<string, string>> = {
   full_page_writes: 'on',
 }
 
+/** NAME=VALUE of a role or database. PostgreSQL stores the value as it was typed, and reads each unique prefix. */
+const quickCommits = /^synchronous_commit=(off?|f.*|no?|0)$/i
+
+const forCheck = {
+  durable_names: Object.keys(needed)
+    .filter(name => needed[name] === 'on')
+    .join('|'),
+  quick_commits: quickCommits.source,
+}
+
 const lineOf = (name: string): string => `${name} = ${needed[name] === '*' ? "'*'" : needed[name]}`
 
 const Text = v.nullish(v.string(), '')
@@ -89,7 +99,7 @@ function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: 
   if (isStandby) return 'is the standby of another server; make the pair of that server'
   if (current('synchronous_standby_names') !== '')
     return 'waits for the standbys of synchronous_standby_names, which would not follow a move; let them connect to the service address later, and empty that setting until then'
-  if (ofRoles.some(one => /^synchronous_commit=(off?|f.*|no?|0)$/i.test(one)))
+  if (ofRoles.some(one => quickCommits.test(one)))
     return 'has a role or database with synchronous_commit = off, so a crash would lose confirmed writes\nFind it with \\drds in psql, and type there: ALTER ROLE NAME RESET synchronous_commit, or the same with ALTER DATABASE.'
   const fixed = settings.find(
     ({ name, setting, source }) => source === 'command line' && (needed[name] ?? setting) !== setting,
@@ -255,7 +265,9 @@ export async function surveyPostgresql(machine: Machine, units: readonly string[
   const lines = await printedLines(machine.remote, shell('ask-postgresql'), units, patient)
   if (typeof lines === 'string') return lines
   if (lines.length === 0) return toStart(units[0]!, machine)
-  const parts: Partial<Survey>[] = [{ checks: units.map(unit => ({ unit, script: 'check-postgresql', args: [unit] })) }]
+  const parts: Partial<Survey>[] = [
+    { checks: units.map(unit => ({ unit, script: 'check-postgresql', args: [unit], variables: forCheck })) },
+  ]
   for (const line of lines) {
     const [port = '', user = '', ...program] = line.split(' ')
     const part = await surveyServer({ machine, units, port, user, program: program.join(' ') })
