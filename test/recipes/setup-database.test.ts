@@ -10,6 +10,7 @@ import { isLong } from '../size.ts'
 import { endAtFirstFailure } from '../suite.ts'
 import { breakOff, ways } from './breakOff.ts'
 import type { Containers } from './containers.ts'
+import { products } from './lived/products.ts'
 import { openServers } from './servers.ts'
 import { patienceMs, report, roundLimitMs } from './site.ts'
 
@@ -178,22 +179,8 @@ describe('tandem setup --database', {
   })
 })
 
-/** Debian has no MySQL, so this is the one from conda-forge, with the folders and the unit of its maker's packages. */
-const installMysql = `set -e
-useradd --system mysql; install -d -o mysql /var/lib/mysql; mkdir -p /etc/mysql/mysql.conf.d
-for name in mysql mysqldump mysqlbinlog my_print_defaults; do ln -s /share/mysql/bin/$name /usr/bin/; done
-printf '[client]\\nsocket=/run/mysqld/mysqld.sock\\n!includedir /etc/mysql/mysql.conf.d/\\n' >/etc/mysql/my.cnf
-printf '[mysqld]\\nuser=mysql\\nbasedir=/share/mysql\\ndatadir=/var/lib/mysql\\nsocket=/run/mysqld/mysqld.sock\\nbind-address=127.0.0.1\\n' >/etc/mysql/mysql.conf.d/mysqld.cnf
-cat >/usr/lib/systemd/system/mysql.service <<'END'
-[Service]
-User=mysql
-RuntimeDirectory=mysqld
-ExecStart=/share/mysql/bin/mysqld
-ExecStartPost=/bin/sh -c 'until /share/mysql/bin/mysqladmin ping 2>/dev/null; do sleep 0.2; done'
-[Install]
-WantedBy=multi-user.target
-END
-/share/mysql/bin/mysqld --initialize-insecure; systemctl enable --now mysql; dpkg --install /share/tandem_*.deb`
+const installMysql = `set -e; ln -s /share/mysql /opt/mysql; ${products.mysql.install}
+systemctl start mysql; dpkg --install /share/tandem_*.deb`
 
 test('tandem setup --database makes a pair of MySQL 8.4, and erases the databases that --erase names', {
   ...needs('root', 'mmdebstrap', 'systemd-container', 'long form'),

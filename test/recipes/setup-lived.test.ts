@@ -44,7 +44,7 @@ describe('one trait', { ...forServers, timeout: roundLimitMs }, () => {
       serverWith('mariadb', 'installed', 'an event'),
       serverWith('mariadb on a disk', 'installed', 'bind-address 0.0.0.0'),
       serverWith('postgresql', 'installed', 'the disk on the data folder'),
-      serverWith('mysql', 'cloned'),
+      serverWith('mysql', 'cloned', 'SET PERSIST for more clients'),
       serverWith('mariadb on a disk', 'installed', 'a binary log that is named after the host'),
       serverWith('postgresql', 'installed', 'a linked home'),
     ].map(server => [sayServer(server), server] as const),

@@ -130,11 +130,12 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     await lab.sh(
       'n1',
       `sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir -p /srv/files/export; echo old >/srv/files/export/old
-      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports`,
+      echo '/srv/files/export 10.77.0.0/24(rw,sync,fsid=0,no_subtree_check)' >>/etc/exports; useradd --uid 1234 writer`,
     )
     const said = await type(
       `${setup} --disk /dev/ubdb --mount /srv/files --service nfs-server --name home_dirs --witness client --prove`,
     )
+    expect(said).toContain('n2 lacks the account writer')
     expect(said).toMatch(/drill passed.*to \/srv\/files were confirmed, and none is missing/)
     await lab.sh('client', 'mkdir /mnt/files; mount -t nfs4 -o hard,timeo=100 10.77.0.100:/ /mnt/files', patienceMs)
     await lab.control('crash', 'n1')

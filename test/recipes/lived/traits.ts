@@ -266,6 +266,12 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     named: /RESET PERSIST innodb_flush_log_at_trx_commit/,
   },
   {
+    name: 'SET PERSIST for more clients',
+    kinds: ['mysql'],
+    script: `q 'SET PERSIST max_connections = 222'`,
+    named: /SET PERSIST has set .*max_connections.* on alpha alone/,
+  },
+  {
     name: 'the binary log in /var/log/mysql',
     load: commits,
     set: 'binlog',
