@@ -148,6 +148,15 @@ test('a primary whose socket file is removed goes on serving', { ...forServers, 
   }),
 )
 
+test('events are copied only into the same time zone', { ...forServers, timeout: roundLimitMs }, () => {
+  const server = serverWith('mariadb', 'installed', 'an event', 'a time zone')
+  return on(server, async pair => {
+    expect(await play(server, pair)).toMatch(/^refused: .*events.*timedatectl set-timezone Asia\/Tokyo/)
+    await pair.sh('n2', 'timedatectl set-timezone Asia/Tokyo')
+    expect(await play(serverWith('mariadb', 'installed', 'an event'), pair)).toMatch(/^pair/)
+  })
+})
+
 describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () => {
   const plain = serverWith('postgresql', 'installed')
 

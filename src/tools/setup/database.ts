@@ -36,6 +36,7 @@ import {
 import type { Pair } from './networks.ts'
 import { shell } from './shell.ts'
 import { type NewFile, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+import { type Survey, timeZone } from './survey.ts'
 import { newPassword } from './writers.ts'
 
 const databaseAgent = 'mysqlrole'
@@ -142,6 +143,14 @@ export const loginFilesStep = ([here, there]: Pair, paths: readonly string[]): S
   },
 })
 
+/** A dump has the local times of each event, and the server that loads it reads them in its own zone. */
+const zoneOfEvents: Survey['alike'][number] = {
+  script: timeZone.script,
+  warning: (zone, other) =>
+    `${other} has another time zone, so the scheduled events would run at other times there\nType there: timedatectl set-timezone ${shellWord(zone)}`,
+  isObstacle: true,
+}
+
 /** Returns the server, or the problem. */
 export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
   const running = (await whyServerIsUnfit(here)) ?? (await askServer(here, unit))
@@ -166,6 +175,8 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   if (typeof replicas === 'string') return replicas
   if (replicas.length > 0 && setting('gtid_mode').startsWith('OFF'))
     return `the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
+  const events = await query(here.remote, "SELECT 1 FROM information_schema.EVENTS WHERE TIME_ZONE = 'SYSTEM' LIMIT 1")
+  if (typeof events === 'string') return events
   const serverId = Math.max(1, Number(setting('server_id')))
   const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
   const warnings = [
@@ -180,7 +191,7 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   ]
   const server = {
     ...running,
-    survey: { ...running.survey, warnings },
+    survey: { ...running.survey, warnings, ...(events.length > 0 && { alike: [zoneOfEvents] }) },
     version,
     port: running.survey.ports[0]!,
     socket: setting('socket'),

@@ -145,12 +145,15 @@ export async function findNeeds(
     ...folders.flatMap(({ path }) => (path.startsWith('/run/') ? [] : path)),
   ])
   if (typeof access === 'string') return access
+  const unlike = await Promise.all(survey.alike.map(fact => whyNotAlike(pair, fact)))
+  const [obstacle] = unlike.filter((_, at) => survey.alike[at]!.isObstacle).flat()
+  if (obstacle !== undefined) return obstacle
   const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
   return {
     packages: [...new Set([...all.flatMap(({ from }) => from ?? []), ...certificate])],
     locales: locales.packages,
     files,
-    warnings: (await Promise.all(survey.alike.map(fact => whyNotAlike(pair, fact)))).flat(),
+    warnings: unlike.flat(),
     steps: [
       ...clientHostsSteps(pair, survey.clientNames),
       ...locales.steps,

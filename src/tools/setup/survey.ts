@@ -48,7 +48,12 @@ export interface Survey {
   /** The names by which it lets clients in. `*` stands for any text. */
   readonly clientNames: readonly string[]
   /** Facts of the host that this command cannot make equal: the lines that a script prints, and what to do if the other machine lacks one. */
-  readonly alike: readonly { readonly script: string; readonly warning: (line: string, other: string) => string }[]
+  readonly alike: readonly {
+    readonly script: string
+    readonly warning: (line: string, other: string) => string
+    /** A difference cannot be mended after the setup, so the setup is refused. */
+    readonly isObstacle?: true
+  }[]
   /** The profiles that AppArmor enforces on it. */
   readonly profiles: readonly string[]
   /** ADDRESS:PORT, as ss(8) prints them. */

@@ -138,8 +138,11 @@ export async function play(server: Server, pair: Pair): Promise<string> {
   if (code === 4) {
     expect(await pair.traces(), said).toEqual(before)
     const why = flat.slice(flat.lastIndexOf('tandem: '))
+    const names = server.traits.map(({ name }) => name)
     expect(
-      server.traits.some(({ isRare, named }) => isRare && named?.test(why)),
+      server.traits.some(
+        ({ isRare, clashesWith = '', named }) => (isRare || names.includes(clashesWith)) && named?.test(why),
+      ),
       `a refusal without its cause:\n${said}`,
     ).toBe(true)
     return `refused: ${why}`

@@ -111,6 +111,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
     copyFileSync(join(import.meta.dirname, 'drbd.pl'), join(dir, 'drbd.pl'))
     copyFileSync(deb, join(dir, 'tandem.deb'))
     const more = (host: GuestName) => [
+      '--timezone=off',
       `--bind=${dir}:/stand-in`,
       `--bind=${loops[guests.indexOf(host)]}:/dev/vdb`,
       ...bindsFor(product),

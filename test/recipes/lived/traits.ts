@@ -26,6 +26,8 @@ export interface Trait {
   readonly options?: string
   /** The generator draws it so much less often. */
   readonly isRare?: true
+  /** A server that has this other trait too may be refused. */
+  readonly clashesWith?: string
 }
 
 const pg: Kind[] = ['postgresql']
@@ -476,6 +478,7 @@ const ofAll: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     kinds: [...both, 'nagios'],
     script: 'ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime',
     named: /set-timezone Asia\/Tokyo/,
+    clashesWith: 'an event',
     isOfAlpha: true,
   },
   {
