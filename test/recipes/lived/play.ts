@@ -47,10 +47,14 @@ async function live(site: Site, server: Server) {
   // The application tries both addresses, until the service address works.
   const isUsed = (to: string) => isOn && (to === address || !confirmed.some(one => one.to === address))
   const writing = ['10.77.0.1', address].map(async (to, nth) => {
-    for (let id = (nth + 1) * 1e6; isUsed(to); await sleep(product === products.nagios ? 1_000 : 300)) {
+    for (let id = (nth + 1) * 1e6; isUsed(to); ) {
       const sentMs = performance.now()
       const [file, ...words] = site.outside(product.write({ address: to, port, id: ++id, hasTls, key }))
       if (!(await execa(file!, words, { reject: false, timeout: 20_000 })).failed) confirmed.push({ id, to, sentMs })
+      // A login takes a virtual machine a second of its only processor, and the setup needs some of that too.
+      await sleep(
+        Math.max(product === products.nagios ? 1_000 : 300, Math.min(5_000, 4 * (performance.now() - sentMs))),
+      )
     }
   })
 
