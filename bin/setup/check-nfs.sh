@@ -7,7 +7,10 @@ answer=$(bash -c 'exec 3<>"/dev/tcp/$0/2049"
 case $answer in 80000018000000010000000100000000*00000000) ;; *) echo "the NFS server does not answer"; exit 1 ;; esac
 
 . ./lib-warnings.sh
-while read -r path options; do
-  on_disk "$(printf %b "$path")"
-  case $options in *[\(,]async[,\)]*) alarm "the export $path has the option async, so a crash can lose confirmed writes; write sync there" ;; esac
-done </var/lib/nfs/etab | sort -u
+look() {
+  while read -r path options; do
+    on_disk "$(printf %b "$path")"
+    case $options in *[\(,]async[,\)]*) alarm "the export $path has the option async, so a crash can lose confirmed writes; write sync there" ;; esac
+  done </var/lib/nfs/etab | sort -u
+}
+remarks nfs

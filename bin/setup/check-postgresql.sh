@@ -12,19 +12,27 @@ query="SELECT name, setting FROM pg_settings WHERE name ~ '^(${durable_names:?})
   UNION SELECT 'wrong', 'line ' || line_number || ' of pg_hba.conf: ' || error FROM pg_hba_file_rules WHERE error IS NOT NULL
   UNION SELECT 'wrong', 'line ' || sourceline || ' of ' || sourcefile || ': ' || error FROM pg_file_settings
     WHERE error NOT LIKE '%without restarting%' AND NOT EXISTS (SELECT FROM pg_settings one WHERE one.name = lower(pg_file_settings.name) AND pending_restart)"
+
+look() {
+  said=$(sql -c "SELECT DISTINCT 'file', sourcefile FROM pg_file_settings" -c "$query" 2>/dev/null </dev/null) || return
+  data=/proc/$server/cwd
+  on_disk "$data" "$data/pg_wal" "$data"/pg_tblspc/*
+  listens "$PGPORT"
+  echo "$said" | while IFS='|' read -r name value; do
+    case $name in
+      ssl* | file) on_both "$value" ;;
+      wrong) warn "the service would not start again, because of $value; correct that line on both nodes" ;;
+      ?*) [ "${value%% *}" != off ] || durable "$name" "$value" on ;;
+    esac
+  done
+}
+
+export PGAPPNAME=tandem
 for pid in $found; do
   choose "$pid"
-  data=/proc/$pid/cwd
-  if said=$(PGAPPNAME=tandem sql -c "SELECT DISTINCT 'file', sourcefile FROM pg_file_settings" -c "$query" 2>&1 </dev/null); then
-    on_disk "$data" "$data/pg_wal" "$data"/pg_tblspc/*
-    listens "$PGPORT"
-    echo "$said" | while IFS='|' read -r name value; do
-      case $name in
-        ssl* | file) on_both "$value" ;;
-        wrong) warn "the service would not start again, because of $value; correct that line on both nodes" ;;
-        ?*) [ "${value%% *}" != off ] || durable "$name" "$value" on ;;
-      esac
-    done
+  # The database postgres may have been dropped.
+  if said=$(client psql -Xw -c 'SELECT 1' postgres 2>/dev/null </dev/null || client psql -Xw -c 'SELECT 1' template1 2>&1 </dev/null); then
+    remarks "postgresql-$PGPORT"
     continue
   fi
   said=$(echo "$said" | head -n 1 | sed 's/.* failed: //')

@@ -1,6 +1,9 @@
 . ./lib-processes.sh
 
-server=$(main_processes mariadb mysql mysqld 2>/dev/null | head -n 1)
+for name in mariadb mysql mysqld; do
+  server=$(main_processes "$name" 2>/dev/null | head -n 1)
+  [ -z "$server" ] || break
+done
 # Before MariaDB 10.1, and in some units, the main process is a script.
 case $(cat "/proc/$server/comm" 2>/dev/null) in *safe*) server=$(pgrep -P "$server" -x 'mariadbd|mysqld') ;; esac
 # The option files of the client may name another socket than the server has. That of MySQL's X protocol is no use.
@@ -9,6 +12,7 @@ client=$(command -v mariadb || command -v mysql) || :
 HOME=~root
 export HOME
 login=
+is_logged_in=
 
 # PROGRAM ARGUMENT...: runs a client program as the administrator of the local server.
 connect() {
@@ -21,5 +25,9 @@ sql() { connect "$client" --batch --skip-column-names --init-command="SET sql_mo
 
 # /root/.my.cnf may have the password of root, or name an account with fewer rights.
 for login in '' --no-defaults --defaults-file=/etc/mysql/debian.cnf ''; do
-  ! sql -e 'SHOW GRANTS' </dev/null 2>/dev/null | grep -q ' ON \*\.\* .*WITH GRANT OPTION' || break
+  if sql -e 'SHOW GRANTS' </dev/null 2>/dev/null | grep -q ' ON \*\.\* .*WITH GRANT OPTION'; then
+    # shellcheck disable=SC2034
+    is_logged_in=yes
+    break
+  fi
 done

@@ -1,10 +1,15 @@
 # Prints the main process of each unit, and of the parts that start with it.
 main_processes() {
   for unit; do
-    wanted=" $(systemctl show --value -p Wants -- "$unit") "
-    for part in "$unit" $(systemctl show --value -p ConsistsOf -- "$unit"); do
-      case "$wanted$unit " in *" $part "*) systemctl show --value -p MainPID -- "$part" | grep -x '[1-9][0-9]*' || : ;; esac
-    done
+    systemctl show -p MainPID,Wants,ConsistsOf -- "$unit" | {
+      wanted='' parts=''
+      while IFS='=' read -r key value; do
+        case $key=$value in MainPID=[1-9]*) echo "$value" ;; Wants=*) wanted=" $value " ;; ConsistsOf=*) parts=$value ;; esac
+      done
+      for part in $parts; do
+        case $wanted in *" $part "*) systemctl show --value -p MainPID -- "$part" | grep -x '[1-9][0-9]*' || : ;; esac
+      done
+    }
   done
 }
 

@@ -2,9 +2,26 @@
 : "${address:?}"
 warn() { echo "tandem-warning: $*"; }
 alarm() { echo "tandem-error: $*"; }
-# The mount point may have changed since the setup, and a second disk may have come.
-mounts=$(while read -r device folder _; do case $device in /dev/drbd*) printf '%b\n' "$folder" ;; esac; done </proc/self/mounts)
-devices=$(printf %s "$mounts" | xargs -rd '\n' stat -Lc ' %d ' 2>/dev/null) || :
+
+# NAME: prints what the function `look` has found. That starts many programs, and a slow host must not fail the check for it. So it
+# runs only now and then, and never twice in a row. If it fails or is cut off, its last output stands.
+remarks() {
+  kept=/run/tandem-checks/$1.remarks
+  IFS=. read -r now _ </proc/uptime
+  read -r due 2>/dev/null <"$kept.due" || due=0
+  if [ "$now" -ge "$due" ]; then
+    mkdir -p /run/tandem-checks
+    echo $((now + 120)) >"$kept.due"
+    # The mount point may have changed since the setup, and a second disk may have come.
+    mounts=$(while read -r device folder _; do case $device in /dev/drbd*) printf '%b\n' "$folder" ;; esac; done </proc/self/mounts)
+    devices=$(printf %s "$mounts" | xargs -rd '\n' stat -Lc ' %d ' 2>/dev/null) || :
+    if output=$(look); then printf '%s\n' "$output" >"$kept"; fi
+    IFS=. read -r end _ </proc/uptime
+    echo $((end + 15 + 5 * (end - now))) >"$kept.due"
+  fi
+  [ ! -e "$kept" ] || while read -r line; do printf '%s\n' "$line"; done <"$kept"
+}
+
 is_on_disk() { case $devices in *" $(stat -Lc %d "$1") "*) ;; *) return 1 ;; esac; }
 
 # PATH...: the data must be on the replicated disk. Names the first that is not.

@@ -9,7 +9,7 @@ const server = `my $port = IO::Socket::INET->new(LocalAddr => '127.0.0.1:2049', 
 
 const host = `ip link set lo up; mount -t tmpfs none /mnt; mkdir /mnt/local /mnt/first '/mnt/second disk'
 mount -t tmpfs /dev/drbd0 /mnt/first; mount -t tmpfs /dev/drbd1 '/mnt/second disk'
-mount -t tmpfs none /var/lib; mkdir /var/lib/nfs; printf '%s\\n' "$1" >/var/lib/nfs/etab
+mount -t tmpfs none /run; mount -t tmpfs none /var/lib; mkdir /var/lib/nfs; printf '%s\\n' "$1" >/var/lib/nfs/etab
 perl -MIO::Socket::INET -e "$2"; address=10.0.0.9 sh -ec "$3"`
 
 test.for([
@@ -22,4 +22,13 @@ test.for([
     all: true,
   })
   expect(all).toMatch(said)
+})
+
+test('a look that is cut off is not tried again at once, and the last findings stand', needs('root'), async () => {
+  const steps = `mount -t tmpfs none /run; export address=10.0.0.9
+    check() { sh -ec "$1; look() { $2; }; remarks db"; }
+    check "$1" 'warn first'; check "$1" 'warn second'
+    rm /run/tandem-checks/*.due; check "$1" 'kill $$' 2>/dev/null || :; check "$1" 'warn third'`
+  const { stdout } = await execa('unshare', ['-m', 'sh', '-ec', steps, 'sh', shell('lib-warnings').trimEnd()])
+  expect(stdout.split('\n')).toEqual(Array(3).fill('tandem-warning: first'))
 })
