@@ -30,10 +30,11 @@ export async function openMachines(product: Product, deb: string): Promise<Site>
     return {
       disk: '/dev/ubdb',
       deb: `/lab/host${deb}`,
+      isSlow: true,
       sh,
       async type(host, line, onOutput) {
         const onStdout = (data: Buffer) => onOutput(String(data))
-        return (await lab.exec(host, ['sh', '-c', `exec 2>&1; ${line}`], { timeout: 3 * patienceMs, onStdout })).code
+        return (await lab.exec(host, ['sh', '-c', `exec 2>&1; ${line}`], { timeout: 5 * patienceMs, onStdout })).code
       },
       outside: words => ['nsenter', '-n', '-t', pid, ...words],
       clone: () => Promise.reject(new Error('a virtual machine cannot be cloned')),

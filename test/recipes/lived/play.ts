@@ -162,10 +162,12 @@ export async function play(server: Server, pair: Pair): Promise<string> {
     `${product.backup}\nfor unit in $(ls /etc/systemd/system | grep ^app-); do systemctl is-active $unit; done`,
   )
   for (const host of guests) {
+    expect(await sh(host, `journalctl -q -u tandemd | grep 'has failed' || :`), 'needless restarts').toBe('')
     const { groups, problems } = await pair.status(host)
     expect([groups[0].state, groups[0].takeover.untried]).toEqual(['running', undefined])
-    // Only a unit that depends on the service may leave a warning.
-    expect(problems.filter(({ level, code }) => level === 'error' || code !== 'READY')).toEqual([])
+    // Only a unit that depends on the service may leave a warning, and a host that is as slow as the warning says.
+    const allowed = ['READY', ...(pair.site.isSlow ? ['SLOW-STOP', 'SLOW-MANAGER', 'LATE'] : [])]
+    expect.soft(problems.filter(({ level, code }) => level === 'error' || !allowed.includes(code))).toEqual([])
   }
   for (const { load } of server.traits) if (load) await sh('n1', load)
   await pair.crash()

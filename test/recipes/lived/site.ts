@@ -73,6 +73,8 @@ export interface Site {
   /** The paths of the empty disk, and of the package of Tandem. */
   readonly disk: string
   readonly deb: string
+  /** Programs start twenty times slower than on a real server. */
+  readonly isSlow?: true
   /** Returns the output. Throws if the command fails. */
   sh(host: GuestName, command: string): Promise<string>
   /** Returns the exit code. */
