@@ -4,7 +4,7 @@ warn() { echo "tandem-warning: $*"; }
 alarm() { echo "tandem-error: $*"; }
 
 # NAME: prints what the function `look` has found. That starts many programs, and a slow host must not fail the check for it. So it
-# runs only now and then, and never twice in a row. If it fails or is cut off, its last output stands.
+# runs only now and then, and rests for two minutes if it was cut off. Meanwhile, and if it fails, its last output stands.
 remarks() {
   kept=/run/tandem-checks/$1.remarks
   IFS=. read -r now _ </proc/uptime

@@ -86,11 +86,11 @@ export async function killUnit(work: Work): Promise<Outcome> {
   const { asker, limit } = work
   const before = await settle(work, () => [])
   if (isUnknown(before)) return failed(before.unknown)
-  const doomed = before.family.all.filter(unit => hasProcesses(unit, asker.host))
-  let refusal = ''
+  const doomed = notGone(before.family, asker.host)
+  const refusals = new Map<string, string>()
   for (const { id } of doomed) {
     const ran = await systemctl({ ...asker, action: 'stop' }, 'kill', '--signal=KILL', id)
-    if (!ran.ok) refusal = `; ${explain(ran)}`
+    if (!ran.ok) refusals.set(id, `; ${explain(ran)}`)
   }
   const wasDoomed = ({ id, has }: Unit): boolean =>
     doomed.some(one => one.id === id && (!has['InvocationID'] || one.has['InvocationID'] === has['InvocationID']))
@@ -99,7 +99,9 @@ export async function killUnit(work: Work): Promise<Outcome> {
   )
   if (isUnknown(after)) return failed(after.unknown)
   const [alive] = after.late
-  return alive === undefined ? done : failed(`${alive.id} still has processes after SIGKILL${refusal}`)
+  return alive === undefined
+    ? done
+    : failed(`${alive.id} still has processes after SIGKILL${refusals.get(alive.id) ?? ''}`)
 }
 
 const isShutdown = (shown: string): boolean => /^ActiveState=deactivating$/m.test(shown.split(/\n\n/)[1] ?? '')
