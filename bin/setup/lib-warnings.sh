@@ -3,23 +3,26 @@
 warn() { echo "tandem-warning: $*"; }
 alarm() { echo "tandem-error: $*"; }
 
+# FILE TEXT. A full /run is no failure of the service.
+keep() { { mkdir -p "${1%/*}" && printf '%s\n' "$2" >"$1"; } 2>/dev/null || :; }
+
 # NAME: prints what the function `look` has found. That starts many programs, and a slow host must not fail the check for it. So it
 # runs only now and then, and rests for two minutes if it was cut off. Meanwhile, and if it fails, its last output stands.
 remarks() {
   kept=/run/tandem-checks/$1.remarks
+  last=$(cat "$kept" 2>/dev/null) || :
   IFS=. read -r now _ </proc/uptime
   read -r due 2>/dev/null <"$kept.due" || due=0
   if [ "$now" -ge "$due" ]; then
-    mkdir -p /run/tandem-checks
-    echo $((now + 120)) >"$kept.due"
+    keep "$kept.due" $((now + 120))
     # The mount point may have changed since the setup, and a second disk may have come.
     mounts=$(while read -r device folder _; do case $device in /dev/drbd*) printf '%b\n' "$folder" ;; esac; done </proc/self/mounts)
     devices=$(printf %s "$mounts" | xargs -rd '\n' stat -Lc ' %d ' 2>/dev/null) || :
-    if output=$(look); then printf '%s\n' "$output" >"$kept"; fi
+    if found_now=$(look); then keep "$kept" "$found_now"; last=$found_now; fi
     IFS=. read -r end _ </proc/uptime
-    echo $((end + 15 + 5 * (end - now))) >"$kept.due"
+    keep "$kept.due" $((end + 15 + 5 * (end - now)))
   fi
-  [ ! -e "$kept" ] || while read -r line; do printf '%s\n' "$line"; done <"$kept"
+  printf '%s\n' "$last"
 }
 
 is_on_disk() { case $devices in *" $(stat -Lc %d "$1") "*) ;; *) return 1 ;; esac; }

@@ -32,3 +32,10 @@ test('a look that is cut off is not tried again at once, and the last findings s
   const { stdout } = await execa('unshare', ['-m', 'sh', '-ec', steps, 'sh', shell('lib-warnings').trimEnd()])
   expect(stdout.split('\n')).toEqual(Array(3).fill('tandem-warning: first'))
 })
+
+test('a full /run does not fail the check', needs('root'), async () => {
+  const steps = `mount -t tmpfs -o size=4k none /run; head -c 4096 /dev/zero >/run/full
+    address=10.0.0.9 sh -ec "$1; look() { warn first; }; remarks db; echo passed"`
+  const { stdout } = await execa('unshare', ['-m', 'sh', '-ec', steps, 'sh', shell('lib-warnings').trimEnd()])
+  expect(stdout.split('\n')).toEqual(['tandem-warning: first', 'passed'])
+})
