@@ -5,6 +5,7 @@
 %global __os_install_post %{nil}
 %global debug_package %{nil}
 %global _build_id_links none
+%global __provides_exclude_from ^/usr/lib/tandem/bin/lib/
 %global __requires_exclude_from ^/usr/(share|lib/tandem/(bin|dist|told))
 
 Name:           tandem
@@ -25,8 +26,8 @@ Requires:       firewalld-filesystem
 Requires:       iproute
 Requires:       perl-interpreter
 # Debian has these in perl-base. RHEL has a package for almost each.
-Requires:       perl(Config) perl(Cwd) perl(Errno) perl(Fcntl) perl(IO::Handle) perl(IO::Socket::IP) perl(POSIX) perl(Socket)
-Requires:       perl(strict) perl(warnings)
+Requires:       perl(Cwd) perl(Errno) perl(Exporter) perl(Fcntl) perl(IO::Handle) perl(IO::Socket::IP) perl(POSIX) perl(Socket)
+Requires:       perl(constant) perl(feature) perl(strict) perl(warnings)
 Requires:       systemd
 Recommends:     iputils
 Recommends:     nftables

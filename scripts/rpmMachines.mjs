@@ -21,14 +21,16 @@ export const debianWithDnf = () =>
   )
 
 const perlModules = [
-  'Config',
   'Cwd',
   'Errno',
+  'Exporter',
   'Fcntl',
   'IO::Handle',
   'IO::Socket::IP',
   'POSIX',
   'Socket',
+  'constant',
+  'feature',
   'strict',
   'warnings',
 ]

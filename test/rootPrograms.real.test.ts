@@ -85,7 +85,10 @@ const shell = [
     .filter(({ name }) => /^bin\/setup\/(?!lib-)/.test(name))
     .map(({ name }) => ({ name, text: `#!/bin/sh -e\n${setupScript(basename(name, '.sh'))}` })),
 ]
-const perl = [...files.filter(({ text }) => /^#!.*\bperl\b/.test(text)), ...(await perlIn(sources))]
+const perl = [
+  ...files.filter(({ name, text }) => /^#!.*\bperl\b/.test(text) || name.endsWith('.pm')),
+  ...(await perlIn(sources)),
+]
 const names = (programs: readonly Program[]): string[] => programs.map(({ name }) => name)
 
 /** The settings of the user, such as SHELLCHECK_OPTS and PERL5OPT, must not change the verdict. */
@@ -95,7 +98,7 @@ function check(file: string, words: readonly string[], input: string) {
   return { passed: status === 0, said: stdout + stderr }
 }
 const shellcheck = (text: string) => check('shellcheck', ['--norc', '--format=gcc', '-'], text)
-const perlCheck = (text: string) => check('perl', ['-wc', '-'], text)
+const perlCheck = (text: string) => check('perl', ['-I', 'bin/lib', '-wc', '-'], text)
 
 describe('the search', () => {
   test('finds the known programs', () => {
@@ -117,6 +120,7 @@ describe('the search', () => {
         'bin/watchdog',
         'etc-examples/nagios-workers/check-job',
         'bin/probe',
+        'bin/lib/Lease/Gate.pm',
         'src/remote/askpass.ts program',
         'src/tools/migrate/helperClient.ts exchange',
         'src/tools/setup/probes.ts exchange',

@@ -31,7 +31,7 @@ export interface Mutant {
   readonly isFencer?: true | 'changingTurns'
 }
 
-export const ruleLines = /^( *)(\S.*) \/\/ rule: (\S+)$/gm
+export const ruleLines = /^( *)(\S.*) (?:\/\/|#) rule: (\S+)$/gm
 
 /** Returns the same text if it lacks the label or the part. */
 export const mutate = (source: string, { rule, part, becomes }: Mutant): string =>

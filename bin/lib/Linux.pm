@@ -1,0 +1,52 @@
+# The system calls for which perl-base has no functions. It loads no module, because that would double the memory of bin/probe.
+package Linux;
+use strict;
+
+sub CLOCK_MONOTONIC () { 1 }   sub PR_SET_PDEATHSIG () { 1 }   sub SIGKILL () { 9 }
+sub SCHED_OTHER () { 0 }       sub SCHED_RR () { 2 }           sub PROT_READ () { 1 }   sub MAP_SHARED () { 1 }
+
+# The numbers of the calls depend on the processor, which the header of a program names.
+sub POWERPC () { 21 }
+my %numbers = (
+  62 => [228, 151, 144, 157, 9],                          # x86-64
+  3 => [265, 152, 156, 172, 192],                         # i386
+  40 => [263, 152, 156, 172, 192],                        # ARM
+  POWERPC, [246, 152, 156, 171, 90],
+  22 => [260, 152, 156, 172, undef],                      # s390x
+  map { $_ => [113, 230, 119, 167, 222] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
+);
+my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap);
+
+# Must come first.
+sub find_calls {
+  open my $perl, '<', $^X or die "$^X: $!\n";
+  sysread $perl, my $header, 20 or die "$^X: $!\n";
+  $processor = unpack 'x18 S', $header;
+  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap) =
+    @{ $numbers{$processor} // die "Tandem does not know the system calls of this kind of processor\n" };
+}
+
+# Milliseconds of the monotonic clock.
+sub now {
+  my $time = "\0" x 16;
+  syscall $clock_gettime, CLOCK_MONOTONIC, $time;
+  my ($seconds, $nanoseconds) = unpack 'l!2', $time;
+  return $seconds * 1000 + int $nanoseconds / 1e6;
+}
+
+# Only the present pages (MCL_CURRENT): beyond its limit, a process that locks future ones too would get no more memory.
+sub lock_memory { syscall($mlockall, $processor == POWERPC ? 0x2000 : 1) == 0 }
+
+# A real-time priority; 0: the usual one.
+sub take_priority { syscall $sched_setscheduler, 0, $_[0] ? SCHED_RR : SCHED_OTHER, my $parameters = pack 'i', $_[0] }
+
+sub die_with_parent { syscall $prctl, PR_SET_PDEATHSIG, SIGKILL }
+
+sub map_file {
+  my ($file, $offset, $length) = @_;
+  $mmap // die "that is not possible on this processor\n";
+  my $unit = $mmap == 192 ? 4096 : 1; # mmap2 counts pages
+  return syscall($mmap, 0, $length, PROT_READ, MAP_SHARED, fileno $file, $offset / $unit | 0) != -1;
+}
+
+1;
