@@ -327,8 +327,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       links.close()
       manager.close()
       watchdog.close()
-      lease?.close()
-      exit(0)
+      if (lease === undefined) exit(0)
+      else lease.close(() => exit(0))
     }
     links.idle(closeAll)
   }

@@ -6,8 +6,12 @@ import { bindOrWarn, receive } from './managerSocket.ts'
 
 export interface LeaseSocket {
   tell(effect: Extract<BeatEffect, { type: 'lease' | 'ping' }>): void
-  close(): void
+  /** Calls `done` when a renewer has read the last lease, or when it is too late for that. */
+  close(done: () => void): void
 }
+
+/** How long the end of this process waits for a renewer that is being replaced. */
+const deliveryLimitMs = 1_000
 
 function eventOf(line: string): BeatEvent | undefined {
   const [word, number] = line.split(' ')
@@ -21,6 +25,7 @@ function eventOf(line: string): BeatEvent | undefined {
 export async function openLeaseSocket(runDir: string, post: (event: BeatEvent) => void): Promise<LeaseSocket> {
   const path = join(runDir, 'renewal.sock')
   let renewer: Socket | undefined
+  let lastUntilMs: number | undefined
   function onLine(line: string): void {
     const event = eventOf(line)
     if (event !== undefined) post(event)
@@ -33,14 +38,25 @@ export async function openLeaseSocket(runDir: string, post: (event: BeatEvent) =
   await bindOrWarn(server, path)
   return {
     tell(effect) {
+      if (effect.type === 'lease') lastUntilMs = Math.floor(effect.untilMs)
       // If lines pile up, the renewer is frozen, and the manager replaces it.
       if (!renewer?.writable || renewer.writableLength > 0) return
       if (effect.type === 'ping') renewer.write('ping\n')
-      else renewer.write(`${effect.cuts ? 'cut' : 'until'} ${Math.floor(effect.untilMs)}\n`)
+      else renewer.write(`${effect.cuts ? 'cut' : 'until'} ${lastUntilMs}\n`)
     },
-    close() {
-      server.close()
-      renewer?.end()
+    close(done) {
+      const finish = (): void => {
+        clearTimeout(limit)
+        server.close()
+        done()
+      }
+      const limit = setTimeout(finish, deliveryLimitMs)
+      if (lastUntilMs === undefined) return finish()
+      // A renewer closes its end when it has read everything. If it ends before that, the socket gets an error.
+      const deliver = (socket: Socket): void =>
+        void socket.end(`until ${lastUntilMs}\n`).on('close', hasFailed => hasFailed || socket !== renewer || finish())
+      server.on('connection', deliver)
+      if (renewer?.writable) deliver(renewer)
     },
   }
 }

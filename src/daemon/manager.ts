@@ -23,7 +23,7 @@ import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
 import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
-import { type NextSettings, savedForNext, untilSaved } from './reload/reload.ts'
+import { type NextSettings, savedForNext, untilBeatWorks, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
 import { newReloader, type TakeBack } from './reloader.ts'
 import type { Startup } from './startup.ts'
@@ -221,6 +221,7 @@ export async function openManager(
     async endForRestart() {
       if (present.isEnding) return
       present.isEnding = true
+      await untilBeatWorks(present.node!)
       await untilSaved(present.node!)
       inform('tandemd ends for a restart; all resources keep running')
       present.node!.detach()

@@ -161,9 +161,11 @@ const longestBridgeWaitMs = 3_000
 export function beginBridge(step: Step): boolean {
   const { state, config, nowMs } = step
   const { keepaliveMs, deadtimeMs } = config.timing
-  if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing) || allowedUntilMs(step) <= nowMs)
-    return false
-  const limitMs = nowMs + Math.min(deadtimeMs / 2 + keepaliveMs, longestBridgeWaitMs)
+  if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
+  // This process may have begun so recently that no peer has answered yet. The former bridge leaves time to wait for that.
+  const waitMs = Math.max(allowedUntilMs(step) > nowMs ? deadtimeMs / 2 + keepaliveMs : 0, longLeaseMs(step) / 4)
+  if (waitMs === 0) return false
+  const limitMs = nowMs + Math.min(waitMs, longestBridgeWaitMs)
   change(step, { bridge: state.renewal.bridge ?? { firstSeq: state.sent.seq + 1, limitMs } })
   return true
 }

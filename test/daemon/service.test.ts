@@ -163,6 +163,7 @@ test.each([
   ['tandem-beat', 'Before=tandemd.service', 'at a shutdown the heartbeats outlast the resources'],
   ['tandem-lease', 'Before=tandemd.service', 'at a shutdown the addresses outlast the other resources'],
   ['tandem-lease', 'Restart=always', 'it comes back after a crash'],
+  ['tandem-lease', 'KillMode=process', 'its copy keeps the addresses during a restart'],
   ['tandem-lease', 'RestartSec=0', 'it is back before the lease ends'],
   ['tandem-lease', 'RuntimeDirectoryPreserve=yes', 'its end leaves the files of tandemd'],
   ['tandem-lease', 'OOMScoreAdjust=-1000', 'a lack of memory does not end it'],

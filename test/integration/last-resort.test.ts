@@ -293,9 +293,17 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual(['web stop a b%'])
   })
 
-  /** Opens the socket of tandem-lease, which gives this answer to `left`. */
-  async function lease(answer: string): Promise<void> {
-    const server = createServer(socket => socket.on('data', text => `${text}` === 'left\n' && socket.write(answer)))
+  /** Opens the socket of tandem-lease, which gives this answer to `left`. A time in it runs down from the first question. */
+  async function lease(answer: string | (() => string)): Promise<void> {
+    let firstMs: number | undefined
+    function less(ms: string): string {
+      firstMs ??= performance.now()
+      return `${Math.max(0, Math.round(Number(ms) + firstMs - performance.now()))}`
+    }
+    const next = () => (typeof answer === 'string' ? answer.replace(/^\d+/, less) : answer())
+    const server = createServer(socket =>
+      socket.on('error', () => {}).on('data', text => `${text}` === 'left\n' && socket.write(next())),
+    )
     await new Promise<void>(done => server.listen(join(folder, 'lease.sock'), done))
     onTestFinished(() => void server.close())
   }
@@ -307,6 +315,46 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual(['web stop a b%'])
     expect(tookMs).toBeGreaterThan(2_300)
     expect(tookMs).toBeLessThan(6_000)
+  })
+
+  test('asks the lease again: it may have had no answer at first', async () => {
+    const answers = ['', '0\n']
+    const endMs = performance.now() + 12_000
+    await lease(() => answers.shift() ?? `${Math.round(endMs - performance.now())}\n`)
+    const groups = { a: [stopOf(noting('web'), 'stop')] }
+    hold({ ...holding(groups, 999_999_999), ...timesOf(4_000) })
+    later(3_000, { state: 'active', held: holding(groups, process.pid) })
+    expect(await run()).toMatchObject({ code: 0, text: '' })
+  })
+
+  test.each([
+    [['restarted'], 5_500, 8_000],
+    [['restarted', 'crashed'], 2_500, 5_500],
+  ])('after the ends %j, with a lease of 8 s, the stop begins after %i ms', async (ends, fromMs, untilMs) => {
+    for (const end of ends) writeFileSync(join(folder, end), '') // from bin/ended
+    await lease('8000\n')
+    hold({
+      ...holding({ a: [stopOf(program('web', `${clock} >"${folder}/stopped"`))] }, 999_999_999),
+      ...timesOf(1_000),
+    })
+    await run()
+    expect(msUntil('stopped')).toBeGreaterThan(fromMs)
+    expect(msUntil('stopped')).toBeLessThan(untilMs)
+  })
+
+  test('waits on while each daemon comes back, and is restarted in order', async () => {
+    writeFileSync(join(folder, 'restarted'), '')
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
+    const signs = setInterval(aliveFileWriter(folder), 1_000)
+    onTestFinished(() => clearInterval(signs))
+    later(2 * timing.deadtimeMs, { state: 'active' })
+    expect(await run()).toMatchObject({ code: 0, text: '' })
+  })
+
+  test('a new daemon names the former heartbeat process until it is connected', () => {
+    hold(holding({ a: [] }, process.pid))
+    hold(holding({ a: [] }))
+    expect(readFileSync(join(folder, 'held'), 'utf8')).toContain(`\nbeat ${process.pid} `)
   })
 
   test.each(['', '0\n', '300\n', '60000', 'soon\n'])('keeps to the deadtime if the lease answers %j', async answer => {

@@ -21,6 +21,7 @@ export function generate(seed: number) {
     () => `tandemd keep ${one} leased\ntandemd hello`,
     () => `tandemd ${pick(random, ['again', 'left', 'pings 10.0.0.1\nbeat ping'])}`,
     () => terms(timing),
+    () => 'hand-over',
     () => `start\n${granting(`${terms(timing)}tandemd renew MS 0`, lease())}\ntandemd keep ${one} leased`,
   ]
   const steps = Array.from({ length: whole(random, 5, 60) }, () => [

@@ -53,6 +53,10 @@ const mutants: readonly (readonly [rule: string, becomes: string, part?: string]
   ['new-terms-cut-lifetimes', ''],
   ['late-renewal-revives-nothing', ''],
   ['no-order-before-terms', ''],
+  ['successor-removes-doomed-addresses', ''],
+  ['successor-reports-ended-addresses', ''],
+  ['successor-gets-the-lease', ''],
+  ['successor-keeps-the-addresses', ''],
 ]
 
 const modules = readdirSync('bin/lib/Lease').map(name => ({

@@ -43,12 +43,19 @@ sub reply ($from, $change = '') {
   $renewer->read_ping(Packets::to_host(Packets::packed($from)), "\x45" . "\0" x 19 . $packet);
 }
 
+sub start ($orders = '') {
+  end_process();
+  seek $list, 0, 0;
+  $renewer = Lease::Renewer->new($kernel, $list);
+  $renewer->obey(undef, split ' ') for split /\n/, $orders;
+  $renewer->use_beat(listener('beat'));
+}
+
 my %steps = (
-  start => sub {
-    end_process();
-    seek $list, 0, 0;
-    $renewer = Lease::Renewer->new($kernel, $list);
-    $renewer->use_beat(listener('beat'));
+  start => \&start,
+  'hand-over' => sub {
+    run_for(1) while $renewer->has_job;
+    start($renewer->standing_orders);
   },
   kill => \&end_process,
   wait => \&run_for,

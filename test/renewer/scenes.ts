@@ -217,6 +217,27 @@ const lifetimes: readonly Scene[] = [
 ]
 
 const successors: readonly Scene[] = [
+  ...[exact, byLifetime].map(
+    (timing): Scene => [
+      `after a hand-over at deadtime ${timing.deadtimeMs} ms, tandem-beat alone keeps the address for the whole bridge`,
+      `${keeping(timing, 850, 2)}\nbeat until +11000\nwait 300\n${times(3, 'hand-over\nwait 2500')}\nbeat until +6000\nwait 9000`,
+      seen => {
+        expect(seen.story().lastIndexOf('answers')).toBe(0)
+        expect(seen.lastAnswerMs()).toBeGreaterThan(12_500)
+        expect(seen.lastAnswerMs()).toBeLessThan(13_820)
+      },
+    ],
+  ),
+  [
+    'an address that has ended before a hand-over is still reported',
+    `${keeping(exact, 850)}\nwait 1000\nhand-over\ntandemd renew +850 0\ntandemd keep ${one} leased\ntandemd hello`,
+    seen => expect(lastReport(seen)).toMatchObject({ hasOrder: true, ended: [one], kept: [] }),
+  ],
+  [
+    'and one that is reported, but still on its interface, is removed',
+    `${keeping(exact, 850)}\nfault refuse-removal 1 1\nwait 870\ntandemd look\nhand-over\nwait 3000`,
+    answersUntil(750, 850),
+  ],
   [
     'the next process removes the addresses at the end of the lease that the kernel shows',
     `${keeping(exact, 850)}\nwait 100\nstart\nflush\nwait 3000`,

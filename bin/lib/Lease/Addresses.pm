@@ -23,6 +23,7 @@ sub new ($class, $terms) {
 
 sub kept ($self) { $self->{kept} }
 sub doomed ($self) { keys %{ $self->{doomed} } }
+sub ended ($self) { keys %{ $self->{ended} } }
 sub classes ($self) { @{ $self->{classes} } }
 sub leases ($self) { $self->{until} }
 sub has_kept ($self) { !!@{ $self->{classes} } }

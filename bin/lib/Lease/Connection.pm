@@ -1,4 +1,4 @@
-# A socket that carries lines of words, to another process or to a child. No function here waits for the other side: it may be frozen.
+# A socket that carries lines of words, to another process or to a child. Only `tell_whole` waits for the other side, which may be frozen.
 package Lease::Connection;
 use Lease::Common;
 use Errno;
@@ -20,6 +20,8 @@ sub tell ($self, $text) {
   my $sent = send $self->{socket}, $self->{out}, MSG_DONTWAIT;
   substr $self->{out}, 0, $sent // ($! == Errno::EAGAIN ? 0 : length $self->{out}), '';
 }
+
+sub tell_whole ($self, $text) { (syswrite($self->{socket}, $text) // 0) == length $text }
 
 sub is_open ($self) { defined fileno $self->{socket} }
 
@@ -65,6 +67,7 @@ sub to_child ($class, $work, @handlers) {
     $self->{child} = $pid;
     return $self;
   }
+  $SIG{TERM} = 'DEFAULT';
   Linux::die_with_parent();
   close $_ for $ours, @not_for_children, map { $_->{socket} } values %open;
   $work->($theirs);

@@ -18,6 +18,7 @@ sub new ($class, $kernel, $terms, $addresses, $tell) {
 }
 
 sub ends ($self) { $self->{ends} }
+sub has_job ($self) { !!$self->{job} }
 sub is_job_old ($self) { $self->{job} && $self->{job}{is_old} }
 sub limit_of ($self, $class) { $self->{addresses}->lease_end($class) + $self->{terms}{spare} }
 

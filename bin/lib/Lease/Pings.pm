@@ -9,7 +9,7 @@ my $unused_after = 10_000;
 sub new ($class, $kernel, $terms) {
   return bless {
     kernel => $kernel, terms => $terms,
-    nodes => [], # as addresses of sockets
+    texts => [], nodes => [], # the latter as addresses of sockets
     sockets => {}, # by whether they are for IPv6
     nonce => pack('N2', rand 2**32, rand 2**32),
     unanswered => {}, sent_at => 0, trip => 0,
@@ -19,9 +19,11 @@ sub new ($class, $kernel, $terms) {
 sub is_six ($node) { length $node > 16 ? 1 : 0 }
 
 sub use_nodes ($self, @texts) {
+  $self->{texts} = \@texts;
   $self->{nodes} = [map { $_->{addr} } map { (getaddrinfo $_, '', { flags => AI_NUMERICHOST, socktype => SOCK_RAW })[1] // () } @texts];
 }
 
+sub texts ($self) { @{ $self->{texts} } }
 sub sockets ($self) { values %{ $self->{sockets} } }
 
 sub ask ($self, $now) {

@@ -38,6 +38,7 @@ sub new ($class, $kernel, $list_file) {
 sub addresses ($self) { $self->{addresses} }
 sub beat ($self) { $self->{beat} }
 sub ping_sockets ($self) { $self->{pings}->sockets }
+sub has_job ($self) { $self->{lifetimes}->has_job }
 sub finish ($self) { $self->{list}->finish }
 
 # The lease of an earlier process goes on as long as the kernel shows it. Without tables its end is unknown, and a tandemd that runs
@@ -45,6 +46,27 @@ sub finish ($self) { $self->{list}->finish }
 sub inherit ($self, $now) {
   my $leases = $self->{gate}->inherit($now);
   $self->{addresses}->inherit($leases, $self->{gate}->is_guarded ? max(values %$leases) : $now + 1000, $self->{list}->names);
+}
+
+# The lines of tandemd that bring a new process into the state of this one.
+sub standing_orders ($self) {
+  return '' if !$self->{has_order};
+  my $addresses = $self->{addresses};
+  my @lines = (
+    ['terms', %{ $self->{terms} }],
+    ['pings', $self->{pings}->texts],
+    ['end', $addresses->doomed], # rule: successor-removes-doomed-addresses
+    ['end', $addresses->ended], # rule: successor-reports-ended-addresses
+    ['renew', @{ $addresses->leases }{qw(leased maintained)}], # rule: successor-gets-the-lease
+    ['keep', %{ $addresses->kept }], # rule: successor-keeps-the-addresses
+  );
+  return join '', map { "@$_\n" } @lines;
+}
+
+# A copy of a process has neither its children nor its locked memory.
+sub after_fork ($self) {
+  $self->{memory} = Lease::Memory->new(@$self{qw(kernel terms)});
+  $self->use_terms($self->{kernel}->now) if $self->{terms}{most};
 }
 
 # ---------------------------------------------------------------------------------------------------------- the work

@@ -198,10 +198,12 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
   /** A new renewer obeys nothing before its terms, so that `handOver` can judge what it has found. */
   async function askNow(): Promise<RenewerState | NoAnswer> {
     askedAtMs = clock.nowMs()
-    const lines = nextLines()
-    const state = await renewer.ask(lines)
+    const onlyOnce = unsent
+    const state = await renewer.ask(nextLines())
     count('renewer', 'noAnswer' in state ? state : undefined)
     if ('noAnswer' in state) {
+      // A renewer that has taken over from another has an order, but perhaps not these lines.
+      if (!unsent.includes(onlyOnce)) unsent = onlyOnce + unsent
       isOrderChanged = true
       return state
     }

@@ -17,6 +17,7 @@ import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
 import { ownGraceMs } from '../../membership/grace.ts'
 import { holds } from '../../resources/run.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
 import { startTimeOf } from '../../system/processes.ts'
 import { hangLimitMs } from './service.ts'
 
@@ -98,6 +99,9 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
   let told: string | undefined
   let latest: HeldGroups | undefined
   let timer: NodeJS.Timeout | undefined
+  // Until this manager is connected, the heartbeat process of the former one counts. Otherwise it would seem to have ended.
+  const [, formerPid, formerStart = ''] = /^beat (\d+) (\d+)$/m.exec(readIfThere(path) ?? '') ?? []
+  const formerBeatPid = formerPid && startTimeOf(Number(formerPid)) === formerStart ? Number(formerPid) : undefined
 
   function write(mayReuse = true): void {
     timer = undefined
@@ -113,7 +117,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
   return {
     tell(held) {
       // If the heartbeat process has just ended, keep its pid in the file, so that `bin/last-resort` sees that it has ended.
-      const beatPid = held.beatPid ?? latest?.beatPid
+      const beatPid = held.beatPid ?? latest?.beatPid ?? formerBeatPid
       const key = `${beatPid} ${held.graceMs} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
       // After a reload `lastStops` is another function, and may return other stop commands and time limits.
       if (key === told && held.lastStops === latest?.lastStops && held.timing === latest.timing) return

@@ -182,6 +182,12 @@ export async function untilSaved(node: Waiting): Promise<void> {
   while (isWriting() && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
 }
 
+/** A heartbeat process that has had no settings could not bridge its own restart, which may come right after that of tandemd. */
+export async function untilBeatWorks(node: Waiting): Promise<void> {
+  const untilMs = node.state().members.bornAtMs + 3_000
+  while (!Number.isFinite(node.state().members.beatAtMs) && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
+}
+
 const waitingText = 'waiting until this node and every node that is up hear each other with the new settings'
 
 function cutOffText(lost: readonly NodeId[], changes: readonly ConnectionChange[]): string {

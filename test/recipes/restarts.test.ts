@@ -1,0 +1,72 @@
+/** Tandem's units are restarted under the real systemd, in each combination. A client at the switch must notice nothing. */
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { holdersIn, silences, unanswered } from '../hosts/holders.ts'
+import { sleep } from '../hosts/shell.ts'
+import { other } from '../lab/laboratory.ts'
+import { needs } from '../needs.ts'
+import { rounds } from '../size.ts'
+import { forRecipes } from './debian.ts'
+import { numbers, patienceMs } from './site.ts'
+import { asked, type Deadtime, openSite, type Site, startBusyLoops, units } from './year/site.ts'
+
+const sets = [1, 2, 3, 4, 5, 6, 7].map(bits => units.filter((_, at) => bits & (1 << at)).join(' '))
+const all = `systemctl restart ${units.join(' ')}`
+const upgrade = 'systemctl restart tandemd && systemctl restart tandem-beat'
+
+const commands = [
+  ...sets.map(set => `systemctl restart ${set}`),
+  `touch /usr/lib/tandem/bin/lease; ${upgrade}`,
+  `for _ in 1 2 3 4; do ${all}; done`,
+  'for _ in 1 2 3 4 5 6; do systemctl restart tandemd; done',
+  'for unit in tandem-lease tandem-beat tandem-beat tandem-lease tandemd; do systemctl restart $unit; done',
+  // As an unattended upgrade: the processes run a file that is gone.
+  'cp -p /usr/bin/perl /usr/bin/perl.new; mv /usr/bin/perl.new /usr/bin/perl; needrestart -r a -l',
+]
+
+const deadtimes = ([1, 4, 10] as Deadtime[]).slice(0, rounds({ short: 1, long: 3 }))
+
+describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 * patienceMs }, () => {
+  let site: Site
+  beforeAll(async () => {
+    site = await openSite()
+  }, 3 * patienceMs)
+  beforeEach(({ onTestFailed }) => onTestFailed(() => site.printLogs(), patienceMs))
+  afterAll(() => site?.close())
+
+  describe.each(deadtimes.flatMap(deadtime => [0, 2].map(late => [deadtime, late] as const)))(
+    'at deadtime %i, with starts that are %i s late',
+    (deadtime, late) => {
+      beforeAll(async () => {
+        await site.begin(deadtime)
+        for (const host of ['n1', 'n2'] as const) await site.delayStarts(host, late)
+      }, patienceMs)
+
+      test.each(commands)('"%s" costs no answer, stops no service and moves nothing', async command => {
+        const { lab, holders } = site
+        const active = await site.untilWell()
+        const shop = await site.runOfShop(active)
+        const beganMs = await holders.untilOnly(active, asked)
+        for (const round of numbers(1, 5)) {
+          const endLoops = startBusyLoops(
+            round % 2 === (commands.indexOf(command) & 1) && rounds({ short: 0, long: 1 }) ? 4 : 0,
+          )
+          await lab.sh(active, command)
+          await sleep(1_500) // longer than the shortest lease
+          await site.untilWell()
+          endLoops()
+        }
+        const seen = await holders.since(beganMs)
+        expect(
+          {
+            unanswered: unanswered(seen, active, asked),
+            answeredByOther: seen.filter(round => holdersIn(round).includes(other(active))).length,
+            shop: await site.runOfShop(active),
+            // Each is in its own unit, so that the next restart reaches it.
+            leases: await lab.sh(active, 'grep -o "[^/]*$" /proc/$(cat /run/tandem/lease.pid)/cgroup | tail -n 1'),
+          },
+          silences(seen, active).join(', '),
+        ).toEqual({ unanswered: 0, answeredByOther: 0, shop, leases: 'tandem-lease.service' })
+      })
+    },
+  )
+})
