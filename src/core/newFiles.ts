@@ -6,15 +6,16 @@
  * files are refused. Exception: if a group that an operator stopped only gets a new name, the files are accepted, and the group
  * stays stopped.
  */
-import { identityOf } from '../common/digest.ts'
 import { shellWord } from '../common/shellWord.ts'
-import { type Group, type GroupName, holdsNothing, isService, type NodeId, type Resource } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing, isService, type NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
+import { hasData } from '../resources/safetyClass.ts'
 import { holders } from './claims.ts'
 import type { Saved } from './events.ts'
-import { removed, thingsIn } from './newLines.ts'
+import { killedStartIn, removed } from './newLines.ts'
 import type { Cluster } from './state.ts'
+import { continues, hasOtherServices, type Relation, relations } from './succession.ts'
 import { isInMaintenance } from './suspension.ts'
 
 /** The settings from the new configuration files that this node checks before it accepts them. */
@@ -43,10 +44,12 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
     if (!next.nodes.includes(node) && health !== 'dead' && !left && !isBystander(c, peer))
       return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type: tandem node remove ${node}`
   }
+  const related = relations(c.config.groups, next.groups)
   for (const group of c.config.groups) {
     const { run } = c.groups.get(group.name)!
     if (run.job !== undefined) return `${group.name} is being ${doing[run.job.op]}; try again when that is over`
-    const why = whyNotRemoved(c, group, next, atMs) ?? (next.isWayBack ? undefined : whyNotRearranged(c, group, next))
+    const why =
+      whyNotRemoved(c, group, next, related, atMs) ?? (next.isWayBack ? undefined : whyNotRearranged(c, group, related))
     if (why !== undefined) return why
   }
   return wouldStart(c.disk.saved, c.config.groups, next.groups, atMs)
@@ -66,13 +69,13 @@ const isBystander = ({ groups, config }: Cluster, { node, health, isReportOld, r
 
 /**
  * Why this node refuses new files that drop resources of a group that runs here; undefined: it accepts them. If the whole line of
- * the group is gone, that may be a mistake, so the operator must stop the group first. Exception: a group of addresses is named
- * after its first address, so a new address makes it appear under a new name.
+ * the group is gone, that may be a mistake, so the operator must stop the group first.
  */
 function whyNotRemoved(
   c: Cluster,
   group: Group,
   { groups: next, isWayBack }: NewFiles,
+  related: readonly Relation[],
   atMs: number,
 ): string | undefined {
   const { name, resources } = group
@@ -83,8 +86,7 @@ function whyNotRemoved(
   const dropsBlocker = run.blocked !== undefined && lost.some(at => resources[at]!.name === run.retry.stopOf)
   if (dropsBlocker && !isInMaintenance(c, name)) return undefined
   const what = resources[lost[0]!]!.name
-  const isNew = (one: Group): boolean => !c.config.groups.some(known => known.name === one.name)
-  const goesOn = next.some(one => one.name === name || (!resources.some(isService) && isNew(one)))
+  const goesOn = related.some(one => one.former === group && continues(one))
   const isAllLost = resources.every((one, at) => lost.includes(at) || holdsNothing(one))
   if (isAllLost && !goesOn && !isWayBack)
     return `${what} runs here, and the new haresources does not list it; if that is intended, type first: tandem stop ${shellWord(name)}`
@@ -93,15 +95,16 @@ function whyNotRemoved(
   return `${what} may run here, the new haresources does not list it, and ${name} ${still.is}; type first: ${still.type}`
 }
 
-function whyNotRearranged(c: Cluster, group: Group, { groups: next }: NewFiles): string | undefined {
+function whyNotRearranged(c: Cluster, group: Group, related: readonly Relation[]): string | undefined {
   const { name } = group
   if (holders(c, group).length === 0) return undefined
-  const things = thingsIn([group])
-  const line = next.find(one => one.name === name)
-  if (line === undefined || sharedOf(line, things) === undefined) {
+  const keptLine = (its: GroupName): Group | undefined =>
+    related.find(({ line, is, shared }) => is === 'same' && line.name === its && shared.length > 0)?.line
+  const line = keptLine(name)
+  if (line === undefined) {
     // The nodes know by its name where a group runs.
-    const heir = next.find(one => c.groups.has(one.name) && sharedOf(one, things) !== undefined)
-    if (heir === undefined || sharedOf(heir, thingsOf(c.config.groups, heir.name)) !== undefined) return undefined
+    const heir = related.find(({ former, is }) => former === group && is === 'moved')?.line
+    if (heir === undefined || keptLine(heir.name) !== undefined) return undefined
     return `the resources of ${name} would get the name ${heir.name}, which another group has now; first rename or remove that group, and reload`
   }
   const orderIn = (one: Group, other: Group): string =>
@@ -169,33 +172,13 @@ function standstills({ halts, failures, suspension }: Saved, nowMs: number): rea
  * @param was the groups of the present files.
  */
 export function carriedHalts(halts: Saved['halts'], was: readonly Group[], next: readonly Group[]): Saved['halts'] {
-  const carried = [...halts].flatMap(([name, halt]) => {
-    if (next.some(group => group.name === name)) return []
-    const things = thingsOf(was, name)
-    const successors = next.filter(
-      group =>
-        !was.some(one => one.name === group.name) &&
-        sharedOf(group, things) !== undefined &&
-        !isOtherService(was, name, group),
-    )
-    return successors.map(successor => [successor.name, halt] as const)
+  if (halts.size === 0) return halts
+  const carried = relations(was, next).flatMap(one => {
+    const halt = one.is === 'renamed' && !hasOtherServices(one) ? halts.get(one.former.name) : undefined
+    return halt === undefined ? [] : [[one.line.name, halt] as const]
   })
   return carried.length === 0 ? halts : new Map([...halts, ...carried])
 }
-
-/** Does the new line only inherit addresses from the former one, while each has services of its own? Then it is no new name. */
-function isOtherService(was: readonly Group[], name: GroupName, next: Group): boolean {
-  const servicesOf = (group: Group | undefined): readonly string[] =>
-    group?.resources.filter(isService).map(identityOf) ?? []
-  const [former, present] = [servicesOf(was.find(group => group.name === name)), servicesOf(next)]
-  return former.length > 0 && present.length > 0 && !present.some(one => former.includes(one))
-}
-
-const thingsOf = (groups: readonly Group[], name: GroupName): ReadonlySet<string> =>
-  thingsIn(groups.filter(group => group.name === name))
-
-const sharedOf = ({ resources }: Group, things: ReadonlySet<string>): Resource | undefined =>
-  resources.find(resource => things.has(identityOf(resource)))
 
 /**
  * Why new files would start a group that must not start, as a sentence; undefined: they would not.
@@ -210,15 +193,21 @@ export function wouldStart(
   nowMs: number,
 ): string | undefined {
   const still = standstills({ ...saved, halts: carriedHalts(saved.halts, was, next) }, nowMs)
-  for (const { name, is, type, isHalt, isMaintenance } of still) {
-    const things = thingsOf(was, name)
-    for (const other of next) {
-      const resource = sharedOf(other, things)
-      if (isHalt && !next.some(one => one.name === name) && isOtherService(was, name, other)) continue
-      const there = still.filter(one => one.name === other.name)
+  const related = relations(was, next)
+  for (const { name, is, type, isHalt, isMaintenance } of still)
+    for (const relation of related.filter(({ former }) => former.name === name)) {
+      const { line, shared } = relation
+      const [resource] = shared
+      if (isHalt && !next.some(one => one.name === name) && hasOtherServices(relation)) continue
+      const there = still.filter(one => one.name === line.name)
       if (resource === undefined || there.some(one => one.isMaintenance || !isMaintenance)) continue
-      return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${other.name}, so Tandem would ${there.length > 0 ? 'stop' : 'start'} it; leave ${resource.name} in the line of ${name}, or type first: ${type}`
+      return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${line.name}, so Tandem would ${there.length > 0 ? 'stop' : 'start'} it; leave ${resource.name} in the line of ${name}, or type first: ${type}`
     }
+  for (const relation of related.filter(({ is, former }) => is === 'moved' && hasData(former))) {
+    const { former, line } = relation
+    const killed = killedStartIn(saved.failures, relation)
+    if (killed !== undefined)
+      return `the start of ${killed.name} was killed at its time limit, and the new haresources lists it in the line of ${line.name}, so Tandem would start it again; look at its data, and type first: tandem clear ${shellWord(former.name)}`
   }
   return undefined
 }

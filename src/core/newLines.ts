@@ -10,6 +10,7 @@ import type { ClusterConfig, Saved, Trials } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { mayBeStale } from './starting.ts'
 import { type Cluster, groupOf } from './state.ts'
+import { continues, type Relation, relations, thingsIn } from './succession.ts'
 import { isInMaintenance } from './suspension.ts'
 
 /** For each service, the one before it in its line; '' for the first. */
@@ -84,33 +85,15 @@ const ownGroups = (c: Cluster): readonly Group[] => {
   return c.config.groups.filter(group => running.has(group) || c.groups.get(group.name)!.run.trial !== undefined)
 }
 
-/**
- * For each new line, the groups of this node that it continues. A line with a new name continues those with which it shares a resource.
- * A group of addresses is named after the first one, so a line in which all is new continues such a group that has gone.
- */
+/** For each new line that this node may run, the groups of this node that it continues. */
 function heirsOf(c: Cluster, next: readonly Group[]): ReadonlyMap<Group, readonly Group[]> {
   const own = ownGroups(c).filter(({ name }) => !isStoppedByOperator(c, name))
-  const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
-  const isGone = (old: Group): boolean =>
-    !next.some(({ name }) => name === old.name) &&
-    old.resources.every(one => !isService(one) && !after.has(identityOf(one)))
-  const gone = c.config.groups.filter(isGone)
-  function formerOf(line: Group): readonly Group[] {
-    if (c.groups.has(line.name)) return own.filter(({ name }) => name === line.name)
-    if (hasAny(line, before)) return own.filter(old => hasAny(old, thingsIn([line])))
-    const alike = gone.filter(({ homes }) => homes[0] === line.homes[0])
-    return (alike.length > 0 ? alike : gone).filter(old => own.includes(old))
-  }
-  const heirs = next.filter(({ homes }) => homes.includes(c.config.self)).map(line => [line, formerOf(line)] as const)
-  return new Map(heirs.filter(([, former]) => former.length > 0))
+  const heirs = new Map<Group, readonly Group[]>()
+  for (const { former, line } of relations(c.config.groups, next).filter(continues))
+    if (own.includes(former) && line.homes.includes(c.config.self))
+      heirs.set(line, [...(heirs.get(line) ?? []), former])
+  return heirs
 }
-
-/** Several groups may have the same check or hook, so those do not count. */
-export const thingsIn = (groups: readonly Group[]): ReadonlySet<string> =>
-  new Set(groups.flatMap(({ resources }) => resources.flatMap(one => (holdsNothing(one) ? [] : identityOf(one)))))
-
-const hasAny = ({ resources }: Group, things: ReadonlySet<string>): boolean =>
-  resources.some(one => things.has(identityOf(one)))
 
 /** In maintenance a reload stops nothing. Returns the resources that restart afterwards, because of a `gap` before them. */
 function restartedLater(c: Cluster, line: Group): readonly Resource[] {
@@ -199,12 +182,13 @@ export function trialsOf(c: Cluster, next: readonly Group[], names: readonly Gro
     const { run, assignment } = c.groups.get(name)!
     return assignment.owner === c.config.self && holds(run)
   }
-  const heirs = heirsOf(c, next)
+  const [heirs, related] = [heirsOf(c, next), relations(c.config.groups, next)]
   const dead = [...c.members.peers.values()].flatMap(({ node, health }) => (health === 'dead' ? node : []))
   function trialOf(line: Group): Trial {
-    const [things, hasNew] = [thingsIn([line]), hasOther(line, before)]
+    const sharing = related.flatMap(one => (one.line === line && one.shared.length > 0 ? one.former : []))
+    const hasNew = hasOther(line, before)
     // A new resource may be one that has left the other line, with other parameters.
-    const isApart = (old: Group): boolean => !hasAny(old, things) && !(hasNew && hasOther(old, after))
+    const isApart = (old: Group): boolean => !sharing.includes(old) && !(hasNew && hasOther(old, after))
     const apart = new Set(c.config.groups.filter(isApart))
     const isAlone = c.config.groups.every(old => apart.has(old) || isOurs(old))
     const isOrdered = heirs.get(line)?.some(({ name }) => c.groups.get(name)!.assignment.by === 'operator') === true
@@ -243,6 +227,26 @@ export function serviceOnOtherStorage(
   return undefined
 }
 
+/** The resource of that relation whose start was killed at its time limit. Its data may need a person. */
+export function killedStartIn(failures: Saved['failures'], { former, shared }: Relation): Resource | undefined {
+  const { givenUp, retry } = failures.get(former.name) ?? {}
+  return retry?.killed ? shared.find(({ name }) => name === (givenUp ?? retry.startOf)) : undefined
+}
+
+/** Copies each killed start to the line that has its resource under a new name. Returns the same map if there is none. */
+export function carriedFailures(
+  failures: Saved['failures'],
+  was: readonly Group[],
+  next: readonly Group[],
+): Saved['failures'] {
+  if (failures.size === 0) return failures
+  const carried = relations(was, next).filter(
+    one => continues(one) && one.is !== 'same' && killedStartIn(failures, one),
+  )
+  if (carried.length === 0) return failures
+  return new Map([...failures, ...carried.map(({ former, line }) => [line.name, failures.get(former.name)!] as const)])
+}
+
 /**
  * A changed line ends a failure if it changes the failed resource, or one before it. A failed stop ends only with its resource: the
  * reload has stopped that, or has made sure that it does not run.
@@ -257,11 +261,12 @@ export function failuresAfter(
     const names = groups.find(group => group.name === name)?.resources.map(one => one.name) ?? []
     return names.slice(0, names.indexOf(resource ?? '') + 1).join(' ')
   }
-  const left = [...failures].filter(([name, { blocked, givenUp, retry }]) => {
+  const all = carriedFailures(failures, was, next)
+  const left = [...all].filter(([name, { blocked, givenUp, retry }]) => {
     if (blocked !== undefined) return retry?.stopOf === undefined || listed.has(retry.stopOf)
     const failed = givenUp ?? retry?.startOf
-    if (retry?.killed === true && listed.has(failed ?? '')) return true // its data may need a person
+    if (retry?.killed === true && listed.has(failed ?? '')) return true
     return upTo(was, name, failed) === upTo(next, name, failed)
   })
-  return left.length === failures.size ? failures : new Map(left)
+  return left.length === all.size ? all : new Map(left)
 }

@@ -11,6 +11,7 @@ import { checkSettings, type Reading, readSettings } from '../config/readSetting
 import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
 import type { Saved } from '../core/events.ts'
 import { carriedHalts, stopsInForce, wouldStart } from '../core/newFiles.ts'
+import { carriedFailures } from '../core/newLines.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
@@ -103,7 +104,8 @@ export function settingsAtStart(
     carriedHalts(stops, was, groups) === stops
   const takenBack = kept.takenBack?.files === filesHash(files) ? kept.takenBack.why : undefined
   if (present !== undefined && takenBack === undefined && isHarmless(present.settings))
-    return carriedHalts(saved.halts, was, present.settings.groups) === saved.halts
+    return carriedHalts(saved.halts, was, present.settings.groups) === saved.halts &&
+      carriedFailures(saved.failures, was, present.settings.groups) === saved.failures
       ? present
       : { ...present, formerGroups: was }
   const { keys } = older.settings

@@ -3,8 +3,9 @@ import { expect, test } from 'vitest'
 import { contentsOf } from '../../src/common/digest.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
 import type { GroupFailures, Order, Trials } from '../../src/core/events.ts'
-import { whyRefused } from '../../src/core/newFiles.ts'
+import { whyRefused, wouldStart } from '../../src/core/newFiles.ts'
 import { failuresAfter, planOf, serviceOnOtherStorage, trialsOf } from '../../src/core/newLines.ts'
+import { nothingSaved } from '../../src/core/state.ts'
 import { alpha, beta, db, newCore, web } from '../daemon/cores.ts'
 
 /** `web: a b, db: c`. Words that begin with a digit are addresses. */
@@ -137,7 +138,25 @@ test.each<[string, Partial<GroupFailures>, string, boolean]>([
   expect(failuresAfter(failures, lines('web: a b c'), lines(next)).has(web)).toBe(stays)
 })
 
+const killed = new Map([
+  [web, { failed: 'no', failures: [], retry: { attempts: 1, startOf: 'LVM::v', killed: true } } as GroupFailures],
+])
+
 test.each([
+  ['web: LVM::v 1', 'shop: LVM::v 1', 'shop'],
+  ['web: 1 LVM::v', '2: 2 LVM::v', '2'],
+  ['web: 1 LVM::v a', 'web: 1, disk: LVM::v a', 'disk'],
+])('a killed start goes with its resource when %s becomes %s', (was, next, heir) => {
+  expect(failuresAfter(killed, lines(was), lines(next)).get(heir as GroupName)).toBe(killed.get(web))
+})
+
+test('and its resource cannot go to the line of another group', () => {
+  const [was, next] = [lines('web: 1 LVM::v, db: 2'), lines('web: 1, db: 2 LVM::v')]
+  expect(wouldStart({ ...nothingSaved, failures: killed }, was, next, 0)).toMatch(/killed.*first: tandem clear web$/)
+})
+
+test.each([
+  ['web: 1, db: 2 a', 'shop: 2 a', '', /type first: tandem stop web$/],
   ['web: 1 healthy::x', 'shop: 2 healthy::x', '', undefined],
   ['web: 1 healthy::x a, db: 2 healthy::x b', 'web: 1 healthy::x a', '', /type first: tandem stop db$/],
   ['web: 1 healthy::x a, db: 2 healthy::x b', 'web: 1 healthy::x a', 'stop db', undefined],

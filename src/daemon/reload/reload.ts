@@ -7,15 +7,16 @@
 import type { GroupName, Job, LinkName, NodeId, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
+import { failuresToSave } from '../../core/failures.ts'
 import { carriedHalts, whyRefused } from '../../core/newFiles.ts'
-import { failuresAfter, removals } from '../../core/newLines.ts'
+import { carriedFailures, failuresAfter, removals } from '../../core/newLines.ts'
 import { stopsToSave } from '../../core/operatorStops.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { keysHash } from '../../files/configuration.ts'
-import { type Clock, pause } from '../../system/clock.ts'
+import { type Clock, clocks, pause } from '../../system/clock.ts'
 import type { LocalResources } from '../resources/localResources.ts'
 import type { Loop } from '../state/loop.ts'
-import { storedHalts } from '../state/savedState.ts'
+import { storedOf } from '../state/savedState.ts'
 import type { StateFile } from '../state/stateFile.ts'
 
 export interface NextSettings extends Settings {
@@ -69,7 +70,7 @@ export async function whyNotNow(
     if (lost.length > 0) return cutOffText(lost, changes)
   }
   // Check again: a start, stop or move of a group might have begun while the new settings were tried or the state was saved.
-  const late = (await carryHalts(node.state(), next, stateFile)) ?? (await whyRefusedWhenIdle(node, next))
+  const late = (await saveUnderNewNames(node.state(), next, stateFile)) ?? (await whyRefusedWhenIdle(node, next))
   if (changes.length > 0) node.endTrial() // before the caller stops removed resources, which may take long or fail
   return late
 }
@@ -100,19 +101,23 @@ export async function whyRefusedWhenIdle(
   return whyRefused(node.state(), next, node.clock.nowMs(), node.missingScripts())
 }
 
-/**
- * If the new files rename a group that an operator has stopped, saves the stop order for the new name too, so that the group stays
- * stopped. Returns an error text if that cannot be saved.
- */
-async function carryHalts(
+/** What keeps a renamed group from starting, under both names; undefined: nothing. It includes what is still being saved. */
+export function underNewNames(c: Cluster, next: NextSettings): Pick<Saved, 'halts' | 'failures'> | undefined {
+  const [stops, failed] = [stopsToSave(c), failuresToSave(c)]
+  const [halts, failures] = [haltsFor(stops, c.config, next), carriedFailures(failed, c.config.groups, next.groups)]
+  return halts === stops && failures === failed ? undefined : { halts, failures }
+}
+
+/** Returns an error text if that cannot be saved. */
+async function saveUnderNewNames(
   c: Cluster,
   next: NextSettings,
   stateFile: Pick<StateFile, 'save'>,
 ): Promise<string | undefined> {
-  const present = stopsToSave(c) // includes stop orders that are still being saved, so that this write keeps them
-  const halts = haltsFor(present, c.config, next)
-  if (halts === present) return undefined
-  return stateFile.save({ halts: storedHalts(halts) }).then(
+  const carried = underNewNames(c, next)
+  if (carried === undefined) return undefined
+  const { halts, failures } = storedOf({ ...c.disk.saved, ...carried }, clocks())
+  return stateFile.save({ halts, failures }).then(
     () => undefined,
     (error: Error) => `the state folder cannot be written: ${error.message}`,
   )
@@ -127,8 +132,8 @@ function haltsFor(present: Saved['halts'], was: Lines, { groups, formerHalts }: 
 }
 
 /**
- * The state with which tandemd continues after the reload. Stop orders of operators are carried over to renamed groups.
- * `carryHalts` has done that on disk already, but tandemd might have saved its state with the old names again since.
+ * The state with which tandemd continues after the reload. Stop orders and killed starts are carried over to renamed groups.
+ * `saveUnderNewNames` has done that on disk already, but tandemd might have saved its state with the old names again since.
  */
 export function savedForNext(saved: Saved, was: Lines, next: Lines): Saved {
   return {

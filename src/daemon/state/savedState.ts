@@ -166,7 +166,7 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   }
 }
 
-export const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
+const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
   [...halts].map(([group, { count, why }]) => ({ group, count, ...(why === undefined ? {} : { why }) }))
 
 const failuresToKeep = ({ failed, blocked, givenUp, failures, retry }: GroupFailures) => ({
