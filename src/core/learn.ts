@@ -5,7 +5,16 @@ import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { isPlausible, newer } from '../resources/epoch.ts'
-import { afterFailure, afterTrial, begin, claimState, failureLimitsOf, finish, holds } from '../resources/run.ts'
+import {
+  afterFailure,
+  afterTrial,
+  begin,
+  claimState,
+  failureLimitsOf,
+  finish,
+  holds,
+  isTried,
+} from '../resources/run.ts'
 import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -324,9 +333,12 @@ function resourceFailed(
   const { run } = state
   if (run.job !== undefined || at >= run.up || run.toRestart !== undefined || run.failed !== undefined) return [c, []]
   const group = groupOf(c, name)
-  // The reload is about to judge the new line. A restart or a move would come before its way back.
-  if (run.trial !== undefined && run.up === group.resources.length) return [c, []]
   const resource = group.resources[at]!
+  // The trial judges the new line. A restart or a move would come before its way back.
+  if (isTried(run, resource) && run.up === group.resources.length) {
+    const trial = { ...run.trial!, relapse: { at, why, atMs: nowMs } }
+    return [withGroup(c, name, { ...state, run: { ...run, trial } }), []]
+  }
   const after = afterFailure(run, group, at, why, nowMs, isFinal)
   const again = after.failures.filter(failure => failure.at === at).length
   const told: Effect[] = [

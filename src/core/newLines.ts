@@ -6,7 +6,9 @@ import { contentsOf, identityOf } from '../common/digest.ts'
 import { type Group, type GroupName, holdsNothing, isService, type NodeId, type Resource } from '../common/types.ts'
 import { holds, type Trial } from '../resources/run.ts'
 import { isStorage } from '../resources/safetyClass.ts'
+import { holders } from './claims.ts'
 import type { ClusterConfig, Saved, Trials } from './events.ts'
+import type { NewLine } from './lineTrial.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { mayBeStale } from './starting.ts'
 import { type Cluster, groupOf } from './state.ts'
@@ -95,6 +97,21 @@ function heirsOf(c: Cluster, next: readonly Group[]): ReadonlyMap<Group, readonl
   return heirs
 }
 
+export const continuedLines = (c: Cluster, next: readonly Group[]): readonly GroupName[] =>
+  [...heirsOf(c, next).keys()].map(({ name }) => name)
+
+/** The lines that a change must try: those of this node by their plans, and those with new resources whose group runs elsewhere. */
+export function linesToTry(c: Cluster, next: readonly Group[], plans: readonly LinePlan[]): readonly NewLine[] {
+  const own = plans.flatMap(({ group, starts, isOnTrial }) => (isOnTrial ? { group, starts, isOwn: true } : []))
+  const known = namesIn(c.config.groups)
+  const running = relations(c.config.groups, next).filter(one => continues(one) && holders(c, one.former).length > 0)
+  const others = [...new Set(running.map(({ line }) => line))].flatMap(({ name, resources }) => {
+    const starts = resources.flatMap(one => (known.has(one.name) || holdsNothing(one) ? [] : one.name))
+    return starts.length === 0 || own.some(({ group }) => group === name) ? [] : { group: name, starts, isOwn: false }
+  })
+  return [...own, ...others]
+}
+
 /** In maintenance a reload stops nothing. Returns the resources that restart afterwards, because of a `gap` before them. */
 function restartedLater(c: Cluster, line: Group): readonly Resource[] {
   const old = c.config.groups.find(({ name }) => name === line.name)
@@ -173,8 +190,13 @@ export function newlyHomeward(c: Cluster, next: Pick<ClusterConfig, 'groups' | '
   )
 }
 
-/** The trials of these groups of the next files. */
-export function trialsOf(c: Cluster, next: readonly Group[], names: readonly GroupName[]): Trials {
+/** The trials of these groups of the next files. Without their plans, they hold back the failure of any resource. */
+export function trialsOf(
+  c: Cluster,
+  next: readonly Group[],
+  names: readonly GroupName[],
+  plans: readonly LinePlan[] = [],
+): Trials {
   const [before, after] = [thingsIn(c.config.groups), thingsIn(next)]
   const hasOther = ({ resources }: Group, known: ReadonlySet<string>): boolean =>
     resources.some(one => isService(one) && !known.has(identityOf(one)))
@@ -192,7 +214,13 @@ export function trialsOf(c: Cluster, next: readonly Group[], names: readonly Gro
     const apart = new Set(c.config.groups.filter(isApart))
     const isAlone = c.config.groups.every(old => apart.has(old) || isOurs(old))
     const isOrdered = heirs.get(line)?.some(({ name }) => c.groups.get(name)!.assignment.by === 'operator') === true
+    const tried = plans.find(({ group }) => group === line.name)?.starts
+    const losesAddress = heirs
+      .get(line)
+      ?.some(old => old.resources.some(one => one.address && !after.has(identityOf(one))))
     return {
+      ...(tried && { tried }),
+      ...(losesAddress && { losesAddress }),
       apartFrom: [...apart].map(contentsOf),
       silent: isAlone ? dead : [],
       isOrdered,
@@ -202,29 +230,25 @@ export function trialsOf(c: Cluster, next: readonly Group[], names: readonly Gro
 }
 
 /**
- * A service that has run here on other storage than the former files gave it. What it has written there would be left behind if
- * they came back.
+ * A service of this group that has run on other storage than the former files gave it. What it has written there would be left behind
+ * if they came back.
+ *
+ * @param reached for each group, how many of its resources have run.
  */
 export function serviceOnOtherStorage(
-  c: Cluster,
-  plans: readonly LinePlan[],
+  { name, resources }: Group,
+  reached: ReadonlyMap<GroupName, number>,
   former: readonly Group[],
 ): string | undefined {
-  const storageIn = (resources: readonly Resource[]): string =>
-    resources.flatMap(one => (isStorage(one) ? one.name : [])).join(' ')
-  for (const { name, resources } of c.config.groups) {
-    const starts = plans.find(({ group, isOnTrial }) => isOnTrial && group === name)?.starts ?? []
-    for (const [at, one] of resources.slice(0, c.groups.get(name)!.run.up).entries()) {
-      if (!starts.includes(one.name) || !isService(one) || isStorage(one)) continue
-      const line = former.find(group => group.resources.some(old => old.name === one.name))
-      const place = line?.resources.findIndex(old => old.name === one.name)
-      const was = line?.resources.slice(0, place) ?? former.find(group => group.name === name)?.resources ?? []
-      const is = line === undefined ? resources : resources.slice(0, at)
-      if (storageIn(was) !== storageIn(is) && (line !== undefined || resources.slice(0, at).some(isStorage)))
-        return one.name
-    }
-  }
-  return undefined
+  const storageIn = (all: readonly Resource[]): string => all.flatMap(one => (isStorage(one) ? one.name : [])).join(' ')
+  return resources.slice(0, reached.get(name) ?? 0).find((one, at) => {
+    if (!isService(one) || isStorage(one)) return false
+    const line = former.find(group => group.resources.some(old => old.name === one.name))
+    const place = line?.resources.findIndex(old => old.name === one.name)
+    const was = line?.resources.slice(0, place) ?? former.find(group => group.name === name)?.resources ?? []
+    const is = line === undefined ? resources : resources.slice(0, at)
+    return storageIn(was) !== storageIn(is) && (line !== undefined || resources.slice(0, at).some(isStorage))
+  })?.name
 }
 
 /** The resource of that relation whose start was killed at its time limit. Its data may need a person. */

@@ -3,10 +3,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
-import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
-import type { Trials } from '../core/events.ts'
-import { lineOf, notCopiedText, type ReadFiles, type TakenBack, takenBackProblem } from '../files/configuration.ts'
+import { lineOf, notCopiedText, type TakenBack, takenBackProblem } from '../files/configuration.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
@@ -22,10 +20,11 @@ import { dropInFolder, hangLimitMs, orderAtShutdown, type Service } from './host
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
-import { type FileWarnings, newFileWarnings } from './reload/fileWarnings.ts'
-import { type NextSettings, savedForNext, untilBeatWorks, untilSaved } from './reload/reload.ts'
+import type { Handover } from './reload/change.ts'
+import { warningsOf } from './reload/fileWarnings.ts'
+import { savedForNext, untilBeatWorks, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
-import { newReloader, type TakeBack } from './reloader.ts'
+import { newReloader } from './reloader.ts'
 import type { Startup } from './startup.ts'
 import { savedOf } from './state/savedState.ts'
 import { newGroupHistory } from './status/groupHistory.ts'
@@ -61,7 +60,7 @@ export async function openManager(
   const reloader = newReloader(startup, present, replaceNode)
   const { reload, applyChanged, isReloading } = reloader
   let isTakenBack = initial.takenBack !== undefined
-  let filesInForce = initial.from === 'new' ? first.files : copy.read()?.files
+  present.files = initial.from === 'new' ? first.files : copy.read()?.files
   const respond = responder(present, ownAnswers(present, daemon, reloader), features)
   const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
   const heldFile = keepHeldFile(dirs.runDir)
@@ -85,13 +84,11 @@ export async function openManager(
   let changesLease: Present['node']
 
   function runNode(
-    fileWarnings: FileWarnings,
-    was: Settings,
-    oldFiles: boolean,
-    onTrial?: Trials,
-    next: NextSettings = present.settings,
+    was: Pick<Settings, 'groups'>,
+    next: Pick<Handover, 'fileWarnings' | 'hasOldFiles'> & Partial<Handover>,
   ): void {
     const { settings } = present
+    const { fileWarnings, hasOldFiles, onTrial, formerHalts, takenBack } = next
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
     if (aboutLease !== undefined) journal.say(...aboutLease)
@@ -102,9 +99,14 @@ export async function openManager(
     })
     present.node = startNode(startup, {
       settings,
-      oldFiles,
+      oldFiles: hasOldFiles,
       onTrial,
-      saved: savedForNext(savedOf(stateFile.kept, clocks()), was, next),
+      takenBack: takenBack?.notice,
+      saved: savedForNext(
+        savedOf(stateFile.kept, clocks()),
+        was,
+        formerHalts ? { ...settings, formerHalts } : settings,
+      ),
       features,
       groupHistory,
       notInForce: () => present.notInForce,
@@ -115,6 +117,7 @@ export async function openManager(
       ],
       onRound() {
         showAlive()
+        reloader.followPeers()
         tellMemory(present.node?.lockedMemory())
         const lost = present.node && whyNoExactLease(present.node)
         if (lost !== undefined) void useExactLease(lost)
@@ -149,40 +152,27 @@ export async function openManager(
       ...was,
       timing: lostLease ? withoutExactLease(was.timing) : { ...was.timing, exactLease: true },
     }
-    runNode(present.fileWarnings!, was, node.state().config.oldFiles === true)
+    runNode(was, { fileWarnings: present.fileWarnings!, hasOldFiles: node.state().config.oldFiles === true })
   }
 
-  function replaceNode(next: Settings, { problems, files }: ReadFiles, onTrial: Trials): TakeBack {
-    const [was, formerFiles, formerWarnings] = [present.settings, filesInForce, present.fileWarnings!]
-    const hadOldFiles = present.node!.state().config.oldFiles === true
-    useSettings(next, undefined)
-    inform('configuration reloaded')
-    milestone('reloaded', 'the configuration was reloaded')
-    runNode(warningsOf(startup, problems, files), was, false, onTrial)
-    changes.noteReload()
-    keepCopy(files)
-    return (why, former, again) => {
-      const failedFiles = filesInForce!
-      const failed = present.settings
-      useSettings(was, takenBackProblem(why))
-      milestone('old-files', present.notInForce!.text)
-      runNode(formerWarnings, failed, hadOldFiles, again, former)
-      if (formerFiles !== undefined) keepCopy(formerFiles, { files: failedFiles, why })
-    }
-  }
-
-  function useSettings(settings: Settings, takenBack: StatusProblem | undefined): void {
+  function replaceNode(next: Handover): void {
+    const { settings: was, files: formerFiles } = present
+    const { settings, files, takenBack } = next
     lostLease = undefined
     present.node!.detach()
-    present.settings = settings
-    present.notInForce = takenBack
+    Object.assign(present, { settings, files, notInForce: takenBack && takenBackProblem(takenBack.why) })
     isTakenBack = takenBack !== undefined
     journal.use(settings.logging)
+    if (takenBack === undefined) inform('configuration reloaded')
+    milestone(takenBack ? 'old-files' : 'reloaded', present.notInForce?.text ?? 'the configuration was reloaded')
+    runNode(was, next)
+    if (takenBack === undefined) changes.noteReload()
+    if (files !== undefined) keepCopy(files, takenBack && { files: formerFiles!, why: takenBack.why })
   }
 
   /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */
   function keepCopy(files: ConfigFiles, takenBack?: TakenBack): void {
-    filesInForce = files
+    present.files = files
     copying = copy
       .save(files, present.settings, takenBack)
       .catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
@@ -205,9 +195,9 @@ export async function openManager(
 
   return {
     start() {
-      const warnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
+      const fileWarnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
       const { settings, formerGroups: groups } = initial
-      runNode(warnings, groups ? { ...settings, groups } : settings, initial.from === 'old')
+      runNode(groups ? { groups } : settings, { fileWarnings, hasOldFiles: initial.from === 'old' })
       if (initial.from === 'changed' && initial.takenBack === undefined) void applyChanged()
       if (initial.from === 'changed' || first.settings === undefined) return
       changes.noteReload()
@@ -229,13 +219,6 @@ export async function openManager(
     },
   }
 }
-
-/** @param files the texts that have these problems; undefined: the settings are from an older copy. */
-const warningsOf = ({ read }: Startup, problems: readonly ConfigProblem[], files?: ConfigFiles): FileWarnings =>
-  newFileWarnings(problems, async () => {
-    const found = files && (await read(false, files))
-    return found && 'problems' in found ? found.problems : undefined
-  })
 
 /** Only as a systemd unit can tandemd tell systemd to stop it before the units of its resources. */
 function shutdownOrderOf({ dirs, journal, beatProgram }: Startup): NodeOptions['onSystemdUnits'] {

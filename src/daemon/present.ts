@@ -1,4 +1,5 @@
 /** All that a reload replaces, and the view of it that the features get. */
+import type { ConfigFiles } from '../config/inputs.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Status, StatusProblem } from '../protocol/status.ts'
 import type { Daemon } from './feature.ts'
@@ -10,6 +11,8 @@ export interface Present {
   settings: Settings
   /** Undefined until the first node has started; so is `fileWarnings`. */
   node?: Node
+  /** The texts of `settings`; undefined: they are not known. */
+  files?: ConfigFiles | undefined
   fileWarnings?: FileWarnings
   /** Why tandemd does not use the present configuration files; undefined: it uses them. */
   notInForce: StatusProblem | undefined

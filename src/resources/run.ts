@@ -65,10 +65,18 @@ export interface Run {
   /** Storage of the group has been started here, and the group has not run on another node since. */
   readonly usedStorage: boolean
   /**
-   * The group ran here, and its line has just been changed. It stays this node's, even if the change has stopped all of it. If a start
-   * fails, all stays as it is, so that the daemon can take the change back.
+   * The group ran here, and its line has just been changed. It stays this node's, even if the change has stopped all of it. If a tried
+   * resource fails, all stays as it is, so that the daemon can take the change back.
    */
-  readonly trial?: (Trial & { readonly failed?: { readonly at: number; readonly why: string } }) | undefined
+  readonly trial?:
+    | (Trial & { readonly failed?: TrialFailure; readonly relapse?: TrialFailure & { readonly atMs: number } })
+    | undefined
+}
+
+/** `failed`: of a start. `relapse`: the latest complaint of a check; the service may only be slow to come up. */
+interface TrialFailure {
+  readonly at: number
+  readonly why: string
 }
 
 /** What the node knew just before the change. Without it, the services that the change has stopped would wait for no reason. */
@@ -79,7 +87,14 @@ export interface Trial {
   readonly silent: readonly NodeId[]
   /** An operator has moved the group here, perhaps under another name. */
   readonly isOrdered?: boolean
+  /** The resources that the change starts; missing: all. The failure of any other one has its usual effects. */
+  readonly tried?: readonly string[]
+  /** Any service may have needed the address that the change has removed, so each failed start is the fault of the change. */
+  readonly losesAddress?: boolean
 }
+
+export const isTried = ({ trial }: Run, { name }: Resource): boolean =>
+  trial !== undefined && (trial.tried?.includes(name) ?? true)
 
 export const noRetry: Retry = { attempts: 0 }
 
@@ -185,7 +200,7 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
-      if (run.trial !== undefined)
+      if (run.trial?.losesAddress || (run.trial && group.resources.slice(job.first, up).some(one => isTried(run, one))))
         return { ...idle, trial: { ...run.trial, failed: { at: job.first, why: outcome.why } } }
       const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }
       return { ...idle, ...failedStart(run, job), failed: outcome.why, retry }

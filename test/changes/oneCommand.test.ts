@@ -202,10 +202,11 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
       expect(cluster.read('beta', 'authkeys')).toContain('5555')
     })
 
-    test('if the last node refuses the reload, the others get their old files back', async () => {
+    test('a reload that the last node would refuse is refused before any step, also by --dry-run', async () => {
       await cluster.reset(three)
       cluster.edit('alpha', 'haresources', () => 'alpha name=other svc::db\n')
-      expect(await type('alpha', 'tandem push --yes', 4)).toMatch(/tandem stop web\nAll steps were undone/)
+      for (const flag of ['--dry-run', '--yes'])
+        expect(await type('alpha', `tandem push ${flag}`, 4)).toMatch(/alpha: .*tandem stop web\nNothing was changed/)
       for (const node of ['beta', 'gamma']) expect(cluster.read(node, 'haresources')).toBe(haresources)
       await expectNoOutage('a refused push', 'alpha', 'beta', 'gamma')
     })

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { contentsOf } from '../../src/common/digest.ts'
 import type { Group, GroupName } from '../../src/common/types.ts'
 import type { GroupFailures, Order, Trials } from '../../src/core/events.ts'
+import { reachedNow } from '../../src/core/lineTrial.ts'
 import { whyRefused, wouldStart } from '../../src/core/newFiles.ts'
 import { failuresAfter, planOf, serviceOnOtherStorage, trialsOf } from '../../src/core/newLines.ts'
 import { nothingSaved } from '../../src/core/state.ts'
@@ -121,9 +122,9 @@ test.each([
   ['web: Filesystem::x a', 'web: Filesystem::x b a', undefined],
   ['web: a', 'web: a Filesystem::new', undefined],
 ])('after %s, %s has let this service run on other storage: %s', (was, next, service) => {
-  const [before, after] = [running(was), running(next)]
-  for (const core of [before, after]) core.obey()
-  expect(serviceOnOtherStorage(after.cluster(), planOf(before.cluster(), lines(next)), lines(was))).toBe(service)
+  const after = running(next)
+  after.obey()
+  expect(serviceOnOtherStorage(lines(next)[0]!, reachedNow(after.cluster(), new Map()), lines(was))).toBe(service)
 })
 
 test.each<[string, Partial<GroupFailures>, string, boolean]>([

@@ -16,6 +16,7 @@ export const faults = [
   'start-hangs',
   'start-lies',
   'start-half',
+  'start-ends',
   'stop-fails',
   'stop-hangs',
   'stop-lies',
@@ -146,12 +147,12 @@ export function generate(seed: number): Change {
   const fresh = services.filter(one => !resourcesIn(before).includes(one))
   const { service } = serviceOf(pick(random, fresh.length > 0 && chance(random, 0.7) ? fresh : services))
   const fault = {
-    how: pick(random, [...faults, ...faults.slice(0, 4)]),
+    how: pick(random, [...faults, ...faults.slice(0, 5)]),
     service,
     on: pick(random, [nodes, nodes, ['alpha'], ['beta']] as const),
   }
   const common = isCommon
-    ? { how: pick(random, faults.slice(0, 4)), service: serviceOf(fresh[0]!).service, on: nodes }
+    ? { how: pick(random, faults.slice(0, 5)), service: serviceOf(fresh[0]!).service, on: nodes }
     : undefined
   const away = {
     node: pick(random, nodes),

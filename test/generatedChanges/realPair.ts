@@ -31,7 +31,8 @@ status)
 stop) rm -f "$name.up" ;;
 start)
   [ -e "$name.up" ] || { echo "$name" >>starts; echo "$size" >"$name.up"; }
-  [ ! -e "${other}/$name.up" ] || echo "$name" >>doubles ;;
+  [ ! -e "${other}/$name.up" ] || echo "$name" >>doubles
+  [ "$how" != start-ends ] || { (sleep 2; rm -f "$name.up") >/dev/null 2>&1 & } ;;
 esac
 [ "$how" != "$action-half" ]
 `

@@ -56,6 +56,8 @@ export function agentsHost(host: SimulatedHost, machine: Machine, clock: Clock):
     const command = [file, ...args].join(' ')
     await pause(clock, between(random, 3, action === 'monitor' ? 20 : 200))
     const code = act(machine, action === 'monitor' ? 'status' : action, service!, size!)
+    if (action === 'start' && machine.fault?.how === 'start-ends' && machine.fault.service === service)
+      clock.after(between(random, 500, 4_000), () => machine.services.delete(service!))
     if (code === undefined) await pause(clock, timeoutMs)
     if (code === undefined) return { command, ok: false, end: { by: 'timeout', afterMs: timeoutMs }, output: '' }
     const output = code === 1 ? 'no luck' : action === 'monitor' ? (code === 0 ? 'running' : 'stopped') : ''
@@ -88,7 +90,7 @@ export function agentsHost(host: SimulatedHost, machine: Machine, clock: Clock):
   } satisfies Partial<Host['addresses']>
 
   const isThere = (path: string): boolean =>
-    path === `${configDir}/resource.d/svc` ||
+    ['svc', 'LVM'].some(script => path === `${configDir}/resource.d/${script}`) ||
     path === '/usr/lib/ocf/resource.d/test/svc' ||
     machine.sinceBoot.has(path.replace('/run/tandem/agents/', ''))
   return {

@@ -8,7 +8,9 @@ import { bindHere } from '../../src/agents/startedBy.ts'
 import type { GroupName, Job } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Event, OrderAnswer, Trials } from '../../src/core/events.ts'
+import type { Cluster } from '../../src/core/state.ts'
 import type { Present } from '../../src/daemon/present.ts'
+import type { Handover } from '../../src/daemon/reload/change.ts'
 import { savedForNext, stopRemoved } from '../../src/daemon/reload/reload.ts'
 import { newReloader } from '../../src/daemon/reloader.ts'
 import { startMonitors } from '../../src/daemon/resources/monitors.ts'
@@ -17,6 +19,7 @@ import { statusOf } from '../../src/daemon/status/status.ts'
 import { takenBackProblem } from '../../src/files/configuration.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { isLive } from '../../src/forecast/hosts/machine.ts'
+import { settingsOf as simulatedSettings } from '../../src/forecast/hosts/setting.ts'
 import { type Clock, pause } from '../../src/system/clock.ts'
 import { settingsOf } from '../config/reading.ts'
 import { readSetting } from '../simulator/story.ts'
@@ -69,7 +72,15 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     () => host.localMs,
     () => !host.powered || host.clockZeroMs !== clockZeroMs,
   )
-  const read = (haResources: string): Settings => settingsOf({ haCf, haResources, agentsIni }, { nodeName: host.node })
+  function read(haResources: string): Settings {
+    const settings = settingsOf({ haCf, haResources, agentsIni }, { nodeName: host.node })
+    const { groupsDigest } = simulatedSettings(
+      world.setting,
+      { ...host.filesOnDisk, groups: settings.groups },
+      host.node,
+    )
+    return { ...settings, groupsDigest } // as the simulated heartbeats have it
+  }
   const kept = disk.takenBack?.text === disk.text ? disk.takenBack : undefined
   const present = { settings: kept?.settings ?? read(disk.text), notInForce: kept?.problem } as Present
 
@@ -94,7 +105,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     const manager = host.manager!
     const post = (event: Event): void => void (host.manager === manager && host.feed(event))
     const say = (text: string): void => world.log(`${host.node}: ${text}`)
-    const loop = { clock, state: () => manager.cluster, post, say, groups }
+    const loop = { clock, state: () => withNotices(world, manager.cluster), post, say, groups }
     const findsCopy = (group, at: number) => (boundAt(group, at).tellsStopped?.() ? 'running' : undefined)
     const endMonitors = startMonitors({ ...loop, operations, monitor, findsCopy })
     const readiness = startReadinessChecks({
@@ -122,20 +133,14 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     }
   }
 
-  function replace(next: Settings, { files }, onTrial: Trials) {
+  function replace({ settings, files, onTrial, formerHalts, takenBack }: Handover): void {
     const was = present.settings
-    function use(settings: Settings, takenBack: Disk['takenBack']): void {
-      present.node!.detach()
-      Object.assign(present, { settings, notInForce: takenBack?.problem })
-      disk.takenBack = takenBack
-    }
-    use(next, undefined)
-    runNode(was, onTrial)
-    return (why: string, former: Settings, again: Trials) => {
-      const failed = present.settings
-      use(was, { text: files, settings: was, problem: takenBackProblem(why) })
-      runNode(failed, again, former)
-    }
+    present.node!.detach()
+    const problem = takenBack && takenBackProblem(takenBack.why)
+    disk.takenBack = problem && { text: present.files, settings, problem }
+    Object.assign(present, { settings, files, notInForce: problem })
+    notices.set(host, takenBack?.notice)
+    runNode(was, onTrial, { ...settings, formerHalts })
   }
 
   const startup = {
@@ -144,8 +149,26 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     read: (_isStrict: boolean) =>
       pause(clock, 100).then(() => ({ settings: read(disk.text), problems: [], files: disk.text })),
   }
+  notices.delete(host)
   runNode(present.settings)
-  return { present, reloader: newReloader(startup, present, replace) }
+  const reloader = newReloader(startup, present, replace)
+  const follow = (): void => {
+    reloader.followPeers()
+    clock.after(500, follow)
+  }
+  follow()
+  return { present, reloader }
+}
+
+const notices = new WeakMap<object, object | undefined>()
+
+/** The simulated heartbeats have no peer requests, so a notice joins the report of the node that has gone back. */
+function withNotices(world: AwaitingWorld, c: Cluster): Cluster {
+  const [peer] = c.members.peers.values()
+  const takenBack = notices.get(world.host(peer!.node))
+  if (takenBack === undefined || peer!.report?.groupsDigest !== takenBack.to) return c
+  const told = { ...peer, report: { ...peer!.report, aside: JSON.stringify({ takenBack }) } }
+  return { ...c, members: { ...c.members, peers: new Map([[peer!.node, told]]) } }
 }
 
 interface Disk {
@@ -231,7 +254,8 @@ export function withSimulatedPair<T>(seed: number, use: (pair: Pair) => Promise<
     }
     let answer: OrderAnswer | undefined
     world.rules.answered = (_, its) => (answer = its)
-    const options = more[0] === '--to' ? { to: more[1] } : more[0] && { accept: more[0].replace('--accept-', '') }
+    const valued = { '--to': { to: more[1] }, '--for': { forMs: 1_000 * Number(more[1]) } }[more[0]]
+    const options = valued ?? (more[0] && { accept: more[0].replace('--accept-', '') })
     hostOf(node).feed({ type: 'order', id: 1, order: { verb, group, scope: group, ...options } })
     await pause(clock, 2_000)
     return { code: answer?.ok ? 0 : 4, text: answer?.why ?? '' }

@@ -137,6 +137,21 @@ describe('a line that does not run', () => {
     expect([serves(alpha, 'web'), await hasAddress(alpha, address)]).toEqual([true, true])
   })
 
+  test('so does a service that ends two seconds later; the other node goes back too', async () => {
+    await start()
+    const answer = change('svc::web svc::extra')
+    await until('the start', patienceMs, () => serves(alpha, 'extra'))
+    await outlast(alpha, 2_000)
+    behave(alpha, 'extra.up')
+    expect(await answer).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/did not keep running for 5 s.*taken back/),
+    })
+    await untilStatus(beta, 'the former line', now => group(now, 'shop').line.length === 2)
+    expect(await problemsOf(beta)).toMatch(/not in force on this node: on alpha, shop does not run with its new line/)
+    expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
+  })
+
   test('a stopped group that the change has removed is still stopped afterwards', async () => {
     await startNodes(lab, [alpha, beta], {
       haCf: quickPair,

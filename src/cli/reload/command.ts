@@ -13,7 +13,7 @@ reason. Possible reasons are that a file has an error, or that with the new sett
 would lose contact with another running node.
 
 The command first says what it stops and starts on this node. If a group that ran does not run
-with its new line, the daemon returns to the old settings, and the command fails.`
+with its new line for 5 s, all nodes return to the old settings, and the command fails.`
 
 export function addReload(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   program

@@ -2,7 +2,8 @@
  * Before a planned move, asks the node that runs a group whether its file systems could be unmounted. The order may be typed on any
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
- * prepare its start. Meanwhile the shared facts, which use the same part of the report, have to wait.
+ * prepare its start. Meanwhile the shared facts and the notice of a change that was taken back, which use the same part of the report,
+ * have to wait.
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
@@ -12,6 +13,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import type { Group, GroupName, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
+import type { Peer } from '../../membership/membership.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
 import { FactsNote, openFactsExchange, type SharedFacts } from './sharedFacts.ts'
@@ -23,6 +25,7 @@ export interface HolderQuestionOptions {
   lookHere(groups: readonly Group[]): Promise<string | undefined>
   /** Prepares the start of these groups, which are about to move here. Never rejects. */
   expectHere(groups: readonly GroupName[]): Promise<unknown>
+  readonly takenBack?: TakenBackNotice | undefined
   /** Gives a report to the heartbeat process. */
   publish(report: Report): void
   /** For the log, as a warning. */
@@ -49,6 +52,10 @@ export interface HolderQuestions {
 
 type Tell = (text: string) => void
 
+/** The sender has gone back from the lines with the digest `from` to those with `to`. */
+const TakenBackNotice = v.object({ id: v.number(), from: v.number(), to: v.number(), why: v.string() })
+export type TakenBackNotice = v.InferOutput<typeof TakenBackNotice>
+
 const PeerRequest = v.object({
   question: v.optional(
     v.object({
@@ -60,6 +67,7 @@ const PeerRequest = v.object({
   ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
   facts: v.optional(FactsNote),
+  takenBack: v.optional(TakenBackNotice),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
 type HolderAnswer = PeerRequest['answers'][number]
@@ -80,12 +88,20 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
   const facts = openFactsExchange(update)
 
+  /** Only while a peer uses the lines that have failed. */
+  function notice(): Pick<PeerRequest, 'takenBack'> | undefined {
+    const { takenBack } = options
+    const isAhead = ({ health, report }: Peer): boolean => health !== 'dead' && report?.groupsDigest === takenBack?.from
+    if (takenBack === undefined || ![...state().members.peers.values()].some(isAhead)) return undefined
+    return { takenBack: { ...takenBack, why: takenBack.why.slice(0, longestAnswer / 2) } }
+  }
+
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
     // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
     const isKnown = [...state().members.peers.values()].every(peer => peer.report?.readsAsides)
     const isFree = question === undefined && ready.length === 0
-    const request = isFree ? { facts: isKnown ? facts.note() : undefined } : { question, answers: ready }
+    const request = isFree ? (notice() ?? { facts: isKnown ? facts.note() : undefined }) : { question, answers: ready }
     if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
     return JSON.stringify(request).replace(/[^ -~]/g, escaped)
@@ -239,6 +255,8 @@ const allRead = ({ members }: Cluster): boolean =>
   [...members.peers.values()].every(
     ({ health, report }) => health === 'dead' || (report?.readsAsides ?? health === 'unseen'),
   )
+
+export const noticeOf = (c: Cluster, node: NodeId): TakenBackNotice | undefined => peerRequestOf(c, node)?.takenBack
 
 function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const peer = members.peers.get(node)

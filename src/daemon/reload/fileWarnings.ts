@@ -1,8 +1,10 @@
 /** The warnings about the files in use. One that is caused by this host, such as a missing interface, ends with its cause. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ConfigFiles } from '../../config/inputs.ts'
 import type { Code, ConfigProblem } from '../../config/problem.ts'
 import { problemPlace } from '../../files/configuration.ts'
 import { nowMs } from '../../system/clock.ts'
+import type { Startup } from '../startup.ts'
 
 /** The problems that can end although the text of the files stays the same, and without a reload. */
 const ofHost: ReadonlySet<Code> = new Set<Code>([
@@ -63,3 +65,14 @@ export function newFileWarnings(
     },
   }
 }
+
+/** @param files the texts that have these problems; undefined: the settings are from an older copy. */
+export const warningsOf = (
+  { read }: Pick<Startup, 'read'>,
+  problems: readonly ConfigProblem[],
+  files?: ConfigFiles,
+): FileWarnings =>
+  newFileWarnings(problems, async () => {
+    const found = files && (await read(false, files))
+    return found && 'problems' in found ? found.problems : undefined
+  })

@@ -2,7 +2,7 @@
  * Decides whether new settings may replace the old ones now. With the new settings, every live peer must still hear this node. A
  * resource that runs here and is not in the new files is stopped first, because tandemd does not know it afterwards.
  *
- * New keys, links or a new cluster name get a trial first (`trial.ts`).
+ * New keys, links or a new cluster name get a trial first (`connectionTrial.ts`).
  */
 import type { GroupName, Job, LinkName, NodeId, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -22,8 +22,8 @@ import type { StateFile } from '../state/stateFile.ts'
 export interface NextSettings extends Settings {
   /** See `NewFiles` in core/newFiles.ts. */
   readonly isWayBack?: boolean
-  /** On the way back: the stops of operators before the change. Those of the groups that it has removed count again. */
-  readonly formerHalts?: Saved['halts']
+  /** See `InForce` in change.ts. */
+  readonly formerHalts?: Saved['halts'] | undefined
   /** The operator has checked by hand that the resources which leave the files are stopped. */
   readonly assumesStopped?: boolean
 }

@@ -22,6 +22,8 @@ export interface Delivery {
   /** The same files, and those that are equal, as the node has them now. */
   readonly present: FileSet
   readonly record: Pick<Change, 'wanted' | 'prepared'>
+  /** See `Checked`. Earlier steps of a command may remove the cause. */
+  readonly refusal?: string | undefined
 }
 
 export interface Wish {
@@ -60,10 +62,10 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
   for (const [at, { to, files }] of compared.entries()) await refuseUnreadable(to, files, checks[at]!, session)
   judge(new Map(nodes.map((node, at) => [node.name, checks[at]!])), wish.witness, session)
   return compared.map(({ to, wanted, files, present }, at) => {
-    const { digests } = checks[at]!
+    const { digests, refusal } = checks[at]!
     const isVisible = checks.some(({ before, digests }) => before && !sameDigests(before, digests!))
     const prepared = isVisible ? { files, from: versionsOf(present), digests: digests! } : undefined
-    return { to, files, present, record: { wanted: versionsOf(wanted), prepared } }
+    return { to, files, present, refusal, record: { wanted: versionsOf(wanted), prepared } }
   })
 }
 

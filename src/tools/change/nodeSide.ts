@@ -64,6 +64,8 @@ export interface Checked {
   readonly plan?: readonly string[] | undefined
   /** Why an agent there refuses a new resource. */
   readonly invalid?: string | undefined
+  /** Why the reload would be refused there, as things are now. Releases up to 0.3.0 do not send it. */
+  readonly refusal?: string | undefined
 }
 
 /** How long a handover of groups may take. */
@@ -133,6 +135,7 @@ export const requests = {
           planned?.code === exit.failed && planned.problems?.every(({ level }) => level !== 'error')
             ? planned.text
             : undefined,
+        refusal: planned?.code === exit.refused ? planned.text : undefined,
         errors: after.lines('error'),
         warnings: after.lines('warning'),
         warningsBefore: before.lines('warning'),

@@ -54,6 +54,10 @@ export async function push(session: Session): Promise<void> {
   // This node comes last, because its former files are gone: only tandemd can still return to their lines.
   const order = [...inSafeOrder(members.filter(node => node !== here)), here]
   const deliveries = await prepareDeliveries(order, { filesFor, witness }, session)
+  const refusals = deliveries.flatMap(({ to, refusal }) =>
+    refusal && needsWork(to) ? `  ${to.name}: ${clean(refusal)}\n` : [],
+  )
+  if (refusals.length > 0) throw new Failure(`a reload would be refused:\n${refusals.join('')}Nothing was changed.`)
   const command = ['tandem push', ...named.map(shellWord), ...(session.flags.overwrite ? ['--overwrite'] : [])].join(
     ' ',
   )
