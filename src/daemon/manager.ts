@@ -22,7 +22,7 @@ import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
 import type { Handover } from './reload/change.ts'
 import { warningsOf } from './reload/fileWarnings.ts'
-import { savedForNext, untilBeatWorks, untilSaved } from './reload/reload.ts'
+import { savedForNext, untilBeatCanBridge, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
 import { newReloader } from './reloader.ts'
 import type { Startup } from './startup.ts'
@@ -211,7 +211,7 @@ export async function openManager(
     async endForRestart() {
       if (present.isEnding) return
       present.isEnding = true
-      await untilBeatWorks(present.node!)
+      await untilBeatCanBridge(present.node!)
       await untilSaved(present.node!)
       inform('tandemd ends for a restart; all resources keep running')
       present.node!.detach()

@@ -4,6 +4,7 @@
  *
  * New keys, links or a new cluster name get a trial first (`connectionTrial.ts`).
  */
+import { hasAddresses } from '../../common/lease.ts'
 import type { GroupName, Job, LinkName, NodeId, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
@@ -187,10 +188,20 @@ export async function untilSaved(node: Waiting): Promise<void> {
   while (isWriting() && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
 }
 
-/** A heartbeat process that has had no settings could not bridge its own restart, which may come right after that of tandemd. */
-export async function untilBeatWorks(node: Waiting): Promise<void> {
-  const untilMs = node.state().members.bornAtMs + 3_000
-  while (!Number.isFinite(node.state().members.beatAtMs) && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
+/** systemd gives the end of tandemd 15 s. */
+const bridgeLimitMs = 11_500
+
+/**
+ * tandem-beat may be restarted right after tandemd. It can bridge that only once it has its settings, and has heard each peer or
+ * missed it for a deadtime while a manager ran (`isAway` in membership/renewal.ts).
+ */
+export async function untilBeatCanBridge({ state, clock }: Waiting): Promise<void> {
+  const { members, config } = state()
+  const { keepaliveMs, deadtimeMs } = config.timing
+  const untilMs = members.bornAtMs + Math.min(Math.max(3_000, deadtimeMs + keepaliveMs + 1_000), bridgeLimitMs)
+  const canBridge = ({ beatAtMs, peers }: Cluster['members']): boolean =>
+    Number.isFinite(beatAtMs) && [...peers.values()].every(({ health }) => health !== 'unseen')
+  while (hasAddresses(config) && !canBridge(state().members) && clock.nowMs() < untilMs) await pause(clock, 10)
 }
 
 const waitingText = 'waiting until this node and every node that is up hear each other with the new settings'
