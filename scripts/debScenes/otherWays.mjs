@@ -1,8 +1,7 @@
 /** The other ways to a running node: an upgrade from the last release, the package with a private Node.js, and npm. */
-import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { latestRelease as release } from '../../test/released/releases.ts'
-import { root } from '../steps.mjs'
+import { packageOf, latestRelease as release } from '../../test/released/releases.ts'
 import { configure } from './forming.mjs'
 
 const nodes = ['alpha', 'beta']
@@ -54,12 +53,7 @@ export async function otherWays(guests, scene) {
   }
 
   await check(`the package of ${release} is upgraded without an interruption, and the pair fails over`, async () => {
-    const old = join(work, release)
-    run('sh', ['-ec', 'mkdir "$1"; git archive "$2" | tar -x -C "$1"', 'sh', old, release])
-    symlinkSync(join(root, 'node_modules'), join(old, 'node_modules'))
-    run(process.execPath, ['scripts/deb.mjs'], { cwd: old })
-    const file = readdirSync(join(old, 'dist/deb')).find(name => /^tandem_.*_all\.deb$/.test(name))
-    const install = `dpkg -i ${shared(join(old, 'dist/deb', file))}`
+    const install = `dpkg -i ${shared(packageOf(release))}`
     await formWith({ alpha: install, beta: install })
     for (const node of ['beta', 'alpha']) {
       const upgrade = `apt-get install -y -q --no-install-recommends ${former} && ${restart} && sync`

@@ -1,5 +1,5 @@
 /**
- * The hosts n1 and n2 as containers of systemd-nspawn: each has its own files, network and systemd. They share the kernel of this
+ * The hosts n1, n2 and perhaps n3 as containers of systemd-nspawn: each has its own files, network and systemd. They share the kernel of this
  * machine, so programs start many times faster than in a virtual machine.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
@@ -8,25 +8,29 @@ import { execa } from 'execa'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { run, until } from '../hosts/shell.ts'
-import { type GuestName, guests } from '../lab/laboratory.ts'
+import type { GuestName } from '../lab/laboratory.ts'
 import { type Container, startContainer } from './nspawn.ts'
+
+export type Host = GuestName | 'n3'
 
 export interface Containers {
   /** Has 10.77.0.254 and 10.77.1.254. Host nI has 10.77.K.I on ethK. */
   readonly lan: Place
   /** The network of each host. */
-  readonly places: Readonly<Record<GuestName, Place>>
+  readonly places: Readonly<Record<Host, Place>>
   /** The hosts see this folder as /share. */
   readonly share: string
   /** The folder with the files that a host has changed. */
-  changesOf(host: GuestName): string
+  changesOf(host: Host): string
   /** Runs a shell command, and returns its output. Throws if it fails. */
-  sh(host: GuestName, command: string): Promise<string>
+  sh(host: Host, command: string): Promise<string>
   /** The words that run the program after them on this host. */
-  enter(host: GuestName): string[]
+  enter(host: Host): string[]
+  /** Its systemd has ended. */
+  isOff(host: Host): boolean
   /** A power loss. */
-  crash(host: GuestName): Promise<void>
-  boot(host: GuestName): Promise<void>
+  crash(host: Host): Promise<void>
+  boot(host: Host): Promise<void>
   /** Drops everything between the hosts, or ends that. */
   separate(is: boolean): Promise<void>
   close(): Promise<void>
@@ -37,24 +41,26 @@ const networks = [0, 1]
 
 export interface Extras {
   /** More options of systemd-nspawn. */
-  readonly more?: (host: GuestName) => readonly string[]
+  readonly more?: (host: Host) => readonly string[]
   /** Folders whose files lie on top of the tree. */
-  readonly layers?: Partial<Record<GuestName, string>>
+  readonly layers?: Partial<Record<Host, string>>
 }
 
 /** @param tree the files of both hosts; it is not changed. */
 export async function openContainers(
   tree: string,
-  hostnames = { n1: 'n1', n2: 'n2' },
+  hostnames: Partial<Record<Host, string>> = { n1: 'n1', n2: 'n2' },
   extras: Extras = {},
 ): Promise<Containers> {
   const dir = mkdtempSync(join(diskFolder(), 'tandem-containers-'))
   const lan = await newPlace()
-  const places = { n1: await newPlace(), n2: await newPlace() }
-  const running = new Map<GuestName, Container>()
+  const hosts = Object.keys(hostnames) as Host[]
+  const places = {} as Record<Host, Place>
+  for (const host of hosts) places[host] = await newPlace()
+  const running = new Map<Host, Container>()
   const ip = (place: Place, lines: readonly string[]): Promise<string> =>
     run(inNetwork(place, ['ip', '-batch', '-']), `${lines.join('\n')}\n`, limitMs)
-  const initOf = (host: GuestName): number | undefined => running.get(host)?.init()
+  const initOf = (host: Host): number | undefined => running.get(host)?.init()
 
   const containers: Containers = {
     lan,
@@ -74,7 +80,7 @@ export async function openContainers(
       await ip(
         lan,
         networks.flatMap(k => [
-          `link add ${host}-${k} type veth peer name eth${k} netns ${place.pid}`,
+          `link add ${host}-${k} type veth peer name eth${k} address 02:00:00:77:0${k}:0${host[1]} netns ${place.pid}`,
           `link set ${host}-${k} master br${k} up`,
         ]),
       )
@@ -97,6 +103,7 @@ export async function openContainers(
         return initOf(host) !== undefined && containers.sh(host, 'systemctl is-active ssh').then(Boolean, () => false)
       })
     },
+    isOff: host => initOf(host) === undefined,
     async crash(host) {
       const container = running.get(host)
       if (container === undefined) return
@@ -108,15 +115,15 @@ export async function openContainers(
       running.delete(host)
     },
     async separate(is) {
-      const ports = guests.flatMap(host => networks.map(k => `${host}-${k}`))
+      const ports = hosts.flatMap(host => networks.map(k => `${host}-${k}`))
       await ip(
         lan,
         ports.map(port => `link set ${port} type bridge_slave isolated ${is ? 'on' : 'off'}`),
       )
     },
     async close() {
-      for (const host of guests) await containers.crash(host).catch(error => console.error(String(error)))
-      for (const place of [lan, places.n1, places.n2]) await place.close()
+      for (const host of hosts) await containers.crash(host).catch(error => console.error(String(error)))
+      for (const place of [lan, ...Object.values(places)]) await place.close()
       rmSync(dir, { recursive: true, force: true })
     },
   }
@@ -128,7 +135,7 @@ export async function openContainers(
       `addr add 10.77.${k}.254/24 dev br${k}`,
     ]
     await ip(lan, networks.flatMap(bridge))
-    await Promise.all(guests.map(containers.boot))
+    await Promise.all(hosts.map(containers.boot))
     return containers
   } catch (error) {
     await containers.close()

@@ -7,7 +7,8 @@ import { needs } from '../needs.ts'
 import { rounds } from '../size.ts'
 import { forRecipes } from './debian.ts'
 import { numbers, patienceMs } from './site.ts'
-import { asked, type Deadtime, openSite, type Site, startBusyLoops, units } from './year/site.ts'
+import { deadtimes, units } from './year/generate.ts'
+import { asked, openSite, type Site, startBusyLoops } from './year/site.ts'
 
 const sets = [1, 2, 3, 4, 5, 6, 7].map(bits => units.filter((_, at) => bits & (1 << at)).join(' '))
 const all = `systemctl restart ${units.join(' ')}`
@@ -23,7 +24,7 @@ const commands = [
   'cp -p /usr/bin/perl /usr/bin/perl.new; mv /usr/bin/perl.new /usr/bin/perl; needrestart -r a -l',
 ]
 
-const deadtimes = ([1, 4, 10] as Deadtime[]).slice(0, rounds({ short: 1, long: 3 }))
+const tried = deadtimes.slice(0, rounds({ short: 1, long: 3 }))
 
 describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 * patienceMs }, () => {
   let site: Site
@@ -33,7 +34,7 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
   beforeEach(({ onTestFailed }) => onTestFailed(() => site.printLogs(), patienceMs))
   afterAll(() => site?.close())
 
-  describe.each(deadtimes.flatMap(deadtime => [0, 2].map(late => [deadtime, late] as const)))(
+  describe.each(tried.flatMap(deadtime => [0, 2].map(late => [deadtime, late] as const)))(
     'at deadtime %i, with starts that are %i s late',
     (deadtime, late) => {
       beforeAll(async () => {

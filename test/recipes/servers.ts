@@ -5,22 +5,27 @@ import { inject } from 'vitest'
 import type { Page } from '../docs/page.ts'
 import { type PromptAnswers, pageAtTerminal } from '../docs/terminal.ts'
 import { guests } from '../lab/laboratory.ts'
-import { type Containers, openContainers } from './containers.ts'
+import { type Containers, type Host, openContainers } from './containers.ts'
 import { debianWith } from './debian.ts'
 
 export const hostnames = { n1: 'alpha', n2: 'beta' }
 
 const prepare = `set -e
-sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 alpha\\n10.77.0.2 beta\\n' >>/etc/hosts
-sed -i 's/^n1,n2/alpha,beta/' /root/.ssh/known_hosts
+sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 alpha\\n10.77.0.2 beta\\n10.77.0.3 gamma\\n' >>/etc/hosts
+sed -i 's/^n1,n2/alpha,beta,gamma/' /root/.ssh/known_hosts
 ip route add default via 10.77.0.254`
 
 /** They know each other and have a router. The package of Tandem lies in /share, and is not installed. */
-export async function openServers(packages: readonly string[], cached: readonly string[] = []): Promise<Containers> {
-  const lab = await openContainers(debianWith(packages, cached), hostnames)
+export async function openServers(
+  packages: readonly string[],
+  cached: readonly string[] = [],
+  hasThird = false,
+): Promise<Containers> {
+  const names = hasThird ? { ...hostnames, n3: 'gamma' } : hostnames
+  const lab = await openContainers(debianWith(packages, cached), names)
   try {
     copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
-    for (const guest of guests) await lab.sh(guest, prepare)
+    for (const host of Object.keys(names)) await lab.sh(host as Host, prepare)
     return lab
   } catch (error) {
     await lab.close()

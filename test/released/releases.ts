@@ -1,6 +1,16 @@
 /** The released commits, built from the history of this repository, so that tests can run them beside the present code. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Need, ofHost } from '../needs.ts'
@@ -39,6 +49,23 @@ export function builtRelease(release: Release): string {
     rmSync(draft, { recursive: true, force: true })
   }
   return tree
+}
+
+/** The Debian package of the release, built by its own script. Later calls reuse it. */
+export function packageOf(release: Release): string {
+  const folder = join(cacheFolder(), `${release}-deb`)
+  if (!existsSync(folder)) {
+    const draft = mkdtempSync(`${folder}-`)
+    try {
+      execFileSync('sh', ['-ec', 'git archive "$1" | tar -x -C "$2"', 'sh', release, draft], { cwd: root })
+      symlinkSync(join(root, 'node_modules'), join(draft, 'node_modules'))
+      execFileSync(process.execPath, ['scripts/deb.mjs'], { cwd: draft, maxBuffer: 1 << 28 })
+      renameSync(join(draft, 'dist/deb'), folder)
+    } finally {
+      rmSync(draft, { recursive: true, force: true })
+    }
+  }
+  return join(folder, readdirSync(folder).find(name => name.startsWith('tandem_'))!)
 }
 
 /** The same lab with the programs of a release: `startDaemon(withRelease(lab, 'd90248b0'), node)`. */

@@ -1,14 +1,16 @@
-/** A pair on two containers with systemd and the package: an address and the unit `shop`, and a client at the switch. */
+/** A pair, perhaps with a witness, on containers with systemd and the package: an address and the unit `shop`, and a client at the switch. */
 import { spawn } from 'node:child_process'
 import { onTestFinished } from 'vitest'
 import { type Holders, watchHolders } from '../../hosts/holders.ts'
+import { nowMs } from '../../hosts/shell.ts'
 import { type GuestName, guests } from '../../lab/laboratory.ts'
 import { until } from '../../lab/pair.ts'
-import type { Containers } from '../containers.ts'
+import type { Containers, Host } from '../containers.ts'
 import { hostnames, openServers } from '../servers.ts'
 import { report } from '../site.ts'
+import { type Deadtime, units } from './generate.ts'
 
-export const units = ['tandemd', 'tandem-beat', 'tandem-lease'] as const
+export type { Host }
 export const asked = ['IPv4', 'ARP'] as const
 
 export const times = {
@@ -16,39 +18,67 @@ export const times = {
   4: 'keepalive 250ms\nwarntime 2\ndeadtime 4',
   10: 'keepalive 1\nwarntime 3\ndeadtime 10',
 } as const
-export type Deadtime = keyof typeof times
 
-const haCf = (deadtime: Deadtime) =>
-  `${times[deadtime]}\ninitdead 30\nbcast eth0 eth1\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n`
+const haCf = (deadtime: Deadtime, hasWitness: boolean) =>
+  `${times[deadtime]}\ninitdead 30\nbcast eth0 eth1\n${hasWitness ? 'witness gamma' : 'ping 10.77.0.254'}
+auto_failback off\nnode alpha beta\nalert program /usr/local/bin/note-alert\n`
+
+const services = {
+  shop: 'sleep infinity',
+  cache: 'sleep infinity',
+  mail: 'sleep infinity',
+  fails: 'missing',
+  ends: 'sleep 2',
+}
 
 const install = `set -e
 dpkg --install /share/tandem_*.deb >/dev/null
-printf '[Service]\\nExecStart=/bin/sleep infinity\\n' >/etc/systemd/system/shop.service
+${Object.entries(services)
+  .map(
+    ([name, run]) => `printf '[Service]\\nType=exec\\nExecStart=/bin/${run}\\n' >/etc/systemd/system/${name}.service`,
+  )
+  .join('\n')}
 systemctl daemon-reload
-echo 'alpha name=web data=none 10.77.0.100/24/eth0 shop' >/etc/ha.d/haresources
+printf '#!/bin/sh\\necho $(date +%%s%%3N) $TANDEM_ALERT_TYPE $(head -n 1) >>/var/log/alerts\\n' >/usr/local/bin/note-alert
+chmod 755 /usr/local/bin/note-alert; touch /var/log/alerts
+# An administrator exempts the clustered service.
+echo '$nrconf{override_rc}{qr(^(shop|cache|mail))} = 0;' >/etc/needrestart/conf.d/shop.conf
+[ $(hostname) = gamma ] || echo 'alpha name=web data=none 10.77.0.100/24/eth0 shop' >/etc/ha.d/haresources
 (umask 077; printf 'auth 1\\n1 sha256 ${'5c0e'.repeat(16)}\\n' >/etc/ha.d/authkeys)`
+
+const dropIn = (names: readonly string[], seconds: number) => `for unit in ${names.join(' ')}; do
+  mkdir -p /etc/systemd/system/$unit.service.d; cd /etc/systemd/system/$unit.service.d
+  ${seconds > 0 ? `printf '[Service]\\nExecStartPre=/bin/sleep ${seconds}\\n' >late.conf` : 'rm -f late.conf'}
+done; systemctl daemon-reload`
 
 export interface Site {
   readonly lab: Containers
+  readonly hosts: readonly Host[]
   readonly holders: Holders
-  /** Starts both nodes anew, with these times. */
+  /** Starts all hosts anew, with these times. */
   begin(deadtime: Deadtime): Promise<GuestName>
   /** Returns the active node, when both say "all well" and no last resort waits. */
   untilWell(): Promise<GuestName>
   /** Lets each start of Tandem's units wait that long. */
-  delayStarts(host: GuestName, seconds: number): Promise<unknown>
+  delayStarts(host: Host, seconds: number): Promise<unknown>
+  delayAgents(host: Host, seconds: number): Promise<unknown>
+  /** In order. */
+  powerOff(host: Host): Promise<void>
+  alerts(host: Host): Promise<readonly { atMs: number; type: string; subject: string }[]>
   /** Differs after each start of `shop`. */
   runOfShop(host: GuestName): Promise<string>
   printLogs(): Promise<void>
   close(): Promise<void>
 }
 
-export async function openSite(): Promise<Site> {
-  const lab = await openServers(['needrestart'])
+export async function openSite(hasWitness = false): Promise<Site> {
+  const lab = await openServers(['needrestart'], [], hasWitness)
+  const hosts: readonly Host[] = hasWitness ? [...guests, 'n3'] : guests
+  const onAll = (command: string) => Promise.all(hosts.map(host => lab.sh(host, command)))
   const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
   const macs = await onBoth('cat /sys/class/net/eth0/address')
   const holders = await watchHolders(lab.lan, { n1: macs[0]!, n2: macs[1]! })
-  await onBoth(install)
+  await onAll(install)
 
   async function activeIfWell(): Promise<GuestName | undefined> {
     const said = await onBoth('! systemctl -q is-active tandem-last-resort && tandem status --json || echo {}')
@@ -61,25 +91,29 @@ export async function openSite(): Promise<Site> {
 
   return {
     lab,
+    hosts,
     holders,
     untilWell,
     async begin(deadtime) {
-      await onBoth(`systemctl stop ${units.join(' ')}; printf '${haCf(deadtime)}' >/etc/ha.d/ha.cf`)
-      await onBoth('systemctl enable --now tandemd || { tandem check; exit 1; }')
+      await onAll(`systemctl stop ${units.join(' ')}; printf '${haCf(deadtime, hasWitness)}' >/etc/ha.d/ha.cf`)
+      await onAll('systemctl enable --now tandemd || { tandem check; exit 1; }')
       return untilWell()
     },
-    delayStarts: (host, seconds) =>
-      lab.sh(
-        host,
-        `for unit in ${units.join(' ')}; do
-          mkdir -p /etc/systemd/system/$unit.service.d; cd /etc/systemd/system/$unit.service.d
-          ${seconds > 0 ? `printf '[Service]\\nExecStartPre=/bin/sleep ${seconds}\\n' >late.conf` : 'rm -f late.conf'}
-        done; systemctl daemon-reload`,
-      ),
+    delayStarts: (host, seconds) => lab.sh(host, dropIn(units, seconds)),
+    delayAgents: (host, seconds) => lab.sh(host, dropIn(['shop', 'cache', 'mail'], seconds)),
+    async powerOff(host) {
+      await lab.sh(host, 'systemctl --no-block start poweroff.target')
+      await until(`the end of ${host}`, 120_000, async () => lab.isOff(host) || undefined, 100)
+      await lab.crash(host)
+    },
+    async alerts(host) {
+      const lines = (await lab.sh(host, 'cat /var/log/alerts')).matchAll(/^(\d+) (\w+) (.*)$/gm)
+      return [...lines].map(([, time, type, subject]) => ({ atMs: Number(time) - Date.now() + nowMs(), type, subject }))
+    },
     runOfShop: host => lab.sh(host, 'systemctl show -p InvocationID -p ActiveState shop'),
     async printLogs() {
       const command = 'tandem status; journalctl -n 120 -o short-precise -u "tandem*" -u shop | cut -c8-260'
-      for (const guest of guests) report(`--- ${guest}\n${await lab.sh(guest, command).catch(String)}`)
+      for (const host of hosts) report(`--- ${host}\n${await lab.sh(host, command).catch(String)}`)
     },
     async close() {
       await holders.close()
