@@ -9,6 +9,7 @@ export const exit = {
   refused: 4,
   timedOut: 5,
   degraded: 6,
+  notHere: 7,
 } as const
 
 export type ExitCode = (typeof exit)[keyof typeof exit]

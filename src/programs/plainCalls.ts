@@ -13,6 +13,7 @@ export type StatusCall = StatusOptions & { readonly plugin?: boolean }
 const forms: ReadonlyMap<string, Partial<StatusCall>> = new Map([
   ['--json', { json: true }],
   ['--plugin', { plugin: true }],
+  ['--here', { here: true }],
   ['--links', { links: true }],
   ['-l', { links: true }],
 ])

@@ -90,6 +90,9 @@ const group = object({
     'alone: it runs, but no other node could take it, or only a sick one. halted: an operator has stopped it. failed: a start failed. blocked: a stop failed. stuck: a resource keeps failing, and it cannot move.',
   ),
   on: names('The nodes where it runs or might run.'),
+  runsHere: optional(
+    flag('All of it runs on this node, and no other node can have taken it over. Absent unless this node is in "on".'),
+  ),
   frozen: optional(flag('Present if it runs, but its disk is frozen. It then counts as down.')),
   epoch: object({ counter: number(), minter: text() }, 'The number of its last move, and the node that decided it.'),
   by: oneOf(['policy', 'operator'], 'Who chose the owner.'),

@@ -22,6 +22,7 @@ import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
+import { runsHere } from './runsHere.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { answersOf } from './silentAddresses.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
@@ -99,6 +100,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     owner,
     state,
     on,
+    ...(on.includes(c.config.self) && { runsHere: runsHere(c, group, on, around.nowMs) }),
     ...(isFrozen && { frozen: true }),
     epoch,
     by,

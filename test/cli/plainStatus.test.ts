@@ -19,6 +19,8 @@ test.each([
   [`--run-dir DIR status --plugin ${group}`, true],
   [`--run-dir DIR status ${group} -l`, true],
   ['--run-dir DIR status --links', true],
+  [`--run-dir DIR status ${group} --here`, true],
+  ['--run-dir DIR status --here', true],
   ['--run-dir DIR status nothing', true],
   ['--run-dir DIR/none status --plugin', true],
   ['--run-dir DIR status --plugin --json', false],

@@ -70,7 +70,8 @@ Exit codes:
   3  the daemon is not running
   4  refused; the reason is printed
   5  not done within --timeout; the order is still in progress
-  6  "tandem status": the cluster is degraded or down; "tandem check": warnings, but no errors`
+  6  "tandem status": the cluster is degraded or down; "tandem check": warnings, but no errors
+  7  "tandem status GROUP --here": this node does not run the group`
 
 /** Runs the command that the arguments name, here or on the node after `--on`, and returns its exit code. */
 export async function runCommand(list: CommandList, args: readonly string[], terminal: Terminal): Promise<number> {

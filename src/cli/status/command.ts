@@ -16,6 +16,14 @@ Exit codes of "tandem status GROUP":
   3  the daemon is not running
   6  the group has a problem, or no healthy node can take it over
 
+Exit codes of "tandem status GROUP --here":
+  0  this node runs the whole group, and no other node can have taken it over
+  7  it does not, or cannot be sure
+  1  the daemon does not answer
+  2  there is no such group
+  3  the daemon is not running
+  4  this user has no permission to read the status
+
 Exit codes of "tandem status --plugin":
   0  OK
   1  WARNING: the cluster is degraded
@@ -34,6 +42,7 @@ interface StatusFlags {
   readonly links: boolean
   readonly watch: boolean
   readonly plugin?: boolean
+  readonly here?: boolean
 }
 
 export function addStatus(program: Command, terminal: Terminal, finish: (code: number) => void): void {
@@ -53,6 +62,12 @@ export function addStatus(program: Command, terminal: Terminal, finish: (code: n
         '--plugin',
         'print the status in the format of a Nagios or Icinga plugin, and return the exit code of such a plugin (0 to 3)',
       ).conflicts(['json', 'links', 'watch']),
+    )
+    .addOption(
+      new Option(
+        '--here',
+        'print nothing, and return the exit code 0 only if this node runs the group; for cron jobs',
+      ).conflicts(['json', 'links', 'watch', 'plugin']),
     )
     .addHelpText('after', aboutStatus)
     .action(async (group: string | undefined, options: StatusFlags) => {

@@ -17,6 +17,8 @@ export interface StatusOptions {
   readonly links: boolean
   readonly watch: boolean
   readonly color: boolean
+  /** Only the exit code tells whether this node runs the group. */
+  readonly here?: boolean
 }
 
 type Read =
@@ -24,6 +26,8 @@ type Read =
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
 const homeAndClear = '\u001b[H\u001b[J'
+const otherVersion =
+  'the daemon has another version than this command; to restart it after an upgrade, type: systemctl restart tandemd'
 
 /**
  * Runs `tandem status`. Exit code 0 if the cluster is healthy, otherwise 6. If a group is given, healthy means that this group runs
@@ -33,12 +37,18 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
   const fail = failOn(terminal)
   if (options.links && options.group !== undefined)
     return fail(exit.usage, '--links shows nodes, not groups; type it without a group: tandem status --links')
+  if (options.here && options.group === undefined)
+    return fail(exit.usage, '--here needs a group, as in: tandem status GROUP --here')
   if (options.watch) return watch(options, terminal)
   const read = await readStatus(options.runDir)
   if (!read.ok) return fail(read.code, read.why)
   const status = read.status
   const group = groupOf(options, status)
   if (typeof group === 'string') return fail(exit.usage, group)
+  if (options.here && group !== undefined) {
+    if (group.runsHere === undefined && group.on.includes(status.node)) return fail(exit.failed, otherVersion)
+    return group.runsHere ? exit.done : exit.notHere
+  }
   const shown = { ...options, group: group?.name }
   terminal.out(
     shown.json ? `${asJson(status, shown.group, 2)}\n` : asText(status, shown, terminal, pageHeight(terminal)),
@@ -67,13 +77,7 @@ export async function readStatus(runDir: string): Promise<Read> {
   if (!reply.ok) return { ...reply, code: reply.code === exit.timedOut ? exit.failed : reply.code }
   const { status, text } = reply.answer
   if (isStatus(status)) return { ok: true, status }
-  return {
-    ok: false,
-    code: exit.failed,
-    why:
-      text ??
-      'the daemon has another version than this command; to restart it after an upgrade, type: systemctl restart tandemd',
-  }
+  return { ok: false, code: exit.failed, why: text ?? otherVersion }
 }
 
 function asJson(status: Status, group: string | undefined, indent: number): string {
