@@ -19,6 +19,7 @@ import type { AddressReport, Sysctl } from './address/keeperState.ts'
 import { type Lease, type LeaseOptions, openLease } from './address/lease.ts'
 import { isManaged } from './address/networkManager.ts'
 import { openRenewer, type RenewerOptions } from './address/renewer.ts'
+import { resetClients } from './address/resetClients.ts'
 import { defaultTimeouts } from './base/agent.ts'
 import type { Host, Tool } from './base/host.ts'
 
@@ -164,6 +165,7 @@ function createKeeper(options: HostOptions, clock: Clock) {
     timeouts: defaultTimeouts,
     isManaged: link => isManaged(readIfThere, link),
     onHandicap,
+    resetClients: resetClients(clock, spawnChild),
     ip: withPresentNames(ip, monitor.replace),
     monitor,
     announcer: locate =>

@@ -18,7 +18,7 @@ export async function performJob(job: Job, bounds: readonly Bound[], host: Host)
       case 'start':
         return await inOrder(batches(chosen), batch => startBatch(batch, job.holdUntilMs, host))
       case 'stop':
-        return await inOrder(batches(chosen).reverse(), batch => stopBatch(batch, host))
+        return await inOrder(batches(chosen).reverse(), batch => stopBatch(batch, job.isLeaving === true, host))
       case 'probe':
         return await probe(chosen, host)
     }
@@ -73,9 +73,9 @@ function withLimit(why: string, leftMs: number): string {
   return leftMs > 0 || wasKilled(why) ? why : `${why} (${killedText})`
 }
 
-function stopBatch(batch: readonly Bound[], host: Host): Promise<Outcome> {
+function stopBatch(batch: readonly Bound[], isLeaving: boolean, host: Host): Promise<Outcome> {
   const addresses = addressesOf(batch)
-  if (addresses.length > 0) return host.addresses.remove(addresses)
+  if (addresses.length > 0) return host.addresses.remove(addresses, isLeaving)
   const [bound] = batch
   return host.alone(bound!.resource, () => watchingDelays(host.clock, () => bound!.stop(host)))
 }

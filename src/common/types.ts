@@ -402,6 +402,8 @@ export interface Job {
    * unless this node has renewed them. Undefined: no time limit.
    */
   readonly holdUntilMs: number | undefined
+  /** The daemon sets this for a stop after which the resources do not start here again. */
+  readonly isLeaving?: true
 }
 
 /** What a probe (a check whether a resource runs) has found. `unknown` counts as running wherever that is safer. */

@@ -1,5 +1,8 @@
 /** Passes each effect that the core returns to the part that performs it. */
+import type { Job } from '../common/types.ts'
+import { wanted } from '../core/decide.ts'
 import type { Effect } from '../core/events.ts'
+import type { Cluster } from '../core/state.ts'
 import type { NodeParts } from './nodeParts.ts'
 
 export function performer(parts: NodeParts, onExit: () => void): (effect: Effect) => void {
@@ -10,7 +13,9 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
         if (!hooks.some(one => one.withholds?.(effect.report))) questions.publish(effect.report)
         return
       case 'run':
-        void resources.perform(effect.job).then(outcome => core.post({ type: 'done', job: effect.job.id, outcome }))
+        void resources
+          .perform(withPurpose(core.state(), effect.job))
+          .then(outcome => core.post({ type: 'done', job: effect.job.id, outcome }))
         return
       case 'hold':
         resources.leases.usePingNodes(network.pingAddresses())
@@ -33,4 +38,10 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
         return onExit()
     }
   }
+}
+
+/** Connections outlast a restart in place. A node that is cut off has no time for its clients, and may get the group back. */
+function withPurpose(c: Cluster, job: Job): Job {
+  const group = job.op === 'stop' ? c.config.groups.find(({ name }) => name === job.group) : undefined
+  return group && !c.standing.isolated && wanted(c, group) === 'stop' ? { ...job, isLeaving: true } : job
 }

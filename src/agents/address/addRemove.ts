@@ -8,6 +8,7 @@ import { type Footing, footingOf, hostAddresses, newPlaceOf, type Surroundings }
 import { changeAndShow, deleteLine, freeRouteLine, showWithRoutes } from './ipBatch.ts'
 import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './keeperState.ts'
 import type { Queued } from './patientIp.ts'
+import { deafenLine } from './resetClients.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
 
 /** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
@@ -98,49 +99,60 @@ export function planFor(state: KeeperState, wanted: ServiceAddress, around: Surr
 
 interface Request {
   readonly wanted: readonly ServiceAddress[]
-  readonly leased: boolean
+  /** The last argument of `Change`. */
+  readonly flag: boolean
   readonly resolve: (outcome: Outcome | NoAnswer) => void
   readonly reject: (error: unknown) => void
 }
 
+type Change = (wanted: readonly ServiceAddress[], flag: boolean) => Promise<Outcome | NoAnswer>
+
 /**
- * Returns a function that adds addresses, and combines all calls that are waiting into one batch. A take-over of a hundred groups
- * makes a hundred calls. One batch per call would be slow, because each batch needs two round trips to the `ip` process.
+ * Combines all calls that are waiting into one batch. A move of a hundred groups makes a hundred calls. One batch per call would be
+ * slow, because each batch needs two round trips to the `ip` process.
  */
-export function addTogether(
-  state: KeeperState,
-  queued: Queued,
-): (wanted: readonly ServiceAddress[], leased: boolean) => Promise<Outcome | NoAnswer> {
+function together(queued: Queued, change: Change, before: (all: readonly ServiceAddress[]) => void = () => {}): Change {
   let waiting: Request[] = []
   const work = async (): Promise<void> => {
     const requests = waiting
     waiting = []
     try {
-      await addAll(state, requests)
+      before(requests.flatMap(({ wanted }) => wanted))
+      await changeAll(change, requests)
     } catch (error) {
       for (const { reject } of requests) reject(error)
     }
   }
-  return (wanted, leased) =>
+  return (wanted, flag) =>
     new Promise((resolve, reject) => {
-      waiting.push({ wanted, leased, resolve, reject })
+      waiting.push({ wanted, flag, resolve, reject })
       if (waiting.length === 1) void queued(work)
     })
 }
 
-async function addAll(state: KeeperState, requests: readonly Request[]): Promise<void> {
-  const known = state.mayRestore
-  const addresses = new Set(requests.flatMap(({ wanted }) => wanted.map(scoped)))
-  state.mayRestore = address => addresses.has(address) || known(address)
-  for (const leased of [true, false]) {
-    const same = requests.filter(one => one.leased === leased)
+async function changeAll(change: Change, requests: readonly Request[]): Promise<void> {
+  for (const flag of [true, false]) {
+    const same = requests.filter(one => one.flag === flag)
     const all = same.flatMap(({ wanted }) => wanted)
-    const together = same.length > 1 ? await addNow(state, all, leased) : undefined
+    const joint = same.length > 1 ? await change(all, flag) : undefined
     // If the batch failed, try each request alone: one bad address must not fail the others.
-    const isForAll = together !== undefined && ('noAnswer' in together || together.ok)
-    for (const { wanted, resolve } of same) resolve(isForAll ? together : await addNow(state, wanted, leased))
+    const isForAll = joint !== undefined && ('noAnswer' in joint || joint.ok)
+    for (const { wanted, resolve } of same) resolve(isForAll ? joint : await change(wanted, flag))
   }
 }
+
+/** `addNow` for all calls that are waiting. */
+export function addTogether(state: KeeperState, queued: Queued): Change {
+  function allow(all: readonly ServiceAddress[]): void {
+    const [known, addresses] = [state.mayRestore, new Set(all.map(scoped))]
+    state.mayRestore = address => addresses.has(address) || known(address)
+  }
+  return together(queued, (wanted, leased) => addNow(state, wanted, leased), allow)
+}
+
+/** `removeNow` for all calls that are waiting. */
+export const removeTogether = (state: KeeperState, queued: Queued): Change =>
+  together(queued, (wanted, isLeaving) => removeNow(state, wanted, isLeaving))
 
 /** If `ip monitor` reports a removed address within this time after Tandem removed it, the report is about Tandem's own action. */
 const ownEventMs = 2_000
@@ -149,7 +161,11 @@ const ownEventMs = 2_000
  * Removes the addresses, and from now on neither renews nor restores them. Succeeds when `ip` shows them on no interface. Checks
  * all interfaces, because the one that haresources names may have been renamed.
  */
-export async function removeNow(state: KeeperState, wanted: readonly ServiceAddress[]): Promise<Outcome | NoAnswer> {
+async function removeNow(
+  state: KeeperState,
+  wanted: readonly ServiceAddress[],
+  isLeaving: boolean,
+): Promise<Outcome | NoAnswer> {
   const names = new Set(wanted.map(scoped))
   for (const address of names) {
     state.held.delete(address)
@@ -161,13 +177,17 @@ export async function removeNow(state: KeeperState, wanted: readonly ServiceAddr
   const renewing = await state.lease?.release([...names])
   if (renewing !== undefined) return renewing
   const mayReturn = [...state.lateOrders].some(late => late.some(({ key }) => names.has(key)))
-  const outcome = await deleteNow(state, wanted)
+  const outcome = await deleteNow(state, wanted, isLeaving)
   if (!('noAnswer' in outcome) && outcome.ok) unguard(state, [...names])
   if (!mayReturn || 'noAnswer' in outcome) return outcome
   return { noAnswer: 'an ip process that was told to add the address has been killed, but has not ended' }
 }
 
-async function deleteNow(state: KeeperState, wanted: readonly ServiceAddress[]): Promise<Outcome | NoAnswer> {
+async function deleteNow(
+  state: KeeperState,
+  wanted: readonly ServiceAddress[],
+  isLeaving: boolean,
+): Promise<Outcome | NoAnswer> {
   const before = await changeAndShow(state.ip, '')
   if ('noAnswer' in before) return before
   state.remember(before.interfaces)
@@ -175,6 +195,11 @@ async function deleteNow(state: KeeperState, wanted: readonly ServiceAddress[]):
   if (present.length === 0) return done
   // Removing an address of the host itself would cut the host off.
   const foreign = present.filter(({ own }) => !own)
+  if (isLeaving && foreign.length === present.length) {
+    const deaf = await changeAndShow(state.ip, foreign.map(deafenLine).join(''))
+    if ('noAnswer' in deaf) return deaf
+    await state.resetClients(foreign)
+  }
   for (const one of foreign) {
     keepSecondaries(state, one)
     state.ownRemovals.set(scoped(one), state.clock.nowMs() + ownEventMs)

@@ -9,7 +9,7 @@ import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { AddressKeeper, LongerHold, ServiceAddress } from '../base/addresses.ts'
 import { failed, isProblem, type ResourceProblem, type Seen } from '../base/results.ts'
-import { addTogether, noTimeLeft, planFor, removeNow } from './addRemove.ts'
+import { addTogether, noTimeLeft, planFor, removeTogether } from './addRemove.ts'
 import { footingOf, type Surroundings } from './footing.ts'
 import { changeAndShow, replaceLine, showWithRoutes } from './ipBatch.ts'
 import {
@@ -38,6 +38,7 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
   const { queued } = state.ip
   const watching = watchAddresses(state)
   const addQueued = addTogether(state, queued)
+  const removeQueued = removeTogether(state, queued)
   const adoptQueued = adoptTogether(state)
   lease?.serve({
     ended: () => void repairQueued(),
@@ -112,7 +113,8 @@ export function addressKeeper(options: KeeperOptions): AddressKeeper & MonitorLi
       return outcomeOf(outcome)
     },
     expect: async wanted => lease?.prepare(wanted.filter(one => !one.lasts).map(scoped)),
-    remove: async wanted => outcomeOf(await persist(timeouts.stopMs, () => queued(() => removeNow(state, wanted)))),
+    remove: async (wanted, isLeaving = false) =>
+      outcomeOf(await persist(timeouts.stopMs, () => removeQueued(wanted, isLeaving))),
     async adopt(wanted) {
       options.monitor.wake()
       const around = await persist(timeouts.monitorMs, () => adoptQueued(wanted))

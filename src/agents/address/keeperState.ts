@@ -18,6 +18,7 @@ import type { Footing } from './footing.ts'
 import { changeAndShow, type Ip, replaceLine, type ShownInterfaces } from './ipBatch.ts'
 import type { Lease } from './lease.ts'
 import { type PatientIp, patientIp } from './patientIp.ts'
+import type { ResetClients } from './resetClients.ts'
 import { find, onDevice, type PlacedAddress } from './serviceAddress.ts'
 
 export type AddressReport =
@@ -42,6 +43,7 @@ export interface KeeperOptions {
   /** The child process that reports changes: `ip -o monitor address link route`. Its output goes to `monitorLine` in keeper.ts. */
   readonly monitor: LongLived
   announcer(locate: (address: string) => ShownAddress | undefined): Announcer
+  readonly resetClients: ResetClients
   readonly sysctl: Sysctl
   /** How long a start, a stop and a check go on asking an `ip` that does not answer. */
   readonly timeouts: { readonly startMs: number; readonly stopMs: number; readonly monitorMs: number }
@@ -89,6 +91,7 @@ export const hasLeaseLifetime = <T extends ShownAddress>(shown: T): shown is T &
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'lease' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
   readonly ip: PatientIp
+  readonly resetClients: ResetClients
   readonly handicaps: Map<string, Handicap & { readonly of: Held }>
   /** For a service address, the host's own address that it was last added anew for. */
   readonly steppedBehind: Map<string, string>
@@ -146,6 +149,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
   const state: KeeperState = {
     clock,
     ip: patientIp(options.ip, clock),
+    resetClients: options.resetClients,
     isManaged,
     onHandicap,
     handicaps,

@@ -80,7 +80,8 @@ export interface AddressKeeper {
   answersAnyArp(device: string): boolean
   /** Why this node cannot serve the address as it should, and cannot repair that. The reason outlasts a stop, but not its cause. */
   handicap(address: string): string | undefined
-  remove(wanted: readonly ServiceAddress[]): Promise<Outcome>
+  /** @param isLeaving the addresses do not return to this node soon, so their TCP clients get a reset. */
+  remove(wanted: readonly ServiceAddress[], isLeaving?: boolean): Promise<Outcome>
   look(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /** Announces these service addresses to the network again, now and several times later. Default: all that this node has. */
   announce(addresses?: readonly string[]): void

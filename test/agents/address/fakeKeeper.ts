@@ -1,6 +1,7 @@
 /** An address keeper with a simulated kernel, renewer and clock. */
 import { addressKeeper } from '../../../src/agents/address/keeper.ts'
 import type { AddressReport } from '../../../src/agents/address/keeperState.ts'
+import { resetClients } from '../../../src/agents/address/resetClients.ts'
 import type { ServiceAddress } from '../../../src/agents/base/addresses.ts'
 import { defaultTimeouts } from '../../../src/agents/base/agent.ts'
 import { longLived } from '../../../src/system/longLived.ts'
@@ -24,6 +25,7 @@ export function fakeKeeper(leaseSeconds = 3) {
   const announcedOnce: string[] = []
   const sysctls = new Map([['ipv4/conf/eth0/promote_secondaries', '0\n']])
   const silent = fakeChildren(() => {})
+  const ss = fakeChildren(() => {})
   const renewer = fakeRenewer(clock, kernel)
   const { lease } = fakeLease(clock, renewer, timesWithLifetime(leaseSeconds), text =>
     reports.push({ type: 'note', text }),
@@ -42,6 +44,7 @@ export function fakeKeeper(leaseSeconds = 3) {
       forget: () => {},
       close: () => {},
     }),
+    resetClients: resetClients(clock, ss.spawn),
     sysctl: { read: path => sysctls.get(path), write: (path, value) => void sysctls.set(path, value) },
     timeouts: defaultTimeouts,
     isManaged: () => kernel.isManaged,
@@ -52,6 +55,7 @@ export function fakeKeeper(leaseSeconds = 3) {
     clock,
     kernel,
     ip,
+    ss,
     renewer,
     keeper,
     reports,
