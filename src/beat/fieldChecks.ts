@@ -13,7 +13,9 @@ import {
   mostNamedChecks,
   mostNodes,
   nodeFlags,
+  type SuspendingOrder,
   type Suspension,
+  type SuspensionDetails,
   splitPolicies,
   type ToldRecord,
 } from '../common/types.ts'
@@ -133,7 +135,20 @@ const areClaims = isList(
   mostGroups,
 )
 
-const isSuspension = hasFields<Suspension>({
+const isSuspendingOrder = hasFields<Omit<SuspendingOrder, 'why'>>({
+  epoch: isEpoch,
+  endMs: isNumber,
+  groups: isList(isText, mostGroups),
+})
+
+const isSuspension = hasFields<Omit<Suspension, 'disarmedWhy' | 'maintainedWhy'>>({
+  details: isMissingOr(
+    hasFields<SuspensionDetails>({
+      orders: isList(isSuspendingOrder, mostGroups + 1),
+      seen: isList(isEpoch, mostNodes),
+    }),
+  ),
+  isGuess: isMissingOr(isBoolean),
   epoch: isEpoch,
   disarmedEndMs: isNumber,
   maintainedEndMs: isNumber,

@@ -3,7 +3,8 @@
  * process listens and serves one manager at a time: a new connection replaces the old one. Without a manager it still sends
  * heartbeats.
  */
-import type { Claim, GroupName, LinkName, NodeId, Report, Suspension, Timing } from '../common/types.ts'
+import { sharedPart } from '../common/suspension.ts'
+import type { Claim, GroupName, LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import type { Link } from '../config/settings.ts'
 import type { BeatCounts, BeatLine, LeaseTerms, PureTrouble } from '../membership/beatState.ts'
 import type { Hearing, PeerStats } from '../membership/beatStats.ts'
@@ -175,11 +176,6 @@ function changedClaims(was: Report['claims'], now: Report['claims']): WireClaims
   if (was === now) return changed
   for (const group of now.keys()) if (was.get(group) !== now.get(group)) changed.push([group, now.get(group)!])
   return changed
-}
-
-/** The part of a suspension (`tandem disarm`, `tandem maintenance`) that is sent to the other nodes. */
-const sharedPart = ({ epoch, disarmedEndMs, maintainedEndMs, groups }: Suspension): Suspension => {
-  return { epoch, disarmedEndMs, maintainedEndMs, groups }
 }
 
 /**

@@ -241,7 +241,7 @@ export const mostNamedChecks = 14
 
 /**
  * What operators have suspended for a limited time: all fail-over (`tandem disarm`), or everything that Tandem does to some
- * groups (`tandem maintenance`). If the nodes know different suspensions, the one with the highest epoch counts.
+ * groups (`tandem maintenance`). Each change gets a higher epoch, which the nodes confirm to each other.
  */
 export interface Suspension {
   readonly epoch: Epoch
@@ -250,9 +250,34 @@ export interface Suspension {
    * nodes have different clocks.
    */
   readonly disarmedEndMs: number
+  /** The latest end of a maintenance. Without `details`, it is the end for all `groups`. */
   readonly maintainedEndMs: number
-  /** The groups in maintenance. */
   readonly groups: readonly GroupName[]
+  /** Missing from releases up to 0.3.0, and in version 1 of the heartbeats. */
+  readonly details?: SuspensionDetails | undefined
+  /** The ends may be far off: the node has booted and reckoned them by its wall clock, or has them from a heartbeat of unknown age. */
+  readonly isGuess?: boolean | undefined
+  /** The `why` of `tandem disarm`, and of the maintenance that ends last. */
+  readonly disarmedWhy?: string | undefined
+  readonly maintainedWhy?: string | undefined
+}
+
+export interface SuspensionDetails {
+  /** No two of them have a group in common. */
+  readonly orders: readonly SuspendingOrder[]
+  /** For each node, its highest epoch that has gone into this suspension. An order up to that epoch that is missing has ended. */
+  readonly seen: readonly Epoch[]
+}
+
+/** One `tandem disarm` or `tandem maintenance on`. */
+export interface SuspendingOrder {
+  /** Its `minter` is the node on which it was typed. */
+  readonly epoch: Epoch
+  readonly endMs: number
+  /** The groups to which it still applies. None: it is `tandem disarm`. */
+  readonly groups: readonly GroupName[]
+  /** The text of `--reason`. It is not sent. */
+  readonly why?: string | undefined
 }
 
 /** Who has every confirmed write of a group, as one host has saved it; see `core/records.ts`. */

@@ -32,6 +32,7 @@ import {
 } from './silence.ts'
 import { type Cluster, neverAsked, noEffects, type Silence, type Standing } from './state.ts'
 import { isDisarmed, keepPromises, maintainedNow, mayHoldOnUntilMs, suspensionNotes } from './suspension.ts'
+import { announceEnds } from './suspensionMerge.ts'
 import {
   byMajority,
   isExempt,
@@ -45,7 +46,8 @@ import {
 } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
-  const [judged, notes] = judgeStanding(before, adoptNewTimes(keepPromises(before, keepLost(before, c))), nowMs)
+  const told = announceEnds(keepPromises(before, keepLost(before, c)))
+  const [judged, notes] = judgeStanding(before, adoptNewTimes(told), nowMs)
   return [updateConnectivity(judged, before, nowMs), notes]
 }
 

@@ -98,9 +98,6 @@ export interface OwnSuspension extends Suspension {
    * a restart, this node relies on the saved entry until it hears that node again.
    */
   readonly promises: readonly { readonly node: NodeId; readonly reported: Suspension }[]
-  /** The `--reason` texts of `tandem disarm` and `tandem maintenance`. Only the node where the order was typed has them. */
-  readonly disarmedWhy?: string
-  readonly maintainedWhy?: string
 }
 
 /** Whether operators have stopped a group. The reason is known on the node where the order was given. */

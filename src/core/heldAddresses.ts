@@ -62,10 +62,14 @@ export function leaseTerms(c: Cluster): LeaseTerms | undefined {
 
 /** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */
 export function heldLonger(c: Cluster): { untilMs: number; groups: readonly GroupName[] } | undefined {
-  const groups = [...c.standing.maintained].filter(group => c.groups.has(group) && isInMaintenance(c, group))
+  const all = [...c.standing.maintained].filter(group => c.groups.has(group) && isInMaintenance(c, group))
+  if (all.length === 0) return undefined
   const awakeMs = holdWhileAwake(c.config.timing, c.members.beatAtMs)
-  const untilMs = Math.min(awakeMs, ...groups.map(group => mayKeepUntilMs(c, group)))
-  return groups.length === 0 || untilMs <= heldUntilMs(c) ? undefined : { untilMs, groups }
+  const endsMs = all.map(group => Math.min(awakeMs, mayKeepUntilMs(c, group)))
+  // These addresses share one lease. A group whose maintenance ends first, or is not confirmed, gets the usual one.
+  const untilMs = Math.max(...endsMs)
+  const groups = all.filter((_, at) => endsMs[at] === untilMs) // rule: long-lease-only-for-lasting-maintenance
+  return untilMs <= heldUntilMs(c) ? undefined : { untilMs, groups }
 }
 
 /** Until when this node may hold its addresses, judged only by its contact with the other nodes. */

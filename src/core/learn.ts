@@ -30,7 +30,8 @@ import { comparable, isOtherList } from './silence.ts'
 import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
 import { endAcceptance } from './starting.ts'
 import { type Cluster, groupOf, neverAsked, note, type Outside, withGroup } from './state.ts'
-import { heardSuspension, isInMaintenance, learnSuspension } from './suspension.ts'
+import { heardSuspension, isInMaintenance } from './suspension.ts'
+import { learnSuspension } from './suspensionMerge.ts'
 import { isSuspensionOrder, obeySuspension } from './suspensionOrders.ts'
 
 const notes = (changes: readonly Change[]): readonly Effect[] => changes.map(note)

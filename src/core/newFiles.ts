@@ -7,6 +7,7 @@
  * stays stopped.
  */
 import { shellWord } from '../common/shellWord.ts'
+import { maintainedAt } from '../common/suspension.ts'
 import { type Group, type GroupName, holdsNothing, isService, type NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
@@ -147,7 +148,7 @@ export const stopsInForce = (halts: Saved['halts']): Saved['halts'] =>
 function standstills({ halts, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
   const halted = [...stopsInForce(halts).keys()]
   const blocked = [...failures].filter(([, one]) => one.blocked !== undefined).map(([name]) => name)
-  const maintained = suspension !== undefined && suspension.maintainedEndMs > nowMs ? suspension.groups : []
+  const maintained = maintainedAt(suspension, nowMs)
   return [
     ...halted.map(name => ({
       name,

@@ -1,9 +1,9 @@
 /**
  * Operators can suspend take-overs (`tandem disarm`), or everything that Tandem does to some groups (`tandem maintenance`). Here
- * the nodes agree on such a suspension, and each node finds out how long it may rely on it.
+ * each node finds out how long it may rely on such a suspension; `suspensionMerge.ts` says how the nodes agree on it.
  *
- * Each node saves the suspension, and then reports it in its heartbeats. If nodes report different ones, the one with the highest
- * epoch (the number of the order) counts. A heartbeat contains the remaining time, but may arrive late. So the receiver counts that
+ * Each node saves the suspension, and then reports it in its heartbeats.
+ * A heartbeat contains the remaining time, but may arrive late. So the receiver counts that
  * time from an earlier moment: when it sent its own heartbeat that the sender acknowledges. That way the suspension never ends
  * later for the receiver than for the sender.
  *
@@ -12,9 +12,10 @@
  * another node has reported, minus the time that it needs to stop them.
  */
 import { stopMarginMs } from '../common/lease.ts'
-import type { GroupName, NodeId, Suspension, Timing } from '../common/types.ts'
+import { disarmOf, maintainedAt, maintenanceOf, maintenancesOf, withEnds } from '../common/suspension.ts'
+import type { Epoch, GroupName, NodeId, SuspendingOrder, Suspension, Timing } from '../common/types.ts'
 import type { Heard, Peer } from '../membership/membership.ts'
-import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
+import { compareEpochs, sameEpoch } from '../resources/epoch.ts'
 import type { Effect, OwnSuspension } from './events.ts'
 import type { Note } from './note.ts'
 import { type Cluster, noEffects } from './state.ts'
@@ -30,41 +31,31 @@ export function heardSuspension(peer: Peer | undefined, heard: Heard): Suspensio
   const { echoedSentAtMs: sentMs, atMs } = heard
   if (reported === undefined || sentMs === undefined) return undefined // no way to tell how old the reported remaining time is
   const before = peer?.boot === heard.boot ? peer.report?.suspension : undefined
-  if (before === undefined || !sameEpoch(before.epoch, reported.epoch)) return from(reported, sentMs)
+  const isAnew =
+    before === undefined || !sameEpoch(before.epoch, reported.epoch) || (reported.details && !before.details)
+  if (isAnew || before.isGuess !== reported.isGuess) return withEnds(reported, leftMs => sentMs + leftMs)
   return shortened(before, reported, atMs)
 }
 
 /**
- * Adopts the `disarm` or `maintenance` order that a peer reports, if it is newer than ours. The report is ignored until the peer
- * acknowledges a heartbeat of this manager, because it may be old. Later reports of the same order do not change its end time here,
- * because other nodes may rely on the end time that this node has reported.
+ * A later report of the same epoch makes no end later. It may lack the details, because the version of the heartbeats can
+ * change.
  */
-export function learnSuspension(c: Cluster, { report, echoedSentAtMs: sentMs }: Heard): Cluster {
-  const reported = report.suspension
-  const own = c.suspension
-  if (reported === undefined) return c
-  if (own !== undefined && compareEpochs(reported.epoch, own.epoch) <= 0) return c
-  if (!isPlausible(own?.epoch.counter ?? 0, reported.epoch.counter)) return c
-  if (sentMs === undefined || sentMs < c.members.bornAtMs) return c // rule: suspension-needs-recent-report
-  const promises = own?.promises ?? []
-  return { ...c, suspension: { ...from(reported, sentMs), boundEndMs: boundEndAfter(own), promises } } // rule: learned-end-keeps-earlier-promise
-}
-
-const endFrom = (sinceMs: number, leftMs: number): number => (leftMs === 0 ? 0 : sinceMs + leftMs)
-
-const from = ({ epoch, disarmedEndMs, maintainedEndMs, groups }: Suspension, sinceMs: number): Suspension => ({
-  epoch,
-  disarmedEndMs: endFrom(sinceMs, disarmedEndMs),
-  maintainedEndMs: endFrom(sinceMs, maintainedEndMs),
-  groups,
-})
-
 function shortened(ours: Suspension, reported: Suspension, atMs: number): Suspension {
-  const disarmedEndMs = Math.min(ours.disarmedEndMs, atMs + reported.disarmedEndMs) // rule: suspension-only-shortens
-  const maintainedEndMs = Math.min(ours.maintainedEndMs, atMs + reported.maintainedEndMs)
-  const same = disarmedEndMs === ours.disarmedEndMs && maintainedEndMs === ours.maintainedEndMs
-  return same ? ours : { ...ours, disarmedEndMs, maintainedEndMs }
+  const earlier = (endMs: number, leftMs: number): number => Math.min(endMs, atMs + leftMs) // rule: suspension-only-shortens
+  const disarmedEndMs = earlier(ours.disarmedEndMs, reported.disarmedEndMs)
+  const maintainedEndMs = earlier(ours.maintainedEndMs, reported.maintainedEndMs)
+  if (disarmedEndMs === ours.disarmedEndMs && maintainedEndMs === ours.maintainedEndMs) return ours
+  const orders = ours.details?.orders.map(order => {
+    const [group] = order.groups
+    const leftMs = group === undefined ? reported.disarmedEndMs : maintainedEndOf(reported, group)
+    return { ...order, endMs: earlier(order.endMs, leftMs) }
+  })
+  return { ...ours, disarmedEndMs, maintainedEndMs, ...(orders && { details: { ...ours.details!, orders } }) }
 }
+
+const maintainedEndOf = (suspension: Suspension, group: GroupName): number =>
+  maintenanceOf(suspension, group)?.endMs ?? 0
 
 /**
  * Does `tandem disarm` forbid take-overs? Like the silence of peers, this is judged for the time at which the heartbeat process
@@ -73,9 +64,8 @@ function shortened(ours: Suspension, reported: Suspension, atMs: number): Suspen
 export const isDisarmed = ({ suspension, members }: Cluster): boolean =>
   (suspension?.disarmedEndMs ?? 0) > members.readMarkAtMs
 
-export function maintainedNow({ suspension, members }: Cluster): readonly GroupName[] {
-  return suspension !== undefined && suspension.maintainedEndMs > members.readMarkAtMs ? suspension.groups : []
-}
+export const maintainedNow = ({ suspension, members }: Cluster): readonly GroupName[] =>
+  maintainedAt(suspension, members.readMarkAtMs)
 
 /**
  * True if no group may be taken from this silent peer because of `tandem disarm` or `tandem maintenance`. That also holds after an
@@ -92,6 +82,10 @@ function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
   const reported = reportedBy(own, peer)
   return reported !== undefined && sameEpoch(reported.epoch, own.epoch)
 }
+
+/** Has the peer confirmed this suspension, with the end of each group? */
+export const knowsEachEnd = (own: OwnSuspension, peer: Peer): boolean =>
+  hasConfirmed(own, peer) && reportedBy(own, peer)!.details !== undefined
 
 /**
  * The `disarm` or `maintenance` order that the peer reported last. If the peer has not been heard since this manager started, this
@@ -129,7 +123,7 @@ export const mayHoldOnUntilMs = (c: Cluster): number => promisedUntilMs(c, suspe
 
 /** Until when this node may keep a group in maintenance although it hears no other node. */
 export const mayKeepUntilMs = (c: Cluster, group: GroupName): number =>
-  promisedUntilMs(c, suspension => (suspension.groups.includes(group) ? suspension.maintainedEndMs : 0))
+  promisedUntilMs(c, suspension => maintainedEndOf(suspension, group)) // rule: each-group-has-its-end
 
 /**
  * Until when a `disarm` or `maintenance` order lets this node keep groups without contact to its peers: the earliest end time that
@@ -157,6 +151,20 @@ function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspensio
 /** Has that silent peer confirmed a `tandem disarm` that is still in effect? Then it takes over no groups. */
 const takesNothing = ({ suspension, members }: Cluster, peer: Peer): boolean =>
   suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.readMarkAtMs
+
+/**
+ * For `tandem status`: would `to` hold back if `from` died now, although this node knows of no such order? The nodes may disagree
+ * on an end, or `from` has not confirmed one.
+ */
+export function isHeldBack(c: Cluster, group: GroupName, from: NodeId, to: NodeId): boolean {
+  const { suspension: own, members, config } = c
+  if (own === undefined) return false
+  const deadAtMs = members.readMarkAtMs + config.timing.deadtimeMs
+  const [dying, taker] = [members.peers.get(from), members.peers.get(to)]
+  if (taker === undefined) return dying !== undefined && own.boundEndMs > deadAtMs && !hasConfirmed(own, dying)
+  const theirs = reportedBy(own, taker)
+  return theirs !== undefined && Math.max(theirs.disarmedEndMs, maintainedEndOf(theirs, group)) > deadAtMs
+}
 
 /** The time that this node allows for stopping all its resources, and for the kernel to remove its expired addresses. */
 export const releaseMs = (timing: Timing): number => timing.deadtimeMs + stopMarginMs(timing)
@@ -221,34 +229,47 @@ export function suspensionNotes(was: Cluster, c: Cluster): readonly Effect[] {
   const { suspension } = c
   if (suspension === undefined) return noEffects
   const ordered = was.suspension === undefined || !sameEpoch(was.suspension.epoch, suspension.epoch)
-  const notes = [...disarmNotes(was, c, ordered), ...maintenanceNotes(was, c, ordered)]
+  const notes = [...disarmNotes(was, c), ...maintenanceNotes(was, c)]
   const suspended = c.standing.disarmed || c.standing.maintained.size > 0
   if (suspended && unconfirmed(c).length === 0 && (ordered || unconfirmed(was).length > 0))
     notes.push({ code: 'suspension-confirmed' })
   return notes.length === 0 ? noEffects : notes.map(note => ({ type: 'note', note }))
 }
 
-function disarmNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
-  const { epoch, disarmedEndMs, disarmedWhy: reason } = c.suspension!
-  if (!c.standing.disarmed)
-    return was.standing.disarmed ? [{ code: 'armed', ...(ordered ? { by: epoch.minter } : {}) }] : []
-  if (was.standing.disarmed && !(ordered && isOther(c, was.suspension?.disarmedEndMs, disarmedEndMs))) return []
-  const forMs = disarmedEndMs - c.members.readMarkAtMs
-  return [{ code: 'disarmed', by: epoch.minter, forMs, ...(reason === undefined ? {} : { reason }) }]
+/** Where an order that should have lasted until `endMs` was ended; nothing if its time has run out. */
+function endedBy({ suspension: before }: Cluster, c: Cluster, endMs: number): { readonly by?: NodeId } {
+  const { epoch, details } = c.suspension!
+  if (endMs <= c.members.readMarkAtMs || sameEpoch(before!.epoch, epoch)) return {}
+  // This node gives its name also to an epoch that merges the order of another node.
+  const isNew = (one: Epoch): boolean => before!.details?.seen.every(old => !sameEpoch(old, one)) === true
+  const other = details?.seen.find(one => one.minter !== epoch.minter && isNew(one))
+  return { by: (epoch.minter === c.config.self && other?.minter) || epoch.minter }
 }
 
-function maintenanceNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
-  const { epoch, maintainedEndMs, maintainedWhy: reason } = c.suspension!
+const noted = (c: Cluster, { epoch, endMs, why }: SuspendingOrder): { by: NodeId; forMs: number; reason?: string } => ({
+  by: epoch.minter,
+  forMs: endMs - c.members.readMarkAtMs,
+  ...(why === undefined ? {} : { reason: why }),
+})
+
+function disarmNotes(was: Cluster, c: Cluster): Note[] {
+  const wasMs = was.suspension?.disarmedEndMs ?? 0
+  if (!c.standing.disarmed) return was.standing.disarmed ? [{ code: 'armed', ...endedBy(was, c, wasMs) }] : []
+  if (was.standing.disarmed && !isOther(c, wasMs, c.suspension!.disarmedEndMs)) return []
+  return [{ code: 'disarmed', ...noted(c, disarmOf(c.suspension!)!) }]
+}
+
+function maintenanceNotes(was: Cluster, c: Cluster): Note[] {
   const [before, now] = [was.standing.maintained, c.standing.maintained]
-  const notes: Note[] = []
+  if (before === now && was.suspension === c.suspension) return []
+  const wasMs = (group: GroupName): number => maintainedEndOf(was.suspension!, group)
   const over = [...before].filter(group => !now.has(group))
-  if (over.length > 0) notes.push({ code: 'maintenance-over', groups: over, ...(ordered ? { by: epoch.minter } : {}) })
-  const another = ordered && isOther(c, was.suspension?.maintainedEndMs, maintainedEndMs)
-  if (now.size > 0 && (another || [...now].some(group => !before.has(group)))) {
-    const forMs = maintainedEndMs - c.members.readMarkAtMs
-    const why = reason === undefined ? {} : { reason }
-    notes.push({ code: 'maintenance', by: epoch.minter, groups: [...now], forMs, ...why })
-  }
+  const notes: Note[] = []
+  if (over.length > 0)
+    notes.push({ code: 'maintenance-over', groups: over, ...endedBy(was, c, Math.max(...over.map(wasMs))) })
+  for (const order of maintenancesOf(c.suspension, c.members.readMarkAtMs))
+    if (order.groups.some(group => !before.has(group) || isOther(c, wasMs(group), order.endMs)))
+      notes.push({ code: 'maintenance', groups: order.groups, ...noted(c, order) })
   return notes
 }
 
@@ -256,5 +277,5 @@ function maintenanceNotes(was: Cluster, c: Cluster, ordered: boolean): Note[] {
  * Has the end time of a `disarm` or `maintenance` order really changed? Heartbeats take time to arrive, so the same end is computed
  * slightly differently each time. A difference of up to a deadtime does not count.
  */
-const isOther = ({ config }: Cluster, wasMs = 0, nowMs: number): boolean =>
+export const isOther = ({ config }: Cluster, wasMs: number, nowMs: number): boolean =>
   Math.abs(wasMs - nowMs) > config.timing.deadtimeMs

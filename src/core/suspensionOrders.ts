@@ -1,11 +1,13 @@
 /** Orders that suspend something in the whole cluster: `disarm` and `arm`, `maintenance on` and `off`. */
 import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { GroupName, Next, NodeId } from '../common/types.ts'
+import { disarmOf, maintenancesOf } from '../common/suspension.ts'
+import type { GroupName, Next, NodeId, SuspendingOrder } from '../common/types.ts'
 import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder } from './events.ts'
 import type { Note } from './note.ts'
 import type { Cluster } from './state.ts'
-import { boundEndAfter, releaseMs } from './suspension.ts'
+import { releaseMs } from './suspension.ts'
+import { failOver, following, nextEpoch, subjectsOf } from './suspensionMerge.ts'
 
 const verbs: readonly string[] = [
   'disarm',
@@ -24,7 +26,7 @@ export function obeySuspension(c: Cluster, id: number, order: SuspensionOrder, n
     ? { code: 'ordered', words, groups: groupsIn(order), moves: [] }
     : { code: 'refused', words, why: answer.why }
   return [
-    typeof change === 'object' ? { ...c, suspension: minted(c, change) } : c,
+    typeof change === 'object' ? { ...c, suspension: change } : c,
     [
       { type: 'note', note },
       { type: 'answer', id, answer },
@@ -32,71 +34,29 @@ export function obeySuspension(c: Cluster, id: number, order: SuspensionOrder, n
   ]
 }
 
-type Change = Pick<OwnSuspension, 'disarmedEndMs' | 'maintainedEndMs' | 'groups' | 'disarmedWhy' | 'maintainedWhy'> & {
-  readonly boundEndMs?: number
-}
-
-const minted = (c: Cluster, change: Change): OwnSuspension => ({
-  boundEndMs: boundEndAfter(c.suspension), // rule: arming-keeps-earlier-promise
-  promises: c.suspension?.promises ?? [],
-  ...change,
-  epoch: { counter: (c.suspension?.epoch.counter ?? 0) + 1, minter: c.config.self },
-})
-
 /** The state of `disarm` and `maintenance` after the order. Undefined: no change. A string: why the order is refused. */
-function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): Change | string | undefined {
+function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): OwnSuspension | string | undefined {
   if (c.leaving !== undefined) return 'this node is shutting down; give the order on another node'
   if (!c.disk.writable) return 'the state folder of this node cannot be written; repair that first'
-  const now = presentOf(c, nowMs)
-  switch (order.verb) {
-    case 'disarm':
-      return (
-        wrongSpan(c, order.forMs) ?? {
-          ...now,
-          disarmedEndMs: nowMs + order.forMs,
-          ...(order.reason === undefined ? {} : { disarmedWhy: order.reason }),
-        }
-      )
-    case 'arm': {
-      const { disarmedWhy: _, ...rest } = now
-      if (order.accept !== undefined) return { ...rest, disarmedEndMs: 0, boundEndMs: 0 }
-      return now.disarmedEndMs === 0 ? undefined : { ...rest, disarmedEndMs: 0 }
-    }
-    case 'maintenance-on': {
-      const named = namedGroups(c, order.group)
-      if (typeof named === 'string') return named
-      return (
-        wrongSpan(c, order.forMs) ?? {
-          ...now,
-          maintainedEndMs: nowMs + order.forMs,
-          groups: [...new Set([...now.groups, ...named])],
-          ...(order.reason === undefined ? {} : { maintainedWhy: order.reason }),
-        }
-      )
-    }
-    case 'maintenance-off': {
-      const named = namedGroups(c, order.group)
-      if (typeof named === 'string') return named
-      const groups = order.group === undefined ? [] : now.groups.filter(group => group !== order.group)
-      if (groups.length === now.groups.length) return undefined
-      if (groups.length > 0) return { ...now, groups }
-      const { maintainedWhy: _, ...rest } = now
-      return { ...rest, groups, maintainedEndMs: 0 }
-    }
+  const named = order.verb === 'disarm' || order.verb === 'arm' ? [failOver] : namedGroups(c, order.group)
+  if (typeof named === 'string') return named
+  const epoch = nextEpoch(c)
+  const subjects = subjectsOf(c.suspension, nowMs)
+  const isForAll = order.verb.startsWith('maintenance') && groupsIn(order).length === 0
+  if ('forMs' in order) {
+    const given = { epoch, endMs: nowMs + order.forMs, groups: [], ...(order.reason && { why: order.reason }) }
+    // An order without a group shortens only an order for all groups. Any other one was given for other work.
+    const mayShorten = !isForAll || new Set(named.map(group => subjects.get(group))).size === 1
+    for (const subject of named)
+      if (mayShorten || (subjects.get(subject)?.endMs ?? 0) < given.endMs) subjects.set(subject, given) // rule: order-for-all-shortens-no-group
+    return wrongSpan(c, order.forMs) ?? following(c, epoch, subjects)
   }
-}
-
-/** The `disarm` and `maintenance` orders that are in effect now. An expired one gets the end time 0. */
-function presentOf({ suspension }: Cluster, nowMs: number): Omit<Change, 'boundEndMs'> {
-  const disarmed = suspension !== undefined && suspension.disarmedEndMs > nowMs
-  const maintained = suspension !== undefined && suspension.maintainedEndMs > nowMs
-  return {
-    disarmedEndMs: disarmed ? suspension.disarmedEndMs : 0,
-    maintainedEndMs: maintained ? suspension.maintainedEndMs : 0,
-    groups: maintained ? suspension.groups : [],
-    ...(disarmed && suspension.disarmedWhy !== undefined ? { disarmedWhy: suspension.disarmedWhy } : {}),
-    ...(maintained && suspension.maintainedWhy !== undefined ? { maintainedWhy: suspension.maintainedWhy } : {}),
-  }
+  const ended = (isForAll ? [...subjects.keys()].filter(one => one !== failOver) : named).filter(one =>
+    subjects.has(one),
+  )
+  for (const subject of ended) subjects.delete(subject)
+  if (order.verb === 'arm' && order.accept !== undefined) return { ...following(c, epoch, subjects), boundEndMs: 0 }
+  return ended.length === 0 ? undefined : following(c, epoch, subjects)
 }
 
 const longestMs = 86_400_000
@@ -135,22 +95,25 @@ function wordsOf(order: SuspensionOrder): string {
 /** Why an order that would change these groups is refused; undefined: none of them is in maintenance. */
 export function maintainedText(c: Cluster, groups: readonly GroupName[]): string | undefined {
   const found = groups.find(group => c.standing.maintained.has(group))
-  return found && `${found} ${maintenanceText(c)}; to end that, type: tandem maintenance off ${shellWord(found)}`
+  return found && `${maintenanceText(c, [found])}; to end that, type: tandem maintenance off ${shellWord(found)}`
 }
 
-/** Says how long the maintenance lasts and where it was ordered. The caller puts the name of the group in front. */
-export function maintenanceText({ suspension, members }: Cluster): string {
-  const { epoch, maintainedEndMs, maintainedWhy: why } = suspension!
+function lastsText({ members }: Cluster, { epoch, endMs, why }: SuspendingOrder): string {
   const reason = why === undefined ? '' : `: ${why}`
-  return `is in maintenance for another ${longSpan(maintainedEndMs - members.readMarkAtMs)} (ordered on ${epoch.minter}${reason})`
+  return `for another ${longSpan(endMs - members.readMarkAtMs)} (ordered on ${epoch.minter}${reason})`
+}
+
+/** Says for each of these groups how long its maintenance lasts, and where it was ordered. */
+export function maintenanceText(c: Cluster, groups: readonly GroupName[] = [...c.standing.maintained]): string {
+  const texts = maintenancesOf(c.suspension, 0).flatMap(order => {
+    const its = order.groups.filter(group => groups.includes(group))
+    return its.length === 0 ? [] : `${its.join(', ')} is in maintenance ${lastsText(c, order)}`
+  })
+  return texts.join('; ')
 }
 
 /** Says how long fail-over stays disarmed and where that was ordered. The caller puts the word "fail-over" in front. */
-export function disarmText({ suspension, members }: Cluster): string {
-  const { epoch, disarmedEndMs, disarmedWhy: why } = suspension!
-  const reason = why === undefined ? '' : `: ${why}`
-  return `is disarmed for another ${longSpan(disarmedEndMs - members.readMarkAtMs)} (ordered on ${epoch.minter}${reason})`
-}
+export const disarmText = (c: Cluster): string => `is disarmed ${lastsText(c, disarmOf(c.suspension!)!)}`
 
 const force = 'tandem arm --accept-two-holders --reason WHY'
 

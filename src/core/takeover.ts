@@ -15,6 +15,7 @@ import { isNoSicker } from './health.ts'
 import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
+import { isHeldBack } from './suspension.ts'
 import { byMajority, isExempt, isPair, majorityOf } from './votes.ts'
 
 /** The time until the take-over, or why none would come. */
@@ -92,6 +93,11 @@ const refusals: readonly Refusal[] = [
   {
     when: ({ c, group, to }) => whyNoRecordFor(c, group, to) !== undefined, // rule: no-promise-without-second-host
     says: ({ c, group, to }) => whyNoRecordFor(c, group, to)!,
+  },
+  {
+    when: ({ c, group, from, to }) => isHeldBack(c, group.name, from, to), // rule: no-promise-while-order-binds-taker
+    says: ({ to }) => `${to} is still bound by "tandem disarm" or "tandem maintenance"`,
+    isChosen: true,
   },
   { when: ({ c, to }) => isLongSilent(c, to), says: ({ to }) => `${to} is silent` },
   {

@@ -74,6 +74,8 @@ export const wire: Wire = { oldest: 1, newest: 2 }
 
 /** The first version with the records of who has the data. */
 export const versionWithRecords = 2
+/** The first version in which each group has its own end of maintenance. */
+export const versionWithOrders = 2
 
 /** The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`. */
 export function versionToSend(

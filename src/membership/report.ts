@@ -1,7 +1,7 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
 
 import { usualTurnMs } from '../common/fenceTurn.ts'
-import { mostNodes, type NodeId, nodeFlags, type Report, type Suspension, splitPolicies } from '../common/types.ts'
+import { mostNodes, type NodeId, nodeFlags, type Report, splitPolicies } from '../common/types.ts'
 import {
   bitsOf,
   flagsIn,
@@ -13,9 +13,10 @@ import {
   writeUint,
   writeVarint,
 } from './bytes.ts'
-import { readClaims, readCounter, sameClaim, writeClaims } from './claims.ts'
+import { readClaims, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
 import { readRecords, sameRecords, writeRecords } from './records.ts'
+import { readSuspension, sameSuspension, writeSuspension } from './suspension.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
 /** `fenceTurnMs` is written above the 32 bits for flags, in the same number. Older versions ignore it there, as unknown flags. */
@@ -28,6 +29,8 @@ const turnValues = 2 ** 15
 const exemptFlag = 16
 /** Another one: the report has records of who has the data. A reader of version 1 refuses that. */
 const recordsFlag = 32
+/** And one that it refuses too: the suspension has details. */
+const detailsFlag = 64
 
 /** A node sends the same report in many heartbeats, so it is encoded only once. */
 const encoded = new WeakMap<Report, { readonly book: Codebook; readonly bytes: Uint8Array }>()
@@ -50,7 +53,10 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined })
   writeVarint(to, bits + (report.fenceTurnMs ?? 0) * turnScale)
   const exempt = new Set(report.exempt)
-  const parts = (exempt.size > 0 ? exemptFlag : 0) + (report.records === undefined ? 0 : recordsFlag)
+  const parts =
+    (exempt.size > 0 ? exemptFlag : 0) +
+    (report.records === undefined ? 0 : recordsFlag) +
+    (suspendedBy !== undefined && suspension?.details ? detailsFlag : 0)
   writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + parts)
   writeUint(to, 4, report.configDigest)
   writeUint(to, 4, report.groupsDigest)
@@ -59,7 +65,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   if (exempt.size > 0) writeUint(to, 2, maskOf(book, exempt))
   if (report.records !== undefined) writeRecords(to, book, report.records)
   writeUint(to, 1, Math.min(report.pings, 255))
-  if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, suspension, suspendedBy)
+  if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, book, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
   writeClaims(to, book, report.claims, maintained)
   if (report.readsAsides && report.aside) writePeerRequest(to, report.aside)
@@ -120,7 +126,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const policy = readByte(from)
   const splitPolicy = splitPolicies[policy % exemptFlag]
-  if (policy >= 2 * recordsFlag) from.fault ??= 'malformed'
+  if (policy >= 2 * detailsFlag) from.fault ??= 'malformed'
   if (splitPolicy === undefined) from.fault ??= 'malformed'
   const configDigest = readUint(from, 4)
   const groupsDigest = readUint(from, 4)
@@ -129,9 +135,9 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const exempt = policy & exemptFlag ? { exempt: [...readNodes(from, nodes)] } : {}
   const records = policy & recordsFlag ? { records: readRecords(from, nodes) } : {}
   const pings = readByte(from)
-  const suspended = isSuspended ? readSuspension(from, nodes) : undefined
+  const suspended = isSuspended ? readSuspension(from, book, nodes, (policy & detailsFlag) !== 0) : undefined
   const { claims, maintained } = readClaims(from, book, nodes, before?.claims)
-  const suspension = suspended === undefined ? {} : { suspension: { ...suspended, groups: maintained } }
+  const suspension = suspended === undefined ? {} : { suspension: suspended(maintained) }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
   const peerRequest = states.readsAsides && from.at < from.bytes.length ? { aside: readPeerRequest(from) } : {}
@@ -168,35 +174,6 @@ function readNodes(from: Reader, nodes: readonly NodeId[]): ReadonlySet<NodeId> 
   return named
 }
 
-/**
- * Writes what operators have suspended with `tandem disarm` or `tandem maintenance`, and for how long. The groups in maintenance
- * are not listed here: `writeClaims` sets a flag for each of them.
- */
-function writeSuspension(to: Writer, { epoch, disarmedEndMs, maintainedEndMs }: Suspension, minter: number): void {
-  writeVarint(to, epoch.counter)
-  writeUint(to, 1, minter)
-  writeVarint(to, disarmedEndMs)
-  writeVarint(to, maintainedEndMs)
-}
-
-function readSuspension(from: Reader, nodes: readonly NodeId[]): Omit<Suspension, 'groups'> {
-  const counter = readCounter(from)
-  const minter = nodeAt(from, nodes, readByte(from))
-  return { epoch: { counter, minter }, disarmedEndMs: readSpan(from), maintainedEndMs: readSpan(from) }
-}
-
-/**
- * The longest remaining time of `tandem disarm` or `tandem maintenance` that a heartbeat may contain. Operators can order at most a
- * day. This limit keeps a damaged heartbeat from suspending fail-over for years.
- */
-export const longestSuspensionMs = 31 * 86_400_000
-
-function readSpan(from: Reader): number {
-  const ms = readVarint(from)
-  if (ms > longestSuspensionMs) from.fault ??= 'malformed'
-  return ms
-}
-
 export function sameReport(a: Report, b: Report): boolean {
   if (a === b) return true
   return (
@@ -225,17 +202,6 @@ function sameClaims(a: Report['claims'], b: Report['claims']): boolean {
   if (a.size !== b.size) return false
   for (const group of a.keys()) if (!sameClaim(a.get(group)!, b.get(group))) return false
   return true
-}
-
-function sameSuspension(a: Suspension | undefined, b: Suspension | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b
-  return (
-    a.epoch.counter === b.epoch.counter &&
-    a.epoch.minter === b.epoch.minter &&
-    a.disarmedEndMs === b.disarmedEndMs &&
-    a.maintainedEndMs === b.maintainedEndMs &&
-    a.groups.join() === b.groups.join()
-  )
 }
 
 export function sameNodes(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): boolean {

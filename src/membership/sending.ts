@@ -1,5 +1,6 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
 import { hasShortTimes } from '../common/lease.ts'
+import { sharedPart, withEnds } from '../common/suspension.ts'
 import type { Report } from '../common/types.ts'
 import { type BeatPeer, type News, reportsOf, type Step } from './beatState.ts'
 import {
@@ -9,6 +10,7 @@ import {
   type Echo,
   managerAgeMs,
   versionToSend,
+  versionWithOrders,
   versionWithRecords,
   wire,
 } from './datagram.ts'
@@ -42,19 +44,17 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     deadtimeMs: announcedDeadtimeMs(step),
     keepaliveMs: config.timing.keepaliveMs,
     echoes: [...echoes(state.peers, nowMs, answerTo), ...twinEcho(step)],
-    report: withRemainingTimes(report, nowMs),
+    report: withRemainingTimes(report, version, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */
-function withRemainingTimes(report: Report, nowMs: number): Report {
+function withRemainingTimes(report: Report, version: number, nowMs: number): Report {
   const { suspension } = report
   if (suspension === undefined) return report
   const left = (endMs: number): number => Math.max(0, Math.floor(endMs - nowMs))
-  const { epoch, groups, disarmedEndMs, maintainedEndMs } = suspension
-  const remaining = { epoch, groups, disarmedEndMs: left(disarmedEndMs), maintainedEndMs: left(maintainedEndMs) }
-  return { ...report, suspension: remaining }
+  return { ...report, suspension: withEnds(sharedPart(suspension, version >= versionWithOrders), left) }
 }
 
 /** For an answer to one peer: the echo (acknowledgement) to send to that peer in place of the usual one. */

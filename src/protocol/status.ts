@@ -285,7 +285,16 @@ export const StatusSchema = v.object({
     object(
       {
         disarmed: optional(object(suspension)),
-        maintenance: optional(object({ ...suspension, groups: names() })),
+        maintenance: optional(
+          object(
+            {
+              ...suspension,
+              groups: names(),
+              orders: optional(list(object({ ...suspension, groups: names() }), 'Each order, with its own end.')),
+            },
+            'All groups in maintenance, with the order that ends last.',
+          ),
+        ),
         unconfirmed: names('The nodes that have not confirmed the last of these orders.'),
       },
       'Present during "tandem disarm" and "tandem maintenance".',

@@ -1,6 +1,8 @@
 /** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
 import { type Advised, advise, adviseIn, toType, typed } from '../common/advice.ts'
-import type { NodeId } from '../common/types.ts'
+import { shellWord } from '../common/shellWord.ts'
+import { disarmOf, lastOf, maintenancesOf } from '../common/suspension.ts'
+import type { GroupName, NodeId, SuspendingOrder } from '../common/types.ts'
 import type { SuspensionOrder } from '../core/events.ts'
 import type { Cluster } from '../core/state.ts'
 import { unconfirmed } from '../core/suspension.ts'
@@ -11,18 +13,18 @@ import type { StatusProblem, SuspendedStatus, SuspensionStatus } from '../protoc
 export function suspendedStatus(c: Cluster, nowMs: number, time: Date): SuspendedStatus | undefined {
   const { suspension, standing } = c
   if (suspension === undefined || (!standing.disarmed && standing.maintained.size === 0)) return undefined
-  const { disarmedEndMs, maintainedEndMs, disarmedWhy, maintainedWhy } = suspension
-  const statusUntil = (endMs: number, reason: string | undefined): SuspensionStatus => ({
+  const statusUntil = ({ epoch, endMs, why: reason }: SuspendingOrder): SuspensionStatus => ({
     until: new Date(time.getTime() + endMs - nowMs).toISOString(),
     remainingS: Math.max(0, Math.round((endMs - nowMs) / 1000)),
-    by: suspension.epoch.minter,
+    by: epoch.minter,
     ...(reason === undefined ? {} : { reason }),
   })
+  const orders = maintenancesOf(suspension, c.members.readMarkAtMs)
+  const last = lastOf(orders)
+  const each = orders.map(order => ({ ...statusUntil(order), groups: order.groups }))
   return {
-    ...(standing.disarmed ? { disarmed: statusUntil(disarmedEndMs, disarmedWhy) } : {}),
-    ...(standing.maintained.size === 0
-      ? {}
-      : { maintenance: { ...statusUntil(maintainedEndMs, maintainedWhy), groups: [...standing.maintained] } }),
+    ...(standing.disarmed ? { disarmed: statusUntil(disarmOf(suspension)!) } : {}),
+    ...(last && { maintenance: { ...statusUntil(last), groups: [...standing.maintained], orders: each } }),
     unconfirmed: unconfirmed(c),
   }
 }
@@ -40,15 +42,13 @@ export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
     ...(disarmed
       ? [problem('DISARMED', disarmedMeaning(c), advise(toType('to allow fail-over again', 'tandem arm')))]
       : []),
-    ...(maintained.size === 0
-      ? []
-      : [
-          problem(
-            'MAINTENANCE',
-            maintenanceMeaning(c),
-            advise(toType('to end the maintenance', 'tandem maintenance off')),
-          ),
-        ]),
+    ...maintenancesOf(c.suspension, c.members.readMarkAtMs).map(({ groups }) =>
+      problem(
+        'MAINTENANCE',
+        maintenanceMeaning(c, groups),
+        advise(...maintenanceCommands(c, 'off', groups).map(command => toType('to end the maintenance', command))),
+      ),
+    ),
     ...(open.length === 0
       ? []
       : [
@@ -64,8 +64,15 @@ export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
 export const disarmedMeaning = (c: Cluster): string =>
   `fail-over ${disarmText(c)}: no node takes over from a silent one`
 
-export const maintenanceMeaning = (c: Cluster, groups: Iterable<string> = c.standing.maintained): string =>
-  `${[...groups].join(', ')} ${maintenanceText(c)}: Tandem does not start, stop or move it`
+export const maintenanceMeaning = (c: Cluster, groups: readonly GroupName[]): string =>
+  `${maintenanceText(c, groups)}: Tandem does not start, stop or move it`
+
+/** The commands that change the maintenance of these groups, and of no other. */
+export function maintenanceCommands(c: Cluster, verb: 'on' | 'off', groups: readonly GroupName[]): readonly string[] {
+  const concerned = verb === 'on' ? c.groups.size : c.standing.maintained.size
+  const names = groups.length === concerned ? [''] : groups.map(group => ` ${shellWord(group)}`)
+  return names.map(name => `tandem maintenance ${verb}${name}${verb === 'on' ? ' --for 1h' : ''}`)
+}
 
 /** A message that names the nodes that have not confirmed saving the last `tandem disarm` or `tandem maintenance`. */
 function unconfirmedText(c: Cluster): string {
@@ -105,7 +112,7 @@ export function suspensionSummary(c: Cluster, order: SuspensionOrder): string {
 function presentLines(c: Cluster, { verb }: SuspensionOrder): readonly string[] {
   const { disarmed, maintained } = c.standing
   if (verb === 'disarm' || verb === 'arm') return [disarmed ? `fail-over ${disarmText(c)}` : 'fail-over is armed']
-  return [maintained.size === 0 ? 'no group is in maintenance' : `${[...maintained].join(', ')} ${maintenanceText(c)}`]
+  return [maintained.size === 0 ? 'no group is in maintenance' : maintenanceText(c)]
 }
 
 /**
@@ -127,11 +134,11 @@ export function suspensionChanges(before: Cluster, after: Cluster): readonly str
   const ended = [...was.maintained].filter(group => !now.maintained.has(group))
   const peers = [...after.members.peers.keys()].join(', ')
   const disarms = now.disarmed && before.suspension?.disarmedEndMs !== after.suspension?.disarmedEndMs
-  const maintains = now.maintained.size > 0 && before.suspension?.maintainedEndMs !== after.suspension?.maintainedEndMs
+  const begun = maintenancesOf(after.suspension, 0).filter(({ epoch }) => epoch === after.suspension?.epoch)
   return [
     ...(disarms ? [disarmedMeaning(after)] : []),
     ...(was.disarmed && !now.disarmed ? ['fail-over is armed again'] : []),
-    ...(maintains ? [maintenanceMeaning(after)] : []),
+    ...begun.map(({ groups }) => maintenanceMeaning(after, groups)),
     ...(ended.length > 0 ? [`${ended.join(', ')} is no longer in maintenance`] : []),
     `the order takes full effect when these nodes have saved it too: ${peers}`,
   ]

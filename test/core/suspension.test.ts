@@ -1,6 +1,7 @@
 /** Suspensions: when they end, and until when a node may rely on the promises of its peers. */
 
 import { describe, expect, test } from 'vitest'
+import { maintenancesOf, sharedPart, withEnds } from '../../src/common/suspension.ts'
 import type { Claim, Group, GroupName, LinkName, Report, Suspension } from '../../src/common/types.ts'
 import type { ClusterConfig, Effect, Event, Order, OwnSuspension } from '../../src/core/events.ts'
 import { heldLonger, heldUntilMs, takenAtMs } from '../../src/core/heldAddresses.ts'
@@ -13,6 +14,7 @@ import {
   mayKeepUntilMs,
   unconfirmed,
 } from '../../src/core/suspension.ts'
+import { outlookOf } from '../../src/core/takeover.ts'
 import { holdLimit } from '../../src/daemon/host/held.ts'
 import { plainClaim, quiet } from '../membership/beat-world.ts'
 import { alpha, beta, pair } from './config.ts'
@@ -53,6 +55,16 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
         post({ type: 'turn', atMs: nowMs, lateMs: 0 })
       }
     },
+    /** What beta would report in its next heartbeat if it had the suspension of this node. */
+    confirmation: (hasDetails = true): Suspension =>
+      withEnds(sharedPart(cluster.suspension!, hasDetails), endMs => Math.max(0, endMs - nowMs - 1_000)),
+    /** The minutes that are left of the maintenance of each group. */
+    minutes: () =>
+      Object.fromEntries(
+        maintenancesOf(cluster.suspension, nowMs).flatMap(({ groups, endMs }) =>
+          groups.map(group => [group, Math.round((endMs - nowMs) / 60_000)]),
+        ),
+      ),
     /** beta sends a heartbeat. `suspension` has the remaining times. */
     hear({ suspension, boot: start = 'b', echoMs = 10 }: Heartbeat = {}) {
       nowMs += 1_000
@@ -228,13 +240,91 @@ describe('a take-over', () => {
   })
 })
 
+describe('beside a release with one end for all groups', () => {
+  const minuteMs = 60_000
+  const plain = (counter: number, minutes: number, its: readonly GroupName[], minter = beta): Suspension => ({
+    epoch: { counter, minter },
+    disarmedEndMs: 0,
+    maintainedEndMs: minutes * minuteMs,
+    groups: its,
+  })
+  function withDb() {
+    const one = node()
+    one.order({ verb: 'maintenance-on', group: db, forMs: 120 * minuteMs })
+    one.hear({ suspension: one.confirmation(false) })
+    return one
+  }
+
+  test('a short order there for web leaves the end of db, and is answered with a new epoch', () => {
+    const one = withDb()
+    one.hear({ suspension: plain(2, 5, [db, web]) })
+    expect(one.minutes()).toEqual({ db: 120, web: 5 })
+    expect(one.confirmation(false)).toMatchObject({ epoch: { counter: 3, minter: alpha }, groups: [db, web] })
+    expect(one.confirmation(false).maintainedEndMs).toBeGreaterThan(119 * minuteMs)
+  })
+
+  test.each([
+    ['shortens the only group', plain(2, 5, [db]), { db: 5 }],
+    ['ends a maintenance', plain(2, 0, []), {}],
+    ['at the same time cancels nothing', plain(1, 5, [web]), { db: 120, web: 5 }],
+    ['at the same time is not lost to a higher name', plain(1, 5, [web], 'aaa' as typeof beta), { db: 120, web: 5 }],
+  ])('an order there %s', (_, suspension, minutes) => {
+    const one = withDb()
+    one.hear({ suspension })
+    expect(one.minutes()).toEqual(minutes)
+  })
+
+  test.each([
+    [false, true],
+    [true, false],
+  ])('at the earlier end, a silent peer that has the details (%s) is protected (%s)', (hasDetails, is) => {
+    const one = node()
+    one.order({ verb: 'maintenance-on', group: web, forMs: minuteMs })
+    one.order({ verb: 'maintenance-on', group: db, forMs: 120 * minuteMs })
+    one.hear({ suspension: one.confirmation(hasDetails) })
+    one.wait(minuteMs)
+    expect([...one.cluster().standing.maintained]).toEqual([db])
+    expect(isProtected(one.cluster(), one.cluster().members.peers.get(beta)!)).toBe(is)
+  })
+
+  test('an ended disarm that its old clock has revived is ended again, and until then no take-over is promised', () => {
+    const one = node()
+    one.order({ verb: 'disarm', forMs: minuteMs })
+    const revived = one.confirmation(false)
+    one.wait(2 * minuteMs)
+    const fences = { works: () => undefined, tookMs: () => undefined }
+    const outlook = () => outlookOf(one.cluster(), groups[0]!, alpha, beta, fences)
+    one.hear({ suspension: revived, boot: 'c' })
+    expect(one.cluster().suspension).toMatchObject({ epoch: { counter: 2 }, disarmedEndMs: 0 })
+    expect(outlook().why).toBe('beta is still bound by "tandem disarm" or "tandem maintenance"')
+    one.hear({ suspension: one.confirmation(false), boot: 'c' })
+    expect(outlook().afterS).toBe(10)
+  })
+})
+
+describe('a node that has booted', () => {
+  test.each([
+    ['behind', 3_600_000, false, 0, {}],
+    ['ahead', 0, false, 600_000, { db: 10 }],
+    ['behind, and its peer has booted too', 3_600_000, true, 0, {}],
+    ['right, and that of its peer is behind', 0, true, 600_000, {}],
+  ])('with a clock that is %s', (_, ownMs, isGuess, leftMs, minutes) => {
+    const first = node()
+    first.order({ verb: 'maintenance-on', group: db, forMs: 60_000 })
+    const ordered = first.cluster().suspension!
+    const one = node({ suspension: { ...withEnds(ordered, () => ownMs), isGuess: true } })
+    one.hear({ suspension: { ...withEnds(sharedPart(ordered), () => leftMs), isGuess } })
+    expect(one.minutes()).toEqual(minutes)
+  })
+})
+
 describe('maintenance', () => {
   test('extends only the leases of its own groups', () => {
     const one = node()
     one.order({ verb: 'maintenance-on', group: web, forMs: 60_000 })
     const groupsNow = one.cluster().suspension!.groups
     expect(groupsNow).toEqual([web])
-    one.hear({ suspension: { ...one.cluster().suspension!, maintainedEndMs: 59_000 } })
+    one.hear({ suspension: one.confirmation() })
     expect(mayKeepUntilMs(one.cluster(), web)).toBeGreaterThan(one.nowMs())
     expect(mayKeepUntilMs(one.cluster(), db)).toBeLessThan(one.nowMs())
     expect(heldLonger(one.cluster())).toBeUndefined() // while beta is heard, the usual leases are long enough
@@ -246,6 +336,15 @@ describe('maintenance', () => {
       })
     expect(heldUntilMs(one.cluster()) - one.nowMs()).toBeLessThan(1_000)
     expect(heldLonger(one.cluster())).toEqual({ untilMs: one.nowMs() + 10_000 - 1_000 - 2_225, groups: [web] })
+  })
+
+  test('of one group ends without shortening the lease of another', () => {
+    const one = node()
+    one.order({ verb: 'maintenance-on', group: db, forMs: 600_000 })
+    one.order({ verb: 'maintenance-on', group: web, forMs: 25_000 })
+    // A one-way cut: beta still sends heartbeats, but its echoes get older.
+    for (let times = 0; times <= 8; times++) one.hear({ suspension: one.confirmation(), echoMs: 10 + 1_000 * times })
+    expect(heldLonger(one.cluster())).toEqual({ untilMs: one.nowMs() + 10_000 - 1_000 - 2_225, groups: [db] })
   })
 
   test('ends on an isolated node, unless all nodes have confirmed it', () => {

@@ -1,10 +1,18 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import * as v from 'valibot'
 import { expect, test } from 'vitest'
+import { summaryOf } from '../../src/common/suspension.ts'
 import type { OwnSuspension } from '../../src/core/events.ts'
 import { nothingSaved } from '../../src/core/state.ts'
-import { restoredSuspension, savedOf, storedOf, storedSuspension } from '../../src/daemon/state/savedState.ts'
+import {
+  restoredSuspension,
+  StoredSuspension,
+  savedOf,
+  storedOf,
+  storedSuspension,
+} from '../../src/daemon/state/savedState.ts'
 import { openStateFile } from '../../src/daemon/state/stateFile.ts'
 import type { Clocks } from '../../src/system/clock.ts'
 import { alpha, beta } from '../core/config.ts'
@@ -88,4 +96,24 @@ test('suspensions are saved with the other state; a file without them can be rea
   } finally {
     rmSync(path, { recursive: true, force: true })
   }
+})
+
+test('each group keeps its end over a reboot; an earlier release finds the latest one, and relies on the earliest', () => {
+  const { epoch } = suspension
+  const orders = [
+    { epoch, endMs: 9_000_000, groups: ['db' as GroupName], why: 'restore' },
+    { epoch, endMs: 4_000_000, groups: ['web' as GroupName] },
+  ]
+  const reported = { epoch, ...summaryOf(orders), details: { orders, seen: [epoch] } }
+  const own = { ...reported, boundEndMs: 0, promises: [{ node: alpha, reported }] }
+  const stored = v.parse(StoredSuspension, JSON.parse(JSON.stringify(storedSuspension(own, written))))
+  expect(stored).toMatchObject({ maintainedEndMs: 9_000_000, promises: [{ maintainedEndMs: 4_000_000 }] })
+  expect(restoredSuspension(stored, written)).toMatchObject({
+    ...reported,
+    promises: [{ reported: { maintainedEndMs: 9_000_000 } }],
+  })
+  expect(restoredSuspension(stored, { ...written, boot: 'two', monotonicMs: 0 })).toMatchObject({
+    isGuess: true,
+    details: { orders: [{ endMs: 6_000_000, why: 'restore' }, { endMs: 1_000_000 }] },
+  })
 })

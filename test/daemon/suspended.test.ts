@@ -46,6 +46,28 @@ describe('status', () => {
     expect(suspensionProblems(core.cluster())).toEqual([])
   })
 
+  test('names the end, the node and the reason of each maintenance, and advises for its groups only', () => {
+    const core = wellCore()
+    const [other] = core
+      .cluster()
+      .config.groups.map(({ name }) => name)
+      .filter(name => name !== web)
+    core.order({ verb: 'maintenance-on', group: other!, forMs: 7_200_000, reason: 'restore' })
+    core.order({ verb: 'maintenance-on', group: web, forMs: 600_000 })
+    expect(suspendedStatus(core.cluster(), core.nowMs(), new Date(0))?.maintenance).toMatchObject({
+      remainingS: 7_200,
+      groups: [other, web],
+      orders: [
+        { groups: [other], remainingS: 7_200, reason: 'restore' },
+        { groups: [web], remainingS: 600 },
+      ],
+    })
+    expect(suspensionProblems(core.cluster())[1]).toMatchObject({
+      text: 'web is in maintenance for another 10 min (ordered on alpha): Tandem does not start, stop or move it',
+      fix: 'to end the maintenance, type: tandem maintenance off web',
+    })
+  })
+
   test('a running group is alone while fail-over is disarmed or the group is in maintenance', () => {
     const core = wellCore()
     expect(groupIn(core)).toMatchObject({ state: 'running' })

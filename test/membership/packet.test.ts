@@ -1,6 +1,7 @@
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { reasons } from '../../src/common/reasons.ts'
+import { summaryOf } from '../../src/common/suspension.ts'
 import {
   addressFlags,
   type Claim,
@@ -207,6 +208,29 @@ describe('encoding', () => {
     const bytes = encode(full, 255, datagram)
     expect(bytes.length + tagBytes).toBeLessThanOrEqual(most)
     expect(decode(full, bytes)).toEqual(datagram)
+  })
+
+  test('has the end of each order, also of one whose node has left the cluster', () => {
+    const db = 'db' as GroupName
+    const two = codebook('tandem', [bob, alice], [web, db], hash)
+    const [first, epoch] = [
+      { counter: 1, minter: alice },
+      { counter: 3, minter: bob },
+    ]
+    const orders = [
+      { epoch: first, endMs: 7_200_000, groups: [web] },
+      { epoch, endMs: 60_000, groups: [db] },
+      { epoch, endMs: 30_000, groups: [] },
+    ]
+    const details = { orders, seen: [first, epoch] }
+    const suspension = { epoch, ...summaryOf(orders), details, isGuess: true }
+    const claims = new Map([web, db].map(name => [name, report.claims.get(web)!]))
+    const sent = (one: typeof suspension) =>
+      decode(two, encode(two, 1, { ...sample, report: { ...report, claims, suspension: one } }))
+    expect(sent(suspension)).toHaveProperty('report.suspension', suspension)
+    const gone = { counter: 2, minter: 'gone' as typeof bob }
+    const withGone = { orders: orders.with(1, { ...orders[1]!, epoch: gone }), seen: [...details.seen, gone] }
+    expect(sent({ ...suspension, details: withGone })).toHaveProperty('report.suspension', suspension)
   })
 
   test('needs no bytes without a suspension, and skips unknown groups', () => {

@@ -1150,6 +1150,72 @@ export const mutants: readonly Mutant[] = [
     rule: 'suspension-needs-recent-report',
     becomes: 'if (sentMs === undefined) return c',
   },
+  {
+    name: 'all groups are kept until the latest end of a maintenance',
+    rule: 'each-group-has-its-end',
+    part: 'maintainedEndOf(suspension, group)',
+    becomes: 'suspension.maintainedEndMs',
+  },
+  {
+    name: 'a group whose maintenance ends keeps the long lease of another one',
+    rule: 'long-lease-only-for-lasting-maintenance',
+    becomes: 'const groups = all',
+  },
+  {
+    name: 'a short maintenance of all groups shortens that of one',
+    rule: 'order-for-all-shortens-no-group',
+    becomes: 'subjects.set(subject, given)',
+  },
+  {
+    name: 'an earlier release is not told that one maintenance is over',
+    rule: 'earlier-end-is-announced',
+    becomes: 'return c',
+  },
+  {
+    name: 'an order of an earlier release is lost to one with the same number',
+    rule: 'order-of-earlier-release-is-merged',
+    becomes: '',
+  },
+  {
+    name: 'an earlier release keeps the ends of its wrong clock',
+    rule: 'wrong-clock-of-earlier-release-is-corrected',
+    becomes: 'if (!own.isGuess) return c',
+  },
+  {
+    name: 'a node keeps the ends of its wrong clock',
+    rule: 'booted-node-takes-ends-of-peer',
+    part: 'corrected',
+    becomes: 'sure',
+  },
+  {
+    name: 'merged orders are not passed on',
+    rule: 'merged-orders-get-new-epoch',
+    part: 'nextEpoch(c, theirs)',
+    becomes: 'theirs.epoch',
+  },
+  {
+    name: 'an order that has ended here returns with an order of another node',
+    rule: 'ended-order-stays-ended',
+    part: '? undefined',
+    becomes: '? their',
+  },
+  {
+    name: 'an order is lost to one that was typed at the same time',
+    rule: 'unheard-order-survives',
+    part: ': our',
+    becomes: ': undefined',
+  },
+  { name: 'of two orders for one group the shorter may win', rule: 'longer-order-wins', becomes: 'return their' },
+  {
+    name: 'an order on an earlier release shortens the maintenance of other groups',
+    rule: 'earlier-release-shortens-no-other-group',
+    becomes: 'true',
+  },
+  {
+    name: 'status promises a take-over by a node that is still disarmed',
+    rule: 'no-promise-while-order-binds-taker',
+    becomes: 'when: () => false,',
+  },
   { name: 'a suspension is not saved', rule: 'suspension-is-saved', becomes: '' },
   {
     name: 'leases end although the cluster is disarmed',

@@ -1,6 +1,7 @@
 /** Checks when a node may take over from silent nodes, based on what the nodes actually received. */
 
 import { leaseSeconds } from '../../src/common/lease.ts'
+import { maintainedAt } from '../../src/common/suspension.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { holdingTimes } from '../../src/core/changedFiles.ts'
 import { carrierWaitOf } from '../../src/core/connectivity.ts'
@@ -120,7 +121,7 @@ export class ArbitrationRules extends HeartbeatRules {
     const reported = promises.get(host.node)
     if (reported === undefined || (sentSuspension !== undefined && compareEpochs(sentSuspension, reported.epoch) > 0))
       return false
-    return reported.disarmedEndMs > nowMs || (reported.groups.includes(name) && reported.maintainedEndMs > nowMs)
+    return reported.disarmedEndMs > nowMs || maintainedAt(reported, nowMs).includes(name)
   }
 
   /**
@@ -137,9 +138,8 @@ export class ArbitrationRules extends HeartbeatRules {
       const zeroMs = other.clockZeroMs
       const kept = suspension === undefined ? other.disk.saved?.suspension : undefined
       const endMs = suspension === undefined ? (kept?.disarmedEndMs ?? 0) : suspension.disarmedEndMs + zeroMs
-      const keepMs = suspension === undefined ? (kept?.maintainedEndMs ?? 0) : suspension.maintainedEndMs + zeroMs
-      const groups = suspension?.groups ?? kept?.groups ?? []
-      const has = endMs > nowMs || (groups.includes(name) && keepMs > nowMs)
+      const maintained = suspension === undefined ? maintainedAt(kept, nowMs) : maintainedAt(suspension, nowMs - zeroMs)
+      const has = endMs > nowMs || maintained.includes(name)
       const owes = (suspension === undefined ? (kept?.boundEndMs ?? 0) : suspension.boundEndMs + zeroMs) > nowMs
       return other === host || has || owes || this.hasPromised(other, name, host)
     })

@@ -1,6 +1,7 @@
 /** Records what each host sends and receives, and checks the rules for heartbeats and restarts. */
 
 import { silentAfterMs } from '../../src/common/lease.ts'
+import { withEnds } from '../../src/common/suspension.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { holdingTimes } from '../../src/core/changedFiles.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
@@ -178,16 +179,11 @@ export class HeartbeatRules {
     const sentMs = this.sentMs.get(boot)![seq]
     const { promises } = this.recordOf(host)
     if (report?.suspension === undefined || sentMs === undefined) promises.delete(from)
-    else {
-      const { epoch, disarmedEndMs, maintainedEndMs, groups } = report.suspension
-      const end = (leftMs: number): number => sentMs + leftMs
-      promises.set(from, {
-        epoch,
-        groups,
-        disarmedEndMs: end(disarmedEndMs),
-        maintainedEndMs: end(maintainedEndMs),
-      })
-    }
+    else
+      promises.set(
+        from,
+        withEnds(report.suspension, leftMs => sentMs + leftMs),
+      )
   }
 
   /**

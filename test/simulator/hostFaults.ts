@@ -2,7 +2,7 @@
 
 import { type Group, type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
 import { whyRefused } from '../../src/core/newFiles.ts'
-import { afterBoot } from '../../src/forecast/hosts/disk.ts'
+import { afterBoot, shifted } from '../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance } from '../../src/forecast/hosts/random.ts'
@@ -75,6 +75,13 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
     Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
     host.world.rules.diskLost?.(host)
   }
+  return true
+}
+
+/** `old-clock NODE SECONDS`: the node is off, and will boot with a wall clock that is behind. So its orders seem to last longer. */
+export function setClockBack({ disk, powered }: Host, byMs: number): boolean {
+  if (powered || disk.saved?.suspension === undefined) return false
+  disk.saved = shifted(disk.saved, byMs)
   return true
 }
 

@@ -221,6 +221,21 @@ export const suspensions: Readonly<Record<string, IncidentKind>> = {
       [`mend ${way}`, cutMs + span(random, s) * 2],
     ]
   },
+  /** Two operators give orders for different groups and times, at once or one after the other, and then a node is cut off. */
+  twoMaintenances: (random, s) => {
+    const [a, b] = twoNodes(random, s)
+    const on = (node: string): string =>
+      `order ${node} maintenance-on ${pick(random, s.groups).name} ${suspension(random, s) * pick(random, [1, 2])}`
+    const lost = pick(random, [a, b])
+    const cutMs = 1_000 + span(random, s)
+    return [
+      [on(a)],
+      [on(b), pick(random, [0, 0, 500])],
+      [`unplug ${lost}`, cutMs],
+      [chance(random, 0.5) ? on(a) : `order ${b} maintenance-off ${pick(random, s.groups).name}`, cutMs + 100],
+      [`plug ${lost}`, cutMs + 1_000 * suspension(random, s)],
+    ]
+  },
   maintenance: (random, s) => {
     const [a, b] = twoNodes(random, s)
     const what = chance(random, 0.3) ? '*' : pick(random, s.groups).name

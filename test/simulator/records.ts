@@ -1,5 +1,5 @@
 /** The data about each host that is recorded to check the rules. */
-import type { Epoch, GroupName, NodeId } from '../../src/common/types.ts'
+import type { Epoch, GroupName, NodeId, Suspension } from '../../src/common/types.ts'
 
 /** Identifies one datagram of a node. */
 export interface DatagramId {
@@ -12,12 +12,7 @@ export interface DatagramId {
  * A promise in the heartbeats of a node: it takes over no group while fail-over is disarmed, and none of `groups` while they are in
  * maintenance. The promise ends early when the receiver reports a newer `disarm` or `maintenance` state (a higher `epoch`).
  */
-export interface ReceivedPromise {
-  readonly epoch: Epoch
-  readonly disarmedEndMs: number
-  readonly maintainedEndMs: number
-  readonly groups: readonly GroupName[]
-}
+export type ReceivedPromise = Suspension
 
 /** What the rule checks remember about one host. */
 export interface HostRecord {

@@ -1,5 +1,6 @@
 /** Runs the code of real nodes on simulated hosts and networks, in virtual time, and checks the rules after every event. */
 
+import { sharedPart } from '../../src/common/suspension.ts'
 import type { Group, GroupName, Job, LinkName, NodeId } from '../../src/common/types.ts'
 import type { Note } from '../../src/core/note.ts'
 import { textOf } from '../../src/core/noteText.ts'
@@ -83,15 +84,22 @@ export class SimulatedWorld extends VirtualTime implements World {
     else runJob(host, manager, job)
   }
 
-  /** An older node neither writes nor reads the flag of the long grace, or records. */
+  /** An older node neither writes nor reads the flag of the long grace, records, or the end of each group's maintenance. */
   private asRead(to: NodeId, sent: SentDatagram): SentDatagram {
     const { datagram } = sent
     if (!this.older.has(to) && !this.older.has(datagram.from)) return sent
+    const { suspension } = datagram.report
     return {
       ...sent,
       datagram: {
         ...datagram,
-        report: { ...datagram.report, longGrace: false, keepsRecords: false, records: undefined },
+        report: {
+          ...datagram.report,
+          longGrace: false,
+          keepsRecords: false,
+          records: undefined,
+          suspension: suspension && sharedPart(suspension, false),
+        },
       },
     }
   }

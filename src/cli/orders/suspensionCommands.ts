@@ -51,9 +51,9 @@ While a group is in maintenance, Tandem does not start, stop or move it, even if
 that runs it dies. Tandem also refuses orders for the group, such as "tandem move". The
 service addresses of the group stay active.
 
-"tandem maintenance on" without GROUP applies to all groups. There is only one end time: if
-you type the command again for another group, the new time applies to all groups in
-maintenance.
+Each group has its own end time. To change it, type the command again for that group.
+"tandem maintenance on" without GROUP applies to all groups, but leaves a group alone that
+is in a longer maintenance of its own.
 
   tandem maintenance on web --for 45m --reason "restoring the database by hand"
   tandem maintenance off web`

@@ -3,9 +3,11 @@
  * case the power switches of the two nodes are swapped. Then the test switches off this node by mistake, and the other node, trying
  * to fence this one, would switch itself off too.
  */
+
 import { tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import { disarmOf } from '../../common/suspension.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Order } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -196,8 +198,10 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     // order it at the same time, only one order wins, and the other node gives up its test.
     const { config, suspension } = node().state()
     const hasLostLock = (): boolean => {
-      const [was, now] = [suspension?.epoch.counter ?? 0, node().state().suspension?.epoch]
-      return now !== undefined && now.counter > was && (now.minter !== config.self || now.counter > was + 1)
+      const [was, now] = [suspension?.epoch.counter ?? 0, node().state().suspension]
+      if (now === undefined || now.epoch.counter <= was) return false
+      const lock = disarmOf(now)?.epoch
+      return lock?.minter !== config.self || lock.counter !== was + 1
     }
     const refusal = await obey({ verb: 'disarm', forMs: 86_400_000, reason: `tandem fence prove ${name}` })
     if (hasLostLock()) return notOff(otherOrderText)

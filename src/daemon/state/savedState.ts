@@ -3,11 +3,13 @@
  *
  * `tandem disarm` and `tandem maintenance` suspend fail-over until a time of the monotonic clock, which restarts at each boot. So
  * the file also contains the boot ID and the wall-clock time of the write. After a reboot, the wall clock shows how much of the
- * suspension is left. If the wall clock is now earlier than at the write, no time counts as passed.
+ * suspension is left. If the wall clock is now earlier than at the write, no time counts as passed. The result is a guess, which
+ * the other nodes may correct.
  */
 
 import * as v from 'valibot'
 import { reasons } from '../../common/reasons.ts'
+import { isDisarm, ordersOf, summaryOf, withEnds } from '../../common/suspension.ts'
 import { type Assignment, type GroupName, type NodeId, type Suspension, splitPolicies } from '../../common/types.ts'
 import type { GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
 import { loneNodes } from '../../core/records.ts'
@@ -16,18 +18,30 @@ import type { Clocks } from '../../system/clock.ts'
 const Name = v.pipe(v.string(), v.minLength(1))
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 
+const StoredEpoch = v.object({ counter: Count, minter: Name })
+
+const StoredOrder = v.object({
+  epoch: StoredEpoch,
+  endMs: v.number(),
+  groups: v.array(Name),
+  why: v.optional(v.string()),
+})
+
 const StoredReport = v.object({
   counter: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
   minter: Name,
   groups: v.array(Name),
   disarmedEndMs: v.number(),
   maintainedEndMs: v.number(),
+  /** From version 4 on. An earlier release reads only the keys above, which have one end for all groups. */
+  details: v.optional(v.object({ orders: v.array(StoredOrder), seen: v.array(StoredEpoch) })),
 })
 type StoredReport = v.InferOutput<typeof StoredReport>
 
 export const StoredSuspension = v.object({
   ...StoredReport.entries,
   boundEndMs: v.number(),
+  isGuess: v.optional(v.boolean()),
   promises: v.array(v.object({ node: Name, ...StoredReport.entries })),
   disarmedWhy: v.optional(v.string()),
   maintainedWhy: v.optional(v.string()),
@@ -46,8 +60,6 @@ const StoredRetry = v.object({
   repaired: v.optional(v.boolean()),
   returnTo: v.optional(Name),
 })
-
-const StoredBallot = v.object({ counter: Count, minter: Name })
 
 export const savedSchema = {
   /** The ha.cf settings of this node as the other nodes last received them. After a change of ha.cf, these are the old values. */
@@ -123,8 +135,8 @@ export const savedSchema = {
       list: v.array(
         v.object({
           id: Count,
-          promised: StoredBallot,
-          ballot: StoredBallot,
+          promised: StoredEpoch,
+          ballot: StoredEpoch,
           only: v.optional(Name),
           isSafe: v.boolean(),
         }),
@@ -236,43 +248,61 @@ export function savedOf(
   }
 }
 
-export const storedSuspension = (
-  { epoch, groups, promises, ...rest }: OwnSuspension,
-  now: Clocks,
-): StoredSuspension => ({
-  ...rest,
-  ...epoch,
-  groups: [...groups],
-  promises: promises.map(({ node, reported }) => ({ node, ...reportToKeep(reported) })),
-  writtenAt: timeOfWrite([rest, ...promises.map(({ reported }) => reported)], rest.boundEndMs, now),
-})
+export function storedSuspension(own: OwnSuspension, now: Clocks): StoredSuspension {
+  const { promises, boundEndMs, isGuess, disarmedWhy, maintainedWhy } = own
+  return {
+    ...reportToKeep(own),
+    boundEndMs,
+    ...(isGuess && { isGuess }),
+    ...(disarmedWhy === undefined ? {} : { disarmedWhy }),
+    ...(maintainedWhy === undefined ? {} : { maintainedWhy }),
+    promises: promises.map(({ node, reported }) => ({ node, ...reportToKeep(reported), ...earliestEndOf(reported) })),
+    writtenAt: timeOfWrite([own, ...promises.map(({ reported }) => reported)], boundEndMs, now),
+  }
+}
+
+/** After a downgrade, a node would rely on this one end for all groups. */
+function earliestEndOf(reported: Suspension): Partial<StoredReport> {
+  const endsMs = ordersOf(reported).flatMap(order => (isDisarm(order) ? [] : order.endMs))
+  return endsMs.length === 0 ? {} : { maintainedEndMs: Math.min(...endsMs) }
+}
 
 /** A suspension that is over gets a fixed time, long ago. Otherwise the file would differ at each save, for ever. */
-function timeOfWrite(all: readonly Omit<Suspension, 'epoch' | 'groups'>[], boundEndMs: number, now: Clocks): Clocks {
+function timeOfWrite(all: readonly Suspension[], boundEndMs: number, now: Clocks): Clocks {
   const endMs = Math.max(boundEndMs, ...all.flatMap(one => [one.disarmedEndMs, one.maintainedEndMs]))
   return endMs > now.monotonicMs ? now : { boot: now.boot, monotonicMs: endMs, wallMs: 0 }
 }
 
-const reportToKeep = ({ epoch, groups, disarmedEndMs, maintainedEndMs }: Suspension): StoredReport => {
-  return { ...epoch, groups: [...groups], disarmedEndMs, maintainedEndMs }
+function reportToKeep({ epoch, groups, disarmedEndMs, maintainedEndMs, details }: Suspension): StoredReport {
+  const orders = details?.orders.map(order => ({ ...order, groups: [...order.groups] }))
+  const more = details && { details: { orders: orders!, seen: [...details.seen] } }
+  return { ...epoch, groups: [...groups], disarmedEndMs, maintainedEndMs, ...more }
 }
 
 export function restoredSuspension(kept: StoredSuspension, now: Clocks): OwnSuspension {
   const { writtenAt, boundEndMs, promises, disarmedWhy, maintainedWhy } = kept
+  const hasBooted = now.boot !== writtenAt.boot
   const passedMs = Math.max(0, now.wallMs - writtenAt.wallMs)
-  const end = (endMs: number): number => {
-    if (endMs === 0 || now.boot === writtenAt.boot) return endMs
-    return Math.max(0, now.monotonicMs + endMs - writtenAt.monotonicMs - passedMs)
+  const end = (endMs: number): number =>
+    endMs === 0 || !hasBooted ? endMs : Math.max(0, now.monotonicMs + endMs - writtenAt.monotonicMs - passedMs)
+  function restoredReport({
+    counter,
+    minter,
+    groups,
+    disarmedEndMs,
+    maintainedEndMs,
+    ...rest
+  }: StoredReport): Suspension {
+    const details = rest.details as Suspension['details']
+    const summary = { epoch: { counter, minter: minter as NodeId }, groups: groups as GroupName[], disarmedEndMs }
+    const latestMs = details === undefined ? maintainedEndMs : summaryOf(details.orders).maintainedEndMs
+    return withEnds({ ...summary, maintainedEndMs: latestMs, ...(details && { details }) }, end)
   }
-  const restoredReport = ({ counter, minter, groups, disarmedEndMs, maintainedEndMs }: StoredReport): Suspension => ({
-    epoch: { counter, minter: minter as NodeId },
-    groups: groups as GroupName[],
-    disarmedEndMs: end(disarmedEndMs),
-    maintainedEndMs: end(maintainedEndMs),
-  })
+  const wasInForce = Math.max(kept.disarmedEndMs, kept.maintainedEndMs) > writtenAt.monotonicMs
   return {
     ...restoredReport(kept),
     boundEndMs: end(boundEndMs),
+    ...((kept.isGuess || (hasBooted && wasInForce)) && { isGuess: true }),
     promises: promises.map(({ node, ...reported }) => ({ node: node as NodeId, reported: restoredReport(reported) })),
     ...(disarmedWhy === undefined ? {} : { disarmedWhy }),
     ...(maintainedWhy === undefined ? {} : { maintainedWhy }),

@@ -2,14 +2,17 @@
  * Finds the problems of the cluster that people must be told of ("conditions"), and writes the alert messages about them. A message
  * says first what happened, then the present state, then what to do. Pure.
  */
+
 import { longSpan } from '../../common/duration.ts'
 import { isFailure } from '../../common/reasons.ts'
+import { ordersOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
 import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
+import { maintenanceCommands } from '../../views/suspended.ts'
 import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
 
 /** The kinds of conditions, the most important first. The subject of a message is about the most important condition in it. */
@@ -228,23 +231,17 @@ const remindMs = 30 * minuteMs
  * Reminds operators that a `tandem disarm` or `tandem maintenance` ends soon. The condition begins 30 minutes before the end and
  * must last 20 minutes. So the reminder comes 10 minutes before the end, and a suspension of under 20 minutes gets none.
  */
-function endingSuspension({ standing, suspension }: Cluster, nowMs: number): readonly Condition[] {
-  if (suspension === undefined) return []
-  const condition = (about: string, endMs: number, longer: string): readonly Condition[] => {
-    const text = `ends in ${longSpan(endMs - nowMs)}`
-    const fix = `if the work takes longer, type: ${longer}`
-    const by = suspension.epoch.minter
-    return endMs - nowMs > remindMs ? [] : [{ kind: 'suspended', about, text, fix, forMs: 20 * minuteMs, by }]
-  }
-  const groups = [...standing.maintained].join(', ')
-  return [
-    ...(standing.disarmed
-      ? condition('the suspension of fail-over', suspension.disarmedEndMs, 'tandem disarm --for 1h --reason WHY')
-      : []),
-    ...(groups === ''
-      ? []
-      : condition(`the maintenance of ${groups}`, suspension.maintainedEndMs, 'tandem maintenance on --for 1h')),
-  ]
+function endingSuspension(c: Cluster, nowMs: number): readonly Condition[] {
+  const orders = c.suspension === undefined ? [] : ordersOf(c.suspension)
+  const ending = orders.filter(({ endMs }) => endMs > c.members.readMarkAtMs && endMs - nowMs <= remindMs)
+  return ending.map(({ epoch, endMs, groups }) => {
+    const [about, longer] =
+      groups.length === 0
+        ? ['the suspension of fail-over', 'tandem disarm --for 1h --reason WHY']
+        : [`the maintenance of ${groups.join(', ')}`, maintenanceCommands(c, 'on', groups).join('; ')]
+    const [text, fix] = [`ends in ${longSpan(endMs - nowMs)}`, `if the work takes longer, type: ${longer}`]
+    return { kind: 'suspended', about, text, fix, forMs: 20 * minuteMs, by: epoch.minter }
+  })
 }
 
 /** What a message says about a condition that is over, such as "runs again on beta". Undefined: nothing is said about it. */

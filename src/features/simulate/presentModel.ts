@@ -71,7 +71,7 @@ export function presentModel(settings: Settings, c: Cluster, status: Status, mea
 
 function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<PresentGroup, 'name'> {
   const status = groups.find(({ name }) => name === group.name)!
-  const maintenance = suspended?.maintenance?.groups.includes(group.name) ? suspended.maintenance : undefined
+  const maintenance = suspended?.maintenance?.orders?.find(order => order.groups.includes(group.name))
   const where = (holds: (claim: Claim) => boolean): readonly string[] =>
     group.homes.filter(node => {
       const claim = claimOf(c, group, node)

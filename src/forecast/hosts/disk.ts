@@ -1,5 +1,5 @@
 /** Simulates the folder where a manager saves its state. Its disk can fill up or hang, and the folder can be lost or replaced. */
-import type { Suspension } from '../../common/types.ts'
+import { withEnds } from '../../common/suspension.ts'
 import type { Saved } from '../../core/events.ts'
 import { nothingSaved } from '../../core/state.ts'
 import type { DiskContents, Host, Manager } from './types.ts'
@@ -30,7 +30,14 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
 
 /** What a node reads from its disk after a reboot. The real manager discards saved failures, moves, lost nodes and promises to it then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
-  saved: saved && { ...saved, failures: new Map(), moves: new Map(), lost: undefined, promisers: undefined },
+  saved: saved && {
+    ...saved,
+    failures: new Map(),
+    moves: new Map(),
+    lost: undefined,
+    promisers: undefined,
+    ...(saved.suspension && { suspension: { ...saved.suspension, isGuess: true } }),
+  },
   gen,
 })
 
@@ -41,17 +48,13 @@ export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.s
  * Shifts the end times of `tandem disarm` and `tandem maintenance` by `byMs`, to convert between the clock of a host and the global
  * time of the simulation. The disk stores global time, because the clock of a host starts again at each power-on.
  */
-function shifted(saved: Saved, byMs: number): Saved {
+export function shifted(saved: Saved, byMs: number): Saved {
   const { suspension } = saved
   if (suspension === undefined) return saved
   const shift = (endMs: number): number => (endMs === 0 ? 0 : endMs + byMs)
-  const move = <T extends Suspension>(reported: T): T => {
-    return {
-      ...reported,
-      disarmedEndMs: shift(reported.disarmedEndMs),
-      maintainedEndMs: shift(reported.maintainedEndMs),
-    }
+  const promises = suspension.promises.map(({ node, reported }) => ({ node, reported: withEnds(reported, shift) }))
+  return {
+    ...saved,
+    suspension: { ...withEnds(suspension, shift), boundEndMs: shift(suspension.boundEndMs), promises },
   }
-  const promises = suspension.promises.map(({ node, reported }) => ({ node, reported: move(reported) }))
-  return { ...saved, suspension: { ...move(suspension), boundEndMs: shift(suspension.boundEndMs), promises } }
 }
