@@ -57,6 +57,12 @@ export const nextEpoch = ({ config, suspension }: Cluster, heard?: Suspension): 
   minter: config.self,
 })
 
+/** What each new suspension takes over from the former one, whether an order or a peer has brought it. */
+const promisesOf = (own: OwnSuspension | undefined): Pick<OwnSuspension, 'boundEndMs' | 'promises'> => ({
+  boundEndMs: boundEndAfter(own), // rule: arming-keeps-earlier-promise
+  promises: own?.promises ?? [],
+})
+
 /** The suspension that follows the own one, and perhaps one that was heard, and has these orders. */
 export function following(c: Cluster, epoch: Epoch, subjects: Subjects, heard?: Suspension): OwnSuspension {
   const own = c.suspension
@@ -67,8 +73,7 @@ export function following(c: Cluster, epoch: Epoch, subjects: Subjects, heard?: 
     ...summaryOf(orders),
     details: { orders, seen: seenBy(c, epoch, [own, heard]) },
     ...(isGuess && { isGuess }),
-    boundEndMs: boundEndAfter(own), // rule: arming-keeps-earlier-promise
-    promises: own?.promises ?? [],
+    ...promisesOf(own),
   }
 }
 
@@ -156,8 +161,7 @@ function compareClocks(c: Cluster, own: OwnSuspension, told: Told): Cluster {
 /** The reported suspension in place of the own one. A reason is not sent, so it is kept for an order that this node has too. */
 function adopted(c: Cluster, theirs: Suspension, nowMs: number): OwnSuspension {
   const own = c.suspension
-  const kept = { boundEndMs: boundEndAfter(own), promises: own?.promises ?? [] } // rule: learned-end-keeps-earlier-promise
-  if (theirs.details === undefined) return { ...theirs, ...kept }
+  if (theirs.details === undefined) return { ...theirs, ...promisesOf(own) }
   const ours = own === undefined ? [] : ordersOf(own)
   const orders = theirs.details.orders.map(order => {
     const same = ours.find(one => sameEpoch(one.epoch, order.epoch) && isDisarm(one) === isDisarm(order))

@@ -1132,12 +1132,10 @@ export const mutants: readonly Mutant[] = [
     rule: 'promise-lasts-until-peer-confirms',
     becomes: 'return false',
   },
-  { name: 'arming forgets earlier promises', rule: 'arming-keeps-earlier-promise', becomes: 'boundEndMs: 0,' },
   {
-    name: 'learning of an end forgets earlier promises',
-    rule: 'learned-end-keeps-earlier-promise',
-    part: 'boundEndAfter(own)',
-    becomes: '0',
+    name: 'an end, ordered or learned, forgets earlier promises',
+    rule: 'arming-keeps-earlier-promise',
+    becomes: 'boundEndMs: 0,',
   },
   {
     name: 'a later report extends a suspension',

@@ -234,7 +234,8 @@ const actions: Readonly<Record<string, Action>> = {
   replay: (world, [share]) => conditions(world, { replay: Number(share) }),
   delay: (world, [low, high]) => conditions(world, { delayMs: [Number(low), Number(high)] }),
   slow: (world, [share, low, high]) => conditions(world, { slow: Number(share), slowMs: [Number(low), Number(high)] }),
-  'old-clock': (world, [name, seconds]) => setClockBack(world.host(name as NodeId), Number(seconds) * 1000),
+  'old-clock': (world, [name, seconds]) =>
+    setClockBack(world.host(name as NodeId), Number(seconds) * 1000, world.older.has(name as NodeId)),
   state: (world, [name, how, from]) => changeDisk(world.host(name as NodeId), how!, world.host(from as NodeId)),
   clone(world, [name]) {
     world.clone(world.host(name as NodeId))

@@ -79,9 +79,10 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
 }
 
 /** `old-clock NODE SECONDS`: the node is off, and will boot with a wall clock that is behind. So its orders seem to last longer. */
-export function setClockBack({ disk, powered }: Host, byMs: number): boolean {
+export function setClockBack({ disk, powered }: Host, byMs: number, isOlder: boolean): boolean {
   if (powered || disk.saved?.suspension === undefined) return false
-  disk.saved = shifted(disk.saved, byMs)
+  // An older release trusts its clock.
+  disk.saved = shifted({ ...disk.saved, suspension: { ...disk.saved.suspension, isGuess: !isOlder } }, byMs)
   return true
 }
 
