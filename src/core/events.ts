@@ -322,6 +322,8 @@ export type Effect =
       readonly type: 'hold'
       readonly untilMs: number
       readonly restore: readonly GroupName[] // computed each time it is read
+      /** Groups in maintenance. An operator may be changing their addresses, so only one whose lease has ended is added again. */
+      readonly untouched: readonly GroupName[]
       /** Groups in maintenance. This node may keep their addresses until this later time. */
       readonly longer?: { readonly untilMs: number; readonly groups: readonly GroupName[] }
     }

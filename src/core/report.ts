@@ -156,8 +156,7 @@ function groupsToRestore(c: Cluster): readonly GroupName[] {
     // The lease may have ended without this node knowing yet. Beside a rival, that must first count as a lapse.
     const isUnjudged = run.job === undefined && !c.lapsed.has(group.name) && hasRival
     if (isUnjudged) return false
-    // In maintenance, do not add a missing address again: an operator may have removed it by hand.
-    return keeps && run.job?.op !== 'stop' && !isInMaintenance(c, group.name) // rule: no-lease-renewal-while-stopping
+    return keeps && run.job?.op !== 'stop' // rule: no-lease-renewal-while-stopping
   })
   return restore.map(group => group.name)
 }
@@ -173,6 +172,7 @@ function hold(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     get restore() {
       return groupsToRestore(c)
     },
+    untouched: [...c.standing.maintained].filter(group => isInMaintenance(c, group)),
     ...(longer === undefined ? {} : { longer }),
   })
   return { ...c, heldAtMs: nowMs, isLeaseShort: isShortLease(c, untilMs - nowMs) }

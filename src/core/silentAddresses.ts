@@ -90,6 +90,7 @@ export function learnLook(
   const group = c.config.groups.find(one => one.name === name)
   const asking = group && c.groups.get(name)!.assignment.owner === c.config.self ? unansweredOn(c, group) : []
   if (asking.length === 0) return [c, []]
+  if (c.standing.maintained.has(name)) return [c, []] // rule: silence-in-maintenance-is-no-fault
   if (found === 'ignored') return foundUnable(c, name, 'ignores') // rule: owner-needs-own-evidence
   const isWorse = asking.some(node => pingsReachedBy(c, node) > c.connectivity.pings) // rule: lost-requests-need-second-sign
   return found === 'unasked' && isWorse ? foundUnable(c, name, 'unasked') : [c, []]

@@ -124,7 +124,8 @@ const mostNamed = 3
 
 function neverProblems(c: Cluster, group: Group, { all, asked }: AddressFacts): StatusProblem[] {
   const asking = neverAnsweredOn(c, group)
-  if (asking.length === 0) return []
+  // In maintenance, an operator may have removed the address.
+  if (asking.length === 0 || c.standing.maintained.has(group.name)) return []
   const known = all.length === 1 ? all.map(scoped) : asked.flatMap(one => (one.finding === 'never' ? one.address : []))
   const address = known.length > 0 && known.length <= mostNamed ? listed(known.map(unscoped)) : 'an address'
   const text = `${group.name} runs on ${runnerOf(c, group)}, but ${address} has never answered ${listed(asking)}, so clients may not reach it`

@@ -31,6 +31,9 @@ function findingOf(c: Cluster, group: Group, node: NodeId): Advised & { readonly
   return { what: 'it has found the fault on its side', ...advise(toType('to see the cause', 'tandem status', node)) }
 }
 
+const maintenanceAdvice = ({ name }: Group): Advised =>
+  advise(toType('when your work on the address is done', `tandem maintenance off ${shellWord(name)}`))
+
 /** @param silent the addresses of a group that this node gets no answer from. */
 export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): StatusProblem | undefined {
   const owner = ownerOf(c, group)
@@ -40,6 +43,8 @@ export function silenceProblem(c: Cluster, group: Group, silent: readonly string
   const error = { level: 'error', code: 'UNANSWERED' } as const
   const address = silent.length > 0 ? listed(silent) : 'an address'
   const text = `${group.name} runs on ${owner}, but ${address} does not answer ${asking.length > 0 ? listed(asking) : 'all the time'}`
+  if (c.standing.maintained.has(group.name))
+    return { ...error, text: `${text}. In maintenance, Tandem does not repair it`, ...maintenanceAdvice(group) }
   if (isFound) {
     const { what, ...advice } = findingOf(c, group, owner)
     return { ...error, text: `${text}: ${what}`, ...advice }

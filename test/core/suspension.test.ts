@@ -361,16 +361,16 @@ describe('maintenance', () => {
     expect(isInMaintenance(cutOff(), web)).toBe(true)
   })
 
-  test('does not restore an address that was removed by hand', () => {
+  test('restores an address only if its lease has ended', () => {
     const one = node()
     one.post({ type: 'done', job: 1, outcome: { ok: true, statuses: ['running'] } })
     one.post({ type: 'done', job: 2, outcome: { ok: true, statuses: ['running'] } })
     one.hear()
-    const restored = (): readonly GroupName[] => one.effects.findLast(effect => effect.type === 'hold')!.restore
+    const hold = () => one.effects.findLast(effect => effect.type === 'hold')
     one.hear()
-    expect(restored()).toEqual([web, db])
+    expect(hold()).toMatchObject({ restore: [web, db], untouched: [] })
     one.order({ verb: 'maintenance-on', group: web, forMs: 60_000 })
     one.hear()
-    expect(restored()).toEqual([db])
+    expect(hold()).toMatchObject({ restore: [web, db], untouched: [web] })
   })
 })

@@ -4,6 +4,7 @@ import type { Order } from '../../src/core/events.ts'
 import { Orders, type Result } from '../../src/daemon/control/orders.ts'
 import { planOf } from '../../src/daemon/control/submitOrder.ts'
 import { groupStatus } from '../../src/views/groupStatus.ts'
+import { silenceProblems } from '../../src/views/silentAddresses.ts'
 import { suspendedStatus, suspensionProblems } from '../../src/views/suspended.ts'
 import { type Core, web, wellCore } from './cores.ts'
 
@@ -66,6 +67,19 @@ describe('status', () => {
       text: 'web is in maintenance for another 10 min (ordered on alpha): Tandem does not start, stop or move it',
       fix: 'to end the maintenance, type: tandem maintenance off web',
     })
+  })
+
+  test('blames no firewall for an address that is silent in maintenance', () => {
+    const core = wellCore()
+    core.order({ verb: 'maintenance-on', group: web, forMs: 600_000 })
+    core.hear({ web: { unanswered: true } })
+    core.post({ type: 'looked', group: web, found: 'ignored' })
+    expect(silenceProblems(core.cluster())).toMatchObject([
+      {
+        text: 'web runs on alpha, but an address does not answer beta. In maintenance, Tandem does not repair it',
+        fix: 'when your work on the address is done, type: tandem maintenance off web',
+      },
+    ])
   })
 
   test('a running group is alone while fail-over is disarmed or the group is in maintenance', () => {

@@ -145,7 +145,7 @@ async function changeAll(change: Change, requests: readonly Request[]): Promise<
 export function addTogether(state: KeeperState, queued: Queued): Change {
   function allow(all: readonly ServiceAddress[]): void {
     const [known, addresses] = [state.mayRestore, new Set(all.map(scoped))]
-    state.mayRestore = address => addresses.has(address) || known(address)
+    state.mayRestore = (address, hasExpired) => addresses.has(address) || known(address, hasExpired)
   }
   return together(queued, (wanted, leased) => addNow(state, wanted, leased), allow)
 }

@@ -69,6 +69,8 @@ export interface Held {
   readonly hasLifetime: boolean
   /** The logged reason why the address is missing from its interface; undefined if it is not missing. */
   readonly gone: string | undefined
+  /** It went missing at the end of its lease, and not because somebody removed it. */
+  readonly hasExpired?: boolean | undefined
   /** Since when the address is missing. */
   readonly goneSinceMs?: number
   /** Why the address could not be added again, as last reported. */
@@ -126,7 +128,7 @@ export interface KeeperState
   /** Sets the time until which this node may keep its addresses. It may be earlier than the previous limit. */
   allowUntil(holdUntilMs: number, longer?: LongerHold): void
   /** Whether a missing address may be added again: not while its group is being stopped, or may run on another node. */
-  mayRestore: (address: string) => boolean
+  mayRestore: (address: string, hasExpired?: boolean) => boolean
   /**
    * The longest lifetime, in whole seconds, that an address may be given now. Less than 1 means that the deadline from `allowUntil`
    * is too close or has passed. Undefined before the first call of `allowUntil`. `lateMs`: the command may take effect this much

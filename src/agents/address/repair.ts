@@ -73,7 +73,8 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
     state,
     nowhere.map(({ placed }) => placed.key),
   )
-  const ready = gone.filter(one => state.mayRestore(one.placed.key) && !waits(state, one, looked.interfaces))
+  const mayRestore = ({ placed: { key } }: Held): boolean => state.mayRestore(key, state.held.get(key)?.hasExpired)
+  const ready = gone.filter(one => mayRestore(one) && !waits(state, one, looked.interfaces))
   for (const leased of [true, false])
     await restore(
       state,
@@ -147,7 +148,8 @@ function reportGone({ held, clock, lease, report }: KeeperState, one: Held, inte
   const nowMs = clock.nowMs()
   // An expired address has been missing since it expired. That can be long before now if the manager was hanging.
   const goneSinceMs = one.goneSinceMs ?? (expired ? Math.min(overSinceMs, nowMs) : nowMs)
-  held.set(key, { ...one, gone: text, goneSinceMs })
+  const hasExpired = !elsewhere && (isHere(one) ? expired : one.hasExpired)
+  held.set(key, { ...one, gone: text, goneSinceMs, hasExpired })
   if (!isHere(one)) return
   const ago = nowMs - goneSinceMs < 1_000 ? '' : ` (${spanText(nowMs - goneSinceMs)} ago)`
   report({ type: expired && !elsewhere ? 'expired' : 'taken-away', address: key, device, text: `${text}${ago}` })

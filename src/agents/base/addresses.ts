@@ -56,9 +56,13 @@ export interface AddressKeeper {
   adopt(wanted: readonly ServiceAddress[]): Promise<readonly Seen[]>
   /**
    * Allows this node's service addresses until `holdUntilMs` (monotonic clock). An address that has disappeared is added again if
-   * `mayRestore` allows it and that deadline is not too close.
+   * `mayRestore` allows it and that deadline is not too close. `hasExpired`: it is missing because its lease has ended.
    */
-  renew(holdUntilMs: number, mayRestore?: (address: string) => boolean, longer?: LongerHold): Promise<void>
+  renew(
+    holdUntilMs: number,
+    mayRestore?: (address: string, hasExpired?: boolean) => boolean,
+    longer?: LongerHold,
+  ): Promise<void>
   /**
    * Must come first if the addresses have a renewer. Goes on with the lease that an earlier manager gave these addresses, or takes it
    * away if the times allow none. Removes those whose lease has ended, so that they count as stopped.

@@ -300,12 +300,13 @@ export function openLocalResources(
       const addresses = (groups: readonly GroupName[]) =>
         new Set(groups.flatMap(group => addressesOf(bounds.get(group))))
       let back: ReadonlySet<string> | undefined
+      const untouched = addresses(effect.untouched)
       const kept = longer && addresses(longer.groups)
       void host.addresses.renew(
         untilMs,
-        address => {
+        (address, hasExpired) => {
           back ??= addresses(effect.restore)
-          return back.has(address)
+          return back.has(address) && (hasExpired === true || !untouched.has(address))
         },
         longer && { untilMs: longer.untilMs, covers: address => kept!.has(address) },
       )

@@ -135,6 +135,25 @@ describe('the lease', () => {
     expect(fake.announced).toEqual([['10.9.0.9'], ['10.9.0.9']])
   })
 
+  test('in maintenance an expired address is added again, but not one that was removed before its lease ended', async () => {
+    await fake.soon(fake.keeper.add([nine, ten], fake.inMs(3_000)), 0)
+    const renew = (forMs: number, thenMs: number) =>
+      fake.soon(
+        fake.keeper.renew(fake.inMs(forMs), (_, hasExpired) => hasExpired === true),
+        thenMs,
+      )
+    await renew(3_000, 0)
+    fake.kernel.entries.splice(
+      fake.kernel.entries.findIndex(({ address }) => address === ten.address),
+      1,
+    )
+    fake.keeper.monitorLine('Deleted 2: eth0    inet 10.9.0.10/32 scope global dynamic eth0')
+    await fake.clock.advance(4_000)
+    expect(fake.kernel.has(nine.address)).toBe(false)
+    await renew(5_000, 100)
+    expect([fake.kernel.has(nine.address), fake.kernel.has(ten.address)]).toEqual([true, false])
+  })
+
   test('a manager that hung reports when the address was lost, not when it noticed that', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 4_900)
     await fake.soon(fake.keeper.renew(fake.inMs(5_000)), 0)
