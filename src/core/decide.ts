@@ -27,7 +27,7 @@ import { isBehind, leftOutGroups } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { retry } from './retries.ts'
 import { mightStart, nextAskMs } from './silence.ts'
-import { updateInabilities } from './silentAddresses.ts'
+import { bansToSave, updateInabilities } from './silentAddresses.ts'
 import { obstacles } from './starting.ts'
 import {
   type Cluster,
@@ -206,6 +206,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const noData = noDataToSave(c)
   const dirty = dirtyFlagsToSave(c, leftOutGroups(c)) // rule: record-bars-in-earlier-release
   const lost = lostToSave(c)
+  const bans = bansToSave(c)
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
@@ -214,6 +215,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ...(noData && { noData }),
     ...(dirty && { marked: dirty }),
     ...(lost && { lost }),
+    ...(bans && { bans }),
     ...(c.promisers && { promisers: c.promisers }),
     ...(c.records && { records: c.records }),
     halts: stopsToSave(c),
@@ -230,6 +232,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     noData !== disk.saved.noData ||
     dirty !== disk.saved.marked ||
     lost !== disk.saved.lost ||
+    bans !== disk.saved.bans ||
     c.records !== disk.saved.records ||
     c.promisers !== disk.saved.promisers ||
     want.halts !== disk.saved.halts ||

@@ -2,6 +2,8 @@
  * Input and output of the function `step` in `step.ts`, which makes all decisions of a node: the events that the node
  * receives, and the effects that the daemon carries out.
  */
+import type { FormerTimes } from '../common/lease.ts'
+import type { InabilityCause } from '../common/reasons.ts'
 import type {
   AddressFlag,
   Assignment,
@@ -131,6 +133,15 @@ export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
   readonly partner?: string | undefined
 }
 
+/** The saved form of an `Inability` that has moved a group away. Without `cause`, the ban is over, but prolongs the next one. */
+export interface Ban {
+  readonly group: GroupName
+  readonly moves: number
+  readonly leftAtMs: number
+  readonly cause?: InabilityCause
+  readonly untilMs?: number
+}
+
 /** An operator has declared that a node is gone; see `lostNodes.ts`. */
 export interface Lost {
   /** When, by the monotonic clock. */
@@ -177,6 +188,8 @@ export interface Saved {
   readonly exempt?: readonly NodeId[]
   /** Peers that have promised not to call this node dead. Void after a reboot. Missing: none. */
   readonly promisers?: readonly NodeId[] | undefined
+  /** Void after a reboot. Missing: none. */
+  readonly bans?: readonly Ban[] | undefined
   /** Only with a witness. */
   readonly records?: Records | undefined
   /** Void after a reboot. Missing: none. */

@@ -13,10 +13,10 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf } from './claims.ts'
 import { pingsReachedBy } from './connectivity.ts'
-import type { Effect, Event } from './events.ts'
+import type { Ban, Effect, Event, Saved } from './events.ts'
 import { isHeardThere } from './hosting.ts'
 import { silence } from './silence.ts'
-import { type Cluster, type Inability, note } from './state.ts'
+import { type Cluster, type Inability, isUnmoved, note } from './state.ts'
 
 /** So many lapses within this time show that the lease cannot be kept. */
 export const mostLapses = 3
@@ -120,7 +120,9 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Inability> |
   if (cause === undefined) return undefined
   const { assignment, run } = c.groups.get(group.name)!
   const isOwner = assignment.owner === c.config.self
-  if (untilMs !== undefined) return isOwner || nowMs >= untilMs ? { cause: undefined } : undefined // rule: ban-ends
+  // A new manager takes the home for the owner until it hears otherwise.
+  const isBack = isOwner && (!isUnmoved(c, group) || run.up > 0) // rule: ban-outlasts-first-assignment
+  if (untilMs !== undefined) return isBack || nowMs >= untilMs ? { cause: undefined } : undefined // rule: ban-ends
   if (!isOwner) {
     const before = nowMs - leftAtMs < 2 * dayMs ? moves : 0
     const banMs = Math.min(firstBanMs * 2 ** before, dayMs)
@@ -129,6 +131,24 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Inability> |
   const lasts = cause === 'lapses' ? nowMs - lapsesMs.at(-1)! < lapsesWithinMs : unansweredOn(c, group).length > 0
   return lasts && holds(run) ? undefined : { cause: undefined, untilMs: never } // rule: evidence-ends
 }
+
+/** The bans, and how often each group has left; the saved object if that is unchanged. */
+export function bansToSave({ inabilities, disk }: Cluster): Saved['bans'] {
+  const saved = disk.saved.bans
+  if (inabilities.size === 0 && saved === undefined) return undefined
+  const bans = [...inabilities].flatMap(([group, { cause, untilMs = never, moves, leftAtMs }]): Ban[] =>
+    leftAtMs === undefined ? [] : [{ group, moves, leftAtMs, ...(cause && untilMs !== never && { cause, untilMs }) }],
+  )
+  if (bans.length === 0) return undefined
+  return JSON.stringify(bans) === JSON.stringify(saved) ? saved : bans
+}
+
+export const inabilitiesAtStart = ({ groups }: Cluster['config'], { bans = [] }: Saved): Cluster['inabilities'] =>
+  new Map(
+    bans
+      .filter(({ group }) => groups.some(({ name }) => name === group))
+      .map(({ group, ...ban }) => [group, { ...noInability, ...ban }]),
+  )
 
 export function nextBanEndMs(c: Cluster): number {
   let atMs = Number.POSITIVE_INFINITY

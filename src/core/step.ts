@@ -26,7 +26,7 @@ import { neverStopped } from './operatorStops.ts'
 import { recordsAtStart } from './recordKeeping.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
-import { nextBanEndMs } from './silentAddresses.ts'
+import { inabilitiesAtStart, nextBanEndMs } from './silentAddresses.ts'
 import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
 import { silentHoldersAtStart, updateSilentHolders } from './suspension.ts'
 import { returnAtMs } from './travels.ts'
@@ -89,7 +89,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     lapsed: new Set(),
     answers: new Map(),
     found: new Map(),
-    inabilities: new Map(),
+    inabilities: inabilitiesAtStart(config, saved), // rule: ban-survives-reload
     yields: new Map(),
     leaving: undefined,
     lastReport: undefined,

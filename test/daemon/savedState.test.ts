@@ -4,12 +4,14 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
 import { summaryOf } from '../../src/common/suspension.ts'
+import type { GroupName } from '../../src/common/types.ts'
 import type { OwnSuspension } from '../../src/core/events.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import {
   restoredSuspension,
   StoredSuspension,
   savedOf,
+  savedSchema,
   storedOf,
   storedSuspension,
 } from '../../src/daemon/state/savedState.ts'
@@ -116,4 +118,13 @@ test('each group keeps its end over a reboot; an earlier release finds the lates
     isGuess: true,
     details: { orders: [{ endMs: 6_000_000, why: 'restore' }, { endMs: 1_000_000 }] },
   })
+})
+
+test('a ban is kept until the next reboot', () => {
+  const bans = [{ group: 'web' as GroupName, moves: 1, leftAtMs: 5, cause: 'lapses' as const, untilMs: 600_005 }]
+  const stored = v.parse(
+    v.object(savedSchema),
+    JSON.parse(JSON.stringify(storedOf({ ...nothingSaved, bans }, written))),
+  )
+  expect([savedOf(stored, written).bans, savedOf(stored, { ...written, boot: 'two' }).bans]).toEqual([bans, undefined])
 })

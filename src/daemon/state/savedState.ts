@@ -8,10 +8,10 @@
  */
 
 import * as v from 'valibot'
-import { reasons } from '../../common/reasons.ts'
+import { type InabilityCause, inabilityCauses, reasons } from '../../common/reasons.ts'
 import { isDisarm, ordersOf, summaryOf, withEnds } from '../../common/suspension.ts'
 import { type Assignment, type GroupName, type NodeId, type Suspension, splitPolicies } from '../../common/types.ts'
-import type { GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
+import type { Ban, GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
 import { loneNodes } from '../../core/records.ts'
 import type { Clocks } from '../../system/clock.ts'
 
@@ -144,6 +144,21 @@ export const savedSchema = {
     }),
   ),
   suspension: v.optional(StoredSuspension),
+  /** The groups that this node has given away because it could not keep their addresses answering. They are ignored after a reboot. */
+  bans: v.optional(
+    v.object({
+      boot: v.string(),
+      groups: v.array(
+        v.object({
+          group: Name,
+          moves: Count,
+          leftAtMs: v.number(),
+          cause: v.exactOptional(v.picklist(Object.keys(inabilityCauses) as InabilityCause[])),
+          untilMs: v.exactOptional(v.number()),
+        }),
+      ),
+    }),
+  ),
   /** The nodes that an operator has declared gone. They are ignored after a reboot. */
   lost: v.optional(
     v.object({
@@ -157,7 +172,7 @@ export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
-  const { exempt, promisers, records, suspension, lost } = saved
+  const { exempt, promisers, records, suspension, lost, bans } = saved
   return {
     ...(known && { known }),
     epochCeiling,
@@ -174,6 +189,7 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     exempt: (exempt || records) && [...new Set([...(exempt ?? []), ...loneNodes(saved)])],
     promisers: promisers && { boot: now.boot, nodes: [...promisers] },
     records: records && { ...records, pair: [...records.pair], list: [...records.list] },
+    bans: bans && { boot: now.boot, groups: [...bans] },
     lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
 }
@@ -210,6 +226,7 @@ export function savedOf(
     records,
     suspension,
     lost,
+    bans,
   }: StoredSaved,
   now: Clocks,
 ): Saved {
@@ -244,6 +261,7 @@ export function savedOf(
     ...(promisers?.boot === now.boot && { promisers: promisers.nodes as NodeId[] }),
     ...(records && { records: records as unknown as Records }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
+    ...(bans?.boot === now.boot && { bans: bans.groups as Ban[] }),
     ...(lost?.boot === now.boot && { lost: new Map(lost.nodes.map(({ node, ...one }) => [node as NodeId, one])) }),
   }
 }

@@ -28,13 +28,14 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
   })
 }
 
-/** What a node reads from its disk after a reboot. The real manager discards saved failures, moves, lost nodes and promises to it then. */
+/** What a node reads from its disk after a reboot. The real manager discards saved failures, moves, bans, lost nodes and promises to it then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   saved: saved && {
     ...saved,
     failures: new Map(),
     moves: new Map(),
     lost: undefined,
+    bans: undefined,
     promisers: undefined,
     ...(saved.suspension && { suspension: { ...saved.suspension, isGuess: true } }),
   },
