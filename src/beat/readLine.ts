@@ -74,6 +74,7 @@ const aliveChecks: FieldChecks<Omit<Extract<ToBeat, { type: 'alive' }>, 'type'>>
 }
 
 const termsChecks: FieldChecks<LeaseTerms> = {
+  keepaliveMs: isMissingOr(isPositive),
   warntimeMs: isPositive,
   deadtimeMs: isPositive,
   needsPing: isBoolean,

@@ -52,6 +52,25 @@ export function withoutExactLease({ exactLease: _, ...timing }: Timing): Timing 
   return timing
 }
 
+/**
+ * The shorter of the present times and the former ones. A shorter deadtime comes with its keepalive: the lease is the difference of
+ * the two, and lasts only from one heartbeat to the next.
+ */
+export function shorterTimes(timing: Timing, former: FormerTimes): Timing {
+  if (former.warntimeMs >= timing.warntimeMs && former.deadtimeMs >= timing.deadtimeMs) return timing
+  return {
+    ...timing,
+    keepaliveMs: Math.min(timing.keepaliveMs, former.keepaliveMs ?? timing.keepaliveMs),
+    warntimeMs: Math.min(timing.warntimeMs, former.warntimeMs),
+    deadtimeMs: Math.min(timing.deadtimeMs, former.deadtimeMs),
+  }
+}
+
+export interface FormerTimes extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
+  /** Releases up to 0.3.0 neither save nor tell it. */
+  readonly keepaliveMs?: number | undefined
+}
+
 /** The longest lease: how long an address answers without renewal; 0: for ever. */
 export const leaseMs = (timing: Timing): number =>
   timing.exactLease ? holdWhileAwake(timing, 0) : 1_000 * leaseSeconds(timing)

@@ -11,6 +11,7 @@
  * share resources, so only one node at a time may run any of them.
  */
 import { contentsOf } from '../common/digest.ts'
+import { shorterTimes } from '../common/lease.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -30,6 +31,7 @@ export const mayPromise = ({ splitPolicy, pings, nodes, unfencedTakeover, fencin
   unfencedTakeover === false
 
 const knownFrom = (config: ClusterConfig): Known => ({
+  keepaliveMs: config.timing.keepaliveMs,
   warntimeMs: config.timing.warntimeMs,
   deadtimeMs: config.timing.deadtimeMs,
   pings: config.pings.length > 0,
@@ -41,6 +43,7 @@ const knownFrom = (config: ClusterConfig): Known => ({
 export const sameKnown = (a: Known, b: Known | undefined): boolean =>
   a.warntimeMs === b?.warntimeMs &&
   a.deadtimeMs === b.deadtimeMs &&
+  a.keepaliveMs === b.keepaliveMs &&
   a.pings === b.pings &&
   a.promises === b.promises &&
   a.splitPolicy === b.splitPolicy &&
@@ -48,7 +51,8 @@ export const sameKnown = (a: Known, b: Known | undefined): boolean =>
 
 export function knownAtStart(config: ClusterConfig, { known }: Saved): Known {
   const now = knownFrom(config)
-  return known === undefined || sameKnown(now, known) ? now : known
+  // A keepalive that has changed alone endangers nothing.
+  return known === undefined || sameKnown(now, { ...known, keepaliveMs: now.keepaliveMs }) ? now : known
 }
 
 /** The timeouts for declaring peers dead. Until the peers know a changed ha.cf, the longer of old and new deadtime applies. */
@@ -61,14 +65,8 @@ export const takingTimes = (timing: Timing, known: Known): Timing => ({
  * The timeouts after which this node stops its groups when it is cut off. Until the peers know a changed ha.cf, the shorter of the
  * old and the new values apply.
  */
-export function holdingTimes({ config: { timing }, known }: Pick<Cluster, 'config' | 'known'>): Timing {
-  if (known.warntimeMs >= timing.warntimeMs && known.deadtimeMs >= timing.deadtimeMs) return timing
-  return {
-    ...timing,
-    warntimeMs: Math.min(timing.warntimeMs, known.warntimeMs),
-    deadtimeMs: Math.min(timing.deadtimeMs, known.deadtimeMs),
-  }
-}
+export const holdingTimes = ({ config, known }: Pick<Cluster, 'config' | 'known'>): Timing =>
+  shorterTimes(config.timing, known)
 
 /** Do the other nodes expect this node to release its groups when it reaches neither them nor a ping node? Lost ones do not. */
 export const obeysPings = ({ config, known, lost, members }: Cluster): boolean =>

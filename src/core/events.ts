@@ -123,7 +123,7 @@ export interface GroupFailures {
  * The settings in ha.cf of this node, as the other nodes know them. After a change of ha.cf, these are the old values until the
  * other nodes have received the new ones; see `changedFiles.ts`.
  */
-export interface Known extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
+export interface Known extends FormerTimes {
   /** ha.cf listed ping nodes. */
   readonly pings: boolean
   /** With these settings, this node may have promised its peers to start no groups (flag `startsNothing`). */

@@ -54,10 +54,17 @@ export function takenAtMs(c: Cluster): number | undefined {
 /** The terms on which the heartbeat process may renew the lease by itself; undefined: it may not. See membership/renewal.ts. */
 export function leaseTerms(c: Cluster): LeaseTerms | undefined {
   if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
-  const { warntimeMs, deadtimeMs } = holdingTimes(c)
+  const { keepaliveMs, warntimeMs, deadtimeMs } = holdingTimes(c)
   const voters = [...lostVoters(c), ...(c.promisers ?? [])]
   const lost = voters.length > 0 && { lost: voters }
-  return { warntimeMs, deadtimeMs, needsPing: obeysPings(c), hasWitness: c.config.witness !== undefined, ...lost }
+  return {
+    keepaliveMs,
+    warntimeMs,
+    deadtimeMs,
+    needsPing: obeysPings(c),
+    hasWitness: c.config.witness !== undefined,
+    ...lost,
+  }
 }
 
 /** The groups in maintenance, and until when this node may keep their addresses. Undefined if no longer than other addresses. */

@@ -1,4 +1,5 @@
 /** The state of the heartbeat process, its events and its effects. The rules are in `heartbeat.ts` and `reception.ts`. */
+import type { FormerTimes } from '../common/lease.ts'
 import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import type { Datagram, Echo, Wire } from './datagram.ts'
 import type { Heard } from './membership.ts'
@@ -59,7 +60,7 @@ export type BeatEffect =
   | { readonly type: 'ping' }
 
 /** What only the manager knows about the lease. */
-export interface LeaseTerms extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
+export interface LeaseTerms extends FormerTimes {
   /** Without its peer, this node keeps its addresses only while a ping node answers. */
   readonly needsPing: boolean
   readonly hasWitness: boolean
@@ -68,6 +69,7 @@ export interface LeaseTerms extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
 }
 
 export const sameTerms = (a: LeaseTerms | undefined, b: LeaseTerms | undefined): boolean =>
+  a?.keepaliveMs === b?.keepaliveMs &&
   a?.warntimeMs === b?.warntimeMs &&
   a?.deadtimeMs === b?.deadtimeMs &&
   a?.needsPing === b?.needsPing &&

@@ -24,7 +24,7 @@ import { memoryMs, newPath, noRoundTrip, silentFor } from './path.ts'
 import { receive } from './reception.ts'
 import { beginBridge, finishBridge, renew, renewalAfter, withNews } from './renewal.ts'
 import { sameReport } from './report.ts'
-import { isUrgent, newsAt, sendHeartbeat } from './sending.ts'
+import { isUrgent, newsAt, paceMs, sendHeartbeat } from './sending.ts'
 
 const nothing: readonly BeatEffect[] = []
 /** How often this process sends its final heartbeat before it exits. One would not be enough, because it might be lost. */
@@ -44,6 +44,7 @@ export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Ne
   else if (event.type === 'timer' && lateMs >= 0) readMark(step, lateMs, false)
   if (event.type === 'timer' && nowMs >= step.state.news.dueMs) sendHeartbeat(step)
   handle(step, event)
+  step.state.nextSendMs = Math.min(step.state.nextSendMs, nowMs + paceMs(step))
   if (finishBridge(step)) leave(step)
   else renew(step)
   return [step.state, step.effects]
@@ -129,7 +130,8 @@ function readMark(step: Step, lateMs: number, paused: boolean): void {
   state.counts = withDelay(state.counts, lateMs, paused, nowMs)
   if (nowMs >= state.nextSendMs) {
     // Stay on the fixed schedule: after a delay, send only one heartbeat for all that were missed, and do not shift later ones.
-    state.nextSendMs += keepaliveMs * (Math.floor((nowMs - state.nextSendMs) / keepaliveMs) + 1)
+    const everyMs = paceMs(step)
+    state.nextSendMs += everyMs * (Math.floor((nowMs - state.nextSendMs) / everyMs) + 1)
     sendHeartbeat(step)
     reportSilentLinks(step)
   }

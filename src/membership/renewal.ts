@@ -14,6 +14,7 @@ import {
   leaseKind,
   leaseMarginMs,
   lifetimeSeconds,
+  shorterTimes,
   silentAfterMs,
   supportOf,
 } from '../common/lease.ts'
@@ -72,9 +73,7 @@ function allowedUntilMs(step: Step): number {
   const reports = reportsOf(state)
   if (nowMs - state.managerSeenAtMs >= agreedGraceMs(reports)) return never // rule: renewal-ends-with-grace
   if (state.peers.some(peer => isRival(step, peer))) return never // rule: rival-needs-the-manager
-  const { warntimeMs, deadtimeMs } = terms
-  const isShorter = deadtimeMs < config.timing.deadtimeMs || warntimeMs < config.timing.warntimeMs
-  const timing = isShorter ? { ...config.timing, warntimeMs, deadtimeMs } : config.timing // rule: renewal-uses-known-times
+  const timing = shorterTimes(config.timing, terms) // rule: renewal-uses-known-times
   // If the address still answered the first probe of the peer, the take-over would come later than after a crash.
   const lastMs = state.managerSeenAtMs + graceMs(timing, reports) + silentAfterMs(timing) - timing.keepaliveMs // rule: lease-ends-before-probes
   return Math.min(byContact(step, terms, timing), lastMs)

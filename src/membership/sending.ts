@@ -1,5 +1,5 @@
 /** Sends heartbeats: composes them from the state, and limits how many are sent between the regular ones. */
-import { hasShortTimes } from '../common/lease.ts'
+import { hasShortTimes, shorterTimes } from '../common/lease.ts'
 import { sharedPart, withEnds } from '../common/suspension.ts'
 import type { Report } from '../common/types.ts'
 import { type BeatPeer, type News, reportsOf, type Step } from './beatState.ts'
@@ -42,11 +42,25 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     managerAgeMs: managerAgeMs(state.managerSeenAtMs, nowMs),
     realtime: config.realtime,
     deadtimeMs: announcedDeadtimeMs(step),
-    keepaliveMs: config.timing.keepaliveMs,
+    keepaliveMs: ownKeepaliveMs(step),
     echoes: [...echoes(state.peers, nowMs, answerTo), ...twinEcho(step)],
     report: withRemainingTimes(report, version, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
+}
+
+/** While the lease follows the former times, so do the heartbeats that renew it. */
+function ownKeepaliveMs({ state: { renewal }, config: { timing } }: Step): number {
+  return (renewal.terms === undefined ? timing : shorterTimes(timing, renewal.terms)).keepaliveMs
+}
+
+/** The time between regular heartbeats. While the times of the nodes differ, a faster peer needs its acknowledgements as fast. */
+export function paceMs(step: Step): number {
+  let ms = ownKeepaliveMs(step)
+  for (const { lastHeard: heard } of step.state.peers)
+    if (heard && heard.keepaliveMs > 0 && heard.keepaliveMs < ms && step.nowMs - heard.atMs < heard.deadtimeMs)
+      ms = heard.keepaliveMs
+  return ms
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */

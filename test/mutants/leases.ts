@@ -62,8 +62,8 @@ export const leaseMutants: readonly Mutant[] = [
   {
     name: 'the heartbeat process renews by times that no peer knows',
     rule: 'renewal-uses-known-times',
-    part: 'isShorter ?',
-    becomes: 'false ?',
+    part: 'shorterTimes(config.timing, terms)',
+    becomes: 'config.timing',
   },
   {
     name: 'the last lease outlasts the first probe of the peer',

@@ -93,6 +93,8 @@ export class SimulatedWorld extends VirtualTime implements World {
       ...sent,
       datagram: {
         ...datagram,
+        // Nor does it keep pace with a faster peer.
+        keepaliveMs: Math.max(datagram.keepaliveMs, this.older.has(to) ? this.host(to).files.timing.keepaliveMs : 0),
         report: {
           ...datagram.report,
           longGrace: false,

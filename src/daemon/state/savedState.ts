@@ -65,6 +65,7 @@ export const savedSchema = {
   /** The ha.cf settings of this node as the other nodes last received them. After a change of ha.cf, these are the old values. */
   known: v.optional(
     v.object({
+      keepaliveMs: v.optional(v.number()),
       warntimeMs: v.number(),
       deadtimeMs: v.number(),
       pings: v.boolean(),
