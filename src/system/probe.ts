@@ -73,11 +73,11 @@ export const tryConnect: TryConnect = (address, answered, port = sshPort) => {
 
 /**
  * sshd 9.8 and later counts a second against a source address for each connection without a login, and locks it out when 15 have
- * piled up. One round tries at most six addresses.
+ * piled up. Each second that passes takes one away.
  */
-const acceptedLastsMs = 8_000
+const restPerConnectionMs = 1_500
 
-/** After a host has accepted a connection, that answer stands for a while, and no other connection is made. */
+/** After a host has accepted a connection, that answer stands until sshd has forgiven it, and no other connection is made. */
 export function sparingly(tryConnect: TryConnect, clock: Pick<Clock, 'nowMs' | 'after'>): TryConnect {
   const accepted = new Set<string>()
   let untilMs = Number.NEGATIVE_INFINITY
@@ -87,7 +87,7 @@ export function sparingly(tryConnect: TryConnect, clock: Pick<Clock, 'nowMs' | '
     return tryConnect(address, what => {
       if (what === 'accepted') {
         accepted.add(address)
-        untilMs = clock.nowMs() + acceptedLastsMs
+        untilMs = Math.max(untilMs, clock.nowMs()) + restPerConnectionMs
       }
       answered(what)
     })

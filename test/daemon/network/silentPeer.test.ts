@@ -425,7 +425,7 @@ describe('the port of ssh', () => {
     expect(knocks).toEqual([])
   })
 
-  test('gets one connection in eight seconds if only it answers', async () => {
+  test('gets less than one connection a second if only it answers', async () => {
     const asking = await open({})
     for (let round = 0; round < 40; round += 1) {
       const { length } = knocks
@@ -434,7 +434,20 @@ describe('the port of ssh', () => {
       for (const one of knocks.slice(length)) one.answered('accepted')
       await clock.advance(750)
     }
-    expect([knocks.length, new Set(outcomes()), posted.length]).toEqual([5, new Set(['alive']), 40])
+    expect([knocks.length, new Set(outcomes()), posted.length]).toEqual([20, new Set(['alive']), 40])
+  })
+
+  test('that has answered does not keep a node alive two seconds later', async () => {
+    const asking = await open({})
+    asking.ask(beta, [disk])
+    await clock.advance(250)
+    for (const one of knocks) one.answered('accepted')
+    await clock.advance(1_750)
+    asking.ask(beta, [disk])
+    await clock.advance(250)
+    await clock.advance(6_000)
+    expect(knocks.length).toBe(2)
+    expect(outcomes().map(outcome => outcome === 'alive')).toEqual([true, false])
   })
 })
 
