@@ -40,7 +40,14 @@ export type Scope = (typeof scopes)[number]
 export const damages = ['two-holders', 'stale-disk', 'outage'] as const
 export type Risk = (typeof damages)[number]
 
-export type Order =
+export type Order = PlainOrder & Typed
+
+/** Who has typed an order, by the word of the command. Missing: Tandem has given it, or the command of an earlier release. */
+export interface Typed {
+  readonly user?: string
+}
+
+type PlainOrder =
   /** This node takes these groups. If a safety check forbids that, `accept` must name the risk; see also `lostNodes.ts`. */
   | {
       readonly verb: 'takeover'

@@ -68,11 +68,12 @@ export type Note =
   | {
       readonly code: 'ordered'
       readonly words: string
+      readonly user?: string | undefined
       readonly groups: readonly GroupName[]
       /** The groups that the order moved at once. Moves that it causes later, as `standby` does, get notes of their own. */
       readonly moves: readonly Move[]
     }
-  | { readonly code: 'refused'; readonly words: string; readonly why: string }
+  | { readonly code: 'refused'; readonly words: string; readonly user?: string | undefined; readonly why: string }
   | { readonly code: 'isolated'; readonly why: Isolation }
   | { readonly code: 'isolated-over' }
   /** A peer sends no heartbeats, but may be alive. `by`: what answered for it on the service network. */

@@ -173,10 +173,10 @@ export function textOf(note: Note): Line {
     case 'ordered':
       return {
         level: 'info',
-        text: `ordered here: ${note.words}${note.groups.length > 0 ? ` (${note.groups.join(', ')})` : ''}`,
+        text: `ordered here: ${note.words}${note.groups.length > 0 ? ` (${note.groups.join(', ')})` : ''}${userText(note)}`,
       }
     case 'refused':
-      return { level: 'WARN', text: `refused: ${note.words}: ${note.why}` }
+      return { level: 'WARN', text: `refused: ${note.words}${userText(note)}: ${note.why}` }
     case 'isolated':
       return {
         level: 'CRIT',
@@ -243,3 +243,5 @@ export function differsText(
       return `ha.cf or agents.ini on ${node} differs from this node in keepalive, deadtime, auto_failback, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
   }
 }
+
+const userText = ({ user }: { readonly user?: string | undefined }): string => (user ? `, by the user ${user}` : '')

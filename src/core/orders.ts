@@ -40,8 +40,8 @@ export function obey(c: Cluster, id: number, order: Exclude<Order, SuspensionOrd
   const against = whyNoOrders(c)
   const [next, answer] = against === undefined ? carryOut(c, order) : [c, refuse(against)]
   const note: Note = answer.ok
-    ? { code: 'ordered', words, groups: answer.groups, moves: movesBetween(c, next) }
-    : { code: 'refused', words, why: answer.why }
+    ? { code: 'ordered', words, user: order.user, groups: answer.groups, moves: movesBetween(c, next) }
+    : { code: 'refused', words, user: order.user, why: answer.why }
   return [
     next,
     [{ type: 'note', note }, ...(next.members === c.members ? [] : fencedNotes(order)), { type: 'answer', id, answer }],

@@ -3,7 +3,7 @@ import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { disarmOf, maintenancesOf } from '../common/suspension.ts'
 import type { GroupName, Next, NodeId, SuspendingOrder } from '../common/types.ts'
-import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder } from './events.ts'
+import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder, Typed } from './events.ts'
 import type { Note } from './note.ts'
 import type { Cluster } from './state.ts'
 import { releaseMs } from './suspension.ts'
@@ -18,13 +18,18 @@ const verbs: readonly string[] = [
 
 export const isSuspensionOrder = (order: Order): order is SuspensionOrder => verbs.includes(order.verb)
 
-export function obeySuspension(c: Cluster, id: number, order: SuspensionOrder, nowMs: number): Next<Cluster, Effect> {
+export function obeySuspension(
+  c: Cluster,
+  id: number,
+  order: SuspensionOrder & Typed,
+  nowMs: number,
+): Next<Cluster, Effect> {
   const change = changeOf(c, order, nowMs)
   const answer: OrderAnswer = typeof change === 'string' ? { ok: false, why: change } : { ok: true, groups: [] }
   const words = wordsOf(order)
   const note: Note = answer.ok
-    ? { code: 'ordered', words, groups: groupsIn(order), moves: [] }
-    : { code: 'refused', words, why: answer.why }
+    ? { code: 'ordered', words, user: order.user, groups: groupsIn(order), moves: [] }
+    : { code: 'refused', words, user: order.user, why: answer.why }
   return [
     typeof change === 'object' ? { ...c, suspension: change } : c,
     [

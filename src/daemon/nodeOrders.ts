@@ -43,7 +43,7 @@ export function nodeOrders({ core, resources, questions, orders }: NodeParts, ch
     // Again, because the checks take a while, and without a reserved epoch the first look finds no move.
     const why = (await whyInUse(order, tell)) ?? refusal(order)
     if (why === undefined) return whenEpochReserved(state, () => post({ type: 'order', id, order }))
-    noted({ code: 'refused', words: orderWords(order), why })
+    noted({ code: 'refused', words: orderWords(order), user: order.user, why })
     orders.answered(id, { ok: false, why })
   }
 
@@ -57,7 +57,7 @@ export function nodeOrders({ core, resources, questions, orders }: NodeParts, ch
     order(order, wait, timeoutMs, tell) {
       const why = refusal(order)
       if (why !== undefined) {
-        noted({ code: 'refused', words: orderWords(order), why })
+        noted({ code: 'refused', words: orderWords(order), user: order.user, why })
         return Promise.resolve({ code: 4, text: why, moved: [] })
       }
       const { id, result } = orders.open(order, wait, timeoutMs, tell)

@@ -80,6 +80,8 @@ export interface HistoryRecord {
   readonly why?: string
   /** The order as the operator typed it. */
   readonly words?: string
+  /** Who has typed the order; behind `sudo` or `su`, the user who has logged in. */
+  readonly user?: string
   /** How many similar records were dropped before this one, because there were too many within a minute. */
   readonly unkept?: number
 }

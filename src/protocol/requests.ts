@@ -53,6 +53,8 @@ export interface FileProblem {
 }
 
 const whole = (most: number) => v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(most))
+const typed = <const Verb extends string, Fields extends v.ObjectEntries>(verb: Verb, fields: Fields) =>
+  named(verb, { ...fields, user })
 const named = <const Verb extends string, Fields extends v.ObjectEntries>(verb: Verb, fields: Fields) =>
   v.object({ verb: v.literal(verb), ...fields })
 
@@ -71,20 +73,28 @@ const reason = optional(requiredReason)
 const scope = v.picklist(scopes)
 const accept = optional(v.picklist(damages))
 
+// The name comes from the environment of the command, and goes into the log. An odd one is no reason to refuse an order.
+const user = optional(
+  v.pipe(
+    v.string(),
+    v.transform(name => name.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?').slice(0, 64)),
+  ),
+)
+
 const order = v.variant('verb', [
-  named('takeover', { scope, accept: optional(v.picklist([...damages, 'lost-nodes'])), reason }),
-  named('move', { group, to: node, accept, reason }),
-  named('give-away', { scope }),
-  named('standby', {}),
-  named('unstandby', {}),
-  named('fence-confirm', { node, reason: requiredReason }),
-  named('clear', { group: optional(group) }),
-  named('stop', { group, reason }),
-  named('start', { group, reason }),
-  named('disarm', { forMs, reason }),
-  named('arm', { accept: optional(v.literal('two-holders')), reason }),
-  named('maintenance-on', { group: optional(group), forMs, reason }),
-  named('maintenance-off', { group: optional(group) }),
+  typed('takeover', { scope, accept: optional(v.picklist([...damages, 'lost-nodes'])), reason }),
+  typed('move', { group, to: node, accept, reason }),
+  typed('give-away', { scope }),
+  typed('standby', {}),
+  typed('unstandby', {}),
+  typed('fence-confirm', { node, reason: requiredReason }),
+  typed('clear', { group: optional(group) }),
+  typed('stop', { group, reason }),
+  typed('start', { group, reason }),
+  typed('disarm', { forMs, reason }),
+  typed('arm', { accept: optional(v.literal('two-holders')), reason }),
+  typed('maintenance-on', { group: optional(group), forMs, reason }),
+  typed('maintenance-off', { group: optional(group) }),
 ]) satisfies v.GenericSchema<unknown, Order>
 
 interface Terms<Request, Answer> {
@@ -181,11 +191,11 @@ const table = [
   // Switches another node off. With `accept`, it does so even if that node is healthy.
   row(
     'fence-off',
-    { node: v.string(), reason: requiredReason, accept: optional(v.literal('outage')) },
+    { node: v.string(), reason: requiredReason, accept: optional(v.literal('outage')), user },
     { from: 'root', limitMs: () => 300_000, answer: shape<Outcome>() },
   ),
   // Switches another node off and on again, as a test. Groups move twice, and a server boots.
-  row('fence-prove', { node: v.string() }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Outcome>() }),
+  row('fence-prove', { node: v.string(), user }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Outcome>() }),
   row(
     'drill',
     {
@@ -197,6 +207,7 @@ const table = [
       maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
       // The probe connects to this TCP port of the service addresses. Missing: it pings them.
       port: v.optional(whole(65_535)),
+      user,
     },
     {
       from: 'root',

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { ControlRequest } from '../../src/protocol/requests.ts'
+import { loginName } from '../../src/system/login.ts'
 import { says, type Typed, type, withDaemon } from './fake.ts'
 
 test('tandem fence test prints a line for each power switch, and returns the code of the daemon', async () => {
@@ -134,7 +135,7 @@ test('tandem fence off needs a reason', async () => {
       err: 'tandem: beta is in good health\n',
     })
     await type([...words, '--reason', 'hangs', '--accept-outage'])
-    const order = { verb: 'fence-off', node: 'beta', reason: 'hangs' }
+    const order = { verb: 'fence-off', node: 'beta', reason: 'hangs', user: loginName() }
     expect(asked).toEqual([order, { ...order, accept: 'outage' }])
   })
 })

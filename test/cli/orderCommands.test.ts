@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { loginName } from '../../src/system/login.ts'
 import { says, type, withDaemon } from './fake.ts'
 
 describe('disarm and maintenance', () => {
@@ -17,7 +18,7 @@ describe('disarm and maintenance', () => {
     withDaemon(says({ done: true, code: 0, text: 'done so' }), async ({ runDir, asked }) => {
       const { code, out } = await type(['tandem', '--run-dir', runDir, ...words])
       expect([code, out]).toEqual([0, expect.stringContaining('done so\n')])
-      expect(asked).toEqual([{ verb: 'order', order, wait: true, timeoutMs: 60_000 }])
+      expect(asked).toEqual([{ verb: 'order', order: { ...order, user: loginName() }, wait: true, timeoutMs: 60_000 }])
     }),
   )
 

@@ -25,7 +25,12 @@ describe('orders', () => {
           err: '',
         })
         expect(asked).toEqual([
-          { verb: 'order', order: { verb: 'takeover', scope: 'all' }, wait: true, timeoutMs: 60_000 },
+          {
+            verb: 'order',
+            order: { verb: 'takeover', scope: 'all', user: expect.any(String) },
+            wait: true,
+            timeoutMs: 60_000,
+          },
         ])
       },
     ))

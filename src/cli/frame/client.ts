@@ -9,6 +9,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { setupRecordPath, usualFolders } from '../../common/folders.ts'
 import { type AnswerTo, type ControlRequest, type Outcome, termsOf, type Verb } from '../../protocol/requests.ts'
+import { loginName } from '../../system/login.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
 export const defaultRunDir = usualFolders.runDir
@@ -67,6 +68,13 @@ async function reach<V extends Verb>(runDir: string, request: Asked<V>, options:
   return talk(join(runDir, 'monitor.sock'), runDir, request, options)
 }
 
+/** The history names the user of each order. */
+function withUser(request: ControlRequest): ControlRequest {
+  if (request.verb === 'order') return { ...request, order: { ...request.order, user: loginName() } }
+  const isOrder = request.verb === 'fence-off' || request.verb === 'fence-prove' || request.verb === 'drill'
+  return isOrder ? { ...request, user: loginName() } : request
+}
+
 function talk<V extends Verb>(
   path: string,
   runDir: string,
@@ -84,7 +92,7 @@ function talk<V extends Verb>(
     const socket = connect(path)
     let pending = ''
     socket.setEncoding('utf8')
-    socket.on('connect', () => socket.write(`${JSON.stringify(request)}\n`))
+    socket.on('connect', () => socket.write(`${JSON.stringify(withUser(request))}\n`))
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const [code, why] = unreachable(error, path, runDir)
       fail(code, why)

@@ -1,8 +1,9 @@
 /** The commands that move, stop and start groups. */
-import { userInfo } from 'node:os'
+
 import { type Command, InvalidArgumentError } from 'commander'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { damages, type Order, type Risk, type Scope, scopes } from '../../core/events.ts'
+import { loginName } from '../../system/login.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 import { seconds } from '../frame/optionValues.ts'
@@ -167,7 +168,7 @@ function addStopAndStart(program: Command, terminal: Terminal, send: ReturnType<
  */
 function signed(reason: string | undefined, env: Terminal['env']): string {
   const now = new Date().toISOString()
-  const user = env['SUDO_USER'] ?? userInfo().username
+  const user = loginName(env)
   const text = reason?.trim() ? `: ${reason.trim()}` : ''
   return `${user}, ${dayOf(now)} ${clockOf(now).slice(0, 5)}${text}`
 }

@@ -79,10 +79,10 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       const words = request.verb === 'fence-off' ? `fence off ${name} (${request.reason})` : `fence prove ${name}`
       const why = underWay ?? options.busy?.() ?? whyRefused(node().state(), node().quickStatus(), request, name)
       if (why !== undefined) {
-        noted({ code: 'refused', words, why })
+        noted({ code: 'refused', words, user: request.user, why })
         return { code: 4, text: why }
       }
-      noted({ code: 'ordered', words, groups: [], moves: [] })
+      noted({ code: 'ordered', words, user: request.user, groups: [], moves: [] })
       return carryOut(name, () => (request.verb === 'fence-off' ? off(name, tell) : prove(name, tell)))
     },
   }

@@ -116,6 +116,7 @@ function openDrills(options: NodeTools, stateDir: string) {
       if (unsaved !== undefined) return { code: exit.refused, text: `${unsaved}; repair that first` }
       noted({
         code: 'ordered',
+        user: request.user,
         words: `drill ${kind} (${listed(plan.groups.map(({ name }) => name))})`,
         groups: [],
         moves: [],

@@ -72,7 +72,7 @@ export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void):
         case 'assigned':
           return put(moveDraft(note, note.mintedHere, isEarlier(c, note.decision.toldBy, nowMs)), nowMs)
         case 'ordered':
-          put({ code: note.code, ...textOf(note), groups: note.groups, words: note.words }, nowMs)
+          put({ code: note.code, ...textOf(note), groups: note.groups, words: note.words, ...userOf(note) }, nowMs)
           for (const move of note.moves) put(moveDraft(move, true, false), nowMs)
           return
         default:
@@ -162,10 +162,12 @@ function draftOf(note: Note, c: Cluster, eventOf: (group: GroupName) => string):
     ...('group' in note ? { group: note.group, event: eventOf(note.group) } : {}),
     ...('groups' in note ? { groups: note.groups } : {}),
     ...('why' in note ? { why: note.why } : {}),
-    ...('words' in note ? { words: note.words } : {}),
+    ...('words' in note ? { words: note.words, ...userOf(note) } : {}),
     ...(note.code === 'node-dead' ? deathOf(note, c) : {}),
   }
 }
+
+const userOf = (note: Note): Pick<HistoryRecord, 'user'> => ('user' in note && note.user ? { user: note.user } : {})
 
 function deathOf(note: Note & { code: 'node-dead' }, c: Cluster): Pick<HistoryRecord, 'lastHeardAtMs' | 'limitMs'> {
   const { deadtimeMs, initdeadMs } = c.config.timing

@@ -1,7 +1,10 @@
+import * as v from 'valibot'
 import { describe, expect, test } from 'vitest'
 import type { Assignment } from '../../../src/common/types.ts'
 import { newRecorder, newStamp } from '../../../src/features/history/recorder.ts'
 import type { HistoryRecord } from '../../../src/protocol/record.ts'
+import { type ControlRequest, RequestSchema } from '../../../src/protocol/requests.ts'
+import { loginName } from '../../../src/system/login.ts'
 import { alpha, beta, type Core, db, newCore, web, wellCore } from '../cores.ts'
 
 /** Passes on what a core has said, as the daemon does. */
@@ -81,6 +84,24 @@ describe('an order', () => {
     core.hear({ db: { state: 'stopped' } })
     const [stopped] = told.look()
     expect(stopped).toMatchObject({ code: 'claim', claim: 'stopped', peer: beta, event: move!.event })
+  })
+
+  test.each([
+    [{ verb: 'standby' }, 'ordered', 'ordered here: standby'],
+    [{ verb: 'disarm', forMs: 60_000 }, 'ordered', 'ordered here: disarm --for 60s'],
+    [{ verb: 'maintenance-off', group: 'none' }, 'refused', 'refused: maintenance off none'],
+  ])('%j names its user, as one line of text', (typed, code, text) => {
+    const core = wellCore()
+    const told = recording(core)
+    const sent = { verb: 'order', order: { ...typed, user: 'anna\n\u001b[2J' }, wait: false, timeoutMs: 0 }
+    core.order((v.parse(RequestSchema, sent) as ControlRequest<'order'>).order)
+    const [record] = told.look()
+    expect(record).toMatchObject({ code, user: 'anna??[2J', text: expect.stringContaining(', by the user anna??[2J') })
+    expect(record!.text).toContain(text)
+  })
+
+  test('behind sudo has the user who has logged in', () => {
+    expect(loginName({ SUDO_USER: 'anna' })).toBe('anna')
   })
 
   test('is recorded with the reason if it is refused', () => {
