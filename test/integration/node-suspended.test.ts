@@ -10,6 +10,7 @@ import {
   configure,
   ended,
   forgetCalls,
+  freeze,
   group,
   hasAddress,
   ip,
@@ -21,12 +22,14 @@ import {
   pidOf,
   powerLoss,
   powerOn,
+  renewerOf,
   runs,
   serves,
   startDaemon,
   startNodes,
   status,
   type,
+  until,
   untilStatus,
   well,
 } from './nodeLab.ts'
@@ -135,3 +138,26 @@ test('a group in maintenance is neither stopped at shutdown nor taken over after
   expect((await status(beta))?.suspended).toBeUndefined()
   await powerOn(alpha)
 })
+
+test('in maintenance, the address returns after a pause of its host, but not after an operator has removed it', async () => {
+  expect(await type(alpha, 'maintenance', 'on', web, '--for', '10m')).toMatchObject({ code: 0 })
+  const since = logFromNow(alpha)
+  async function pauseAlpha(): Promise<void> {
+    const thaw = freeze([pidOf(alpha, 'tandemd')!, pidOf(alpha, 'beat')!, ...renewerOf(alpha)])
+    await outlast(beta, 1.5 * deadtimeMs).finally(thaw)
+  }
+  await pauseAlpha()
+  await until('the address is back', 30_000, () => since().includes(`${vip} is back on eth1`))
+  expect([await hasAddress(alpha, vip), await hasAddress(beta, vip)]).toEqual([true, false])
+
+  await ip(alpha, `addr flush dev eth1 to ${vip}/32`)
+  await until('the removal is noticed', 30_000, () => since().includes('by another program'))
+  await pauseAlpha()
+  await outlast([alpha, beta], deadtimeMs)
+  expect([await hasAddress(alpha, vip), await hasAddress(beta, vip)]).toEqual([false, false])
+  expect(JSON.stringify((await status(alpha))?.problems)).not.toContain('firewall')
+  expect(await type(alpha, 'maintenance', 'off')).toMatchObject({ code: 0 })
+  await untilStatus(alpha, 'all well', well)
+  expect(await hasAddress(alpha, vip)).toBe(true)
+  expect(log(alpha)).toContain(`ordered here: maintenance off, by the user `)
+}, 120_000)
