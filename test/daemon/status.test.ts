@@ -545,6 +545,32 @@ describe('history', () => {
     expect(core.nowMs() - history.sinceMs(db)!).toBe(3_000)
   })
 
+  test('a reload on the other node is no change, whether the group runs here or there', () => {
+    const core = wellCore()
+    const history = newGroupHistory()
+    for (const claims of [{}, { web: { state: 'unknown' }, db: { state: 'unknown' } }, {}]) {
+      core.hear(claims)
+      history.look(core.cluster(), core.nowMs())
+      expect([web, db].map(history.sinceMs)).toEqual([undefined, undefined])
+    }
+    for (const state of ['unknown', 'starting']) {
+      core.hear({ db: { state } })
+      history.look(core.cluster(), core.nowMs())
+    }
+    expect(history.sinceMs(db)).toBe(core.nowMs())
+  })
+
+  test('the first check of a node that starts at the same time is no change', () => {
+    const core = newCore()
+    const history = newGroupHistory()
+    core.obey()
+    for (const state of ['unknown', 'running']) {
+      core.hear({ db: { state } })
+      history.look(core.cluster(), core.nowMs())
+    }
+    expect(history.sinceMs(db)).toBeUndefined()
+  })
+
   test('a reload does not count as a change', () => {
     const core = wellCore()
     const history = newGroupHistory()

@@ -3,7 +3,7 @@
  * keeps only the present state.
  */
 import { isFailure } from '../../common/reasons.ts'
-import type { Assignment, Group, NodeId } from '../../common/types.ts'
+import type { Assignment, ClaimState, Group, NodeId } from '../../common/types.ts'
 import { claimHere, claimOf, holders, holdersChanged } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isLongSilent } from '../../core/takeover.ts'
@@ -22,8 +22,8 @@ export interface GroupHistory {
 interface Seen {
   readonly owner: NodeId
   readonly former: NodeId | undefined
-  /** The nodes that hold the group, and its state on each. */
-  readonly where: string
+  /** The state of the group on each node that holds it. */
+  readonly where: ReadonlyMap<NodeId, ClaimState>
   readonly sinceMs: number | undefined
   /**
    * True if this node knew the state of the group on every node when it made this entry. If not, a later change of `where` might
@@ -50,18 +50,15 @@ export function newGroupHistory(): GroupHistory {
         const sure = run.known && [...c.members.peers.values()].every(peer => peer.health !== 'unseen')
         // After a reload, the state of the group is unknown until this node has checked it again. Keep the old entry until then.
         if (before?.sure && !sure) continue
-        const where = holders(c, group)
-          .filter(node => !isLongSilent(c, node))
-          .map(node => `${node} ${claimOf(c, group, node)?.state}`)
-          .join(', ')
-        const changed = before !== undefined && before.where !== where
+        const where = whereOf(c, group, before)
+        const changed = before !== undefined && c.config.nodes.some(node => before.where.get(node) !== where.get(node))
         const moved = before !== undefined && before.owner !== assignment.owner
         groups.set(group.name, {
           owner: assignment.owner,
           former: moved ? before.owner : before?.former,
           where,
           sinceMs: changed ? (before.sure ? nowMs : undefined) : before?.sinceMs,
-          sure,
+          sure: sure && ![...where.values()].includes('unknown'),
         })
       }
     },
@@ -69,6 +66,16 @@ export function newGroupHistory(): GroupHistory {
     formerOwner: group => (seen?.config.nodes.length === 2 ? otherThan(seen, group) : groups.get(group)?.former),
   }
 }
+
+/** A node that checks its resources again, as after a reload, counts with the state that it had before. */
+const whereOf = (c: Cluster, group: Group, before: Seen | undefined): Seen['where'] =>
+  new Map(
+    holders(c, group).flatMap(node => {
+      const now = claimOf(c, group, node)!.state
+      const state = now === 'unknown' && before?.sure ? before.where.get(node) : now
+      return state === undefined || isLongSilent(c, node) ? [] : [[node, state] as const]
+    }),
+  )
 
 /** The node to which the group is not assigned. In a cluster of two nodes, a group that has moved must have come from there. */
 function otherThan(c: Cluster, name: string): NodeId | undefined {
