@@ -192,6 +192,44 @@ describe.each(['/etc/keepalived', '/usr/local/etc/keepalived'])('a copy of %s', 
   })
 })
 
+describe('a script from another folder', () => {
+  const text = script('', '/usr/local/bin/c.sh') + instance(track)
+  const [stops, passes] = ['pkill keepalived', 'exit 0']
+
+  test.each(['b/c.sh', 'b/usr/local/bin/c.sh'])('is read from its copy %s, not from this machine', async copy => {
+    const files = { '/usr/local/bin/c.sh': passes, [copy]: stops }
+    const result = await imported(text, undefined, { files, paths: ['a/keepalived.conf', 'b/keepalived.conf'] })
+    expect(found(result, 'refusal')).toEqual(['stops-keepalived b/keepalived.conf:2 script'])
+  })
+
+  test('is read from this machine for the file that is in use here, and if there is no copy', async () => {
+    const files = { '/usr/local/bin/c.sh': stops, '/etc/keepalived/c.sh': passes }
+    const paths = ['/etc/keepalived/keepalived.conf', 'b/keepalived.conf'] as const
+    const result = await imported(text, undefined, { files, paths })
+    expect(found(result, 'refusal')).toEqual(paths.map(path => `stops-keepalived ${path}:2 script`))
+  })
+})
+
+describe('a second list of a sync group', () => {
+  const both = instance() + instance('', { name: 'VI_2', id: 52, address: '10.0.0.101' })
+  const withLists = (first: string, after = '') =>
+    imported(`vrrp_sync_group G {\ngroup {\n${first}}\ngroup {\nVI_2\n}\n${after}}\n${both}`)
+
+  test('is skipped, as keepalived does', async () => {
+    const result = await withLists('VI_1\n')
+    expect(textsOf(result).haResources.trim().split('\n')).toHaveLength(2)
+    expect(found(result, 'fault')).toContain('twice a:5 group')
+  })
+
+  test('is refused if lines follow it, because keepalived takes them for lines outside the block', async () => {
+    expect(found(await withLists('VI_1\n', 'notify /bin/true\n'), 'refusal')).toContain('twice a:5 group')
+  })
+
+  test('counts if the first one is empty', async () => {
+    expect(found(await withLists(''), 'fault').join()).not.toContain('twice')
+  })
+})
+
 const doubling = [...Array(13).keys()].map(n => [n, n < 12 ? `include ${n + 1}\n`.repeat(2) : ''])
 test.each<[string, string, Record<string, string>]>([
   ['a circle', 'include x', { x: 'include a' }],

@@ -259,7 +259,19 @@ function readGroup({ at, words: [, name = ''], block: entries = [] }: Entry, sco
     sync_group_tracking_weight: keepWeights,
     global_tracking: keepWeights,
   }
-  readBlock(entries, rules, 'in vrrp_sync_group', findings)
+  // An empty list before the first one does not count.
+  const lists = entries.filter(({ words, block }) => words[0] === 'group' && block !== undefined)
+  const second = lists.find((_, nth) => lists.slice(0, nth).some(({ block }) => block!.length > 0))
+  const end = second === undefined ? entries.length : entries.indexOf(second)
+  readBlock(entries.slice(0, end), rules, 'in vrrp_sync_group', findings)
+  if (second === undefined) return group
+  const place = { ...second.at, keyword: 'group' }
+  const [text, fix] = [
+    'this is a second list, so keepalived skips it',
+    'write all instances into one list, or remove this one',
+  ]
+  if (end === entries.length - 1) findings.fault('twice', place, `${text}, as the import does`, fix)
+  else findings.refusal('twice', place, `${text}, and misreads the lines after it`, fix)
   return group
 }
 

@@ -46,13 +46,21 @@ export function scriptReader(input: NodeInput, findings: Findings): (command: Co
     return known.get(path)
   }
 
-  /** A script from another folder of the node may have been copied beside the configuration, or into a folder there. */
+  /** The file is the one that keepalived uses on this machine, so the scripts of this machine are the right ones. */
+  const isInUse = reader.isOnNode || /^(\/usr\/local)?\/etc\/keepalived\/$/.test(folderOf(posix.resolve(input.path)))
+
+  /**
+   * A script from another folder of the node may have been copied beside the configuration, or into a folder there. This machine may
+   * have another script with that path, so the copies come first.
+   */
   async function find(file: string): Promise<Script | undefined> {
     const parts = file.split('/')
     const copies = reader.isOnNode
       ? []
-      : parts.slice(1).map((_, at) => folderOf(input.path) + parts.slice(at + 1).join('/'))
-    for (const path of [...placesOf(file, '', input).map(place => place.join('')), ...copies]) {
+      : parts.slice(1).map((_, nth) => folderOf(input.path) + parts.slice(nth + 1).join('/'))
+    const places = placesOf(file, '', input).map(place => place.join(''))
+    const paths = isInUse ? [...places, ...copies] : [...places.filter(path => path !== file), ...copies, file]
+    for (const path of paths) {
       const found = await read(path)
       if (found) return { ...found, file }
     }
