@@ -13,6 +13,7 @@ import type { Checked } from './nodeSide.ts'
 import type { Step } from './plan.ts'
 import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
+import { refuseUnequalKeys } from './unequalKeys.ts'
 import { followsNodes } from './witnessFiles.ts'
 
 export interface Delivery {
@@ -60,6 +61,7 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
   await showDifferences(compared, session)
   const checks = await Promise.all(compared.map(({ to, files }) => to.ask('check', { files })))
   for (const [at, { to, files }] of compared.entries()) await refuseUnreadable(to, files, checks[at]!, session)
+  if (checks.some(({ cutsOff }) => cutsOff)) refuseUnequalKeys(nodes, session)
   judge(new Map(nodes.map((node, at) => [node.name, checks[at]!])), wish.witness, session)
   return compared.map(({ to, wanted, files, present }, at) => {
     const { digests, refusal } = checks[at]!
@@ -71,7 +73,8 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
 
 type Compared = Pick<Delivery, 'to' | 'files'>
 
-async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wish, { here }: Session): Promise<void> {
+async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wish, session: Session): Promise<void> {
+  const { here } = session
   const fileOn = (node: Member, name: string) => ({ now: versionOf(node.files[name]), past: node.past[name] ?? [] })
   const members = all.map(({ to }) => to)
   const conflicts: string[] = []
@@ -84,6 +87,7 @@ async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wi
       if (name === 'ha.cf' && to.name === witness && followsNodes(to, members)) continue
       const verdict = sinceLastEqual(fileOn(here, name), fileOn(to, name))
       if (verdict === 'unchanged') continue
+      if (name === 'authkeys') refuseUnequalKeys(members, session)
       const what =
         verdict === 'changed' ? 'was changed since it was last equal to' : 'is not known to have ever been equal to'
       const difference = await differenceOf(name, to.files[name], file)

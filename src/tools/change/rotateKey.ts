@@ -4,25 +4,19 @@
  */
 import { randomBytes } from 'node:crypto'
 import { listed } from '../../common/words.ts'
-import { wordsByLine } from '../../config/lines.ts'
-import { textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { versionOf, withText } from '../../files/sharedFiles.ts'
 import { installStep } from './deliveries.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { refuseOldDaemons } from './releases.ts'
 import type { Session } from './session.ts'
+import { keysOf, lineOfKey, linesOf, refuseUnequalKeys } from './unequalKeys.ts'
 
 interface NewKey {
   readonly number: number
   /** As in authkeys: `2 sha256 KEY`. */
   readonly line: string
 }
-
-const linesOf = (text: string): string[][] => wordsByLine(text, 'secret').map(words => words.map(word => word.text))
-const lineOfKey = (text: string, number: number): string | undefined =>
-  linesOf(text)
-    .find(([first]) => Number(first) === number)
-    ?.join(' ')
 
 /** Each edit changes nothing in a file that has passed its phase. */
 const phases: readonly { readonly text: string; edit(text: string, key: NewKey): string }[] = [
@@ -40,8 +34,6 @@ const phases: readonly { readonly text: string; edit(text: string, key: NewKey):
       text.replace(/^[^\S\n]*(\d+)[^\S\n][^\n]*\n?/gm, (line, first: string) => (Number(first) === number ? line : '')),
   },
 ]
-
-const keysOf = ({ files }: Member): string => textOf(files['authkeys'])
 
 export async function rotateKey(session: Session): Promise<void> {
   const { settings, here } = session
@@ -61,10 +53,15 @@ export async function rotateKey(session: Session): Promise<void> {
         .filter(words => words.length > 0)
         .sort(),
     )
-  for (const node of members) {
-    const isAlike = known ? (lineOfKey(keysOf(node), number) ?? known) === known : meaning(node) === meaning(here)
-    if (!isAlike) throw new Failure(`authkeys on ${node.name} differs from the file here; first type: tandem push`)
-    if (!known && node.status && !node.isLoaded)
+  if (known) {
+    // `tandem push` is no way out here: it refuses to run until this change is finished.
+    const newLine = (node: Member): string => lineOfKey(keysOf(node), number) ?? known
+    refuseUnequalKeys(members, session, (a, b) => newLine(a) !== newLine(b))
+  } else refuseUnequalKeys(members, session)
+  for (const node of known ? [] : members) {
+    if (meaning(node) !== meaning(here))
+      throw new Failure(`authkeys on ${node.name} differs from the file here; first type: tandem push`)
+    if (node.status && !node.isLoaded)
       throw new Failure(`the files on ${node.name} were edited and are not in use yet; first type there: tandem push`)
   }
 
