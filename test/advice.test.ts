@@ -21,13 +21,14 @@ const samples: readonly (readonly [RegExp, string])[] = [
   [/\\n.*$/, ''],
   [/\$\{words[^}]*\}/, 'move web --to beta'],
   [/\$\{verb\}/, 'stop'],
+  [/\$\{order\.scope\}/, 'foreign'],
   [/\$\{override\}/, 'two-holders'],
   [/\$\{(?:to|\w*\.?node)\}|NODE/g, 'beta'],
   [/\$\{[^}]*\}|\b[A-Z]+\b/g, 'web'],
   [/\.$/, ''],
 ]
 const isWord =
-  /^(--?[a-z-]+|\d+[mh]|web|beta|on|off|new|reseed|promote|test|list|describe|Filesystem|.*\.json|\S+::\S+)$/
+  /^(--?[a-z-]+|\d+[mh]|web|beta|on|off|foreign|new|reseed|promote|test|list|describe|Filesystem|.*\.json|\S+::\S+)$/
 
 /** Returns the words of the command at the beginning of a text. Other words may follow, as in `status shows why`. */
 function commandIn(text: string): readonly string[] {

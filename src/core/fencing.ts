@@ -2,6 +2,7 @@
  * Fencing: a node that seems dead may still run groups, so its power switch must confirm that it is off before another node takes
  * them. This file decides which nodes to switch off, and when. The daemon talks to the power switches.
  */
+
 import { exactSeconds } from '../common/duration.ts'
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import type { Fenced } from '../common/reasons.ts'
@@ -11,6 +12,7 @@ import { sameEpoch } from '../resources/epoch.ts'
 import type { Effect, Event, Order } from './events.ts'
 import { isTurnUnsettled, shortTurnMs } from './fenceTurn.ts'
 import { refuse, type Verdict } from './refusals.ts'
+import { otherNodes } from './rightNode.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
 import { type Cluster, note, type Silence } from './state.ts'
 import { byMajority, majorityOf, votesAgainst } from './votes.ts'
@@ -199,7 +201,8 @@ function whyNotConfirmed(c: Cluster, node: NodeId, peer: Peer | undefined): stri
   const { nodes, fencing, timing, self } = c.config
   if (!fencing)
     return 'ha.cf has no fence line, so no node has to be fenced; to see why a group does not start, type: tandem status'
-  if (node === self) return `${node} is this node; type the order on another one`
+  if (node === self)
+    return `${node} is this node; once it is off, type on ${otherNodes(c)}: tandem fence confirm ${node} --reason WHY`
   if (peer === undefined) return `no node ${node}; ha.cf lists ${nodes.join(', ')}`
   if (node === c.config.witness) return `${node} is the witness: it runs no groups, so it need not be fenced`
   if (peer.left) return `${node} has been shut down, so it need not be fenced`

@@ -8,7 +8,7 @@ import { afterClear, claimState, forgetFailures, holds } from '../resources/run.
 import { judge } from './assess.ts'
 import { holders } from './claims.ts'
 import { movesBetween } from './decision.ts'
-import type { Effect, Order, Risk, Scope, SuspensionOrder } from './events.ts'
+import type { Effect, Order, OrderAnswer, Risk, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
 import { isLessSick, isUnhealthy, sickText } from './health.ts'
 import { canRun, servedBy, successors, whyNotOrdered, whyUnable } from './hosting.ts'
@@ -29,7 +29,8 @@ import {
   whyOtherFiles,
   whyOtherLine,
 } from './refusals.ts'
-import { leaderOf, sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
+import { inScope, onOtherNodes, otherNodes } from './rightNode.ts'
+import { sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
 import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
@@ -38,7 +39,8 @@ import { maintainedText } from './suspensionOrders.ts'
 export function obey(c: Cluster, id: number, order: Exclude<Order, SuspensionOrder>): Next<Cluster, Effect> {
   const words = wordsOf(order)
   const against = whyNoOrders(c)
-  const [next, answer] = against === undefined ? carryOut(c, order) : [c, refuse(against)]
+  const [next, here] = against === undefined ? carryOut(c, order) : [c, refuse(against)]
+  const answer = withOtherNodes(c, order, here)
   const note: Note = answer.ok
     ? { code: 'ordered', words, user: order.user, groups: answer.groups, moves: movesBetween(c, next) }
     : { code: 'refused', words, user: order.user, why: answer.why }
@@ -48,10 +50,18 @@ export function obey(c: Cluster, id: number, order: Exclude<Order, SuspensionOrd
   ]
 }
 
-function whyNoOrders({ config: { self, nodes, witness }, leaving }: Cluster): string | undefined {
-  if (leaving !== undefined) return 'this node is shutting down; give the order on another node'
-  if (self !== witness) return undefined
-  return `this node is the witness: it votes and runs no groups; give the order on ${nodes.filter(node => node !== self).join(' or ')}`
+function withOtherNodes(c: Cluster, order: Order, answer: OrderAnswer): OrderAnswer {
+  const lines = answer.ok ? onOtherNodes(c, order, answer.groups) : []
+  if (!answer.ok || lines.length === 0) return answer
+  return { ...answer, warning: [answer.warning ?? [], lines].flat().join('\n') }
+}
+
+function whyNoOrders(c: Cluster): string | undefined {
+  const there = `give the order on ${otherNodes(c) || 'another node'}`
+  if (c.leaving !== undefined) return `this node is shutting down; ${there}`
+  return c.config.self === c.config.witness
+    ? `this node is the witness: it votes and runs no groups; ${there}`
+    : undefined
 }
 
 const fencedNotes = (order: Order): readonly Effect[] =>
@@ -83,7 +93,7 @@ function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Verdict {
     case 'unstandby':
       return [
         { ...c, standby: false },
-        { ok: true, groups: [] },
+        { ok: true, groups: [], ...(!c.standby && { text: `${c.config.self} was not in standby` }) },
       ]
     case 'clear':
       return clear(c, order.group)
@@ -119,11 +129,6 @@ export function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): re
     }
   }
   return c.config.groups.filter(affected).map(({ name }) => name)
-}
-
-function inScope(c: Cluster, group: Group, scope: Scope): boolean {
-  const athome = (leaderOf(c, group) ?? group).homes[0] === c.config.self
-  return scope === 'all' || (scope === 'local' ? athome : !athome)
 }
 
 /** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */

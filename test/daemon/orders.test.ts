@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import type { NodeId } from '../../src/common/types.ts'
 import type { Order } from '../../src/core/events.ts'
 import { Orders, type Result } from '../../src/daemon/control/orders.ts'
+import { planOf } from '../../src/daemon/control/submitOrder.ts'
 import { eventually } from '../eventually.ts'
-import { beta, type Core, db, web, wellCore } from './cores.ts'
+import { alpha, beta, type Core, db, web, wellCore } from './cores.ts'
 
 interface Given {
   readonly notes: string[]
@@ -256,7 +258,88 @@ test('clear and unstandby report their result', async () => {
   })
   const again = give(core, { verb: 'unstandby' })
   await again.look()
-  expect(again.result()).toMatchObject({ code: 0, text: 'alpha is no longer in standby' })
+  expect(again.result()).toMatchObject({ code: 0, text: 'alpha was not in standby' })
+  core.order({ verb: 'standby' })
+  const ended = give(core, { verb: 'unstandby' })
+  await ended.look()
+  expect(ended.result()).toMatchObject({ code: 0, text: 'alpha is no longer in standby' })
+})
+
+describe('an order on the wrong node names the right one', () => {
+  /** The last line of the result, which is the same without waiting and in a dry run. */
+  async function lastLine(prepare: (core: Core) => void, order: Order): Promise<string> {
+    const [waited, unwaited, tried] = [wellCore(), wellCore(), wellCore()] as const
+    for (const core of [waited, unwaited, tried]) prepare(core)
+    const given = [give(waited, order), give(unwaited, order, false)]
+    for (const one of given) await one.look()
+    const [line, ...others] = given.map(one => one.result()!.text.split('\n').at(-1)!)
+    expect(given.map(one => one.result()!.code)).toEqual([0, 0])
+    expect(others).toEqual([line])
+    expect(planOf(tried.cluster(), order, tried.nowMs()).text).toContain(line)
+    return line!
+  }
+  const allOn = (owner: NodeId) => (core: Core) => {
+    core.order({ verb: 'move', group: owner === beta ? web : db, to: owner })
+    core.obey()
+    core.hear()
+    core.obey()
+    core.hear()
+  }
+
+  test('unstandby', async () => {
+    expect(await lastLine(core => core.hear({}, { standby: true }), { verb: 'unstandby' })).toBe(
+      'beta is in standby; to end that, type on beta: tandem unstandby',
+    )
+  })
+
+  test.each([
+    [{ failed: true }, 'web has failed on beta'],
+    [{ state: 'blocked' }, 'web is blocked on beta'],
+    [{ mute: true }, 'beta could not keep an address of web answering'],
+    [{ unanswered: true }, 'beta gets no answer from an address of web'],
+  ])('clear, if the other node reports %j', async (claim, what) => {
+    for (const order of [{ verb: 'clear' }, { verb: 'clear', group: web }])
+      expect(await lastLine(core => core.hear({ web: claim }), order)).toBe(
+        `${what}; after the repair, type on beta: tandem clear web`,
+      )
+  })
+
+  test('clear says nothing of another group', async () => {
+    const core = wellCore()
+    core.hear({ web: { failed: true } })
+    const given = give(core, { verb: 'clear', group: db })
+    await given.look()
+    expect(given.result()!.text).not.toContain('beta')
+  })
+
+  test('standby', async () => {
+    expect(await lastLine(allOn(beta), { verb: 'standby' })).toBe(
+      'alpha had no group to hand over. If you meant beta, which has web and db, type here: tandem unstandby; then on beta: tandem standby',
+    )
+  })
+
+  test('standby with a scope', async () => {
+    expect(await lastLine(allOn(beta), { verb: 'give-away', scope: 'foreign' })).toBe(
+      'to move web away from beta, type on beta: tandem standby foreign',
+    )
+  })
+
+  test.each([
+    ['all', 'web and db'],
+    ['failback', 'db'],
+  ])('takeover %s', async (scope, groups) => {
+    expect(await lastLine(allOn(alpha), { verb: 'takeover', scope })).toBe(
+      `to move ${groups} to beta, type on beta: tandem takeover ${scope}`,
+    )
+  })
+
+  test('any order on a node that shuts down', async () => {
+    const core = wellCore()
+    core.post({ type: 'leave' })
+    const given = give(core, { verb: 'stop', group: web })
+    await given.look()
+    expect(given.result()).toMatchObject({ code: 4, text: 'this node is shutting down; give the order on beta' })
+  })
 })
 
 test('a reload ends all waiting orders, and says which ones the core never got', async () => {

@@ -48,7 +48,10 @@ test('neither a takeover nor a restart of all daemons starts a stopped group, an
     ifDies: 'no node starts svc::web until an operator types: tandem start svc::web',
   })
 
-  expect(await type(beta, 'takeover', 'all')).toMatchObject({ code: 0, out: 'nothing to move\n' })
+  expect(await type(beta, 'takeover', 'all')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^nothing to move\n/),
+  })
 
   for (const node of [alpha, beta]) await killAll(node)
   for (const node of [alpha, beta]) forgetCalls(node)

@@ -1,8 +1,10 @@
 /**
  * Carries out the commands `tandem fence test`, `tandem fence off` and `tandem fence prove`. The last two run only one at a time.
  */
+
 import type { NodeId } from '../../common/types.ts'
 import type { Note } from '../../core/note.ts'
+import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { FenceRequest, Outcome } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
@@ -92,7 +94,8 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
 function whyRefused({ config }: Cluster, status: Status, request: FenceRequest, node: NodeId): string | undefined {
   const { self, nodes, fencing } = config
   if (!fencing) return 'ha.cf has no fence line, so this node cannot switch off another one'
-  if (node === self) return `${node} is this node, and cannot switch itself off; type the command on another node`
+  if (node === self)
+    return `${node} is this node, and cannot switch itself off; type the command on ${otherNodes({ config })}`
   if (!nodes.includes(node)) return `no node ${node}; ha.cf lists ${nodes.join(', ')}`
   if (node === config.witness) return `${node} is the witness: it runs no groups, and has no fence line`
   if (request.verb === 'fence-prove') {

@@ -2,10 +2,12 @@
  * Answers `tandem drill`. The drill runs in tandemd and not in the command, because the operator may be logged in through a service
  * address, and then loses the terminal.
  */
+
 import { advise, toType } from '../../common/advice.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Report } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
+import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../core/takeover.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
@@ -92,7 +94,7 @@ function openDrills(options: NodeTools, stateDir: string) {
       running?.abort()
       const text = running
         ? 'the drill is being undone; to follow that, type: tandem status --watch'
-        : 'no drill runs on this node'
+        : `no drill runs on this node; to end one that was begun on ${otherNodes(node().state()) || 'another node'}, type there: tandem drill abort`
       return { code: exit.done, text }
     }
     const whyNoRules = (request.kind ?? 'network') === 'network' ? await whyNoSilence(tools.ports) : undefined

@@ -1,9 +1,11 @@
 /** Decides which drill is possible in this cluster, and describes it to the operator. Pure. */
+
 import { seconds } from '../../common/duration.ts'
 import type { Group, NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
+import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isPair } from '../../core/votes.ts'
 import { type OrderTarget, whyUnhealthy } from '../../daemon/fencing/proofs.ts'
@@ -38,7 +40,7 @@ export const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(nam
 export function planDrill(node: OrderTarget, request: DrillRequest, whyNoRules: string | undefined): Plan | string {
   const [c, status] = [node.state(), node.quickStatus()]
   const { self, witness, timing } = c.config
-  if (self === witness) return `${self} is the witness and runs no groups; type the command on another node`
+  if (self === witness) return `${self} is the witness and runs no groups; type the command on ${otherNodes(c)}`
   const unhealthy = whyUnhealthy(status) ?? status.problems.find(({ level }) => level === 'error')?.text
   if (unhealthy) return `a drill needs a healthy cluster, but ${unhealthy}; to see what to do, type: tandem status`
   const running = c.config.groups.filter(({ name }) => !isStoppedByOperator(c, name))
@@ -52,7 +54,7 @@ export function planDrill(node: OrderTarget, request: DrillRequest, whyNoRules: 
 
   const held = running.filter(group => target === undefined || ownerOf(c, group) === target)
   const groups = held.length > 0 ? held : running.filter(({ homes }) => homes.includes(target!)).slice(0, 1)
-  if (groups.length === 0) return `${target} may run no group; type the command on another node`
+  if (groups.length === 0) return `${target} may run no group; type the command on ${ownerOf(c, running[0]!)}`
   const maxMs = request.maxMs ?? timing.deadtimeMs + reserveMs
   if (kind !== 'move' && maxMs <= timing.deadtimeMs)
     return `--max must be longer than deadtime (${seconds(timing.deadtimeMs)}), because no node takes over earlier`

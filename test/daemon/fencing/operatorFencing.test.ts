@@ -259,7 +259,7 @@ test('the test is refused while something else is wrong, and on the node itself'
   const world = await newWorld()
   expect(await world.prove('alpha')).toMatchObject({
     code: 4,
-    text: expect.stringContaining('type the command on another node'),
+    text: expect.stringContaining('type the command on beta'),
   })
   expect(await world.prove('delta')).toMatchObject({ code: 4, text: 'no node delta; ha.cf lists alpha, beta' })
   world.status.troubles = [{ level: 'error', code: 'LINK', text: 'no heartbeats from beta over eth1' }]

@@ -60,9 +60,10 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
   const { node, resource } = pair
   return withOwn(pair, async session => {
     const own = await readState(session)
+    const replicas = [...pair.settings.addresses.keys()].filter(other => other !== node).join(' or ')
     if (!own.readOnly)
       return {
-        why: `the database of ${node} is writable, so this command does not replace its data. Type the command on the node of the replica that needs a new copy: it deletes all databases there, and copies those of the primary`,
+        why: `the database of ${node} is writable, so this command does not replace its data. If the replica on ${replicas} needs a new copy, type the command there: it deletes all databases there, and copies those of the primary`,
       }
     const { others, errors } = await readOthers(pair)
     const primary = findPrimary(others)
