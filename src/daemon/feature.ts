@@ -11,6 +11,7 @@ import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
 import type { RequestHandlers } from '../protocol/requests.ts'
 import type { Status, StatusProblem } from '../protocol/status.ts'
+import type { Notices } from './control/notices.ts'
 import type { SharedFacts } from './control/sharedFacts.ts'
 import type { Fencer } from './fencing/fencer.ts'
 import type { OperatorFencingOptions } from './fencing/operatorFencing.ts'
@@ -79,6 +80,8 @@ export interface NodeTools extends Required<OperatorFencingOptions> {
   readonly host: Pick<Host, 'run'>
   /** One feature may use them. */
   readonly facts: SharedFacts
+  readonly notices: Notices
+  readonly serviceInterfaces: NetworkWatch['serviceInterfaces']
   /** Gives a report of this node to the heartbeat process. */
   readonly publish: (report: Report) => void
   /** Why the file systems of these groups could not be unmounted where they run. */

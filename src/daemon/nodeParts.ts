@@ -121,8 +121,19 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     publish: heartbeat.publish,
     say: warn,
   })
-  const { publish, whyHeld, facts } = questions
-  const tools = { ...fencing, settings, heartbeat, host: resources.host, publish, whyHeld, facts }
+  const { publish, whyHeld, facts, notices } = questions
+  const { serviceInterfaces } = network
+  const tools = {
+    ...fencing,
+    settings,
+    heartbeat,
+    host: resources.host,
+    publish,
+    whyHeld,
+    facts,
+    notices,
+    serviceInterfaces,
+  }
   const hooks: readonly NodeHooks[] = options.features.flatMap(feature => feature.join?.(tools) ?? [])
   const fenceFailedStops = watchFailedStops({ ...fencing, lacking, underWay: operatorFencing.underWay })
 

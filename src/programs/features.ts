@@ -1,6 +1,7 @@
 /** The features of tandemd. Their problems and their fields appear in the status in this order. */
 import type { Daemon, Feature } from '../daemon/feature.ts'
 import { alertsFeature } from '../features/alerts/daemon.ts'
+import { clonesFeature } from '../features/clones/daemon.ts'
 import { drillFeature } from '../features/drill/daemon.ts'
 import { fitnessFeature } from '../features/fitness/daemon.ts'
 import { historyFeature } from '../features/history/daemon.ts'
@@ -20,6 +21,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     hooksFeature(daemon),
     drillFeature(daemon),
     fitnessFeature(daemon, history),
+    clonesFeature(),
     history,
     pageFeature(daemon, history, timing),
     simulateFeature(daemon, history),

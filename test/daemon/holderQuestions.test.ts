@@ -131,3 +131,13 @@ test('no peer request is sent while a node with an older version lives', async (
   health.gamma = 'dead'
   expect(await after(200, nodes.beta.whyHeld([db]))).toBe('dö is held?')
 })
+
+test('a notice reaches the others, and leaves the heartbeats when it is withdrawn or nobody hears it', () => {
+  nodes.alpha.notices.post('errors', ['PING'])
+  expect(nodes.beta.notices.of('alpha', 'errors')).toEqual(['PING'])
+  nodes.alpha.notices.post('errors', [])
+  expect(reports.alpha!.aside).toBeUndefined()
+  health = { alpha: 'up', beta: 'dead', gamma: 'dead' }
+  nodes.alpha.notices.post('errors', ['PING'])
+  expect(reports.alpha!.aside).toBeUndefined()
+})

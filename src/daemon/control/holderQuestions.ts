@@ -2,8 +2,8 @@
  * Before a planned move, asks the node that runs a group whether its file systems could be unmounted. The order may be typed on any
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
- * prepare its start. Meanwhile the shared facts and the notice of a change that was taken back, which use the same part of the report,
- * have to wait.
+ * prepare its start. Meanwhile the shared facts, the notices and the word of a change that was taken back, which use the same part of
+ * the report, have to wait.
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
@@ -16,6 +16,7 @@ import type { Cluster } from '../../core/state.ts'
 import type { Peer } from '../../membership/membership.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
+import { type Notices, NoticesNote, openNotices } from './notices.ts'
 import { FactsNote, openFactsExchange, type SharedFacts } from './sharedFacts.ts'
 
 export interface HolderQuestionOptions {
@@ -43,6 +44,7 @@ export interface HolderQuestions {
   /** Why one of the groups could not be stopped where it runs. If that cannot be found out, `tell` gets the reason. */
   whyHeld(groups: readonly Group[], tell?: Tell): Promise<string | undefined>
   readonly facts: SharedFacts
+  readonly notices: Notices
   /** All reports of this node must go through this function. */
   publish(report: Report): void
   /** Called each time the core has processed all waiting events. */
@@ -68,6 +70,7 @@ const PeerRequest = v.object({
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
   facts: v.optional(FactsNote),
   takenBack: v.optional(TakenBackNotice),
+  notices: v.optional(NoticesNote),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
 type HolderAnswer = PeerRequest['answers'][number]
@@ -87,6 +90,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const answers = new Map<number, HolderAnswer | undefined>()
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
   const facts = openFactsExchange(update)
+  const notices = openNotices(node => peerRequestOf(state(), node)?.notices, update)
 
   /** Only while a peer uses the lines that have failed. */
   function notice(): Pick<PeerRequest, 'takenBack'> | undefined {
@@ -99,9 +103,16 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
     // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
-    const isKnown = [...state().members.peers.values()].every(peer => peer.report?.readsAsides)
+    const peers = [...state().members.peers.values()]
+    const isKnown = peers.every(peer => peer.report?.readsAsides)
+    const isHeard = peers.some(({ health }) => health !== 'dead')
     const isFree = question === undefined && ready.length === 0
-    const request = isFree ? (notice() ?? { facts: isKnown ? facts.note() : undefined }) : { question, answers: ready }
+    const request = isFree
+      ? {
+          ...(notice() ?? { facts: isKnown ? facts.note() : undefined }),
+          notices: isKnown && isHeard ? notices.note() : undefined,
+        }
+      : { question, answers: ready }
     if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
     return JSON.stringify(request).replace(/[^ -~]/g, escaped)
@@ -239,6 +250,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     prepare,
     whyHeld,
     facts,
+    notices,
     publish,
     look,
     close() {

@@ -1,7 +1,7 @@
 /** Watches whether the interfaces of the service addresses can carry them. Which interfaces those are is found anew after each change. */
 import { readEvent } from '../../agents/address/ipOutput.ts'
 import { find } from '../../agents/address/serviceAddress.ts'
-import { type HostNetwork, interfaceNamed, interfaceOf, portText } from '../../common/hostNetwork.ts'
+import { type HostNetwork, type Interface, interfaceNamed, interfaceOf, portText } from '../../common/hostNetwork.ts'
 import type { Group, GroupName } from '../../common/types.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'
@@ -29,6 +29,8 @@ interface CarrierOptions {
 export interface CarrierWatch {
   /** Takes a line of `ip -o monitor address link`; undefined: the program has ended, and lines may be missing. */
   line(text: string | undefined): void
+  /** The watched interfaces, as last listed. */
+  interfaces(): readonly Interface[]
   /** A sentence for each interface that cannot carry its addresses. */
   troubles(): readonly string[]
   close(): void
@@ -142,6 +144,7 @@ export function watchCarrier(options: CarrierOptions): CarrierWatch {
       } else if (isService(event.address) || (event.type === 'added' && isRenewal(event))) return
       listIn(written.length > 0 || down.size > 0 ? listSoonMs : listAgainMs)
     },
+    interfaces: () => [...new Set([...devices.keys()].flatMap(one => interfaceNamed(one, listed.interfaces) ?? []))],
     troubles: () => [...down.values()].map(({ text }) => text),
     close() {
       next.cancel()

@@ -44,6 +44,8 @@ export interface NetworkWatch {
   watch(groups: readonly GroupName[]): void
   /** Takes a line of `ip -o monitor address link`; undefined: the program has ended. */
   monitorLine(line: string | undefined): void
+  /** The interfaces that carry service addresses, or would after a take-over. */
+  serviceInterfaces(): readonly Interface[]
   /** Problems of the network for `tandem status`, as sentences. */
   troubles(): readonly string[]
   /** What the rehearsal of a take-over has found; undefined: the first one is not over. Empty if no probes are needed. */
@@ -272,6 +274,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     },
     watch: groups => duplicates.watch(groups),
     monitorLine,
+    serviceInterfaces: carrier.interfaces,
     troubles: () => [...pings.troubles(), ...carrier.troubles()],
     verdict() {
       if (rehearsals !== undefined && pings.isOnTrial()) return undefined

@@ -1,0 +1,34 @@
+/** Short lists that a node adds to its heartbeats only while it has something to say. Releases up to 0.3.0 skip them. */
+import * as v from 'valibot'
+import type { NodeId } from '../../common/types.ts'
+
+/** The words of each topic. */
+export const NoticesNote = v.record(v.string(), v.array(v.string()))
+export type NoticesNote = v.InferOutput<typeof NoticesNote>
+
+type Topic = 'errors' | 'hardware'
+
+export interface Notices {
+  /** Replaces what this node says on that topic. */
+  post(topic: Topic, words: readonly string[]): void
+  /** What that node says now. Nothing while it is dead, and for a moment during a move. */
+  of(node: NodeId, topic: Topic): readonly string[]
+}
+
+/** @param changed called when `note` has changed. */
+export function openNotices(
+  noteOf: (node: NodeId) => NoticesNote | undefined,
+  changed: () => void,
+): Notices & { note(): NoticesNote | undefined } {
+  const own = new Map<Topic, string[]>()
+  return {
+    post(topic, words) {
+      if (words.join() === (own.get(topic) ?? []).join()) return
+      if (words.length === 0) own.delete(topic)
+      else own.set(topic, [...words])
+      changed()
+    },
+    of: (node, topic) => noteOf(node)?.[topic] ?? [],
+    note: () => (own.size === 0 ? undefined : Object.fromEntries(own)),
+  }
+}
