@@ -66,6 +66,15 @@ test('a node dies and comes back: the other one sends one message', async () => 
   expect(sent()).toEqual(['beta: tandem: svc::web runs on beta (alpha died)'])
 })
 
+test('an error that both nodes have leads to one message', async () => {
+  const files = { haCf: `${haCf}ping 10.77.0.249\n`, haresources: 'alpha svc::web\n' }
+  await startNodes(lab, [alpha, beta], files, now => now.problems.some(({ code }) => code === 'PING'))
+  await until('the message', 60_000 + patienceMs, () => sent().length > 0)
+  await outlast([alpha, beta], 15_000)
+  expect(sent()).toEqual(['alpha: tandem: svc::web cannot fail over to another node'])
+  expect(readFileSync(join(inbox, readdirSync(inbox)[0]!), 'utf8')).toContain('alpha reports a silent ping node')
+})
+
 test('the message waits while all alert lines fail, also over a restart of the manager', async () => {
   await startPair()
   writeFileSync(join(lab.dir, 'beta.down'), '')

@@ -5,13 +5,16 @@ import { adviseIn, typed } from '../../common/advice.ts'
 import type { NodeId } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import type { Cluster } from '../../core/state.ts'
+import type { Notices } from '../../daemon/control/notices.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
+import { withHiddenPasswords } from '../../daemon/status/hiddenPasswords.ts'
 import type { Outcome } from '../../protocol/requests.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
-import { firstSender, newWatch } from './incidents.ts'
-import type { Message } from './message.ts'
+import { needsTest, testEveryMs } from './errorRules.ts'
+import { canSend, firstSender, newWatch } from './incidents.ts'
+import { errorCodes, type Message } from './message.ts'
 import { openAlertFile, openOutbox } from './outbox.ts'
 import { firstAccepted, openSend } from './send.ts'
 
@@ -28,6 +31,10 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   let closed = false
   let messages = 0
   let fault: string | undefined
+  let notices: Notices | undefined
+  let testAtMs = clock.nowMs() + testEveryMs
+  /** The errors that only the last test has shown. */
+  let tested: readonly StatusProblem[] = []
 
   const save = (): void => file.save({ queued: outbox.all(), told: watch.told() })
   const sendNow = (message: Message): readonly Promise<string | undefined>[] => {
@@ -63,14 +70,28 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   }
 
   function look(): void {
-    if (settings().alerts.length === 0) return
+    const { self, alerts, groups } = settings()
     const c = node().state()
-    if (c.leaving !== undefined) return
-    const { self } = settings()
-    for (const { by, ...news } of watch.look(c, node().quickStatus(), clock.nowMs(), localTime()))
-      outbox.add({ message: newMessage(news), ...(by !== self && { by }) })
+    if (alerts.length === 0 || c.leaving !== undefined) return notices?.post('errors', [])
+    if (clock.nowMs() >= testAtMs) void lookCloser()
+    const quick = node().quickStatus()
+    const problems = withHiddenPasswords([...quick.problems.filter(one => !needsTest(one.code)), ...tested], groups)
+    const status = { ...quick, problems }
+    notices?.post('errors', errorCodes(status))
+    const errorsOn = (other: NodeId): readonly string[] => (canSend(c, other) && notices?.of(other, 'errors')) || []
+    for (const { by, ...news } of watch.look(c, status, clock.nowMs(), localTime(), errorsOn))
+      outbox.add({ message: newMessage(withHiddenPasswords(news, groups)), ...(by !== self && { by }) })
     const successor = firstSender(c)
     if (successor === self) outbox.takeOver(other => isDead(c, other))
+  }
+
+  async function lookCloser(): Promise<void> {
+    testAtMs = clock.nowMs() + testEveryMs
+    try {
+      tested = (await daemon.status()).problems.filter(({ code }) => needsTest(code))
+    } catch {
+      // `look` builds the status too, and logs the fault.
+    }
   }
 
   async function begin(): Promise<void> {
@@ -114,6 +135,10 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   return {
     answers: { 'alert-test': test },
     problems,
+    join(tools) {
+      notices = tools.notices
+      return {}
+    },
     started() {
       if (!hasBegun) void begin()
     },

@@ -6,7 +6,17 @@ import type { NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { Status } from '../../protocol/status.ts'
-import { begunText, type Condition, conditionOf, conditionsOf, endedText, keyOf, type Message } from './message.ts'
+import {
+  begunText,
+  type Condition,
+  conditionOf,
+  conditionsOf,
+  type ErrorsOn,
+  endedText,
+  isLocal,
+  keyOf,
+  type Message,
+} from './message.ts'
 
 export interface Incident {
   /** The problem. Once an alert about it has been sent, this value is no longer updated, so it matches that alert. */
@@ -45,7 +55,9 @@ export function follow(
 ): IncidentChange {
   const present = new Map<string, Incident>(
     found.map(condition => {
-      const { sinceMs = nowMs, by, condition: told } = before.get(keyOf(condition)) ?? {}
+      const { sinceMs: firstMs = nowMs, by, condition: told } = before.get(keyOf(condition)) ?? {}
+      // When planned work ends, what it has caused gets the usual time to pass.
+      const sinceMs = told !== undefined && condition.forMs < told.forMs ? nowMs : firstMs
       return [keyOf(condition), { condition: told && by ? told : condition, sinceMs, seenMs: nowMs, ...(by && { by }) }]
     }),
   )
@@ -53,13 +65,18 @@ export function follow(
   const isDue = ({ condition, sinceMs }: Incident): boolean =>
     nowMs - sinceMs >= Math.max(condition.forMs, isMoving ? settleMs : 0)
   // The message also includes conditions that would be due within a minute, so that they need no second message.
-  const begun = untold.some(isDue) ? untold.filter(one => isDue(one) || one.condition.forMs <= settleMs) : []
-  const begunBy = senderOf(c, begun[0]?.condition.by)
+  const soon = untold.some(isDue) ? untold.filter(one => isDue(one) || one.condition.forMs <= settleMs) : []
+  const [begun, begunBy] = forOneSender(c, soon, isDue)
 
   const absent = [...before].filter(([key, { by }]) => !present.has(key) && by !== undefined)
   const isAbsentFor = (ms: number) => (entry: (typeof absent)[number]) => nowMs - entry[1].seenMs >= ms
   // When one problem has been gone for `overAfterMs`, the same message also reports the end of those gone for half that time.
-  const over = absent.some(isAbsentFor(overAfterMs)) ? absent.filter(isAbsentFor(overAfterMs / 2)) : []
+  const first = absent.find(isAbsentFor(overAfterMs))
+  // The node that reported the start of an incident also reports its end: other nodes might have been down and missed it.
+  const endedBy = senderOf(c, first?.[1].by)
+  const over = first
+    ? absent.filter(isAbsentFor(overAfterMs / 2)).filter(([, { by }]) => senderOf(c, by) === endedBy)
+    : []
   const ended = over.map(([, incident]) => incident)
   const paused = [...before].filter(
     ([key, { by, seenMs, condition }]) =>
@@ -75,9 +92,21 @@ export function follow(
     begun: begun.map(({ condition }) => condition),
     begunBy,
     ended: ended.map(({ condition }) => condition),
-    // The node that reported the start of an incident also reports its end: other nodes might have been down and missed it.
-    endedBy: senderOf(c, ended[0]?.by),
+    endedBy,
   }
+}
+
+/** The incidents for one message, and its sender. What only this node sees cannot go into the message of another node. */
+function forOneSender(
+  c: Cluster,
+  soon: readonly Incident[],
+  isDue: (incident: Incident) => boolean,
+): readonly [readonly Incident[], NodeId] {
+  const { self } = c.config
+  const common = soon.filter(({ condition }) => !isLocal(condition))
+  const sender = common.length === 0 ? self : senderOf(c, common[0]!.condition.by)
+  if (sender === self) return [soon, self]
+  return common.some(isDue) ? [common, sender] : [soon.filter(one => !common.includes(one)), self]
 }
 
 /** Chooses the node that sends a message: the given node if it is able to, otherwise the first one that is. */
@@ -105,7 +134,7 @@ type News = Pick<Message, 'type' | 'subject' | 'body' | 'about'> & {
 interface Watch {
   add(record: HistoryRecord): void
   /** Returns the alert messages that are due now. Call it every few seconds. `when`: the local time, for the message text. */
-  look(c: Cluster, status: Status, nowMs: number, when: string): readonly News[]
+  look(c: Cluster, status: Status, nowMs: number, when: string, errorsOn?: ErrorsOn): readonly News[]
   /** Incidents that were reported and are not over: their end has to be reported too. */
   told(): readonly Incident[]
   /** After a restart of tandemd, continues with the incidents that were reported before it. */
@@ -122,9 +151,9 @@ export function newWatch(): Watch {
       const condition = conditionOf(record)
       if (condition !== undefined) recorded.set(keyOf(condition), condition)
     },
-    look(c, status, nowMs, when) {
+    look(c, status, nowMs, when, errorsOn = () => []) {
       const isMoving = status.groups.some(({ state }) => movingStates.has(state))
-      const found = conditionsOf(c, status, [...recorded.values()], nowMs)
+      const found = conditionsOf(c, status, [...recorded.values()], nowMs, errorsOn)
       const { begun, begunBy, ended, endedBy, ...next } = follow(incidents, found, c, isMoving, nowMs)
       incidents = next.incidents
       for (const key of recorded.keys()) if (incidents.get(key)?.by !== undefined) recorded.delete(key)

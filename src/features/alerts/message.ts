@@ -14,31 +14,14 @@ import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
 import { maintenanceCommands } from '../../views/suspended.ts'
 import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
-
-/** The kinds of conditions, the most important first. The subject of a message is about the most important condition in it. */
-const kinds = [
-  'twice',
-  'down',
-  'failing',
-  'silent',
-  'commits',
-  'full',
-  'remark',
-  'moved',
-  'dead',
-  'unfit',
-  'sick',
-  'alone',
-  'replication',
-  'filling',
-  'fence',
-  'link',
-  'suspended',
-] as const
+import { type Alerted, ruleOf } from './errorRules.ts'
+import { type Kind, kinds } from './kinds.ts'
 
 export interface Condition {
-  readonly kind: (typeof kinds)[number]
-  /** The group, node or link that has the problem. `kind` and `about` together identify the condition. */
+  readonly kind: Kind
+  /** For the kind `error`: the code of that error of the status. */
+  readonly code?: string
+  /** The group, node or link that has the problem. `kind`, `about` and `code` together identify the condition. */
   readonly about: string
   /** What follows `about` in a sentence, for example "runs on beta (alpha died)". */
   readonly text: string
@@ -52,9 +35,17 @@ export interface Condition {
   readonly by?: NodeId
 }
 
-export const keyOf = ({ kind, about }: Condition): string => `${kind} ${about}`
+export const keyOf = ({ kind, about, code = '' }: Condition): string => `${kind} ${about} ${code}`
+
+/** The other nodes do not see the condition, so they cannot send a message about it. */
+export const isLocal = ({ kind }: Condition): boolean => ['full', 'filling', 'remark', 'fence', 'error'].includes(kind)
+
+/** The codes that `errorCodes` gives on another node. None if that node has no `alert` line, or an earlier release. */
+export type ErrorsOn = (node: NodeId) => readonly string[]
 
 const minuteMs = 60_000
+/** The wait for something that an operator is probably working on. */
+const workMs = 20 * minuteMs
 
 /**
  * Turns a history record into a condition to report. This is for brief events that the status may no longer show: a group has moved
@@ -76,12 +67,18 @@ export function conditionOf({ code, group, peer, move, node }: HistoryRecord): C
  * Returns all problems that exist now and may need an alert, the most important first.
  * @param recorded brief events from the history (see `conditionOf`) that were not reported yet.
  */
-export function conditionsOf(c: Cluster, status: Status, recorded: readonly Condition[], nowMs: number): Condition[] {
+export function conditionsOf(
+  c: Cluster,
+  status: Status,
+  recorded: readonly Condition[],
+  nowMs: number,
+  errorsOn: ErrorsOn,
+): Condition[] {
   const runs = (about: string): boolean => status.groups.some(group => group.name === about && isServing(group))
   const found = [
     ...recorded.filter(({ kind, about }) => kind !== 'moved' || runs(about)),
     ...status.groups.flatMap(group => groupCondition(c, status, group)),
-    ...status.nodes.flatMap(node => (node.here ? [] : nodeConditions(c, node))),
+    ...status.nodes.flatMap(node => nodeConditions(c, node, errorsOn)),
     ...status.groups.filter(runsSick).map(group => failingCondition(c, group)),
     ...c.config.groups.flatMap(group => silentCondition(c, group)),
     ...c.config.nodes.flatMap(node => sickCondition(c, node)),
@@ -90,7 +87,36 @@ export function conditionsOf(c: Cluster, status: Status, recorded: readonly Cond
     ...remarkCondition(c, status),
     ...endingSuspension(c, nowMs),
   ]
+  found.push(...errorCodes(status).map(code => errorCondition(c, status, code, found, errorsOn)))
   return found.sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind))
+}
+
+/** The errors of the status that need an alert. */
+export const errorCodes = ({ problems }: Status): readonly string[] => [
+  ...new Set(problems.flatMap(({ level, code }) => (level === 'error' && 'what' in ruleOf(code) ? code : []))),
+]
+
+/** Several nodes may see one fault. Of those with the same error, the one with the first name reports it. */
+const reporterOf = ({ config: { nodes, self } }: Cluster, code: string, errorsOn: ErrorsOn): NodeId =>
+  nodes.find(node => node < self && errorsOn(node).includes(code)) ?? self
+
+function errorCondition(
+  c: Cluster,
+  { problems, nodes }: Status,
+  code: string,
+  others: readonly Condition[],
+  errorsOn: ErrorsOn,
+): Condition {
+  const { self } = c.config
+  const { what, toldAs = [], forMs = minuteMs, isOfService } = ruleOf(code) as Alerted
+  const { text: why, fix } = problems.find(one => one.code === code && one.level === 'error')!
+  // That another node is unhealthy says nothing about this one.
+  const tells = ({ kind, about }: Condition): boolean => toldAs.includes(kind) && (kind !== 'unfit' || about === self)
+  const isTold = others.some(tells) || reporterOf(c, code, errorsOn) !== self
+  const isWork = c.standing.disarmed || c.standing.maintained.size > 0 || nodes.some(({ standby }) => standby)
+  const waitMs = isTold ? neverMs : isOfService && isWork ? workMs : forMs
+  const text = `reports ${what}`
+  return { kind: 'error', code, about: self, text, why, ...(fix && { fix }), forMs: waitMs, gapMs: 10_000, by: self }
 }
 
 function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): readonly Condition[] {
@@ -100,14 +126,14 @@ function groupCondition(c: Cluster, { nodes }: Status, group: GroupStatus): read
   if (state === 'stuck') return [{ kind: 'down', ...details, text: `runs only in part on ${on.join(', ')}`, forMs: 0 }]
   if (state === 'blocked' || state === 'failed') return [{ kind: 'down', ...details, text: 'is DOWN', forMs: 0 }]
   if (isDown(group)) return [{ kind: 'down', ...details, text: 'is DOWN', forMs: minuteMs }]
-  // Report that the group cannot fail over only if the cause is not obvious. A dead or sick node gets its own alert, and standby,
-  // shutdown and disarm are orders of an operator.
+  // Report that the group cannot fail over only if the cause is not obvious. A node that is dead, sick or shut down gets its
+  // own alert, and standby and disarm are orders of an operator.
   const isExplained = c.standing.disarmed || nodes.some(node => node.state !== 'up' || node.standby || node.leaving)
   if (state !== 'alone' || isExplained || group.sickOn?.length) return []
   return [{ kind: 'alone', ...details, text: 'cannot fail over to another node', forMs: minuteMs }]
 }
 
-/** During planned work a failing check begins no incident. One that has begun before goes on, so that its end is reported. */
+/** Such a condition begins no incident, as a failing check during planned work. One that has begun before goes on, so that its end is reported. */
 const neverMs = Number.POSITIVE_INFINITY
 
 /** The sick node sends the messages about it, because only it knows what the check has found. */
@@ -177,20 +203,36 @@ function sickCondition(c: Cluster, node: NodeId): readonly Condition[] {
   return [{ kind: 'sick', about: node, text: 'is sick', why, fix, forMs, gapMs: sickMs, by: node }]
 }
 
-function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readonly Condition[] {
+function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): readonly Condition[] {
+  const { config, standing } = c
   const { name: about, state, death, generation, why, fence } = node
   const details = { about, ...(why === undefined ? {} : { why }) }
+  const unfit = state === 'sick' ? [{ kind: 'unfit' as const, ...details, text: 'is unhealthy', forMs: minuteMs }] : []
+  if (node.here) return unfit
   const lie = fence?.problems.find(({ code }) => code === 'NOT_OFF')
   if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
-  if (state === 'dead' && death !== 'left') {
+  if (state === 'unseen') return [{ kind: 'dead', about, text: 'is not heard yet', forMs: neverMs }]
+  if (death === 'left') {
+    const fix = `switch ${about} on; or, if it runs, type there: systemctl start tandemd`
+    const forMs = standing.disarmed || node.standby ? workMs : minuteMs
+    return [
+      {
+        kind: 'dead',
+        about,
+        text: 'is shut down',
+        why: 'it has not come back, and can take over no group',
+        fix,
+        forMs,
+      },
+    ]
+  }
+  if (state === 'dead') {
     const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known
     const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
-    // After `tandem disarm`, wait 20 minutes before the alert: operators are probably working on the node or its links.
-    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? 20 * minuteMs : 0 }]
+    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? workMs : 0 }]
   }
-  if (state === 'sick') return [{ kind: 'unfit', ...details, text: 'is unhealthy', forMs: minuteMs }]
-  if (state !== 'up') return []
+  if (state !== 'up') return unfit
   const links = node.links
     .filter(link => link.state === 'dead')
     .map(link => ({
@@ -199,7 +241,8 @@ function nodeConditions({ config, standing }: Cluster, node: NodeStatus): readon
       text: 'is dead',
       fix: 'check the cable, the switch and the firewall',
       forMs: minuteMs,
-      by: [config.self, about as NodeId].sort()[0]!,
+      // A link may be dead in one direction only.
+      by: reporterOf(c, 'LINK', node => (node === about ? errorsOn(node) : [])),
     }))
   const [wrong] = fence?.problems ?? []
   return wrong === undefined ? links : [...links, fenceCondition(config.self, about, wrong)]
@@ -246,7 +289,7 @@ function endingSuspension(c: Cluster, nowMs: number): readonly Condition[] {
 
 /** What a message says about a condition that is over, such as "runs again on beta". Undefined: nothing is said about it. */
 function overText(
-  { kind, about, text }: Condition,
+  { kind, about, text, code }: Condition,
   { groups, nodes, problems, node: self }: Status,
 ): string | undefined {
   const group = groups.find(({ name }) => name === about)
@@ -297,6 +340,8 @@ function overText(
       )
         ? 'works again'
         : undefined
+    case 'error':
+      return problems.some(one => one.code === code && one.level === 'error') ? undefined : `no longer ${text}`
     case 'suspended':
       return undefined
   }

@@ -3,7 +3,9 @@ import { describe, expect, test } from 'vitest'
 import type { DataReport } from '../../../src/agents/base/agent.ts'
 import type { AlertWay } from '../../../src/config/settings.ts'
 import { statusOf } from '../../../src/daemon/status/status.ts'
+import { errorRules } from '../../../src/features/alerts/errorRules.ts'
 import { newWatch, overAfterMs } from '../../../src/features/alerts/incidents.ts'
+import { conditionsOf } from '../../../src/features/alerts/message.ts'
 import { programFor } from '../../../src/features/alerts/send.ts'
 import { newRecorder, newStamp } from '../../../src/features/history/recorder.ts'
 import type { LinkStatus, StatusProblem } from '../../../src/protocol/status.ts'
@@ -24,6 +26,10 @@ interface Watched {
   fence: readonly StatusProblem[]
   /** What the database of web reports. */
   data?: Partial<DataReport> | undefined
+  /** Further problems of the status of alpha. */
+  problems: readonly StatusProblem[]
+  /** How far the clock of the alerts is ahead of that of the core. */
+  aheadMs: number
   /** Subjects of the messages since the last call, with the node that has to send each. */
   told(): readonly string[]
   readonly bodies: string[]
@@ -42,6 +48,8 @@ function watch(): Watched {
     core,
     links: [link('bcast eth0', 'up'), link('bcast eth1', 'up')],
     fence: [],
+    aheadMs: 0,
+    problems: [],
     bodies: [],
     told() {
       const c = core.cluster()
@@ -64,14 +72,14 @@ function watch(): Watched {
         lowestLeaseS: undefined,
         sinceMs: () => undefined,
         formerOwner: () => undefined,
-        standing: [],
+        standing: watched.problems,
         diskWhy: undefined,
         told: new Map(watched.data && [['mysqlrole', { group: web, lines: [], problems: [], ...watched.data }]]),
       })
       const nodes = status.nodes.map(node =>
         node.here ? node : { ...node, fence: { switches: [], problems: watched.fence } },
       )
-      const news = own.look(c, { ...status, nodes }, core.nowMs(), 'now')
+      const news = own.look(c, { ...status, nodes }, core.nowMs() + watched.aheadMs, 'now')
       watched.bodies.push(...news.map(({ body }) => body))
       return news.map(({ by, subject }) => `${by}: ${subject}`)
     },
@@ -95,6 +103,13 @@ function pass(watched: Watched, ms: number, claims: Parameters<Core['hear']>[0] 
   }
   return told
 }
+
+/** Time passes in which the core learns nothing new. */
+const idle = (watched: Watched, ms: number): readonly string[] =>
+  Array.from({ length: ms / 10_000 }).flatMap(() => {
+    watched.aheadMs += 10_000
+    return watched.told()
+  })
 
 describe('a node dies', () => {
   test('one message says where its groups run now, and that no other node is left', () => {
@@ -144,15 +159,136 @@ describe('a node dies', () => {
     }
     expect(told).toEqual(['alpha: db runs on alpha (beta died)'])
   })
+})
 
-  test('a planned shutdown is no incident', () => {
+/** No heartbeat arrives. */
+function wait(watched: Watched, ms: number): readonly string[] {
+  return Array.from({ length: ms / 2_000 }).flatMap(() => {
+    watched.core.silence(2_000)
+    watched.core.obey()
+    return watched.told()
+  })
+}
+
+describe('a node is shut down', () => {
+  function shutDown(standby = false): Watched {
     const watched = watch()
-    watched.core.hear({ [db]: { state: 'stopped' } }, { leaving: true, left: true })
+    watched.core.hear({ [db]: { state: 'stopped' } }, { leaving: true, left: true, standby })
     watched.core.obey()
-    watched.core.silence(120_000)
-    watched.core.obey()
+    return watched
+  }
+
+  test('and is back within a minute: there is no message', () => {
+    const watched = shutDown()
+    expect(wait(watched, 56_000)).toEqual([])
+    watched.core.hear({}, {}, 4)
     expect(watched.told()).toEqual([])
   })
+
+  test('and stays off: one message says so, and another one when it is back', () => {
+    const watched = shutDown()
+    expect(wait(watched, 70_000)).toEqual(['alpha: beta is shut down'])
+    expect(watched.bodies[0]).toMatch(/web would NOT start elsewhere[\s\S]*systemctl start tandemd/)
+    expect(idle(watched, 30 * 60_000)).toEqual([])
+    const told = Array.from({ length: 320 }).flatMap(() => {
+      watched.core.hear({}, {}, 4)
+      watched.core.obey()
+      return watched.told()
+    })
+    expect(told).toEqual(['alpha: beta is back'])
+  })
+
+  test('in standby: the message waits for 20 minutes', () => {
+    const watched = shutDown(true)
+    expect(idle(watched, 19 * 60_000)).toEqual([])
+    expect(idle(watched, 2 * 60_000)).toEqual(['alpha: beta is shut down'])
+  })
+})
+
+describe('an error of the status', () => {
+  const error = (code: string): StatusProblem => ({ level: 'error', code, text: `text of ${code}`, fix: 'mend it' })
+  const withAlert = Object.entries(errorRules).flatMap(([code, rule]) => ('noAlert' in rule ? [] : code))
+
+  test.each([...withAlert, 'UNHEARD-OF'])('%s: one message if it lasts, and one when it is over', code => {
+    const watched = watch()
+    watched.problems = [error(code)]
+    expect(idle(watched, 12 * 60_000)).toHaveLength(1)
+    expect(watched.bodies[0]).toContain(`text of ${code}`)
+    watched.problems = []
+    expect(idle(watched, overAfterMs + 10_000)).toHaveLength(1)
+    expect(watched.bodies[1]).not.toContain(`text of ${code}`)
+  })
+
+  test('is told with its advice, unless it passes within a minute or is a warning', () => {
+    const watched = watch()
+    watched.problems = [error('PING'), { ...error('DRBD'), level: 'warning' }]
+    expect(pass(watched, 50_000)).toEqual([])
+    expect(pass(watched, 20_000)).toEqual(['alpha: alpha reports a silent ping node'])
+    expect(watched.bodies[0]).toMatch(/ping node: text of PING\n[\s\S]*mend it/)
+    expect(watched.bodies[0]).not.toContain('DRBD')
+    watched.problems = []
+    expect(pass(watched, overAfterMs + 5_000)).toEqual(['alpha: alpha no longer reports a silent ping node'])
+  })
+
+  test('gets no second message if another one tells of its effect, and its own if it outlasts that', () => {
+    const watched = watch()
+    watched.problems = [error('DATA')]
+    const unready = { [web]: { unready: true } }
+    expect(pass(watched, 10 * 60_000, unready)).toEqual(['alpha: web cannot fail over to another node'])
+    expect(pass(watched, 50_000)).toEqual([])
+    expect(pass(watched, 20_000)).toEqual(['alpha: alpha reports a fault of a database'])
+  })
+
+  test('is not called over while another message hides it', () => {
+    const watched = watch()
+    watched.problems = [error('DATA')]
+    expect(pass(watched, 70_000)).toHaveLength(1)
+    const told = [...pass(watched, 10 * 60_000, { [web]: { unready: true } }), ...pass(watched, 10 * 60_000)]
+    expect(told).toEqual(['alpha: web cannot fail over to another node', 'alpha: web can fail over again'])
+  })
+
+  test('of a resource waits for 20 minutes during planned work', () => {
+    const watched = watch()
+    watched.core.order({ verb: 'maintenance-on', group: web, forMs: 120 * 60_000 })
+    watched.problems = [error('ADDRESS')]
+    expect(pass(watched, 19 * 60_000).join()).not.toContain('address')
+    expect(pass(watched, 2 * 60_000)).toEqual(['alpha: alpha reports a fault of a service address'])
+  })
+
+  test.each([
+    ['beta', 1],
+    ['aleph', 0],
+  ])('that %s has too is told by the node with the first name', (other, count) => {
+    const watched = watch()
+    const c = watched.core.cluster()
+    const named = { ...c, config: { ...c.config, nodes: ['alpha', other].sort() } }
+    const status = { groups: [], nodes: [], problems: [error('PING')] }
+    const own = newWatch()
+    const look = (atMs: number, codes: string[]) => own.look(named, status, atMs, 'now', () => codes)
+    expect([0, 70_000].flatMap(atMs => look(atMs, ['PING']))).toHaveLength(count)
+    expect([80_000, 130_000].flatMap(atMs => look(atMs, ['DATA']))).toEqual([])
+    expect(look(140_000, ['DATA'])).toHaveLength(1 - count)
+  })
+
+  test('goes out although it begins together with something that the other node has to tell', () => {
+    const watched = watch()
+    watched.problems = [error('PING')]
+    const epoch = { counter: 3, minter: beta }
+    const assignment = { owner: beta, epoch, by: 'policy', because: 'ping-lost' } as const
+    pass(watched, 4_000, { [web]: { assignment, state: 'stopped' } })
+    expect(pass(watched, 70_000, { [web]: { assignment, state: 'running' } })).toEqual([
+      'beta: web runs on beta (alpha reached fewer ping nodes than beta)',
+      'alpha: alpha reports a silent ping node',
+    ])
+  })
+})
+
+test('the node that sends the messages also tells that it is unhealthy itself', () => {
+  const watched = watch()
+  watched.core.fillDisk()
+  watched.core.post({ type: 'not-saved', why: 'ENOSPC' })
+  watched.problems = [{ level: 'error', code: 'ROOM', text: 'the disk is full' }]
+  expect(pass(watched, 3 * 60_000)).toEqual(['alpha: alpha is unhealthy'])
 })
 
 describe('only redundancy is lost', () => {
@@ -161,6 +297,14 @@ describe('only redundancy is lost', () => {
     expect(pass(watched, 50_000, { [web]: { unready: true } })).toEqual([])
     expect(pass(watched, 20_000, { [web]: { unready: true } })).toEqual(['alpha: web cannot fail over to another node'])
     expect(pass(watched, overAfterMs + 5_000)).toEqual(['alpha: web can fail over again'])
+  })
+
+  test('a link that is dead only towards the node with the later name is told by that node', () => {
+    const c = watch().core.cluster()
+    const named = { ...c, config: { ...c.config, nodes: ['aleph', 'alpha'] } }
+    const nodes = [{ name: 'aleph', state: 'up', links: [link('bcast eth1', 'dead')] }]
+    const by = (codes: string[]) => conditionsOf(named, { groups: [], nodes, problems: [] }, [], 0, () => codes)[0]!.by
+    expect([by([]), by(['LINK'])]).toEqual(['alpha', 'aleph'])
   })
 
   test('one of two links is dead', () => {
