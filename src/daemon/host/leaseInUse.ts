@@ -14,6 +14,7 @@ import { groupWithoutUseOfLease, lapsesWithinMs, mostLapses } from '../../core/s
 import type { Cluster } from '../../core/state.ts'
 import { problemLine } from '../../files/configuration.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
 
 /** The line for the log about the lease in use, or why there is none. */
 export function leaseLine(settings: Settings, problems: readonly ConfigProblem[]): [Level, string] | undefined {
@@ -26,15 +27,24 @@ export function leaseLine(settings: Settings, problems: readonly ConfigProblem[]
   return warning && ['WARN', problemLine(warning)]
 }
 
+/** In a user namespace, as in an unprivileged container, the kernel ignores the capability: only the limit counts. */
+const lockAdvice = (uidMap = '0 0 4294967295'): string =>
+  /^\s*0\s+0\s+4294967295\s*$/.test(uidMap)
+    ? 'give tandem-lease the capability CAP_IPC_LOCK'
+    : 'this is an unprivileged container, so raise its limit of locked memory on the host, and restart it; for LXC and Proxmox, write "lxc.prlimit.memlock = unlimited" in its configuration'
+
 /** Returns a function that logs once how much memory is locked, and once if that fails. */
-export function memoryTeller(say: (level: Level, text: string) => void): (memory: LockedMemory | undefined) => void {
+export function memoryTeller(
+  say: (level: Level, text: string) => void,
+  uidMap = () => readIfThere('/proc/self/uid_map'),
+): (memory: LockedMemory | undefined) => void {
   const told = { locked: false, unlocked: false }
   return memory => {
     if (memory?.whyUnlocked !== undefined && !told.unlocked) {
       told.unlocked = true
       say(
         'WARN',
-        `the heartbeats and the lease cannot be locked in memory (${memory.whyUnlocked}), so a busy disk can delay them; give tandem-lease the capability CAP_IPC_LOCK`,
+        `the heartbeats and the lease cannot be locked in memory (${memory.whyUnlocked}), so a busy disk can delay them; ${lockAdvice(uidMap())}`,
       )
     } else if (memory?.lockedKiB && !told.locked) {
       told.locked = true
