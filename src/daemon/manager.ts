@@ -9,6 +9,7 @@ import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
 import { ownAnswers, responder } from './answers.ts'
+import type { Handover } from './change.ts'
 import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
@@ -20,7 +21,6 @@ import { dropInFolder, hangLimitMs, orderAtShutdown, type Service } from './host
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
-import type { Handover } from './reload/change.ts'
 import { warningsOf } from './reload/fileWarnings.ts'
 import { savedForNext, untilBeatCanBridge, untilSaved } from './reload/reload.ts'
 import { watchChanges } from './reload/watchChanges.ts'
@@ -88,7 +88,7 @@ export async function openManager(
     next: Pick<Handover, 'fileWarnings' | 'hasOldFiles'> & Partial<Handover>,
   ): void {
     const { settings } = present
-    const { fileWarnings, hasOldFiles, onTrial, formerHalts, takenBack } = next
+    const { fileWarnings, hasOldFiles, onTrial, formerHalts } = next
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
     if (aboutLease !== undefined) journal.say(...aboutLease)
@@ -101,7 +101,6 @@ export async function openManager(
       settings,
       oldFiles: hasOldFiles,
       onTrial,
-      takenBack: takenBack?.notice,
       saved: savedForNext(
         savedOf(stateFile.kept, clocks()),
         was,
@@ -160,14 +159,19 @@ export async function openManager(
     const { settings, files, takenBack } = next
     lostLease = undefined
     present.node!.detach()
-    Object.assign(present, { settings, files, notInForce: takenBack && takenBackProblem(takenBack.why) })
+    Object.assign(present, {
+      settings,
+      files,
+      notInForce: takenBack === undefined ? undefined : takenBackProblem(takenBack),
+    })
     isTakenBack = takenBack !== undefined
     journal.use(settings.logging)
     if (takenBack === undefined) inform('configuration reloaded')
     milestone(takenBack ? 'old-files' : 'reloaded', present.notInForce?.text ?? 'the configuration was reloaded')
     runNode(was, next)
     if (takenBack === undefined) changes.noteReload()
-    if (files !== undefined) keepCopy(files, takenBack && { files: formerFiles!, why: takenBack.why })
+    if (files !== undefined)
+      keepCopy(files, takenBack === undefined ? undefined : { files: formerFiles!, why: takenBack })
   }
 
   /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */

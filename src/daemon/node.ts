@@ -11,6 +11,7 @@ import type { Cluster } from '../core/state.ts'
 import { boot } from '../core/step.ts'
 import type { Status } from '../protocol/status.ts'
 import { monotonicClock, nowMs } from '../system/clock.ts'
+import type { Notices } from './control/notices.ts'
 import { performer } from './effects.ts'
 import type { RunningNode } from './feature.ts'
 import type { OperatorFencing } from './fencing/operatorFencing.ts'
@@ -19,7 +20,6 @@ import { watchHeldGroups } from './host/held.ts'
 import { type NodeOrders, nodeOrders } from './nodeOrders.ts'
 import { type NodeOptions, type NodeParts, openParts } from './nodeParts.ts'
 import { nodeStatus } from './nodeStatus.ts'
-import type { NodeOnTrial } from './reload/change.ts'
 import { peersLostBy } from './reload/connectionTrial.ts'
 import { type ReloadableNode, stopRemoved } from './reload/reload.ts'
 import { recordAccess } from './resources/clusterView.ts'
@@ -29,7 +29,11 @@ import type { Startup } from './startup.ts'
 import { type Loop, loopClock, startLoop } from './state/loop.ts'
 import { coreConfig } from './state/settingsFor.ts'
 
-export interface Node extends ReloadableNode, NodeOnTrial, RunningNode, NodeOrders {
+export interface Node extends ReloadableNode, RunningNode, NodeOrders {
+  readonly monitor: LocalResources['monitor']
+  /** From now on, a failure of the group has its usual effects. `staysHere`: see `Run`. */
+  endLineTrial(group: GroupName, staysHere?: boolean): void
+  readonly notices: Notices
   readonly validate: LocalResources['validate']
   status(): Promise<Status>
   /** Like `status`, but at once: it does not test the state folder, and does not ask the heartbeat process for new figures. */
@@ -151,6 +155,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
       stopRemoved(next, resources, { ...loop, clock: monotonicClock }, text => journal.say('info', text)),
     validate: resources.validate,
     monitor: resources.monitor,
+    notices: questions.notices,
     endLineTrial: (group, staysHere = false) => post({ type: 'trial-over', group, staysHere }),
     whyLeaseFails: resources.leases.whyLeaseFails,
     lockedMemory: resources.leases.lockedMemory,

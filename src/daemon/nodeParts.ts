@@ -11,7 +11,7 @@ import { isInMaintenance } from '../core/suspension.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock, nowMs } from '../system/clock.ts'
 import { textFiles } from '../system/durableFiles.ts'
-import { openHolderQuestions, type TakenBackNotice } from './control/holderQuestions.ts'
+import { openHolderQuestions } from './control/holderQuestions.ts'
 import { Orders } from './control/orders.ts'
 import type { Feature, NodeHooks } from './feature.ts'
 import { watchFailedStops } from './fencing/failedStops.ts'
@@ -39,7 +39,6 @@ export interface NodeOptions {
   readonly oldFiles: boolean
   /** See `ClusterConfig`. */
   readonly onTrial?: ClusterConfig['onTrial']
-  readonly takenBack?: TakenBackNotice | undefined
   /** The saved state from the disk, with which the core starts. */
   readonly saved: Saved
   readonly features: readonly Feature[]
@@ -117,7 +116,6 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     state,
     lookHere: resources.whyNoUmount,
     expectHere: resources.expect,
-    takenBack: options.takenBack,
     publish: heartbeat.publish,
     say: warn,
   })

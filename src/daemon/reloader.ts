@@ -1,11 +1,10 @@
 /**
  * Applies changed configuration files, or refuses them and keeps the old settings. On success a new `Node` replaces the old one. It
- * first checks which resources are running, so that it does not start them again. `reload/change.ts` goes on from there.
+ * first checks which resources are running, so that it does not start them again. `change.ts` goes on from there.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeId } from '../common/types.ts'
-import { clean } from '../common/untrustedText.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import type { Settings } from '../config/settings.ts'
 import { isUndecided, isWatching } from '../core/lineTrial.ts'
@@ -16,10 +15,9 @@ import type { Cluster } from '../core/state.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { ControlRequest, Outcome } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
-import { noticeOf } from './control/holderQuestions.ts'
+import { type Change, type Handover, type InForce, type Judged, startChange } from './change.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
-import { type Change, type Handover, type InForce, type Judged, startChange } from './reload/change.ts'
 import { warningsOf } from './reload/fileWarnings.ts'
 import { judgeable, planLines } from './reload/plan.ts'
 import {
@@ -30,6 +28,7 @@ import {
   whyRefusedWhenIdle,
   whyTooLarge,
 } from './reload/reload.ts'
+import { takenBackBy, tellTakenBack } from './reload/takenBack.ts'
 import type { Startup } from './startup.ts'
 
 export interface Reloader {
@@ -51,7 +50,7 @@ export interface Reloader {
    */
   applyChanged(): Promise<void>
   isReloading(): boolean
-  /** Called after each round of the core. If a peer has taken the present lines back, this node does that too. */
+  /** Called after each round of the core. Nodes tell each other that they have taken lines back, and follow each other. */
   followPeers(): void
 }
 
@@ -70,7 +69,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
   let reading: Promise<unknown> = Promise.resolve()
   let last: Change | undefined
   /** The notices of peers that call for nothing more. One that came before a reload is about an earlier attempt. */
-  let settledNotices: readonly number[] = []
+  let settledNotices: readonly string[] = []
   /** The peer after which this node has gone back, and from which lines. */
   let followed: { readonly node: NodeId; readonly from: number } | undefined
 
@@ -158,7 +157,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
     if (present.isEnding) return undefined
     const c = old.state()
     const waysBack = waysBackFrom(c)
-    settledNotices = [...c.members.peers.keys()].flatMap(node => noticeOf(c, node)?.id ?? [])
+    settledNotices = [...c.members.peers.keys()].flatMap(node => takenBackBy(old.notices, node)?.id ?? [])
     followed = undefined
     const tried = plans.flatMap(({ group, isOnTrial }) => (isOnTrial ? group : []))
     const fileWarnings = warningsOf(startup, problems, files)
@@ -185,15 +184,16 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
 
   function followPeers(): void {
     if (last === undefined || present.node === undefined || isApplying) return
-    const c = present.node.state()
+    const [c, { notices }, own] = [present.node.state(), present.node, last.notice()]
+    if (own !== undefined) tellTakenBack(notices, c, own)
     for (const { node, report } of c.members.peers.values()) {
       if (report === undefined || report.groupsDigest === c.config.groupsDigest) continue
-      const notice = noticeOf(c, node)
+      const notice = takenBackBy(notices, node)
       if (notice?.from === c.config.groupsDigest && !settledNotices.includes(notice.id)) {
         settledNotices = [...settledNotices, notice.id]
         const to = inForce()?.waysBack.find(({ settings }) => settings.groupsDigest === notice.to)
         if (to !== undefined)
-          void last.takeBack(`on ${node}, ${clean(notice.why)}`, to).then(result => {
+          void last.takeBack(`on ${node}, ${notice.why}`, to).then(result => {
             if (result?.isTakenBack) followed = { node, from: notice.from }
           })
       } else if (followed?.node === node && report.groupsDigest === followed.from && !isReloading()) {

@@ -9,8 +9,8 @@ import type { GroupName, Job } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Event, OrderAnswer, Trials } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
+import type { Handover } from '../../src/daemon/change.ts'
 import type { Present } from '../../src/daemon/present.ts'
-import type { Handover } from '../../src/daemon/reload/change.ts'
 import { savedForNext, stopRemoved } from '../../src/daemon/reload/reload.ts'
 import { newReloader } from '../../src/daemon/reloader.ts'
 import { startMonitors } from '../../src/daemon/resources/monitors.ts'
@@ -105,7 +105,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     const manager = host.manager!
     const post = (event: Event): void => void (host.manager === manager && host.feed(event))
     const say = (text: string): void => world.log(`${host.node}: ${text}`)
-    const loop = { clock, state: () => withNotices(world, manager.cluster), post, say, groups }
+    const loop = { clock, state: () => manager.cluster, post, say, groups }
     const findsCopy = (group, at: number) => (boundAt(group, at).tellsStopped?.() ? 'running' : undefined)
     const endMonitors = startMonitors({ ...loop, operations, monitor, findsCopy })
     const readiness = startReadinessChecks({
@@ -115,6 +115,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     present.node = {
       ...loop,
       monitor,
+      notices: noticesOf(world, host, loop.state),
       missingScripts: () => [],
       validate: async () => undefined,
       stopRemoved: next => stopRemoved(next, { perform }, loop, say),
@@ -136,10 +137,9 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
   function replace({ settings, files, onTrial, formerHalts, takenBack }: Handover): void {
     const was = present.settings
     present.node!.detach()
-    const problem = takenBack && takenBackProblem(takenBack.why)
+    const problem = takenBack && takenBackProblem(takenBack)
     disk.takenBack = problem && { text: present.files, settings, problem }
     Object.assign(present, { settings, files, notInForce: problem })
-    notices.set(host, takenBack?.notice)
     runNode(was, onTrial, { ...settings, formerHalts })
   }
 
@@ -149,7 +149,6 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     read: (_isStrict: boolean) =>
       pause(clock, 100).then(() => ({ settings: read(disk.text), problems: [], files: disk.text })),
   }
-  notices.delete(host)
   runNode(present.settings)
   const reloader = newReloader(startup, present, replace)
   const follow = (): void => {
@@ -160,15 +159,18 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
   return { present, reloader }
 }
 
-const notices = new WeakMap<object, object | undefined>()
+/** The simulated heartbeats have no notices. So a node reads those of its peer, once that is heard with its present lines. */
+const posted = new WeakMap<object, { readonly words: readonly string[]; readonly groupsDigest: number }>()
 
-/** The simulated heartbeats have no peer requests, so a notice joins the report of the node that has gone back. */
-function withNotices(world: AwaitingWorld, c: Cluster): Cluster {
-  const [peer] = c.members.peers.values()
-  const takenBack = notices.get(world.host(peer!.node))
-  if (takenBack === undefined || peer!.report?.groupsDigest !== takenBack.to) return c
-  const told = { ...peer, report: { ...peer!.report, aside: JSON.stringify({ takenBack }) } }
-  return { ...c, members: { ...c.members, peers: new Map([[peer!.node, told]]) } }
+function noticesOf(world: AwaitingWorld, host: SimulatedHost, state: () => Cluster) {
+  posted.delete(host)
+  return {
+    post: (_topic, words) => void posted.set(host, { words, groupsDigest: state().config.groupsDigest }),
+    of(node) {
+      const [said, peer] = [posted.get(world.host(node)), state().members.peers.get(node)]
+      return said && peer?.health !== 'dead' && peer?.report?.groupsDigest === said.groupsDigest ? said.words : []
+    },
+  }
 }
 
 interface Disk {

@@ -2,8 +2,7 @@
  * Before a planned move, asks the node that runs a group whether its file systems could be unmounted. The order may be typed on any
  * node, and nodes have no connection but their heartbeats. So a question, and then its answer, is part of the report of a node for
  * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
- * prepare its start. Meanwhile the shared facts, the notices and the word of a change that was taken back, which use the same part of
- * the report, have to wait.
+ * prepare its start. Meanwhile the shared facts and the notices, which use the same part of the report, have to wait.
  */
 import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
@@ -13,7 +12,6 @@ import { exactSeconds } from '../../common/duration.ts'
 import type { Group, GroupName, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { Peer } from '../../membership/membership.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type Notices, NoticesNote, openNotices } from './notices.ts'
@@ -26,7 +24,6 @@ export interface HolderQuestionOptions {
   lookHere(groups: readonly Group[]): Promise<string | undefined>
   /** Prepares the start of these groups, which are about to move here. Never rejects. */
   expectHere(groups: readonly GroupName[]): Promise<unknown>
-  readonly takenBack?: TakenBackNotice | undefined
   /** Gives a report to the heartbeat process. */
   publish(report: Report): void
   /** For the log, as a warning. */
@@ -54,10 +51,6 @@ export interface HolderQuestions {
 
 type Tell = (text: string) => void
 
-/** The sender has gone back from the lines with the digest `from` to those with `to`. */
-const TakenBackNotice = v.object({ id: v.number(), from: v.number(), to: v.number(), why: v.string() })
-export type TakenBackNotice = v.InferOutput<typeof TakenBackNotice>
-
 const PeerRequest = v.object({
   question: v.optional(
     v.object({
@@ -69,7 +62,6 @@ const PeerRequest = v.object({
   ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
   facts: v.optional(FactsNote),
-  takenBack: v.optional(TakenBackNotice),
   notices: v.optional(NoticesNote),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
@@ -92,26 +84,15 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const facts = openFactsExchange(update)
   const notices = openNotices(node => peerRequestOf(state(), node)?.notices, update)
 
-  /** Only while a peer uses the lines that have failed. */
-  function notice(): Pick<PeerRequest, 'takenBack'> | undefined {
-    const { takenBack } = options
-    const isAhead = ({ health, report }: Peer): boolean => health !== 'dead' && report?.groupsDigest === takenBack?.from
-    if (takenBack === undefined || ![...state().members.peers.values()].some(isAhead)) return undefined
-    return { takenBack: { ...takenBack, why: takenBack.why.slice(0, longestAnswer / 2) } }
-  }
-
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
     // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
     const peers = [...state().members.peers.values()]
     const isKnown = peers.every(peer => peer.report?.readsAsides)
-    const isHeard = peers.some(({ health }) => health !== 'dead')
+    const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsAsides)
     const isFree = question === undefined && ready.length === 0
     const request = isFree
-      ? {
-          ...(notice() ?? { facts: isKnown ? facts.note() : undefined }),
-          notices: isKnown && isHeard ? notices.note() : undefined,
-        }
+      ? { facts: isKnown ? facts.note() : undefined, notices: isHeard ? notices.note() : undefined }
       : { question, answers: ready }
     if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
@@ -267,8 +248,6 @@ const allRead = ({ members }: Cluster): boolean =>
   [...members.peers.values()].every(
     ({ health, report }) => health === 'dead' || (report?.readsAsides ?? health === 'unseen'),
   )
-
-export const noticeOf = (c: Cluster, node: NodeId): TakenBackNotice | undefined => peerRequestOf(c, node)?.takenBack
 
 function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const peer = members.peers.get(node)

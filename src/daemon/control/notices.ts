@@ -6,7 +6,7 @@ import type { NodeId } from '../../common/types.ts'
 export const NoticesNote = v.record(v.string(), v.array(v.string()))
 export type NoticesNote = v.InferOutput<typeof NoticesNote>
 
-type Topic = 'errors' | 'hardware'
+type Topic = 'errors' | 'hardware' | 'taken-back'
 
 export interface Notices {
   /** Replaces what this node says on that topic. */

@@ -4,7 +4,7 @@ import type { ConfigFiles } from '../../config/inputs.ts'
 import type { Code, ConfigProblem } from '../../config/problem.ts'
 import { problemPlace } from '../../files/configuration.ts'
 import { nowMs } from '../../system/clock.ts'
-import type { Startup } from '../startup.ts'
+import type { readInChild } from './reader.ts'
 
 /** The problems that can end although the text of the files stays the same, and without a reload. */
 const ofHost: ReadonlySet<Code> = new Set<Code>([
@@ -68,7 +68,7 @@ export function newFileWarnings(
 
 /** @param files the texts that have these problems; undefined: the settings are from an older copy. */
 export const warningsOf = (
-  { read }: Pick<Startup, 'read'>,
+  { read }: { read(isStrict: boolean, texts: ConfigFiles): ReturnType<typeof readInChild> },
   problems: readonly ConfigProblem[],
   files?: ConfigFiles,
 ): FileWarnings =>

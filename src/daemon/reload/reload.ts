@@ -23,7 +23,7 @@ import type { StateFile } from '../state/stateFile.ts'
 export interface NextSettings extends Settings {
   /** See `NewFiles` in core/newFiles.ts. */
   readonly isWayBack?: boolean
-  /** See `InForce` in change.ts. */
+  /** See `InForce` in ../change.ts. */
   readonly formerHalts?: Saved['halts'] | undefined
   /** The operator has checked by hand that the resources which leave the files are stopped. */
   readonly assumesStopped?: boolean

@@ -1,11 +1,10 @@
 /** Settings that a reload has put into force: runs their trial (`core/lineTrial.ts`), and returns to former ones if it fails. */
-import { randomInt } from 'node:crypto'
-import type { Seen } from '../../agents/base/results.ts'
-import type { Group, GroupName } from '../../common/types.ts'
-import { listed } from '../../common/words.ts'
-import type { ConfigFiles } from '../../config/inputs.ts'
-import type { Settings } from '../../config/settings.ts'
-import type { Saved, Trials } from '../../core/events.ts'
+import { randomUUID } from 'node:crypto'
+import type { Group, GroupName } from '../common/types.ts'
+import { listed } from '../common/words.ts'
+import type { ConfigFiles } from '../config/inputs.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Saved, Trials } from '../core/events.ts'
 import {
   advanceTrial,
   beginTrial,
@@ -16,24 +15,17 @@ import {
   type NewLine,
   reachedNow,
   whyWaiting,
-} from '../../core/lineTrial.ts'
-import { continuedLines, runningGroups, serviceOnOtherStorage, trialsOf } from '../../core/newLines.ts'
-import { restoreScripts } from '../../files/change.ts'
-import type { Outcome, TrialResult } from '../../protocol/requests.ts'
-import { pause } from '../../system/clock.ts'
-import type { TakenBackNotice } from '../control/holderQuestions.ts'
-import type { Node } from '../node.ts'
-import type { Present } from '../present.ts'
-import type { Startup } from '../startup.ts'
-import type { FileWarnings } from './fileWarnings.ts'
-import { untilSettled, whyNotNow } from './reload.ts'
-
-/** What a trial needs of the node that runs the lines. */
-export interface NodeOnTrial {
-  monitor(group: Group, at: number): Promise<Seen>
-  /** From now on, a failure of the group has its usual effects. `staysHere`: see `Run`. */
-  endLineTrial(group: GroupName, staysHere?: boolean): void
-}
+} from '../core/lineTrial.ts'
+import { continuedLines, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
+import { restoreScripts } from '../files/change.ts'
+import type { Outcome, TrialResult } from '../protocol/requests.ts'
+import { pause } from '../system/clock.ts'
+import type { Node } from './node.ts'
+import type { Present } from './present.ts'
+import type { FileWarnings } from './reload/fileWarnings.ts'
+import { untilSettled, whyNotNow } from './reload/reload.ts'
+import type { TakenBack } from './reload/takenBack.ts'
+import type { Startup } from './startup.ts'
 
 /** Settings with all that belongs to them. */
 export interface InForce {
@@ -48,8 +40,8 @@ export interface InForce {
 /** All that a node gets from the one that it replaces, beside the saved state. */
 export interface Handover extends InForce {
   readonly onTrial: Trials
-  /** Set on a way back. The notice tells the other nodes. */
-  readonly takenBack?: { readonly why: string; readonly notice?: TakenBackNotice | undefined }
+  /** On a way back: its cause. */
+  readonly takenBack?: string
 }
 
 export type Judged = Outcome & TrialResult
@@ -69,6 +61,8 @@ export interface Change {
   /** Earlier settings, the last ones first. A failure here returns to the first. */
   readonly waysBack: readonly InForce[]
   trial(): LineTrial
+  /** Set once the change has failed here, and was taken back. */
+  notice(): TakenBack | undefined
   /** If a start has to wait, the command gets its answer, and the trial goes on without it. See `whyWaiting`. */
   answer(awaitsPeers: boolean): Promise<Judged>
   /** For a failure on another node. Undefined: other settings are in force by now. */
@@ -134,6 +128,7 @@ export function startChange(
   const isReplaced = (one = node): boolean => present.node !== one || present.isEnding === true
   const running = runTrial(node, lines, isReplaced)
   let wayBack: Promise<Judged | undefined> | undefined
+  let notice: TakenBack | undefined
   const ended = running.ended.then(() => {
     if (running.trial.phase === 'going-back') wayBack ??= goBackNow(running.trial.cause, waysBack[0]!, true)
   })
@@ -176,14 +171,17 @@ export function startChange(
         journal.say('ERROR', `the former scripts cannot be written: ${error.message}`),
       )
     const ran = continuedLines(node.state(), former.groups)
-    const notice = { id: randomInt(2 ** 32), from: present.settings.groupsDigest, to: former.groupsDigest, why: cause }
+    if (hasFailedHere)
+      notice = {
+        id: randomUUID().slice(0, 8),
+        from: present.settings.groupsDigest,
+        to: former.groupsDigest,
+        why: cause,
+      }
     replace({
       ...to,
       onTrial: trialsOf(node.state(), former.groups, ran),
-      takenBack: {
-        why: `${cause}; so the former lines of haresources are in force again`,
-        notice: hasFailedHere ? notice : undefined,
-      },
+      takenBack: `${cause}; so the former lines of haresources are in force again`,
     })
     return { code: 1, text: `${cause}; the change was taken back${await outcomeFor(ran)}`, isTakenBack: true }
   }
@@ -208,6 +206,7 @@ export function startChange(
     node,
     waysBack,
     trial: () => running.trial,
+    notice: () => notice,
     async answer(awaitsPeers) {
       const waiting = await running.untilDecided(awaitsPeers)
       if (waiting !== undefined) return { code: 0, text: `reloaded, but ${waiting}`, isWaiting: true }
