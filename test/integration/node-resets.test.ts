@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { endInput, inNetwork, type Place, startReady } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { needs, ofHost } from '../needs.ts'
-import { configure, leased, restartManager, runs, startNodes, type, untilStatus, well } from './nodeLab.ts'
+import { configure, leased, restartManager, runIn, runs, startNodes, type, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 const canDestroy =
@@ -45,6 +45,10 @@ describe('idle clients', needs('root', ofHost(canDestroy, 'CONFIG_INET_DIAG_DEST
   }
 
   test('get one reset at a move, and reach the next node although they return at once; other connections stay', async () => {
+    // This ss does not end, so the clients have time to return before the address is gone.
+    const slowSs = `cd ${alpha.host.dir}; ss=$(command -v ss); cp $ss real
+      printf '#!/bin/sh\\n%s/real "$@"\\nexec sleep 60\\n' $PWD >slow; chmod +x slow; mount --bind slow $ss`
+    await runIn(alpha.host, ['sh', '-ec', slowSs])
     const clients = await connectAll()
     await tcpPeer(alpha.host.place, 'serve', '10.77.0.100:82')
     expect(await type(alpha, 'move', 'web', '--to', 'beta')).toMatchObject({ code: 0 })

@@ -11,7 +11,7 @@ type Leaving = Pick<ShownAddress, 'address' | 'device'>
 /** Never fails: without `ss`, or in a kernel without CONFIG_INET_DIAG_DESTROY, nothing happens. */
 export type ResetClients = (addresses: readonly Leaving[]) => Promise<void>
 
-/** The move waits for `ss`, which needs about 5 ms, and 0.1 ms for each connection. */
+/** The move waits for `ss`, which needs about 6 ms on an idle host, and 0.1 ms for each connection. */
 export const resetLimitMs = 50
 
 /**
