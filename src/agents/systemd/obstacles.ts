@@ -9,10 +9,11 @@ import { endsAtOnce, type Family, isShell, startsWith } from './family.ts'
 import { isTemplate, namesake, typeOf, unitExists } from './lookup.ts'
 import { type Asker, isUnknown, isUp, listed, show, type Unit, wasUnmet } from './show.ts'
 
+export const timerProperties = ['Persistent', 'TimersCalendar']
 export const obstacleProperties = ['FragmentPath', 'DropInPaths', 'RefuseManualStart', 'RefuseManualStop', 'Transient']
 
 /** The command that adds settings to a unit. */
-function dropIn(unit: string, name: string, ...lines: readonly string[]): string {
+export function dropIn(unit: string, name: string, ...lines: readonly string[]): string {
   const folder = `/etc/systemd/system/${unit}.d`
   const write = `printf '%s\\n' ${lines.map(shellWord).join(' ')} >${shellWord(`${folder}/${name}.conf`)}`
   return `mkdir -p ${shellWord(folder)} && ${write} && systemctl daemon-reload`
@@ -135,3 +136,13 @@ export async function adviceOn(asker: Asker, { main, all }: Family): Promise<rea
     ),
   )
 }
+
+/** systemd catches up by the record of this node, which lacks the runs on the others. */
+export const timerAdvice = ({ all }: Family): readonly Advice[] =>
+  all
+    .filter(({ has }) => has['Persistent'] === 'yes' && has['TimersCalendar'])
+    .map(({ id }) =>
+      might(
+        `${id} has Persistent=true, so when the group returns to this node, it repeats a job that another node has done; type: ${dropIn(id, 'once', '[Timer]', 'Persistent=false')}`,
+      ),
+    )

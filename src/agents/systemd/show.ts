@@ -84,9 +84,9 @@ export function unitsIn({ ok, output }: Pick<Ran, 'ok' | 'output'>): readonly Un
   const blocks: Record<string, string>[] = [{}]
   for (const line of ok ? output.split('\n') : []) {
     const [, key, value = ''] = /^(\w+)=(.*)$/.exec(line) ?? []
-    // Each command of a service has a line of its own. Any other key that comes again belongs to the next unit.
-    const isCommand = key !== undefined && /^Exec(Start|Stop)/.test(key)
-    if (line === '' || (key !== undefined && !isCommand && Object.hasOwn(blocks.at(-1)!, key))) blocks.push({})
+    // Each command of a service and each date of a timer has a line of its own. Any other key that comes again belongs to the next unit.
+    const isList = key !== undefined && /^(ExecStart|ExecStop|TimersCalendar)/.test(key)
+    if (line === '' || (key !== undefined && !isList && Object.hasOwn(blocks.at(-1)!, key))) blocks.push({})
     const block = blocks.at(-1)!
     if (key !== undefined) block[key] = Object.hasOwn(block, key) ? `${block[key]}\n${value}` : value
   }

@@ -133,6 +133,9 @@ async function cureOf(target: string, units: readonly Unit[], around: Around): P
     const option = typeOf(top.id) === 'automount' ? 'remove x-systemd.automount from' : 'add noauto to'
     return adviseIn`${option} its options in /etc/fstab, then ${type(reload)}`
   }
+  // A quadlet of Podman.
+  if (/\.(container|pod|kube)$/.test(source))
+    return adviseIn`remove the section [Install] from ${source}, then ${type(reload)}`
   // A package or a generator has made the link. One of the same name in /etc that leads to /dev/null overrides it.
   const made = links.flatMap(link => madeFolders.flatMap(folder => linkIn(folder, link)?.slice(folder.length) ?? []))[0]
   if (made === undefined) {

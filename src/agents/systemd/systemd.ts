@@ -7,12 +7,23 @@ import { ownMs, ownTime, pause } from '../../system/clock.ts'
 import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failedBy, might, type Seen, turnedAway } from '../base/results.ts'
+import { containerAdvice, containerProperties } from './containers.ts'
 import { watchDeaths } from './deaths.ts'
 import { broken, companions, type Family, findFamily, judgeFamily, notGone } from './family.ts'
 import { ownLimitMs, unitTimeouts } from './limits.ts'
 import { runsSystemd } from './lookup.ts'
 import { startsOf, whyBeforeMount } from './mountOrder.ts'
-import { adviceOn, emptyShell, isEmptyShell, obstacleProperties, obstacles, refusal } from './obstacles.ts'
+import {
+  adviceOn,
+  emptyShell,
+  isEmptyShell,
+  obstacleProperties,
+  obstacles,
+  refusal,
+  timerAdvice,
+  timerProperties,
+} from './obstacles.ts'
+import { udpAdvice } from './openUdp.ts'
 import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
@@ -157,8 +168,15 @@ export function systemd(unit: string, context: BindContext): Bound {
       return family.main.load === 'loaded' ? [...found, ...(await starters(asker, unit, family))] : found
     },
     async advice(host) {
-      const family = await findFamily(checking(host), unit, obstacleProperties)
-      return isUnknown(family) ? [] : adviceOn(checking(host), family)
+      const asker = checking(host)
+      const family = await findFamily(asker, unit, [...obstacleProperties, ...timerProperties, ...containerProperties])
+      if (isUnknown(family)) return []
+      return [
+        ...(await adviceOn(asker, family)),
+        ...timerAdvice(family),
+        ...(await containerAdvice(asker, family)),
+        ...(await udpAdvice(asker, family, context)),
+      ]
     },
   }
 }
