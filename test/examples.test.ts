@@ -21,6 +21,7 @@ const agentsIni = readFileSync(join(examples, 'agents.ini'), 'utf8')
 /** Folders with complete examples. Only the file authkeys is missing in them. */
 const recipes = [
   'address-only',
+  'containers',
   'four-nodes/application',
   'four-nodes/database',
   'haproxy-pair',

@@ -5,7 +5,7 @@ import { inject } from 'vitest'
 import type { Page } from '../docs/page.ts'
 import { type PromptAnswers, pageAtTerminal } from '../docs/terminal.ts'
 import { guests } from '../lab/laboratory.ts'
-import { type Containers, type Host, openContainers } from './containers.ts'
+import { type Containers, type Extras, type Host, openContainers } from './containers.ts'
 import { debianWith } from './debian.ts'
 
 export const hostnames = { n1: 'alpha', n2: 'beta' }
@@ -20,9 +20,10 @@ export async function openServers(
   packages: readonly string[],
   cached: readonly string[] = [],
   hasThird = false,
+  extras: Extras = {},
 ): Promise<Containers> {
   const names = hasThird ? { ...hostnames, n3: 'gamma' } : hostnames
-  const lab = await openContainers(debianWith(packages, cached), names)
+  const lab = await openContainers(debianWith(packages, cached), names, extras)
   try {
     copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
     for (const host of Object.keys(names)) await lab.sh(host as Host, prepare)
