@@ -235,8 +235,8 @@ const successors: readonly Scene[] = [
   ],
   [
     'and one that is reported, but still on its interface, is removed',
-    `${keeping(exact, 850)}\nfault refuse-removal 1 1\nwait 870\ntandemd look\nhand-over\nwait 3000`,
-    answersUntil(750, 850),
+    `${keeping(byLifetime, 7_000)}\nwait 400\nfault refuse-removal 1\ntandemd end ${one}\ntandemd keep\ntandemd look\nhand-over\nwait 1000`,
+    answersUntil(400, 600, removed),
   ],
   [
     'the next process removes the addresses at the end of the lease that the kernel shows',

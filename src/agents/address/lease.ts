@@ -131,6 +131,8 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
   let expired: { readonly sinceMs: number; readonly toldAtMs: number } | undefined
   /** Lines that the renewer has not had yet. */
   let unsent = ''
+  /** A question with such lines got no answer. A renewer that has taken over from another then has an order, but not those. */
+  let mayLackLines = false
   let isOrderChanged = false
   let isResumed = false
   let isClosed = false
@@ -198,16 +200,17 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
   /** A new renewer obeys nothing before its terms, so that `handOver` can judge what it has found. */
   async function askNow(): Promise<RenewerState | NoAnswer> {
     askedAtMs = clock.nowMs()
-    const onlyOnce = unsent
+    const hasLines = unsent !== ''
     const state = await renewer.ask(nextLines())
     count('renewer', 'noAnswer' in state ? state : undefined)
     if ('noAnswer' in state) {
-      // A renewer that has taken over from another has an order, but perhaps not these lines.
-      if (!unsent.includes(onlyOnce)) unsent = onlyOnce + unsent
+      mayLackLines ||= hasLines
       isOrderChanged = true
       return state
     }
-    if (!state.hasOrder) {
+    if (!state.hasOrder || mayLackLines) {
+      if (state.hasOrder) learn(state)
+      mayLackLines = false
       handOver(state, [...kept.values()], last?.untilMs ?? 0)
       return askNow()
     }

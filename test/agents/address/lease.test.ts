@@ -69,6 +69,16 @@ describe('the lease', () => {
     expect(fake.keeper.remaining('10.9.0.10')).toBe(3)
   })
 
+  test('lines that got no answer reach a renewer that has taken over from another', async () => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 0)
+    fake.keeper.usePingNodes(['10.9.0.254'])
+    for (const isDown of [true, false]) {
+      fake.renewer.isDown = isDown
+      await fake.soon(fake.keeper.renew(fake.inMs(3_000)), 0)
+    }
+    expect(fake.renewer.lines).toContain('pings 10.9.0.254')
+  })
+
   test('a refresh shows what the heartbeat process has allowed while the manager paused', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(3_000)), 1_000)
     fake.renewer.until.leased = fake.inMs(7_000)
