@@ -5,7 +5,7 @@
 %global __os_install_post %{nil}
 %global debug_package %{nil}
 %global _build_id_links none
-%global __provides_exclude_from ^/usr/lib/tandem/bin/lib/
+%global __provides_exclude_from ^/usr/lib/tandem/bin/modules/
 %global __requires_exclude_from ^/usr/(share|lib/tandem/(bin|dist|told))
 
 Name:           tandem

@@ -98,7 +98,7 @@ function check(file: string, words: readonly string[], input: string) {
   return { passed: status === 0, said: stdout + stderr }
 }
 const shellcheck = (text: string) => check('shellcheck', ['--norc', '--format=gcc', '-'], text)
-const perlCheck = (text: string) => check('perl', ['-I', 'bin/lib', '-wc', '-'], text)
+const perlCheck = (text: string) => check('perl', ['-I', 'bin/modules', '-wc', '-'], text)
 
 describe('the search', () => {
   test('finds the known programs', () => {
@@ -120,7 +120,7 @@ describe('the search', () => {
         'bin/watchdog',
         'etc-examples/nagios-workers/check-job',
         'bin/probe',
-        'bin/lib/Lease/Gate.pm',
+        'bin/modules/Lease/Gate.pm',
         'src/remote/askpass.ts program',
         'src/tools/migrate/helperClient.ts exchange',
         'src/tools/setup/probes.ts exchange',

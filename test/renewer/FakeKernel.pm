@@ -1,4 +1,4 @@
-# Stands in for bin/lib/Lease/Kernel.pm, in virtual time: two tables of nftables, the addresses of an interface, and child processes.
+# Stands in for bin/modules/Lease/Kernel.pm, in virtual time: two tables of nftables, the addresses of an interface, and child processes.
 # It prints what a client sees, and each call that changes something.
 package FakeKernel;
 use Lease::Common;

@@ -1,4 +1,4 @@
-/** Each mutant changes the line in bin/lib/Lease/ that ends with its label `# rule: NAME`. A scene must then fail. */
+/** Each mutant changes the line in bin/modules/Lease/ that ends with its label `# rule: NAME`. A scene must then fail. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -59,9 +59,9 @@ const mutants: readonly (readonly [rule: string, becomes: string, part?: string]
   ['successor-keeps-the-addresses', ''],
 ]
 
-const modules = readdirSync('bin/lib/Lease').map(name => ({
+const modules = readdirSync('bin/modules/Lease').map(name => ({
   name,
-  text: readFileSync(`bin/lib/Lease/${name}`, 'utf8'),
+  text: readFileSync(`bin/modules/Lease/${name}`, 'utf8'),
 }))
 
 test('each label occurs once, and a mutant uses it', () => {
@@ -81,7 +81,7 @@ function fails(judge: () => void): boolean {
 test.for(mutants)('a scene fails without the rule %s', ([rule, becomes, part]) => {
   const folder = mkdtempSync(join(tmpdir(), 'tandem-mutant-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  cpSync('bin/lib', folder, { recursive: true })
+  cpSync('bin/modules', folder, { recursive: true })
   const changed = modules.flatMap(({ name, text }) => {
     const mutated = mutate(text, { name: rule, rule, becomes, part })
     return mutated === text ? [] : { name, mutated }

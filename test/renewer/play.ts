@@ -64,7 +64,7 @@ function seenIn(text: string) {
 export type Seen = ReturnType<typeof seenIn>
 
 /** @param modules the folder of the modules; a mutant has another one. */
-export function playAll(scripts: readonly string[], modules = 'bin/lib'): Seen[] {
+export function playAll(scripts: readonly string[], modules = 'bin/modules'): Seen[] {
   const input = scripts.map(script => `${script}\n.\n`).join('')
   const options = { input, encoding: 'utf8', maxBuffer: 2 ** 30 } as const
   const { status, stdout, stderr } = spawnSync('perl', ['-I', modules, 'test/renewer/play.pl'], options)

@@ -20,7 +20,7 @@ export interface Trial {
   readonly number: number
 }
 
-// bin/lib/Lease/ has the same names and numbers.
+// bin/modules/Lease/ has the same names and numbers.
 /** The numbers of the timers; tickets have higher ones. When `guard` is over, the tables drop nothing, so they may be left behind. */
 const timers = { guard: 1, lease: 2, longer: 4 } as const
 const timerSet = 'leases'

@@ -105,7 +105,7 @@ const expiryMs = 3_000
 const nameOf = ({ key, index }: Leased): string => `${unscoped(key)}@${index}`
 const whole = (ms: number | undefined): number => Math.max(0, Math.floor(ms ?? 0))
 
-/** bin/lib/Lease/Renewer.pm explains the terms. */
+/** bin/modules/Lease/Renewer.pm explains the terms. */
 export function termsLine(timing: Timing, realtime: boolean): string {
   const terms = {
     gate: timing.exactLease ? 1 : 0,

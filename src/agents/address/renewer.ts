@@ -48,7 +48,7 @@ export interface RenewerState {
 }
 
 export interface Renewer {
-  /** Sends lines of `%orders` in bin/lib/Lease/Renewer.pm. The last one must be `look` or `hello`. */
+  /** Sends lines of `%orders` in bin/modules/Lease/Renewer.pm. The last one must be `look` or `hello`. */
   ask(lines: string): Promise<RenewerState | NoAnswer>
   /** Disconnects. */
   close(): void
