@@ -42,10 +42,11 @@ interface OpenLine extends NewLine {
 interface Watch {
   readonly upAtMs: number
   readonly lookAtMs: number
-  /** The resources before this position have been seen running. */
-  readonly seen: number
+  /** The next look begins here. While a service comes up, those before it need no second look. */
+  readonly from: number
   /** When all had been seen running. */
   readonly wellAtMs?: number | undefined
+  readonly hasPassed?: boolean
 }
 
 /** For each group, how many resources of its new line have run on some node. */
@@ -140,13 +141,13 @@ function advanceLine(c: Cluster, line: OpenLine, nowMs: number, effects: TrialEf
   }
   if (!isUp(group, run)) return { ...line, watch: undefined, elsewhereAtMs: undefined }
   const positions = watchedIn(group, line)
-  const watch = line.watch ?? { upAtMs: nowMs, lookAtMs: nowMs, seen: 0 }
-  if (positions.length === 0 || watch.lookAtMs === Number.POSITIVE_INFINITY) return release()
+  const watch = line.watch ?? { upAtMs: nowMs, lookAtMs: nowMs, from: 0 }
+  if (positions.length === 0 || watch.hasPassed) return release()
   if (nowMs >= watch.lookAtMs)
     effects.push({
       type: 'look',
       group,
-      positions: positions.filter(at => watch.wellAtMs !== undefined || at >= watch.seen),
+      positions: positions.filter(at => at >= watch.from),
     })
   return { ...line, watch }
 }
@@ -183,13 +184,17 @@ export function learnLook(
   })
   if (complaint === undefined) {
     const endMs = (wellAtMs ?? nowMs) + keepRunningMs
-    const lookAtMs = beganMs >= endMs ? Number.POSITIVE_INFINITY : Math.min(nowMs + 1_000, endMs)
-    return next({ wellAtMs: wellAtMs ?? nowMs, lookAtMs })
+    return next({
+      from: 0,
+      wellAtMs: wellAtMs ?? nowMs,
+      lookAtMs: Math.min(nowMs + 1_000, endMs),
+      hasPassed: beganMs >= endMs,
+    })
   }
   const resource = resources[complaint.at]!.name
   if (wellAtMs !== undefined) return goingBack(trial, line, hasEnded(resource, complaint.why))
   if (nowMs >= upAtMs + comesUpMs) return goingBack(trial, line, `${resource} has started, but ${complaint.why}`)
-  return next({ seen: complaint.at, lookAtMs: nowMs + 200 })
+  return next({ from: complaint.at, lookAtMs: nowMs + 200 })
 }
 
 const ownLines = (trial: LineTrial): readonly OpenLine[] => ('open' in trial ? trial.open.filter(one => one.isOwn) : [])

@@ -24,7 +24,7 @@ import type { Node } from './node.ts'
 import type { Present } from './present.ts'
 import type { FileWarnings } from './reload/fileWarnings.ts'
 import { untilSettled, whyNotNow } from './reload/reload.ts'
-import type { TakenBack } from './reload/takenBack.ts'
+import type { TakenBackNotice } from './reload/takenBack.ts'
 import type { Startup } from './startup.ts'
 
 /** Settings with all that belongs to them. */
@@ -62,7 +62,7 @@ export interface Change {
   readonly waysBack: readonly InForce[]
   trial(): LineTrial
   /** Set once the change has failed here, and was taken back. */
-  notice(): TakenBack | undefined
+  notice(): TakenBackNotice | undefined
   /** If a start has to wait, the command gets its answer, and the trial goes on without it. See `whyWaiting`. */
   answer(awaitsPeers: boolean): Promise<Judged>
   /** For a failure on another node. Undefined: other settings are in force by now. */
@@ -128,7 +128,7 @@ export function startChange(
   const isReplaced = (one = node): boolean => present.node !== one || present.isEnding === true
   const running = runTrial(node, lines, isReplaced)
   let wayBack: Promise<Judged | undefined> | undefined
-  let notice: TakenBack | undefined
+  let notice: TakenBackNotice | undefined
   const ended = running.ended.then(() => {
     if (running.trial.phase === 'going-back') wayBack ??= goBackNow(running.trial.cause, waysBack[0]!, true)
   })

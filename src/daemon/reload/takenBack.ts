@@ -6,7 +6,7 @@ import type { Cluster } from '../../core/state.ts'
 import type { Notices } from '../control/notices.ts'
 
 /** The sender has gone back from the lines with the digest `from` to those with `to`. */
-export interface TakenBack {
+export interface TakenBackNotice {
   readonly id: string
   readonly from: number
   readonly to: number
@@ -17,14 +17,14 @@ export interface TakenBack {
 const longestWhy = 300
 
 /** The notice stands only while a peer uses the lines that have failed. */
-export function tellTakenBack(notices: Notices, { members }: Cluster, { id, from, to, why }: TakenBack): void {
+export function tellTakenBack(notices: Notices, { members }: Cluster, { id, from, to, why }: TakenBackNotice): void {
   const isNeeded = [...members.peers.values()].some(
     ({ health, report }) => health !== 'dead' && report?.groupsDigest === from,
   )
   notices.post('taken-back', isNeeded ? [id, `${from}`, `${to}`, why.slice(0, longestWhy)] : [])
 }
 
-export function takenBackBy(notices: Notices, node: NodeId): TakenBack | undefined {
+export function takenBackBy(notices: Notices, node: NodeId): TakenBackNotice | undefined {
   const [id, from, to, why = ''] = notices.of(node, 'taken-back')
   return id === undefined ? undefined : { id, from: Number(from), to: Number(to), why: clean(why) }
 }
