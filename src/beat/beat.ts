@@ -221,6 +221,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       ...started,
       realtime,
       renews: true,
+      bridgesStops: true,
       watchdog: watchdog.isOpen(),
     })
     post({ type: 'attach' })

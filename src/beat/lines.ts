@@ -71,6 +71,8 @@ export type FromBeat =
       readonly realtime: boolean
       /** It renews the lease. Release 0.2.0 does not. */
       readonly renews?: boolean
+      /** Its bridge leaves time to stop services after a slow restart. That of release 0.3.0 does not. */
+      readonly bridgesStops?: boolean
       /** The watchdog device of this host is open. */
       readonly watchdog?: boolean
     }

@@ -79,6 +79,7 @@ const termsChecks: FieldChecks<LeaseTerms> = {
   deadtimeMs: isPositive,
   needsPing: isBoolean,
   hasWitness: isBoolean,
+  hasServices: isMissingOr(isBoolean),
   lost: isMissingOr(isList(isText, mostNodes)),
 }
 
@@ -227,6 +228,7 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
     keys: isMissingOr(isKeys),
     realtime: isBoolean,
     renews: isMissingOr(isBoolean),
+    bridgesStops: isMissingOr(isBoolean),
     watchdog: isMissingOr(isBoolean),
   },
   gen: { gen: isCounter },

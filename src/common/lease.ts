@@ -127,6 +127,10 @@ export function renewEveryMs(timing: Timing): number {
 export const bridgeMs = 12_000
 export const bridgeDeadtimeMs = ({ keepaliveMs }: Times): number => 15_000 + 4 * keepaliveMs
 
+/** How long `bin/last-resort` waits for the daemons after an orderly restart, and how long its stop of services may take then. */
+export const slowRestartMs = 10_000
+export const lastStopsMs = 11_000
+
 /** The last contact with the other node of a pair. */
 export interface Contact {
   /**

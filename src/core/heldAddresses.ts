@@ -15,7 +15,15 @@ import {
   leaseSeconds,
   renewEveryMs,
 } from '../common/lease.ts'
-import type { Group, GroupName, Next, NodeId, Report, Timing } from '../common/types.ts'
+import {
+  type Group,
+  type GroupName,
+  isService,
+  type Next,
+  type NodeId,
+  type Report,
+  type Timing,
+} from '../common/types.ts'
 import type { LeaseTerms } from '../membership/beatState.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
@@ -63,6 +71,7 @@ export function leaseTerms(c: Cluster): LeaseTerms | undefined {
     deadtimeMs,
     needsPing: obeysPings(c),
     hasWitness: c.config.witness !== undefined,
+    hasServices: c.config.groups.some(({ resources }) => resources.some(isService)),
     ...lost,
   }
 }

@@ -64,6 +64,8 @@ export interface LeaseTerms extends FormerTimes {
   /** Without its peer, this node keeps its addresses only while a ping node answers. */
   readonly needsPing: boolean
   readonly hasWitness: boolean
+  /** Some resources do not end with the lease, but have to be stopped. */
+  readonly hasServices?: boolean
   /** Peers that count as acknowledging: an operator has declared them lost, or they have promised not to call this node dead. */
   readonly lost?: readonly NodeId[]
 }
@@ -74,6 +76,7 @@ export const sameTerms = (a: LeaseTerms | undefined, b: LeaseTerms | undefined):
   a?.deadtimeMs === b?.deadtimeMs &&
   a?.needsPing === b?.needsPing &&
   a?.lost?.join() === b?.lost?.join() &&
+  a?.hasServices === b?.hasServices &&
   a?.hasWitness === b?.hasWitness
 
 /** See renewal.ts. */

@@ -11,11 +11,13 @@ import {
   holdUntil,
   holdWhileAwake,
   holdWhileSupported,
+  lastStopsMs,
   leaseKind,
   leaseMarginMs,
   lifetimeSeconds,
   shorterTimes,
   silentAfterMs,
+  slowRestartMs,
   supportOf,
 } from '../common/lease.ts'
 import type { Claim, Timing } from '../common/types.ts'
@@ -106,7 +108,9 @@ export function announcedDeadtimeMs(step: Step): number {
   const { timing } = step.config
   const seconds = Math.ceil(longLeaseMs(step) / 1_000)
   const coveringMs = seconds === 0 ? 0 : 1_000 * seconds + leaseMarginMs(seconds) // rule: deadtime-covers-long-lease
-  const bridgingMs = step.state.renewal.bridge === undefined ? 0 : bridgeDeadtimeMs(timing)
+  const { bridge, terms } = step.state.renewal
+  const stoppedMs = terms?.hasServices ? slowRestartMs + lastStopsMs + timing.keepaliveMs : 0 // rule: bridge-leaves-time-to-stop
+  const bridgingMs = bridge === undefined ? 0 : Math.max(bridgeDeadtimeMs(timing), stoppedMs)
   return Math.max(timing.deadtimeMs, coveringMs, bridgingMs, unguardedDeadtimeMs(step))
 }
 

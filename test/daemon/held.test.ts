@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
 import { heldFileText, watchHeldGroups } from '../../src/daemon/host/held.ts'
+import { pair } from '../core/config.ts'
 import { newCore, web, wellCore } from './cores.ts'
 import { holding, stopOf } from './holding.ts'
 
@@ -15,7 +16,7 @@ describe('the file of held groups', () => {
     ]
     expect(heldFileText(holding({ 'IPaddr2::10.0.0.9/24': stops }, 7), () => '99')).toBe(
       [
-        'timing 200 5000 5000 5000 3000',
+        'timing 200 5000 5000 5000 3000 10000',
         'beat 7 99',
         'group IPaddr2%3A%3A10.0.0.9%2F24',
         'program 60000 1 HA_X%3Da%20b%25 %2Fetc%2Fha.d%2Fresource.d%2Fmy%20web stop',
@@ -66,6 +67,28 @@ describe('the held groups', () => {
       [14_000, 11_000],
       [10_000, 7_000],
     ])
+  })
+
+  test.each([
+    [{ splitPolicy: 'take' }, 12_000, [10_000, 0, 1_000]],
+    [{ splitPolicy: 'take' }, 30_000, [10_000, 0, 10_000]],
+    [{ splitPolicy: 'ask' }, 12_000, [10_000, 10_000, 10_000]],
+  ] as const)('leave time for the stops after a slow restart: %j, initdead %i', (config, initdeadMs, limits) => {
+    const core = newCore([], { ...config, timing: { ...pair.timing, initdeadMs } })
+    let limitMs: unknown
+    const look = watchHeldGroups(
+      () => [],
+      held => (limitMs = held.restartLimitMs),
+    )
+    const limitWith = (isBeatOlder: boolean): unknown => {
+      look(core.cluster(), 7, isBeatOlder)
+      return limitMs
+    }
+    core.obey()
+    core.hear()
+    const withPeer = [limitWith(false), limitWith(true)]
+    core.hear({}, { leaving: true, left: true })
+    expect([...withPeer, limitWith(false)]).toEqual(limits)
   })
 
   test('do not include groups in maintenance, until the maintenance ends', () => {

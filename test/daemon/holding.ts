@@ -16,6 +16,7 @@ export const holding = (groups: Readonly<Record<string, readonly LastStop[]>>, b
   timing,
   graceMs: 5_000,
   hangLimitMs: 5_000,
+  restartLimitMs: 10_000,
   beatPid,
   groups: Object.keys(groups).map(name),
   untouched: [],

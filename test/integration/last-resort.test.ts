@@ -328,19 +328,24 @@ describe('the last-resort stop', () => {
   })
 
   test.each([
-    [['restarted'], 5_500, 8_000],
-    [['restarted', 'crashed'], 2_500, 5_500],
-  ])('after the ends %j, with a lease of 8 s, the stop begins after %i ms', async (ends, fromMs, untilMs) => {
-    for (const end of ends) writeFileSync(join(folder, end), '') // from bin/ended
-    await lease('8000\n')
-    hold({
-      ...holding({ a: [stopOf(program('web', `${clock} >"${folder}/stopped"`))] }, 999_999_999),
-      ...timesOf(1_000),
-    })
-    await run()
-    expect(msUntil('stopped')).toBeGreaterThan(fromMs)
-    expect(msUntil('stopped')).toBeLessThan(untilMs)
-  })
+    [['restarted'], 10_000, 5_500, 8_000],
+    [['restarted'], 1_000, 2_500, 5_500],
+    [['restarted', 'crashed'], 10_000, 2_500, 5_500],
+  ])(
+    'after the ends %j, with a lease of 8 s and a limit of %i ms, the stop begins after %i ms',
+    async (ends, restartLimitMs, fromMs, untilMs) => {
+      for (const end of ends) writeFileSync(join(folder, end), '') // from bin/ended
+      await lease('8000\n')
+      hold({
+        ...holding({ a: [stopOf(program('web', `${clock} >"${folder}/stopped"`))] }, 999_999_999),
+        ...timesOf(1_000),
+        restartLimitMs,
+      })
+      await run()
+      expect(msUntil('stopped')).toBeGreaterThan(fromMs)
+      expect(msUntil('stopped')).toBeLessThan(untilMs)
+    },
+  )
 
   test('waits on while each daemon comes back, and is restarted in order', async () => {
     writeFileSync(join(folder, 'restarted'), '')

@@ -107,6 +107,12 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'Number.POSITIVE_INFINITY',
   },
   {
+    name: 'a bridge leaves no time to stop services',
+    rule: 'bridge-leaves-time-to-stop',
+    part: 'terms?.hasServices',
+    becomes: 'false',
+  },
+  {
     name: 'the terms outlast a duplicate address',
     rule: 'isolation-ends-the-terms',
     part: ' || c.duplicateAddresses.size > 0',

@@ -63,6 +63,7 @@ async function answer(request: Request): Promise<unknown> {
         timing,
         graceMs: 30_000,
         hangLimitMs: 27_000,
+        restartLimitMs: 10_000,
         beatPid: undefined,
         groups: ['g' as GroupName],
         untouched: [],

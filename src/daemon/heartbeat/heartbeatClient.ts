@@ -68,6 +68,8 @@ export interface HeartbeatClient {
   isSkipping(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
+  /** The last heartbeat process that was connected lacks `bridgesStops`. */
+  isOlder(): boolean
   status(): Status['beat']
   links(peer: NodeId): readonly LinkStatus[]
   /** The addresses from which the heartbeats of that peer come. */
@@ -113,6 +115,8 @@ const refusalEveryMs = 60_000
 
 /** Only once for each tandemd: the next process may be as old. */
 let hasReplacedOld = false
+/** See `HeartbeatClient`. A reload must not forget it. */
+let isOlder = false
 
 export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatClient {
   const { settings, stateFile, journal, post } = options
@@ -154,6 +158,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    */
   async function onHello(line: Extract<FromBeat, { type: 'hello' }>): Promise<void> {
     hello = line
+    isOlder = line.bridgesStops !== true
     if (line.watchdog !== undefined) options.onWatchdog?.(line.watchdog)
     const fresh = !line.hasSettings
     keysInUse = line.keys ?? keysInUse
@@ -353,6 +358,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     },
     isSkipping: () => nowMs() < skipping.untilMs() + settings.timing.keepaliveMs,
     pid: () => hello?.pid,
+    isOlder: () => isOlder,
     status: () => processStatus(settings, ready, hello, stats),
     links: peer => linkStatus(settings, stats, peer),
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],

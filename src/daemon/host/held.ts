@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import type { LastStop } from '../../agents/base/agent.ts'
 import type { HoldLimit } from '../../beat/lines.ts'
 import { watchdogMs } from '../../beat/serviceManager.ts'
+import { lastStopsMs, slowRestartMs } from '../../common/lease.ts'
 import type { GroupName, Timing } from '../../common/types.ts'
 import { holdingTimes } from '../../core/changedFiles.ts'
 import { takenAtMs } from '../../core/heldAddresses.ts'
@@ -17,7 +18,7 @@ import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
 import { ownGraceMs } from '../../membership/grace.ts'
 import { holds } from '../../resources/run.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
-import { readIfThere } from '../../system/optionalFiles.ts'
+import { readIfThere, readText } from '../../system/optionalFiles.ts'
 import { startTimeOf } from '../../system/processes.ts'
 import { hangLimitMs } from './service.ts'
 
@@ -27,6 +28,8 @@ export interface HeldGroups {
   readonly graceMs: number
   /** After this time systemd kills a tandemd that hangs. */
   readonly hangLimitMs: number
+  /** See `restartLimitMs`. */
+  readonly restartLimitMs: number
   /** The pid of the heartbeat process; undefined if none is connected at the moment. */
   readonly beatPid: number | undefined
   /** Groups that might be running here. `bin/last-resort` stops them. */
@@ -45,24 +48,42 @@ const gatherMs = 20
 const againMs = 500
 
 /**
+ * For how long `bin/last-resort` may wait for the daemons after an orderly restart, and still stop the services in time.
+ *
+ * @param isBeatOlder the heartbeat process announces the same deadtime for its restart as without services.
+ */
+function restartLimitMs(c: Cluster, isBeatOlder: boolean): number {
+  const { fencing, splitPolicy, timing } = c.config
+  const takesFromLivingHost = !fencing && (byMajority(c) || splitPolicy === 'take')
+  if (!takesFromLivingHost) return slowRestartMs
+  if (isBeatOlder) return 0
+  // A peer that boots meanwhile has not heard the announcement.
+  const mayBoot = !byMajority(c) && [...c.members.peers.values()].some(({ health }) => health === 'dead')
+  return mayBoot ? Math.max(0, Math.min(slowRestartMs, timing.initdeadMs - lastStopsMs)) : slowRestartMs
+}
+
+/**
  * Returns a function to call each time the core has processed all waiting events. It calls `tell` whenever the held groups may
  * have changed.
  */
 export function watchHeldGroups(
   lastStops: HeldGroups['lastStops'],
   tell: (held: HeldGroups) => void,
-): (c: Cluster, beatPid: number | undefined) => void {
+): (c: Cluster, beatPid: number | undefined, isBeatOlder?: boolean) => void {
   let seen: Cluster | undefined
   let seenPid: number | undefined
   let seenGraceMs: number | undefined
-  return (c, beatPid) => {
+  let seenLimitMs: number | undefined
+  return (c, beatPid, isBeatOlder = false) => {
     const { timing } = c.config
     const graceMs = ownGraceMs(timing, peerReports(c))
+    const limitMs = restartLimitMs(c, isBeatOlder)
     const { maintained } = c.standing
     // While a group is in maintenance, check at every call: its maintenance can end although `maintained` is unchanged, if this
     // node is cut off or another node runs the group too.
     const hasChanged = c.groups !== seen?.groups || maintained !== seen.standing.maintained || maintained.size > 0
-    if (!hasChanged && beatPid === seenPid && graceMs === seenGraceMs) return
+    if (!hasChanged && beatPid === seenPid && graceMs === seenGraceMs && limitMs === seenLimitMs) return
+    seenLimitMs = limitMs
     seenGraceMs = graceMs
     seen = c
     seenPid = beatPid
@@ -71,7 +92,8 @@ export function watchHeldGroups(
     const runs = groups.map(name => c.groups.get(name)!.run)
     const progress = runs.map(({ known, up }) => (known ? up : '?')).join()
     const untouched = held.filter(name => isInMaintenance(c, name))
-    tell({ timing, graceMs, hangLimitMs: hangLimitMs(c), beatPid, groups, untouched, progress, lastStops })
+    const limits = { graceMs, hangLimitMs: hangLimitMs(c), restartLimitMs: limitMs }
+    tell({ timing, ...limits, beatPid, groups, untouched, progress, lastStops })
   }
 }
 
@@ -92,6 +114,11 @@ export function holdLimit(c: Cluster): HoldLimit {
 
 /** Whether a previous manager has left resources running on this node. */
 export const holdsResources = (runDir: string): boolean => existsSync(join(runDir, 'held'))
+
+export const heldGroups = (runDir: string): readonly string[] =>
+  [...readText(join(runDir, 'held')).matchAll(/^(?:group|untouched) (\S+)$/gm)].map(([, name]) =>
+    decodeURIComponent(name!),
+  )
 
 /** Keeps the file `held` up to date. */
 export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(): void } {
@@ -118,7 +145,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
     tell(held) {
       // If the heartbeat process has just ended, keep its pid in the file, so that `bin/last-resort` sees that it has ended.
       const beatPid = held.beatPid ?? latest?.beatPid ?? formerBeatPid
-      const key = `${beatPid} ${held.graceMs} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
+      const key = `${beatPid} ${held.graceMs} ${held.restartLimitMs} ${held.groups.join(' ')} / ${held.untouched.join(' ')} / ${held.progress}`
       // After a reload `lastStops` is another function, and may return other stop commands and time limits.
       if (key === told && held.lastStops === latest?.lastStops && held.timing === latest.timing) return
       told = key
@@ -138,12 +165,12 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
  * @param startTimeOf returns the start time of a process. Together with the pid it identifies the process.
  */
 export function heldFileText(
-  { timing, graceMs, hangLimitMs, beatPid, groups, untouched, lastStops }: HeldGroups,
+  { timing, graceMs, hangLimitMs, restartLimitMs, beatPid, groups, untouched, lastStops }: HeldGroups,
   startTimeOf: (pid: number) => string,
   mayReuse = false,
 ): string {
   // 0: the grace has no end. After a downgrade, the script of 0.2.0 reads this: it ignores further words, but no further line.
-  const limits = [Number.isFinite(graceMs) ? graceMs : 0, hangLimitMs, watchdogMs(timing)]
+  const limits = [Number.isFinite(graceMs) ? graceMs : 0, hangLimitMs, watchdogMs(timing), restartLimitMs]
   const lines = [
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...limits],
     ...(beatPid === undefined ? [] : [['beat', beatPid, startTimeOf(beatPid)]]),
