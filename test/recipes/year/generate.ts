@@ -63,7 +63,10 @@ export function generate(seed: number, count: number): Year {
       lasts: chance(random, 0.15),
     }),
     () => ({ on: node(), kind: 'maintenance', meanwhile: several(host) }),
-    () => ({ on: 'waiting', kind: 'peer off', meanwhile: several(() => 'active'), lasts: chance(random, 0.3) }),
+    () =>
+      hasWitness && chance(random, 0.5)
+        ? { on: 'witness', kind: 'peer off', meanwhile: several(node), lasts: false }
+        : { on: 'waiting', kind: 'peer off', meanwhile: several(() => 'active'), lasts: chance(random, 0.3) },
   ]
   return {
     deadtime: deadtimes[seed % 3]!,
