@@ -229,6 +229,14 @@ export function trialsOf(
   return new Map(next.flatMap(line => (names.includes(line.name) ? [[line.name, trialOf(line)] as const] : [])))
 }
 
+/** The trials after a restart of the manager. What it knew about the other nodes may be out of date. */
+export const resumedTrials = (lines: readonly NewLine[]): Trials =>
+  new Map(
+    lines.flatMap(({ group, starts, isOwn }) =>
+      isOwn ? [[group, { tried: starts, apartFrom: [], silent: [] }] as const] : [],
+    ),
+  )
+
 /**
  * A service of this group that has run on other storage than the former files gave it. What it has written there would be left behind
  * if they came back.

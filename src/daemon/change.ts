@@ -18,6 +18,7 @@ import {
 } from '../core/lineTrial.ts'
 import { continuedLines, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
 import { restoreScripts } from '../files/change.ts'
+import type { OpenTrial } from '../files/openTrial.ts'
 import type { Outcome, TrialResult } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
 import type { Node } from './node.ts'
@@ -42,6 +43,10 @@ export interface Handover extends InForce {
   readonly onTrial: Trials
   /** On a way back: its cause. */
   readonly takenBack?: string
+  /** What the next tandemd needs to go on with the trial. */
+  readonly trial?: OpenTrial | undefined
+  /** Who has typed the reload. */
+  readonly user?: string | undefined
 }
 
 export type Judged = Outcome & TrialResult
@@ -50,6 +55,8 @@ export interface Surroundings extends Pick<Startup, 'dirs' | 'journal' | 'stateF
   readonly present: Present
   /** Ends the present node, and starts the next one. */
   replace(handover: Handover): void
+  /** The trial has ended, and the settings stay in force. */
+  endTrial(): void
   /** A reload has begun, and has not replaced the node yet. */
   isApplying(): boolean
 }
@@ -120,8 +127,24 @@ function runTrial(node: Node, lines: readonly NewLine[], isReplaced: () => boole
   return running
 }
 
+/** Undefined if a way back needs what only this tandemd knows: the stops of removed groups, or which storage was used. */
+export function openTrialOf(
+  next: Settings,
+  { settings, files }: InForce,
+  lines: readonly NewLine[],
+): OpenTrial | undefined {
+  const whole = new Map(next.groups.map(({ name, resources }) => [name, resources.length]))
+  const isPlain =
+    settings.groups.every(({ name }) => whole.has(name)) &&
+    !next.groups.some(group => serviceOnOtherStorage(group, whole, settings.groups))
+  if (!isPlain || files === undefined || lines.length === 0) return undefined
+  const { haCf, haResources, agentsIni } = files
+  const former = { haCf: haCf.text ?? '', haResources: haResources.text ?? '', agentsIni: agentsIni?.text }
+  return { version: 1, former, lines: [...lines] }
+}
+
 export function startChange(
-  { dirs, journal, stateFile, present, replace, isApplying }: Surroundings,
+  { dirs, journal, stateFile, present, replace, endTrial, isApplying }: Surroundings,
   { id, waysBack, lines }: Pick<Change, 'id' | 'waysBack'> & { readonly lines: readonly NewLine[] },
 ): Change {
   const node = present.node!
@@ -131,6 +154,7 @@ export function startChange(
   let notice: TakenBackNotice | undefined
   const ended = running.ended.then(() => {
     if (running.trial.phase === 'going-back') wayBack ??= goBackNow(running.trial.cause, waysBack[0]!, true)
+    else if (lines.length > 0 && !isReplaced()) endTrial()
   })
 
   async function goBackNow(cause: string, to: InForce, hasFailedHere: boolean): Promise<Judged | undefined> {
@@ -161,6 +185,7 @@ export function startChange(
       for (const group of present.settings.groups)
         if (lines.some(line => line.isOwn && line.group === group.name))
           node.endLineTrial(group.name, onOtherStorage(group) !== undefined)
+      if (!present.isEnding) endTrial()
       const text = `${cause}; the new line stays in force, because ${against ?? 'tandemd is ending'}`
       journal.say('ERROR', text)
       return { code: 1, text }

@@ -4,7 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { Settings } from '../config/settings.ts'
-import { lineOf, notCopiedText, type TakenBack, takenBackProblem } from '../files/configuration.ts'
+import { resumedTrials } from '../core/newLines.ts'
+import { type BesideFiles, lineOf, notCopiedText, takenBackProblem } from '../files/configuration.ts'
+import { stillHeld } from '../files/openTrial.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
@@ -13,7 +15,7 @@ import type { Handover } from './change.ts'
 import { openControl } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { fail } from './host/fatal.ts'
-import { keepHeldFile } from './host/held.ts'
+import { heldGroups, keepHeldFile } from './host/held.ts'
 import { type LostLease, leaseLine, memoryTeller, raisePriority, whyNoExactLease } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
@@ -57,7 +59,10 @@ export async function openManager(
   milestone('manager-started', `tandemd started on ${initial.settings.self} (version ${version})`)
   if (initial.from === 'old') milestone('old-files', present.notInForce!.text)
 
-  const reloader = newReloader(startup, present, replaceNode)
+  const reloader = newReloader(startup, present, {
+    replace: replaceNode,
+    endTrial: () => present.files && keepCopy(present.files),
+  })
   const { reload, applyChanged, isReloading } = reloader
   let isTakenBack = initial.takenBack !== undefined
   present.files = initial.from === 'new' ? first.files : copy.read()?.files
@@ -156,7 +161,7 @@ export async function openManager(
 
   function replaceNode(next: Handover): void {
     const { settings: was, files: formerFiles } = present
-    const { settings, files, takenBack } = next
+    const { settings, files, takenBack, trial, user } = next
     lostLease = undefined
     present.node!.detach()
     Object.assign(present, {
@@ -167,18 +172,21 @@ export async function openManager(
     isTakenBack = takenBack !== undefined
     journal.use(settings.logging)
     if (takenBack === undefined) inform('configuration reloaded')
-    milestone(takenBack ? 'old-files' : 'reloaded', present.notInForce?.text ?? 'the configuration was reloaded')
+    milestone(
+      takenBack ? 'old-files' : 'reloaded',
+      present.notInForce?.text ?? `the configuration was reloaded${user ? `, by the user ${user}` : ''}`,
+    )
     runNode(was, next)
     if (takenBack === undefined) changes.noteReload()
     if (files !== undefined)
-      keepCopy(files, takenBack === undefined ? undefined : { files: formerFiles!, why: takenBack })
+      keepCopy(files, takenBack === undefined ? { trial } : { takenBack: { files: formerFiles!, why: takenBack } })
   }
 
   /** If the files have errors at a later start, tandemd uses this copy of those that are in use now. */
-  function keepCopy(files: ConfigFiles, takenBack?: TakenBack): void {
+  function keepCopy(files: ConfigFiles, beside?: BesideFiles): void {
     present.files = files
     copying = copy
-      .save(files, present.settings, takenBack)
+      .save(files, present.settings, beside)
       .catch((error: Error) => journal.say('WARN', notCopiedText(copy.folder, error)))
   }
 
@@ -201,11 +209,18 @@ export async function openManager(
     start() {
       const fileWarnings = warningsOf(startup, initial.problems, initial.from === 'new' ? first.files : undefined)
       const { settings, formerGroups: groups } = initial
-      runNode(groups ? { groups } : settings, { fileWarnings, hasOldFiles: initial.from === 'old' })
+      const trial = initial.trial && stillHeld(initial.trial, heldGroups(dirs.runDir))
+      const onTrial = trial && resumedTrials(trial.lines)
+      runNode(groups ? { groups } : settings, {
+        fileWarnings,
+        hasOldFiles: initial.from === 'old',
+        ...(onTrial && { onTrial }),
+      })
+      if (trial !== undefined) void reloader.resume(trial)
       if (initial.from === 'changed' && initial.takenBack === undefined) void applyChanged()
       if (initial.from === 'changed' || first.settings === undefined) return
       changes.noteReload()
-      keepCopy(first.files)
+      keepCopy(first.files, { trial })
     },
     reload: () => void reload(inform, true),
     shutDown() {
@@ -215,6 +230,7 @@ export async function openManager(
     async endForRestart() {
       if (present.isEnding) return
       present.isEnding = true
+      service.stopping() // with a disk that hangs, these waits outlast the limit of systemd
       await untilBeatCanBridge(present.node!)
       await untilSaved(present.node!)
       inform('tandemd ends for a restart; all resources keep running')

@@ -13,9 +13,10 @@ import { linesToTry, planOf, trialsOf } from '../core/newLines.ts'
 import { stopsToSave } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
+import type { OpenTrial } from '../files/openTrial.ts'
 import type { ControlRequest, Outcome } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
-import { type Change, type Handover, type InForce, type Judged, startChange } from './change.ts'
+import { type Change, type InForce, type Judged, openTrialOf, type Surroundings, startChange } from './change.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
 import { warningsOf } from './reload/fileWarnings.ts'
@@ -33,11 +34,7 @@ import type { Startup } from './startup.ts'
 
 export interface Reloader {
   /** @param isStrict refuse doubtful lines. Only an operator's reload does: files that start tandemd must also take effect. */
-  reload(
-    tell: (text: string) => void,
-    isStrict?: boolean,
-    more?: Pick<ReloadRequest, 'assumesStopped' | 'id'>,
-  ): Promise<Reloaded>
+  reload(tell: (text: string) => void, isStrict?: boolean, more?: ReloadRequest): Promise<Reloaded>
   /** The result of the reload with that id, after the other nodes have reloaded too. */
   resultOf(id: string): Promise<Judged>
   /** Returns to the settings before the reload with that id, because the change has failed on another node. */
@@ -49,20 +46,25 @@ export interface Reloader {
    * reloads. So an operator cannot bypass the safety checks of a reload by restarting tandemd.
    */
   applyChanged(): Promise<void>
+  /** Goes on with the trial that the former tandemd has begun. */
+  resume(trial: OpenTrial): Promise<void>
   isReloading(): boolean
   /** Called after each round of the core. Nodes tell each other that they have taken lines back, and follow each other. */
   followPeers(): void
 }
 
-type ReloadRequest = ControlRequest<'reload'>
+type ReloadRequest = Pick<ControlRequest<'reload'>, 'assumesStopped' | 'id' | 'user'>
 type Reloaded = Judged & { readonly problems: readonly ConfigProblem[] }
 
 /** A peer may go back over several changes, if none of them had run. */
 const mostWaysBack = 8
 const underWayText = 'another reload is under way; when it is over, type "tandem reload" again'
 
-/** @param replace ends the present node, and starts the next one. */
-export function newReloader(startup: Startup, present: Present, replace: (handover: Handover) => void): Reloader {
+export function newReloader(
+  startup: Startup,
+  present: Present,
+  manager: Pick<Surroundings, 'replace' | 'endTrial'>,
+): Reloader {
   const { journal, stateFile, read } = startup
   let isApplying = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
@@ -73,6 +75,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
   /** The peer after which this node has gone back, and from which lines. */
   let followed: { readonly node: NodeId; readonly from: number } | undefined
 
+  const surroundings = { ...startup, ...manager, present, isApplying: () => isApplying }
   const sleep = (ms: number): Promise<void> => pause(present.node!.clock, ms)
   const inForce = (): Change | undefined => (last?.node === present.node ? last : undefined)
   const inform = (text: string): void => journal.say('info', text)
@@ -111,7 +114,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
   async function reload(
     tell: (text: string) => void,
     isStrict = false,
-    { onlyLines, ...request }: Pick<ReloadRequest, 'assumesStopped' | 'id'> & { readonly onlyLines?: number } = {},
+    { onlyLines, ...request }: ReloadRequest & { readonly onlyLines?: number } = {},
   ): Promise<Reloaded> {
     if (isReloading() && !onlyWatches()) return refusal(4, underWayText)
     const mine = reading.then(() => readForReload(isStrict))
@@ -141,7 +144,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
     next: Settings,
     { files, problems }: ReadFiles,
     isStrict: boolean,
-    { assumesStopped, id }: Pick<ReloadRequest, 'assumesStopped' | 'id'>,
+    { assumesStopped, id, user }: ReloadRequest,
     tell: (text: string) => void,
   ): Promise<Change | Outcome | undefined> {
     const old = present.node!
@@ -161,15 +164,38 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
     followed = undefined
     const tried = plans.flatMap(({ group, isOnTrial }) => (isOnTrial ? group : []))
     const fileWarnings = warningsOf(startup, problems, files)
-    replace({
+    manager.replace({
       settings: next,
       files,
       fileWarnings,
       hasOldFiles: false,
       onTrial: trialsOf(c, next.groups, tried, plans),
+      trial: openTrialOf(next, waysBack[0]!, lines),
+      user,
     })
-    last = startChange({ ...startup, present, replace, isApplying: () => isApplying }, { id, waysBack, lines })
+    last = startChange(surroundings, { id, waysBack, lines })
     return last
+  }
+
+  async function resume({ former, lines }: OpenTrial): Promise<void> {
+    const { haCf, haResources, authKeys } = present.files!
+    const mine = read(false, {
+      haCf: { ...haCf, text: former.haCf },
+      haResources: { ...haResources, text: former.haResources },
+      agentsIni: { name: 'agents.ini', text: former.agentsIni },
+      authKeys,
+    })
+    reading = mine
+    const found = await mine
+    if (last !== undefined || present.isEnding) return
+    if ('failure' in found || found.settings === undefined) {
+      journal.say('WARN', 'the former files cannot be used any more, so the last change cannot be taken back')
+      for (const { group, isOwn } of lines) if (isOwn) present.node!.endLineTrial(group)
+      return manager.endTrial()
+    }
+    const { settings, files, problems } = found
+    const wayBack = { settings, files, fileWarnings: warningsOf(startup, problems, files), hasOldFiles: false }
+    last = startChange(surroundings, { id: undefined, waysBack: [wayBack], lines })
   }
 
   function waysBackFrom(c: Cluster): readonly InForce[] {
@@ -248,7 +274,7 @@ export function newReloader(startup: Startup, present: Present, replace: (handov
     if (code !== 0) present.notInForce = changedFilesProblem(text)
   }
 
-  return { reload, resultOf, undo, plan, applyChanged, isReloading, followPeers }
+  return { reload, resultOf, undo, plan, applyChanged, resume, isReloading, followPeers }
 }
 
 async function whyInvalid(node: Node, next: Settings): Promise<string | undefined> {

@@ -16,6 +16,7 @@ import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { readText } from '../system/optionalFiles.ts'
+import { type OpenTrial, readOpenTrial } from './openTrial.ts'
 import { factsIn, hostFacts, readFiles, scriptFinder } from './readFiles.ts'
 
 export interface ReadFiles extends Reading {
@@ -25,6 +26,8 @@ export interface ReadFiles extends Reading {
 export interface StartSettings {
   /** With `from` 'changed': why these very files were taken back. */
   readonly takenBack?: string | undefined
+  /** The trial of these very files, if it had not ended. */
+  readonly trial?: OpenTrial | undefined
   readonly settings: Settings
   /** The groups of the stored copy, if the saved state knows one by a name that `settings` has changed. */
   readonly formerGroups?: Settings['groups']
@@ -87,7 +90,7 @@ export function settingsAtStart(
   const kept = copy.read()
   if (kept === undefined) return present
   if (present !== undefined && kept.keys === keysHash(present.presentKeys) && sameFiles(files, kept.files))
-    return present
+    return { ...present, trial: kept.trial }
   const hasBadKeys = problems.some(({ file, level }) => file === files.authKeys.name && level === 'error')
   // The stored files were valid when they took effect. Do not check again that their interfaces, scripts and password files exist:
   // some might be gone by now, and tandemd must start nevertheless.
@@ -202,7 +205,12 @@ interface FilesCopy {
   /** Reads the copy; undefined if there is none. */
   read(): StoredFiles | undefined
   /** Rejects with the reason when the copy cannot be written; the previous copy is then still there. */
-  save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>, takenBack?: TakenBack): Promise<void>
+  save(files: ConfigFiles, settings: Pick<Settings, 'self' | 'keys'>, beside?: BesideFiles): Promise<void>
+}
+
+export interface BesideFiles {
+  readonly takenBack?: TakenBack | undefined
+  readonly trial?: OpenTrial | undefined
 }
 
 /** Files with which a group did not run. A restart does not try them again. */
@@ -218,6 +226,7 @@ export interface StoredFiles {
   readonly keys: string | undefined
   /** The hash of such files, and the reason. */
   readonly takenBack?: { readonly files: string; readonly why: string }
+  readonly trial?: OpenTrial | undefined
 }
 
 /** A hash of the keys, with which a change can be detected without storing the keys themselves. */
@@ -229,6 +238,7 @@ const keysText = ({ send, secrets }: Keys): string =>
 const keysFile = 'authkeys.sha256'
 /** A line with the hash of the files, then the reason. */
 const takenBackFile = 'taken-back'
+const trialFile = 'trial.json'
 
 export function filesCopy(stateDir: string): FilesCopy {
   const folder = join(stateDir, 'files')
@@ -262,15 +272,17 @@ export function filesCopy(stateDir: string): FilesCopy {
         files: readFiles(found),
         keys: existsSync(keys) ? readFileSync(keys, 'utf8') : undefined,
         ...(hash && { takenBack: { files: hash, why: why.join(' ') } }),
+        trial: readOpenTrial(join(found, trialFile)),
       }
     },
-    save({ haCf, haResources, agentsIni }, { self, keys }, takenBack) {
+    save({ haCf, haResources, agentsIni }, { self, keys }, { takenBack, trial } = {}) {
       const texts = new Map([
         ['ha.cf', haCf.text ?? ''],
         ['haresources', haResources.text ?? ''],
         ['nodeinfo', `${self}\n`],
         [keysFile, keysHash(keys)],
         ...(takenBack ? [[takenBackFile, `${filesHash(takenBack.files)}\n${takenBack.why}`] as const] : []),
+        ...(trial ? [[trialFile, JSON.stringify(trial)] as const] : []),
         ...(agentsIni?.text === undefined ? [] : [['agents.ini', agentsIni.text] as const]),
       ])
       const work = last.then(() => replace(texts))

@@ -156,7 +156,7 @@ const table = [
   // May try new keys, stop and start resources, and take that back. `isLenient`: doubtful lines are only warnings, as at a start.
   row(
     'reload',
-    { isLenient: v.optional(v.boolean()), assumesStopped: v.optional(v.boolean()), id: v.optional(v.string()) },
+    { isLenient: v.optional(v.boolean()), assumesStopped: v.optional(v.boolean()), id: v.optional(v.string()), user },
     {
       from: 'root',
       limitMs: () => reloadLimitMs,

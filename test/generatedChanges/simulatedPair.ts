@@ -150,7 +150,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
       pause(clock, 100).then(() => ({ settings: read(disk.text), problems: [], files: disk.text })),
   }
   runNode(present.settings)
-  const reloader = newReloader(startup, present, replace)
+  const reloader = newReloader(startup, present, { replace, endTrial() {} })
   const follow = (): void => {
     reloader.followPeers()
     clock.after(500, follow)

@@ -240,6 +240,33 @@ describe('in maintenance', () => {
     await untilStatus(alpha, 'the way back', now => group(now, 'shop').line.length === 2 && runs('shop', 'alpha')(now))
     expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
   })
+
+  test('the trial outlasts a restart of tandemd on both nodes, but not its own end', async () => {
+    const restartBoth = async () => {
+      for (const node of [beta, alpha]) {
+        await restartManager(lab, node)
+        await untilStatus(node, 'the status check', now => group(now, 'shop').on.join() === 'alpha')
+      }
+    }
+    await start()
+    misbehave(alpha, 'extra.start-fails')
+    await type(alpha, 'maintenance', 'on', 'shop', '--for', '10m')
+    await change('svc::web svc::extra')
+    await restartBoth()
+    await type(alpha, 'maintenance', 'off', 'shop')
+    for (const node of [alpha, beta])
+      await untilStatus(node, 'the way back', now => group(now, 'shop').line.length === 2 && runs('shop', 'alpha')(now))
+    expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
+
+    behave(alpha, 'extra.start-fails')
+    expect(await change('svc::web svc::extra')).toMatchObject({ code: 0 })
+    expect((await type(alpha, 'history')).out).toMatch(/reloaded, by the user \w/)
+    await restartBoth()
+    forgetCalls(alpha)
+    behave(alpha, 'extra.up')
+    await until('the usual restart', patienceMs, () => calls(alpha).includes('start extra'))
+    await untilWell()
+  })
 })
 
 describe('a group that gets another name', () => {

@@ -71,7 +71,8 @@ async function reach<V extends Verb>(runDir: string, request: Asked<V>, options:
 /** The history names the user of each order. */
 function withUser(request: ControlRequest): ControlRequest {
   if (request.verb === 'order') return { ...request, order: { ...request.order, user: loginName() } }
-  const isOrder = request.verb === 'fence-off' || request.verb === 'fence-prove' || request.verb === 'drill'
+  const { verb } = request
+  const isOrder = verb === 'fence-off' || verb === 'fence-prove' || verb === 'drill' || verb === 'reload'
   return isOrder ? { ...request, user: loginName() } : request
 }
 

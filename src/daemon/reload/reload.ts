@@ -188,7 +188,7 @@ export async function untilSaved(node: Waiting): Promise<void> {
   while (isWriting() && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
 }
 
-/** systemd gives the end of tandemd 15 s. */
+/** With a longer deadtime, the lease outlasts a restart without a bridge. */
 const bridgeLimitMs = 11_500
 
 /**
