@@ -80,6 +80,7 @@ const termsChecks: FieldChecks<LeaseTerms> = {
   needsPing: isBoolean,
   hasWitness: isBoolean,
   hasServices: isMissingOr(isBoolean),
+  dead: isMissingOr(isList(isText, mostNodes)),
   lost: isMissingOr(isList(isText, mostNodes)),
 }
 

@@ -30,8 +30,17 @@ function change({ state }: Step, changes: Partial<Renewal>): void {
   state.renewal = { ...state.renewal, ...changes }
 }
 
+/** After its start, this process hears a peer that has returned within this time. */
+const listeningMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs
+
 /** Whether the peer was shut down, or the manager has seen it silent for a deadtime and still wants the addresses. */
-function isAway({ state, config }: Step, { lastHeard, silentSinceMs, session, candidate }: BeatPeer): boolean {
+function isAway(
+  { state, config, nowMs }: Step,
+  { name, lastHeard, silentSinceMs, session, candidate }: BeatPeer,
+): boolean {
+  const isUnheard = session === undefined && candidate === undefined
+  const hasListened = nowMs - state.renewal.sinceMs >= listeningMs(config.timing)
+  if (isUnheard && hasListened && state.renewal.terms?.dead?.includes(name)) return true // rule: new-process-learns-of-dead-peer
   const signMs = Math.max(session?.newestAtMs ?? state.renewal.sinceMs, candidate?.atMs ?? never)
   if (lastHeard?.report.left && signMs <= lastHeard.atMs) return true // rule: lease-outlasts-shutdown-of-peer
   return state.managerSeenAtMs - Math.max(signMs, silentSinceMs ?? never) >= config.timing.deadtimeMs // rule: silence-needs-the-manager
@@ -166,7 +175,9 @@ export function beginBridge(step: Step): boolean {
   const { keepaliveMs, deadtimeMs } = config.timing
   if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
   // This process may have begun so recently that no peer has answered yet. The former bridge leaves time to wait for that.
-  const waitMs = Math.max(allowedUntilMs(step) > nowMs ? deadtimeMs / 2 + keepaliveMs : 0, longLeaseMs(step) / 4)
+  const isNew = nowMs - state.renewal.sinceMs < listeningMs(config.timing)
+  const mayAnswer = isNew || allowedUntilMs(step) > nowMs
+  const waitMs = Math.max(mayAnswer ? deadtimeMs / 2 + keepaliveMs : 0, longLeaseMs(step) / 4)
   if (waitMs === 0) return false
   const limitMs = nowMs + Math.min(waitMs, longestBridgeWaitMs)
   change(step, { bridge: state.renewal.bridge ?? { firstSeq: state.sent.seq + 1, limitMs } })

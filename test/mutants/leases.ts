@@ -113,6 +113,12 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'false',
   },
   {
+    name: 'a new heartbeat process cannot bridge while the peer is off',
+    rule: 'new-process-learns-of-dead-peer',
+    part: 'isUnheard && hasListened',
+    becomes: 'false',
+  },
+  {
     name: 'the terms outlast a duplicate address',
     rule: 'isolation-ends-the-terms',
     part: ' || c.duplicateAddresses.size > 0',
