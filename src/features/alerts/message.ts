@@ -4,6 +4,7 @@
  */
 
 import { longSpan } from '../../common/duration.ts'
+import { bridgeMs } from '../../common/lease.ts'
 import { isFailure } from '../../common/reasons.ts'
 import { ordersOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
@@ -230,7 +231,9 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
     const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known
     const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
-    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? workMs : 0 }]
+    // A node without groups does not announce its restart. The move of a group is told at once, and this with it.
+    const restartMs = Math.max(0, bridgeMs - config.timing.deadtimeMs)
+    return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? workMs : restartMs }]
   }
   if (state !== 'up') return unfit
   const links = node.links

@@ -170,6 +170,19 @@ function wait(watched: Watched, ms: number): readonly string[] {
   })
 }
 
+test('a node without groups is reported only when its silence has outlasted a restart', () => {
+  const watched = watch()
+  const { core } = watched
+  core.order({ verb: 'move', group: db, to: 'alpha' })
+  for (const _ of [1, 2, 3]) {
+    core.hear({ db: { state: 'stopped', ...core.cluster().groups.get(db)!.assignment } })
+    core.obey()
+  }
+  expect([watched.told(), core.cluster().groups.get(db)!.run.up]).toEqual([[], 1])
+  expect([wait(watched, 10_000), core.cluster().members.peers.get(beta)!.health]).toEqual([[], 'dead'])
+  expect(wait(watched, 2_000)).toEqual(['alpha: beta died'])
+})
+
 describe('a node is shut down', () => {
   function shutDown(standby = false): Watched {
     const watched = watch()
