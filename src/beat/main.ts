@@ -34,7 +34,10 @@ startBeat({ ...options, exit: code => process.exit(code), onActive: watchdog.act
   beat => {
     limitWaitForReader()
     watchdog.ready()
-    process.on('SIGTERM', () => beat.end())
+    process.on('SIGTERM', () => {
+      watchdog.ending()
+      beat.end()
+    })
     process.on('SIGINT', () => beat.end())
     // Do not exit on SIGHUP (the terminal was closed) or SIGUSR2 (operators sent it to Heartbeat to make it log less).
     for (const signal of ['SIGHUP', 'SIGUSR2'] as const) process.on(signal, () => {})

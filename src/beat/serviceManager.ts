@@ -29,24 +29,33 @@ export function notifier(
   }
 }
 
-/** After a pause of the whole host, systemd may run before this process does. */
+/**
+ * After a pause of the whole host, systemd may run before this process does. So its watchdog sends SIGTERM, and kills only this much
+ * later (TimeoutAbortSec). A process that does not hang then restarts with a bridge.
+ */
 const wakingMs = 300
 
 /**
- * How long the heartbeat process may hang before systemd restarts it. The new one should be there before the peers declare this node
+ * How long the heartbeat process may hang before systemd kills it. The new one should be there before the peers declare this node
  * dead, so the limit is a quarter of the deadtime. But with a short deadtime, no restart fits into what a pause of the host has left of
  * it. So up to 3 s, the limit outlasts a pause of half a deadtime. Signs of life come only once per keepalive.
  */
 export function watchdogMs({ keepaliveMs, deadtimeMs }: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>): number {
   const afterPauseMs = Math.min(deadtimeMs / 2 + keepaliveMs + wakingMs, 3_000)
-  return Math.max(shortestWatchdogMs, deadtimeMs / 4, 2.5 * keepaliveMs, afterPauseMs)
+  return Math.max(shortestWatchdogMs + wakingMs, deadtimeMs / 4, 2.5 * keepaliveMs, afterPauseMs)
 }
 
 export const watchdogLine = (limitMs: number): string => `WATCHDOG_USEC=${Math.round(limitMs * 1_000)}`
+export const extensionLine = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1_000)}`
+
+/** The TimeoutStopSec of the unit. */
+const stopLimitMs = 5_000
 
 /** Notifications of the heartbeat process. The service manager restarts the process if `active` is no longer called. */
 export interface HeartbeatWatchdog {
   ready(): void
+  /** Asks for the time that a bridge needs. */
+  ending(): void
   /** To be called after each timer event. */
   active(timing: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>): void
 }
@@ -57,8 +66,9 @@ export function newHeartbeatWatchdog(fd: string | undefined, write?: Write): Hea
   let limitMs: number | undefined
   return {
     ready: () => notify?.('READY=1'),
+    ending: () => notify?.(extensionLine(stopLimitMs)),
     active(timing) {
-      const nextMs = watchdogMs(timing)
+      const nextMs = watchdogMs(timing) - wakingMs
       notify?.(...(nextMs === limitMs ? [] : [watchdogLine(nextMs)]), 'WATCHDOG=1')
       limitMs = nextMs
     },

@@ -7,14 +7,16 @@ test('the first timer event and a reload set the limit, and each timer event is 
   watchdog.ready()
   for (const deadtimeMs of [10_000, 10_000, 30_000, 30_000, 1_000]) watchdog.active({ keepaliveMs: 200, deadtimeMs })
   watchdog.active({ keepaliveMs: 2_000, deadtimeMs: 5_000 })
+  watchdog.ending()
   expect(told).toEqual([
     '5 READY=1',
-    '5 WATCHDOG_USEC=3000000 WATCHDOG=1',
+    '5 WATCHDOG_USEC=2700000 WATCHDOG=1',
     '5 WATCHDOG=1',
-    '5 WATCHDOG_USEC=7500000 WATCHDOG=1',
+    '5 WATCHDOG_USEC=7200000 WATCHDOG=1',
     '5 WATCHDOG=1',
     '5 WATCHDOG_USEC=1000000 WATCHDOG=1',
-    '5 WATCHDOG_USEC=5000000 WATCHDOG=1',
+    '5 WATCHDOG_USEC=4700000 WATCHDOG=1',
+    '5 EXTEND_TIMEOUT_USEC=5000000',
   ])
 })
 
@@ -27,7 +29,7 @@ test('a missing service manager is not notified, and one that does not read does
 })
 
 test.each([
-  [100, 1_000, 1_000],
+  [100, 1_000, 1_300],
   [250, 4_000, 2_550],
 ])(
   'at keepalive %i and deadtime %i ms, the limit of %i ms outlasts a pause of half a deadtime',

@@ -329,6 +329,7 @@ describe('the last-resort stop', () => {
 
   test.each([
     [['restarted'], 10_000, 5_500, 8_000],
+    [['paused'], 10_000, 5_500, 8_000],
     [['restarted'], 1_000, 2_500, 5_500],
     [['restarted', 'crashed'], 10_000, 2_500, 5_500],
   ])(

@@ -26,6 +26,8 @@ export interface Containers {
   sh(host: Host, command: string): Promise<string>
   /** The words that run the program after them on this host. */
   enter(host: Host): string[]
+  /** Its root folder, as this machine sees it. */
+  rootOf(host: Host): string
   /** Its systemd has ended. */
   isOff(host: Host): boolean
   /** A power loss. */
@@ -67,6 +69,7 @@ export async function openContainers(
     places,
     share: join(dir, 'share'),
     changesOf: host => join(dir, host, 'upper'),
+    rootOf: host => `/proc/${initOf(host)}/root`,
     enter: host => [
       ...['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'LC_ALL=C.UTF-8'],
       ...['nsenter', '-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w'],

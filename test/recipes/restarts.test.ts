@@ -8,7 +8,7 @@ import { rounds } from '../size.ts'
 import { forRecipes } from './debian.ts'
 import { numbers, patienceMs } from './site.ts'
 import { deadtimes, units } from './year/generate.ts'
-import { asked, openSite, type Site, startBusyLoops } from './year/site.ts'
+import { asked, type Host, openSite, type Site, startBusyLoops } from './year/site.ts'
 
 const sets = [1, 2, 3, 4, 5, 6, 7].map(bits => units.filter((_, at) => bits & (1 << at)).join(' '))
 const all = `systemctl restart ${units.join(' ')}`
@@ -70,4 +70,24 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
       })
     },
   )
+
+  // SIGSTOP is no hang, because systemd sends SIGCONT. A tracer keeps the signals from the process.
+  const ptrace = { x64: 101, arm64: 117 }[process.arch as string]
+  const hang = `perl -e 'syscall(${ptrace}, 16, 0 + shift, 0, 0) == 0 or die $!; 1 while wait > 0' $(systemctl show --value -p MainPID tandem-beat)`
+
+  test.each([
+    ['a snapshot outlasts its watchdog, and starts are 2 s late', 2, (host: Host) => site.pause(host, 4)],
+    ['it hangs', 0, (host: Host) => site.lab.sh(host, hang)],
+  ])('systemd restarts tandem-beat, and clients notice nothing: %s', async (_, late, trouble) => {
+    const active = await site.begin(10)
+    await site.delayStarts(active, late)
+    const beat = () => site.lab.sh(active, 'systemctl show -p InvocationID tandem-beat')
+    const [shop, formerBeat] = [await site.runOfShop(active), await beat()]
+    const beganMs = await site.holders.untilOnly(active, asked)
+    await trouble(active)
+    await expect.poll(beat, { timeout: patienceMs, interval: 500 }).not.toBe(formerBeat)
+    expect(await site.untilWell()).toBe(active)
+    expect(unanswered(await site.holders.since(beganMs), active, asked)).toBe(0)
+    expect(await site.runOfShop(active)).toBe(shop)
+  })
 })

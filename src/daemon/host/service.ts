@@ -2,7 +2,7 @@
 import { constants, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { join } from 'node:path'
-import { notifier, type Write, watchdogLine } from '../../beat/serviceManager.ts'
+import { extensionLine, notifier, type Write, watchdogLine } from '../../beat/serviceManager.ts'
 import { type Cluster, peerReports } from '../../core/state.ts'
 import { graceMs, longGraceMs } from '../../membership/grace.ts'
 import { nowMs } from '../../system/clock.ts'
@@ -27,8 +27,6 @@ export interface Service {
  * This replaces the watchdog of systemd, which is off during a stop. The TimeoutStopSec of the unit has the same value.
  */
 const extensionMs = 15_000
-
-const extensionLine = (ms: number): string => `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1_000)}`
 
 /** A new tandemd is no cure for a slow one. So systemd kills it only when a new one can just be back within the grace. */
 export function hangLimitMs(c: Cluster): number {

@@ -39,8 +39,7 @@ async function perform(site: Site, action: Action, active: GuestName): Promise<A
       await sh(`set -e; for _ in $(seq ${action.times}); do systemctl restart ${action.units.join(' ')}; done`)
       return {}
     case 'snapshot':
-      await sh(`cd /sys/fs/cgroup/tandem.slice; deadtime=$(sed -n 's/^deadtime //p' /etc/ha.d/ha.cf)
-        perl -e 'sub set { open my $f, ">", "cgroup.freeze" or die $!; print $f @_ } set 1; select undef, undef, undef, 0.3 * shift; set 0' $deadtime`)
+      await site.pause(host, 0.3 * Number(await sh(`sed -n 's/^deadtime //p' /etc/ha.d/ha.cf`)))
       return {}
     case 'firewall reload':
       await sh('systemctl start nftables; systemctl reload nftables')

@@ -1,6 +1,8 @@
 /** A pair, perhaps with a witness, on containers with systemd and the package: an address and the unit `shop`, and a client at the switch. */
 import { spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { onTestFinished } from 'vitest'
+import { ask } from '../../../src/cli/frame/client.ts'
 import { type Holders, watchHolders } from '../../hosts/holders.ts'
 import { nowMs } from '../../hosts/shell.ts'
 import { type GuestName, guests } from '../../lab/laboratory.ts'
@@ -51,6 +53,9 @@ const dropIn = (names: readonly string[], seconds: number) => `for unit in ${nam
   ${seconds > 0 ? `printf '[Service]\\nExecStartPre=/bin/sleep ${seconds}\\n' >late.conf` : 'rm -f late.conf'}
 done; systemctl daemon-reload`
 
+const freezing = `sub set { for (qw(init.scope system.slice tandem.slice)) { open my $f, ">", "$_/cgroup.freeze" or die $!; print $f @_ } }
+  set 1; select undef, undef, undef, shift; set 0`
+
 export interface Site {
   readonly lab: Containers
   readonly hosts: readonly Host[]
@@ -62,6 +67,8 @@ export interface Site {
   /** Lets each start of Tandem's units wait that long. */
   delayStarts(host: Host, seconds: number): Promise<unknown>
   delayAgents(host: Host, seconds: number): Promise<unknown>
+  /** As a snapshot: all processes stand still for that long, and systemd wakes first. */
+  pause(host: Host, seconds: number): Promise<unknown>
   /** In order. */
   powerOff(host: Host): Promise<void>
   alerts(host: Host): Promise<readonly { atMs: number; type: string; subject: string }[]>
@@ -81,10 +88,15 @@ export async function openSite(hasWitness = false): Promise<Site> {
   await onAll(install)
 
   async function activeIfWell(): Promise<GuestName | undefined> {
-    const said = await onBoth('! systemctl -q is-active tandem-last-resort && tandem status --json || echo {}')
-    const on = said
-      .map(text => JSON.parse(text.replace(/(?<=.)\s*\{\}$/s, '')))
-      .map(({ state, groups }) => state === 'ok' && groups[0].on.join())
+    const on = await Promise.all(
+      guests.map(async guest => {
+        const root = lab.rootOf(guest)
+        if (existsSync(`${root}/sys/fs/cgroup/system.slice/tandem-last-resort.service`)) return false
+        const reply = await ask(`${root}/run/tandem`, { verb: 'status' })
+        const status = reply.ok ? reply.answer.status : undefined
+        return status?.state === 'ok' && status.groups[0]!.on.join()
+      }),
+    )
     return guests.find(guest => on.every(name => name === hostnames[guest]))
   }
   const untilWell = () => until('"all well" on both nodes', 120_000, activeIfWell, 500)
@@ -101,6 +113,7 @@ export async function openSite(hasWitness = false): Promise<Site> {
     },
     delayStarts: (host, seconds) => lab.sh(host, dropIn(units, seconds)),
     delayAgents: (host, seconds) => lab.sh(host, dropIn(['shop', 'cache', 'mail'], seconds)),
+    pause: (host, seconds) => lab.sh(host, `cd /sys/fs/cgroup; perl -e '${freezing}' ${seconds}`),
     async powerOff(host) {
       await lab.sh(host, 'systemctl --no-block start poweroff.target')
       await until(`the end of ${host}`, 120_000, async () => lab.isOff(host) || undefined, 100)
