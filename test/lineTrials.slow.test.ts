@@ -154,3 +154,18 @@ scene(
   },
   fault('start-hangs', 's1'),
 )
+
+const webAndDb = (one: string, other: string) => `${web(`svc::s1::1 ${one}`)}beta name=db svc::s2::1 ${other}\n`
+
+scene(
+  'a group that arrives while a reload stops resources leaves nothing behind',
+  webAndDb('svc::s3::1 svc::s5::1 svc::s6::1 svc::s7::1', 'svc::s4::1'),
+  async pair => {
+    pair.write(webAndDb('', ''))
+    await Promise.all([pair.type('beta', 'move db --to alpha'), pair.type('alpha', 'reload')])
+    expect(pair.takeCalls('alpha')).toContain('start s4')
+    for (const node of both) await pair.type(node, 'reload')
+    await pair.wait(10_000)
+    expect(both.flatMap(node => services(pair, node)).toSorted()).toEqual(['s1', 's2'])
+  },
+)

@@ -80,7 +80,7 @@ const termsChecks: FieldChecks<LeaseTerms> = {
   needsPing: isBoolean,
   hasWitness: isBoolean,
   hasServices: isMissingOr(isBoolean),
-  dead: isMissingOr(isList(isText, mostNodes)),
+  away: isMissingOr(isList(isText, mostNodes)),
   lost: isMissingOr(isList(isText, mostNodes)),
 }
 

@@ -65,7 +65,9 @@ export function leaseTerms(c: Cluster): LeaseTerms | undefined {
   const { keepaliveMs, warntimeMs, deadtimeMs } = holdingTimes(c)
   const voters = [...lostVoters(c), ...(c.promisers ?? [])]
   const lost = voters.length > 0 && { lost: voters }
-  const dead = [...c.members.peers.values()].flatMap(({ node, health }) => (health === 'dead' ? node : []))
+  const away = [...c.members.peers.values()].flatMap(({ node, health, boot }) =>
+    health === 'dead' || boot === '' ? node : [],
+  )
   return {
     keepaliveMs,
     warntimeMs,
@@ -73,7 +75,7 @@ export function leaseTerms(c: Cluster): LeaseTerms | undefined {
     needsPing: obeysPings(c),
     hasWitness: c.config.witness !== undefined,
     hasServices: c.config.groups.some(({ resources }) => resources.some(isService)),
-    ...(dead.length > 0 && { dead }),
+    ...(away.length > 0 && { away }),
     ...lost,
   }
 }

@@ -230,7 +230,6 @@ export async function openManager(
     async endForRestart() {
       if (present.isEnding) return
       present.isEnding = true
-      service.stopping() // with a disk that hangs, these waits outlast the limit of systemd
       await untilBeatCanBridge(present.node!)
       await untilSaved(present.node!)
       inform('tandemd ends for a restart; all resources keep running')

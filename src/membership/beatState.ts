@@ -66,8 +66,8 @@ export interface LeaseTerms extends FormerTimes {
   readonly hasWitness: boolean
   /** Some resources do not end with the lease, but have to be stopped. */
   readonly hasServices?: boolean
-  /** Peers that the manager knows to be dead or shut down, perhaps from before the start of this process. */
-  readonly dead?: readonly NodeId[]
+  /** Peers that the manager calls dead, or has never heard. It may know that from before the start of this process. */
+  readonly away?: readonly NodeId[]
   /** Peers that count as acknowledging: an operator has declared them lost, or they have promised not to call this node dead. */
   readonly lost?: readonly NodeId[]
 }
@@ -78,7 +78,7 @@ export const sameTerms = (a: LeaseTerms | undefined, b: LeaseTerms | undefined):
   a?.deadtimeMs === b?.deadtimeMs &&
   a?.needsPing === b?.needsPing &&
   a?.lost?.join() === b?.lost?.join() &&
-  a?.dead?.join() === b?.dead?.join() &&
+  a?.away?.join() === b?.away?.join() &&
   a?.hasServices === b?.hasServices &&
   a?.hasWitness === b?.hasWitness
 

@@ -40,7 +40,7 @@ function isAway(
 ): boolean {
   const isUnheard = session === undefined && candidate === undefined
   const hasListened = nowMs - state.renewal.sinceMs >= listeningMs(config.timing)
-  if (isUnheard && hasListened && state.renewal.terms?.dead?.includes(name)) return true // rule: new-process-learns-of-dead-peer
+  if (isUnheard && hasListened && state.renewal.terms?.away?.includes(name)) return true // rule: new-process-learns-who-is-away
   const signMs = Math.max(session?.newestAtMs ?? state.renewal.sinceMs, candidate?.atMs ?? never)
   if (lastHeard?.report.left && signMs <= lastHeard.atMs) return true // rule: lease-outlasts-shutdown-of-peer
   return state.managerSeenAtMs - Math.max(signMs, silentSinceMs ?? never) >= config.timing.deadtimeMs // rule: silence-needs-the-manager

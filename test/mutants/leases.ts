@@ -114,7 +114,7 @@ export const leaseMutants: readonly Mutant[] = [
   },
   {
     name: 'a new heartbeat process cannot bridge while the peer is off',
-    rule: 'new-process-learns-of-dead-peer',
+    rule: 'new-process-learns-who-is-away',
     part: 'isUnheard && hasListened',
     becomes: 'false',
   },

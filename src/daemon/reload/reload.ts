@@ -188,17 +188,12 @@ export async function untilSaved(node: Waiting): Promise<void> {
   while (isWriting() && node.clock.nowMs() < untilMs) await pause(node.clock, 10)
 }
 
-/** With a longer deadtime, the lease outlasts a restart without a bridge. */
-const bridgeLimitMs = 11_500
+const bridgeLimitMs = 3_000
 
-/**
- * tandem-beat may be restarted right after tandemd. It can bridge that only once it has its settings, and has heard each peer or
- * missed it for a deadtime while a manager ran (`isAway` in membership/renewal.ts).
- */
+/** tandem-beat may be restarted right after tandemd. It can bridge that only once it has its settings, and knows who is there. */
 export async function untilBeatCanBridge({ state, clock }: Waiting): Promise<void> {
   const { members, config } = state()
-  const { keepaliveMs, deadtimeMs } = config.timing
-  const untilMs = members.bornAtMs + Math.min(Math.max(3_000, deadtimeMs + keepaliveMs + 1_000), bridgeLimitMs)
+  const untilMs = members.bornAtMs + bridgeLimitMs
   const canBridge = ({ beatAtMs, peers }: Cluster['members']): boolean =>
     Number.isFinite(beatAtMs) && [...peers.values()].every(({ health }) => health !== 'unseen')
   while (hasAddresses(config) && !canBridge(state().members) && clock.nowMs() < untilMs) await pause(clock, 10)
@@ -256,19 +251,21 @@ export async function stopRemoved(
   { state, post, clock }: Pick<Loop, 'post'> & Waiting,
   say?: (text: string) => void,
 ): Promise<string | undefined> {
-  const wanted = removals(state(), next.groups)
-  if (wanted.length === 0) return undefined
-  for (const { group } of wanted) post({ type: 'removing', group })
-  const jobs = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
+  const jobs: Job[] = []
   const others = { clock, state: () => withJobsEnded(state(), jobs), missingScripts: () => [] }
   let unstopped: { readonly group: GroupName; readonly at: number } | undefined
 
   async function stop(): Promise<string | undefined> {
+    const wanted = removals(state(), next.groups).filter(({ group }) => !jobs.some(job => job.group === group))
+    if (wanted.length === 0) return undefined
+    for (const { group } of wanted) post({ type: 'removing', group })
+    const own = wanted.map(({ group }) => state().groups.get(group)!.run.job!)
+    jobs.push(...own)
     for (const [nth, { group, at }] of wanted.entries()) {
       for (const one of at) {
         const { name } = groupOf(state(), group).resources[one]!
         say?.(`Running ${name} stop, because the line of ${group} in haresources has changed`)
-        const outcome = await perform({ ...jobs[nth]!, op: 'stop', first: one, last: one })
+        const outcome = await perform({ ...own[nth]!, op: 'stop', first: one, last: one })
         if (outcome.ok) continue
         unstopped = { group, at: one }
         if (next.groups.some(({ resources }) => resources.some(other => other.name === name)))
@@ -280,10 +277,11 @@ export async function stopRemoved(
         )
       }
     }
-    return undefined
+    // A further group may have come to this node meanwhile, with its former line.
+    return (await whyRefusedWhenIdle(others, next)) ?? stop()
   }
 
-  const why = (await stop()) ?? (await whyRefusedWhenIdle(others, next))
+  const why = await stop()
   if (why === undefined) return undefined
   for (const job of jobs) {
     const at = job.group === unstopped?.group ? unstopped.at : undefined
