@@ -20,6 +20,8 @@ const alertAfterMs = 75_000
 /** Beyond the time that the agents take. */
 const longestMoveMs = 3_000
 
+const leaseIsNew = `[ $(stat -c %Z /usr/lib/tandem/bin/lease) -le $(date +%s -d "$(systemctl show --value -p InactiveExitTimestamp tandem-lease)") ]`
+
 const files = { perl: '/usr/bin/perl', node: '/usr/bin/node', libc: '$(readlink -f /lib/*/libc.so.6)' }
 
 async function perform(site: Site, action: Action, active: GuestName): Promise<Accepted> {
@@ -55,6 +57,9 @@ async function perform(site: Site, action: Action, active: GuestName): Promise<A
         await sh(`dpkg --install /share/${deb} >/dev/null && ${upgrade}`)
         await site.untilWell()
       }
+      await expect
+        .poll(() => sh(`${leaseIsNew} && echo new || echo old`), { timeout: 20_000, interval: 500 })
+        .toBe('new')
       return {}
     case 'reboot':
       await site.powerOff(host)
