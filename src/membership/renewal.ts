@@ -130,7 +130,7 @@ export function renew(step: Step): void {
   if (!isKept || terms === undefined) return
   const fullMs = holdWhileAwake(config.timing, 0)
   const isDue = (untilMs: number): boolean => untilMs > nowMs && 5 * (untilMs - toldMs) > toldMs - nowMs
-  if (!isDue(nowMs + fullMs)) return
+  if (!isDue(nowMs + fullMs) && state.renewal.bridge === undefined) return
   const untilMs = allowedUntilMs(step)
   if (isDue(untilMs)) {
     const cuts = state.renewal.bridge === undefined && longLeaseMs(step) > 0 && untilMs - nowMs > 0.6 * fullMs
@@ -176,7 +176,8 @@ export function beginBridge(step: Step): boolean {
   if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
   // This process may have begun so recently that no peer has answered yet. The former bridge leaves time to wait for that.
   const isNew = nowMs - state.renewal.sinceMs < listeningMs(config.timing)
-  const mayAnswer = isNew || allowedUntilMs(step) > nowMs
+  const mayPing = state.renewal.terms?.needsPing === true && state.peers.some(peer => isAway(step, peer))
+  const mayAnswer = isNew || mayPing || allowedUntilMs(step) > nowMs
   const waitMs = Math.max(mayAnswer ? deadtimeMs / 2 + keepaliveMs : 0, longLeaseMs(step) / 4)
   if (waitMs === 0) return false
   const limitMs = nowMs + Math.min(waitMs, longestBridgeWaitMs)
