@@ -18,6 +18,7 @@ const commands = [
   ...sets.map(set => `systemctl restart ${set}`),
   `touch /usr/lib/tandem/bin/lease; ${upgrade}`,
   `for _ in 1 2 3 4; do ${all}; done`,
+  `${all} --no-block; sleep 1.5; ${all}`,
   'for _ in 1 2 3 4 5 6; do systemctl restart tandemd; done',
   'for unit in tandem-lease tandem-beat tandem-beat tandem-lease tandemd; do systemctl restart $unit; done',
   // As an unattended upgrade: the processes run a file that is gone.
