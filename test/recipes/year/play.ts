@@ -119,7 +119,9 @@ export async function play(site: Site, action: Action): Promise<void> {
   const active = await site.untilWell()
   const shop = await site.runOfShop(active)
   const beganMs = await holders.untilOnly(active, asked)
-  const accepted = await perform(site, action, active)
+  // An error that returns before the message about its end belongs to the same incident, which has had its alert.
+  const isOpen = (await site.alerts(active)).at(-1)?.type === 'failure'
+  const accepted = await perform(site, isOpen && 'lasts' in action ? { ...action, lasts: false } : action, active)
   await sleep(1_500) // longer than the shortest lease
   const after = await site.untilWell()
   const rounds = await holders.since(beganMs)
