@@ -138,7 +138,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     const was = present.settings
     present.node!.detach()
     const problem = takenBack && takenBackProblem(takenBack)
-    disk.takenBack = problem && { text: present.files, settings, problem }
+    disk.takenBack = problem && { text: present.files!.haResources.text, settings, problem }
     Object.assign(present, { settings, files, notInForce: problem })
     runNode(was, onTrial, { ...settings, formerHalts })
   }
@@ -147,7 +147,11 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     journal: { say: (_, text: string) => world.log(`${host.node}: ${text}`) },
     stateFile: { save: async () => {} },
     read: (_isStrict: boolean) =>
-      pause(clock, 100).then(() => ({ settings: read(disk.text), problems: [], files: disk.text })),
+      pause(clock, 100).then(() => ({
+        settings: read(disk.text),
+        problems: [],
+        files: { haCf: { text: haCf }, haResources: { text: disk.text } },
+      })),
   }
   runNode(present.settings)
   const reloader = newReloader(startup, present, { replace, endTrial() {} })
