@@ -189,6 +189,9 @@ function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagr
     const wasStill =
       seq === (peer.session?.newest ?? 0) + 1 && nowMs - (peer.silentSinceMs ?? nowMs) > datagram.deadtimeMs / 3
     if (wasStill) reply(step, index) // rule: pause-is-acknowledged-at-once
+    // A peer that restarts prolongs its lease only after this answer, and systemd may kill it before the next keepalive.
+    const asksForTime = datagram.deadtimeMs > (peer.lastHeard?.deadtimeMs ?? Number.POSITIVE_INFINITY)
+    if (asksForTime && !wasStill) reply(step, index) // rule: bridge-is-acknowledged-at-once
   }
   if (echo.counted) state.trusted = true
   if (echo.knownGen !== undefined) learnGen(step, peer.name, echo.knownGen)

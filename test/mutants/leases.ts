@@ -129,4 +129,5 @@ export const leaseMutants: readonly Mutant[] = [
     rule: 'pause-is-acknowledged-at-once',
     becomes: '',
   },
+  { name: 'a bridge waits for the next keepalive', rule: 'bridge-is-acknowledged-at-once', becomes: '' },
 ]
