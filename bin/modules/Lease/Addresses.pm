@@ -42,12 +42,12 @@ sub doom ($self, @names) { $self->{doomed}{$_} = $self->{ended}{$_} = 1 for @nam
 
 sub forget_doomed ($self, @names) { delete @{ $self->{doomed} }{@names} }
 
-sub removal_at ($self, $class) { $self->lease_end($class) + $self->{terms}{late} }
+sub removal_at ($self, $class) { end_of($self->{until}, $class) + $self->{terms}{late} }
 
 # Dooms the addresses whose lease is over. True if kept ones were among them.
 sub end_leases ($self, $now) {
-  $self->doom(splice @{ $self->{inherited} }) if $now >= $self->{inherited_until}; # rule: inherited-address-ends
-  my @over = grep { $now >= $self->removal_at($_) } $self->classes or return 0;
+  $self->doom(splice @{ $self->{inherited} }) if @{ $self->{inherited} } && $now >= $self->{inherited_until}; # rule: inherited-address-ends
+  my @over = grep { $now >= $self->removal_at($_) } @{ $self->{classes} } or return 0;
   my ($kept, %is_over) = ($self->{kept}, map { $_ => 1 } @over);
   $self->{ended_at} = $self->lease_end($over[0]);
   $self->doom(grep { $is_over{ $kept->{$_} } } keys %$kept); # rule: address-goes-with-its-lease

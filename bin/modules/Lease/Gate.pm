@@ -74,8 +74,8 @@ sub renew ($self, $now) {
 # A timer ends a little before its lease. That is a lapse only if the gate opens again.
 sub note_lapses ($self, $at, $before, $after) {
   for my $class ($self->{addresses}->classes) {
-    my $ended = end_of($self->{timer_ends}, $class) or next;
     next if !Lease::Timers::is_shut($before, $class) || Lease::Timers::is_shut($after, $class);
+    my $ended = end_of($self->{timer_ends}, $class) or next;
     $self->{addresses}->note_silence(min($ended, $at)); # rule: lapse-is-reported
     $self->{addresses}->note_reopening($class, $at);
   }

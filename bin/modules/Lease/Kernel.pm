@@ -16,10 +16,11 @@ use constant { CONFIRM => 0x5, REPLACE => 0x105, DUMP => 0x301, INTERRUPTED => 0
 # The tables of a trial have another name, and take only the frames with their number.
 sub new ($class, $table = 'tandem', $trial = 0) {
   Linux::find_calls();
-  return bless { table => $table, trial => $trial, generation => 0 }, $class;
+  my @requests = map { pack('C x3', $_) . attribute(1, "$table\0") . attribute(2, "leases\0") } 1, 3; # inet and arp
+  return bless { timer_requests => \@requests, trial => $trial, generation => 0 }, $class;
 }
 
-sub now { Linux::now() }
+BEGIN { *now = \&Linux::now }
 sub pause ($, $ms) { select undef, undef, undef, $ms / 1000 }
 sub child ($, @arguments) { Lease::Connection->to_child(@arguments) }
 sub lock_memory ($) { Linux::lock_memory() }
@@ -27,21 +28,19 @@ sub take_priority ($, $priority) { Linux::take_priority($priority) }
 
 # ----------------------------------------------------------------------------------------------------------- netlink
 
-sub netlink ($self, $protocol) {
-  return $self->{netlink}[$protocol] //= do {
-    socket my $socket, AF_NETLINK, SOCK_RAW, $protocol or die "no netlink socket: $!\n";
-    $socket;
-  };
+sub netlink ($protocol) {
+  socket my $socket, AF_NETLINK, SOCK_RAW, $protocol or die "no netlink socket: $!\n";
+  return $socket;
 }
 
 # Sends a request. Returns the error number, whether the answer is whole, and the bodies of its messages.
 sub ask ($self, $protocol, $type, $flags, $body) {
-  my $socket = $self->netlink($protocol);
+  my $socket = $self->{netlink}[$protocol] //= netlink($protocol);
   send $socket, pack('L S S x8', 16 + length $body, $type, $flags) . $body, 0, pack 'S x10', AF_NETLINK or return 0 + $!;
   my ($is_whole, @bodies) = 1;
   while (defined recv $socket, my $bytes, 32768, 0) {
     for (my $at = 0; $at < length $bytes;) {
-      my ($length, $kind, $reply_flags) = unpack "\@$at L S S", $bytes;
+      my ($length, $kind, $reply_flags) = unpack 'L S S', substr $bytes, $at, 8;
       $is_whole = 0 if $reply_flags & INTERRUPTED; # the list has changed meanwhile
       return (-unpack('l', substr $bytes, $at + 16, 4), $is_whole, @bodies) if $kind < 4; # an error, or the end
       push @bodies, substr $bytes, $at + 16, $length - 16;
@@ -51,24 +50,16 @@ sub ask ($self, $protocol, $type, $flags, $body) {
   die "tandem-lease: netlink: $!\n";
 }
 
-# Type and value of each attribute.
-sub attributes ($bytes) {
-  my @found;
-  for (my $at = 0; $at + 4 <= length $bytes;) {
-    my ($length, $type) = unpack "\@$at S S", $bytes;
-    last if $length < 4;
-    push @found, $type & 0x3fff, substr $bytes, $at + 4, $length - 4;
-    $at += ($length + 3) & ~3;
-  }
-  return @found;
-}
+# For `unpack`: the type of each attribute, and that attribute with its head of four bytes. The type is the lower byte of its field;
+# the other one has flags. A loop in Perl would cost more than the kernel needs for its answer.
+my $attributes = '(@' . (unpack('C', pack 'S', 1) ? 2 : 3) . ' C @0 S @0 /a x!4)*';
 
 sub attribute ($type, $value) { pack 'S S a* x!4', 4 + length $value, $type, $value }
 
 # ------------------------------------------------------------------------------------------------ the timers of nftables
 
 # The key of a timer reads the same in both byte orders, because versions of nft differ in converting it.
-sub key_of ($timer) { pack 'C4', $timer >> 8, $timer & 255, $timer & 255, $timer >> 8 }
+use constant KEY => 'n v';
 
 # Tables share no set, and the family `arp` sees only ARP. So each frame is sent as IPv4 and as ARP.
 my @heads = map { pack 'x12 n H56', @$_ } [0x0800, '4500002c0000000001fdbad37f0000017f000001'], [0x0806, '010008000604'];
@@ -79,25 +70,23 @@ sub set_timer ($self, $ticket, $timer, $length) {
     socket my $socket, AF_PACKET, SOCK_RAW, 0 or die "no packet socket: $!\n";
     $socket;
   };
-  my $body = pack('N', $self->{trial}) . key_of($ticket) . key_of($timer) . pack 'N', $length;
+  my $body = pack 'N (' . KEY . ')2 N', $self->{trial}, $ticket, $ticket, $timer, $timer, $length;
   send $self->{frames}, $_ . $body, MSG_DONTWAIT, pack 'S n i x12', AF_PACKET, 0, 1 or die "cannot send on lo: $!\n" for @heads;
 }
 
 # For each table, the time that each running timer has left. undef if a table is missing.
 sub read_timers ($self) {
   my @reading;
-  for my $family (1, 3) { # inet and arp
-    my $request = pack('C x3', $family) . attribute(1, "$self->{table}\0") . attribute(2, "leases\0");
+  for my $request (@{ $self->{timer_requests} }) {
     my ($errno, undef, @bodies) = $self->ask(NETLINK_NETFILTER, GET_ELEMENTS, DUMP, $request);
     return undef if $errno == Errno::ENOENT;
     die "the kernel does not show the timers (errno $errno)\n" if $errno;
     my %left;
     for (@bodies) {
-      $self->{generation} = unpack 'x2 n';
-      my @elements = attributes({ attributes(substr $_, 4) }->{3} // '');
-      while (my (undef, $element) = splice @elements, 0, 2) {
-        my %has = attributes($element);
-        $left{ unpack 'x4 n', $has{1} } = unpack 'x4 N', $has{5} if defined $has{5};
+      ($self->{generation}, my %set) = unpack "x2 n $attributes";
+      for (unpack 'x4 (S @0 /a)*', $set{3} // next) {
+        my %element = unpack "x4 $attributes";
+        $left{ unpack 'x8 n', $element{1} } = unpack 'x8 N', $element{5} if $element{5};
       }
     }
     push @reading, \%left;
@@ -118,10 +107,10 @@ sub addresses ($self, $wanted) {
   for (@bodies) {
     my ($prefix, $flags, $index) = unpack 'x C C x L';
     next if !$is_used{$index};
-    my %has = attributes(substr $_, 8);
-    my $name = ($has{2} // $has{1}) . "\@$index";
+    my %has = unpack "x8 $attributes";
+    my $name = substr($has{2} // $has{1}, 4) . "\@$index";
     next if !$wanted->{$name};
-    my $body = substr($_, 0, 8) . join '', map { defined $has{$_} ? attribute($_, $has{$_}) : () } 1 .. 4, 8, 9;
+    my $body = substr($_, 0, 8) . pack '(a* x!4)*', map { $has{$_} // () } 1 .. 4, 8, 9;
     push @found, { name => $name, prefix => $prefix, is_deprecated => $flags & DEPRECATED, body => $body };
   }
   return ($errno, $is_whole, @found);

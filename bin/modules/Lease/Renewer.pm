@@ -112,11 +112,12 @@ sub last_answer ($self) {
 }
 
 sub work ($self) {
-  my $kernel = $self->{kernel};
-  $self->end_leases($kernel->now);
-  my $now = $kernel->now;
-  $self->renew_gate($now) if grep { $now >= $_ } $self->{gate}->due_times;
-  $now = $kernel->now;
+  my $now = $self->{kernel}->now;
+  $self->end_leases($now);
+  if (grep { $now >= $_ } $self->{gate}->due_times) {
+    $self->renew_gate($now);
+    $now = $self->{kernel}->now;
+  }
   $self->{lifetimes}->work($now);
   $self->{pings}->work($now);
   $self->tell_beat($self->{addresses}->has_kept ? 'kept ' . $self->last_answer : 'idle') if $self->{is_beat_behind} && $self->{has_order};
@@ -205,7 +206,7 @@ sub answers_until ($self, $class) {
   return $self->{gate}->trouble eq 'missing' ? $lease_end : min($lease_end, end_of($self->{gate}->timer_ends, $class));
 }
 
-sub quoted ($text) { '"' . ($text =~ s/[^ !#-\[\]-~]/ /gr) . '"' }
+sub quoted ($text) { '"' . ($text =~ tr/ !#-[]-~/ /cr) . '"' }
 sub list_of (@texts) { '[' . join(',', map { quoted($_) } @texts) . ']' }
 sub truth ($is = 0) { $is ? 'true' : 'false' }
 
@@ -216,7 +217,7 @@ sub report ($self, $now, @kept) {
   $self->work;
   $self->{lifetimes}->note_expiry($self->{kernel}->now);
   my $news = $addresses->take_news;
-  my %state = (
+  my @state = (
     protocol => $protocol, hasOrder => truth($self->{has_order}), untilMs => $addresses->lease_end('leased'),
     leasedMs => $self->answers_until('leased'), maintainedMs => $self->answers_until('maintained'),
     gateTrouble => quoted($gate->trouble), generation => $self->{kernel}->generation, isGuarded => truth($gate->is_guarded),
@@ -226,7 +227,7 @@ sub report ($self, $now, @kept) {
     lockedKiB => $self->{memory}->kib, whyUnlocked => quoted($self->{memory}->why_not),
     kept => list_of(@kept), maintained => list_of(grep { ($addresses->kept->{$_} // '') eq 'maintained' } @kept),
   );
-  return '{' . join(',', map { qq("$_":$state{$_}) } keys %state) . '}';
+  return sprintf '{' . '"%s":%s,' x (@state / 2 - 1) . '"%s":%s}', @state;
 }
 
 # For bin/last-resort.

@@ -18,13 +18,12 @@ sub new ($class, $kernel, $ticket_length = SHORTEST) {
 sub ticket_length ($self) { $self->{ticket_length} }
 
 # A *reading* has, for each of the two tables, the time that each running timer has left. These functions take a timer's name or number.
-sub left_in ($table, $timer) { $table->{ $numbers{$timer} // $timer } // 0 }
-sub least ($reading, $timer) { min(map { left_in($_, $timer) } @$reading) }
-sub most ($reading, $timer) { max(map { left_in($_, $timer) } @$reading) }
+sub least ($reading, $timer) { min(map { $_->{ $numbers{$timer} // $timer } // 0 } @$reading) }
+sub most ($reading, $timer) { max(map { $_->{ $numbers{$timer} // $timer } // 0 } @$reading) }
 
 # Whether a table drops the packets of that class of addresses.
 sub is_shut ($reading, $class) {
-  return grep { left_in($_, 'guard') && !left_in($_, 'leased') && !($class eq 'maintained' && left_in($_, $class)) } @$reading;
+  return grep { !$_->{ $numbers{leased} } && $_->{ $numbers{guard} } && !($class eq 'maintained' && $_->{ $numbers{$class} }) } @$reading;
 }
 
 # Reads the timers until all of these run: a busy kernel handles a frame after the call that has sent it. undef: they never did.
