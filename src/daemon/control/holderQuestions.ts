@@ -81,7 +81,12 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   /** By the id of the question; undefined while the search runs, and after the answer has expired. */
   const answers = new Map<number, HolderAnswer | undefined>()
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
-  const facts = openFactsExchange(update)
+  /** All that the latest `look` has read of the peers. It seldom changes, and `look` follows each heartbeat. */
+  let seen: string | undefined
+  const facts = openFactsExchange(() => {
+    seen = undefined
+    update()
+  })
   const notices = openNotices(node => peerRequestOf(state(), node)?.notices, update)
 
   function peerRequestNow(): string | undefined {
@@ -138,6 +143,11 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const timers = new Set<() => void>()
 
   function look(): void {
+    let now = ''
+    for (const { health, report } of state().members.peers.values())
+      now += `${health} ${report && !report.readsAsides} ${report?.aside}\n`
+    if (now === seen) return
+    seen = now
     const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
     const requests = new Map(living.map(({ node }) => [node, peerRequestOf(state(), node)]))
     facts.hear(new Map([...requests].map(([node, request]) => [node, request?.facts])))

@@ -13,6 +13,7 @@ import type { Feature, NodeHooks, NodeTools } from '../../daemon/feature.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 
 const namingMs = 10_000
+const lookEveryMs = 2_000
 /** The heartbeats have little room. */
 const mostInterfaces = 8
 
@@ -49,6 +50,7 @@ export function watchClones({ notices, serviceInterfaces, host, clock }: Tools):
 } {
   let named = { what: '', untilMs: 0 }
   let problems: readonly StatusProblem[] = []
+  let nextLookMs = 0
   /** By the index of an interface; false also while that is being found out. */
   const harms = new Map<number, boolean>()
 
@@ -65,6 +67,8 @@ export function watchClones({ notices, serviceInterfaces, host, clock }: Tools):
   return {
     problems: () => problems,
     settled(c) {
+      if (clock.nowMs() < nextLookMs) return
+      nextLookMs = clock.nowMs() + lookEveryMs
       const own = serviceInterfaces()
         .filter(({ mac, up }) => up && mac !== undefined)
         .slice(0, mostInterfaces)
