@@ -6,6 +6,7 @@ import { fixedEnvironment, startProcess } from './program.ts'
 
 export interface Child {
   write(text: string): void
+  endInput?(): void
   /** Sends SIGKILL to the child and its process group. Input that the child has not read yet is lost. */
   kill(): void
 }
@@ -273,7 +274,7 @@ export const realChild: SpawnChild = (file, args, events) => {
   child.stdin?.on('error', kill)
   child.on('error', (error: NodeJS.ErrnoException) => end(error.message, error.code === 'ENOENT'))
   child.on('exit', (code, signal) => end(signal ? `was killed by ${signal}` : `ended with exit code ${code}`))
-  return { write: text => void child.stdin?.write(text), kill }
+  return { write: text => void child.stdin?.write(text), endInput: () => void child.stdin?.destroy(), kill }
 }
 
 export function splitLines(stream: NodeJS.ReadableStream, line: (text: string) => void, tooLong: () => void): void {

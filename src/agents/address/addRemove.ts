@@ -196,9 +196,13 @@ async function deleteNow(
   // Removing an address of the host itself would cut the host off.
   const foreign = present.filter(({ own }) => !own)
   if (isLeaving && foreign.length === present.length) {
+    const resets = state.resetClients(foreign)
     const deaf = await changeAndShow(state.ip, foreign.map(deafenLine).join(''))
-    if ('noAnswer' in deaf) return deaf
-    await state.resetClients(foreign)
+    if ('noAnswer' in deaf) {
+      resets.cancel()
+      return deaf
+    }
+    await resets.send()
   }
   for (const one of foreign) {
     keepSecondaries(state, one)

@@ -8,10 +8,14 @@ import type { SpawnChild } from '../../system/longLived.ts'
 
 type Leaving = Pick<ShownAddress, 'address' | 'device'>
 
-/** Never fails: without `ss`, or in a kernel without CONFIG_INET_DIAG_DESTROY, nothing happens. */
-export type ResetClients = (addresses: readonly Leaving[]) => Promise<void>
+/** Prepares the resets while the addresses still answer, because the start of `ss` takes longer than its work. */
+export type ResetClients = (addresses: readonly Leaving[]) => {
+  /** Never fails: without `ss`, or in a kernel without CONFIG_INET_DIAG_DESTROY, nothing happens. */
+  send(): Promise<void>
+  cancel(): void
+}
 
-/** The move waits for `ss`, which needs about 6 ms on an idle host, and 0.1 ms for each connection. */
+/** The move waits for `ss`, which needs about 0.1 ms for each connection. */
 export const resetLimitMs = 50
 
 /**
@@ -32,20 +36,25 @@ const states = ['state', 'established', 'state', 'close-wait']
 
 export const resetClients =
   (clock: Clock, spawnChild: SpawnChild): ResetClients =>
-  addresses =>
-    new Promise(resolve => {
-      if (addresses.length === 0) return resolve() // no filter would mean all connections
-      const filter = addresses.flatMap(one => ['or', ...filterFor(one)]).slice(1)
-      const cancel = atDeadline(clock, resetLimitMs, () => {
-        child.kill()
-        resolve()
-      })
-      const child = spawnChild('ss', ['--kill', '--tcp', '--numeric', ...states, ...filter], {
-        line() {},
-        complaint() {},
-        ended() {
-          cancel()
-          resolve()
-        },
-      })
+  addresses => {
+    if (addresses.length === 0) return { send: async () => {}, cancel() {} } // no filter would mean all connections
+    const filter = addresses.flatMap(one => ['or', ...filterFor(one)]).slice(1)
+    let end = (): void => {}
+    const ended = new Promise<void>(resolve => {
+      end = resolve
     })
+    // `ss` waits for the end of its input, which could add to the filter.
+    const args = ['--kill', '--tcp', '--numeric', '--filter', '-', ...states, ...filter]
+    const child = spawnChild('ss', args, { line() {}, complaint() {}, ended: () => end() })
+    function cancel(): void {
+      child.kill()
+      end()
+    }
+    return {
+      cancel,
+      send() {
+        child.endInput?.()
+        return ended.then(atDeadline(clock, resetLimitMs, cancel))
+      },
+    }
+  }
