@@ -4,7 +4,7 @@ import { fnv1a } from '../common/digest.ts'
 import { withoutExactLease } from '../common/lease.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group } from '../common/types.ts'
-import { isStorage } from '../resources/safetyClass.ts'
+import { isFencedByRecord, isStorage } from '../resources/safetyClass.ts'
 import { type AgentsIniContext, readAgentsIni } from './agentsIni.ts'
 import { readAuthKeys } from './authKeys.ts'
 import { reportHealthChecks, withoutIdleChecks } from './checkUse.ts'
@@ -88,8 +88,6 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
         ? readHaResources(files.haResources.text, forGroups, of)
         : [],
     ) ?? []
-  if (haCf !== undefined) check('haCf', of => checkProtection(haCf, groups, of))
-  if (haCf !== undefined) check('haCf', of => checkShortTimes(haCf.timing, groups, of))
   const keys = given ?? check('authKeys', of => readKeys(files.authKeys, haCf, of))
   const agentsIni = isWitness ? undefined : files.agentsIni
   if (agentsIni?.unreadable) reportUnreadable(agentsIni.unreadable, diagnostics.agentsIni)
@@ -120,6 +118,9 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
     check('haResources', of => reportHealthChecks(files.haResources.text ?? '', here, operations, of))
     check('haResources', of => reportHooks(files.haResources.text ?? '', here, operations, of))
   }
+  const whole = operations ? withDatabaseFacts(groups, operations, host) : groups
+  if (haCf !== undefined) check('haCf', of => checkProtection(haCf, whole, of))
+  if (haCf !== undefined) check('haCf', of => checkShortTimes(haCf, whole, of))
   const reported = new Set<string>()
   check('haCf', of => checkWriters(files.haCf.owned, reported, of))
   check('haResources', of => checkWriters(files.haResources.owned, reported, of))
@@ -132,7 +133,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   const notes = all.flatMap(one => one.notes.sort(byPlace))
   const failed = !problems.every(isWarning)
   if (failed || !haCf || !keys || !operations) return { settings: undefined, problems, notes }
-  return { settings: settle(haCf, withDatabaseFacts(groups, operations, host), keys, operations), problems, notes }
+  return { settings: settle(haCf, whole, keys, operations), problems, notes }
 }
 
 /**
@@ -142,7 +143,9 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
 function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diagnostics): void {
   if (!isUnfenced(haCf) || diagnostics.problems.some(({ code }) => code === 'HA160')) return
   const open = groups.filter(
-    ({ homes, resources }) => homes.length > 1 && resources.some(one => isStorage(one) && !one.facts?.guard),
+    group =>
+      group.homes.length > 1 &&
+      group.resources.some(one => isStorage(one) && !one.facts?.guard && !isFencedByRecord(one, group, haCf)),
   )
   if (open.length === 0) return
   const one = open.length === 1

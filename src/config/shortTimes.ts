@@ -3,11 +3,14 @@ import { sayDuration as say } from '../common/duration.ts'
 import { hasShortLease } from '../common/lease.ts'
 import { type Group, holdsNothing, type Timing } from '../common/types.ts'
 import { listed } from '../common/words.ts'
-import { isFreeOfData, isStorage } from '../resources/safetyClass.ts'
+import { bearsShortTimes, isFreeOfData, isStorage, type Protection } from '../resources/safetyClass.ts'
 import { noDataWord } from './noData.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'
 
-const leastForDataMs = 5_000
+type Cluster = Protection & { readonly timing: Timing }
+
+/** A needless take-over harms no data that the record protects, but it still costs all connections. */
+const leastMs = (group: Group, cluster: Cluster): number => (bearsShortTimes(group, cluster) ? 3_000 : 5_000)
 
 const holdsData = ({ resources }: Group): boolean => resources.some(one => isStorage(one) || one.agent === 'keep')
 
@@ -24,12 +27,12 @@ function groupsWithData(groups: readonly Group[], timing: Timing): readonly Grou
 }
 
 /** The shortest deadtime that causes no warning about these groups. */
-export const deadtimeForData = (groups: readonly Group[], timing: Timing): number =>
-  groupsWithData(groups, timing).length > 0 ? leastForDataMs : 0
+export const deadtimeForData = (groups: readonly Group[], cluster: Cluster): number =>
+  Math.max(0, ...groupsWithData(groups, cluster.timing).map(group => leastMs(group, cluster)))
 
-export function checkShortTimes(timing: Timing, groups: readonly Group[], diagnostics: Diagnostics): void {
-  const { deadtimeMs } = timing
-  const open = deadtimeMs < leastForDataMs ? groupsWithData(groups, timing) : []
+export function checkShortTimes(cluster: Cluster, groups: readonly Group[], diagnostics: Diagnostics): void {
+  const { deadtimeMs } = cluster.timing
+  const open = groupsWithData(groups, cluster.timing).filter(group => deadtimeMs < leastMs(group, cluster))
   if (open.length === 0) return
   const isCertain = open.every(holdsData)
   const have = isCertain ? (open.length === 1 ? 'has' : 'have') : 'may have'

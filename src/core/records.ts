@@ -9,6 +9,7 @@ import { fnv1a } from '../common/digest.ts'
 import type { AloneAnswer, DataRecord, Group, GroupName, NodeId, Report, Resource } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
+import { recordedResource } from '../resources/safetyClass.ts'
 import type { KeptRecord, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
 import { partners } from './votes.ts'
@@ -16,14 +17,6 @@ import { partners } from './votes.ts'
 type Facts = Pick<Cluster, 'records'>
 
 const ids = new WeakMap<Group, number | undefined>()
-
-/** The first replicated device, or else the only database. One finding could not speak for two databases. */
-export function recordedResource({ homes, resources }: Group): Resource | undefined {
-  if (homes.length !== 2) return undefined
-  const [database, second] = resources.filter(({ facts }) => facts?.isDatabase)
-  const isRecorded = database?.facts?.waitsForReplica && second === undefined
-  return resources.find(({ facts }) => facts?.replicates) ?? (isRecorded ? database : undefined)
-}
 
 /** A record belongs to that resource, so it outlives a new name or address of the group. Undefined: there is none. */
 export function recordIdOf(group: Group): number | undefined {

@@ -2,7 +2,7 @@
  * Classifies groups by what is worse for them: to run on two nodes, or on none. That decides what a node may start after a network
  * split.
  */
-import { type Group, holdsNothing, type Resource, typeOf } from '../common/types.ts'
+import { type Group, holdsNothing, type NodeId, type Resource, typeOf } from '../common/types.ts'
 
 /**
  * at-least-one: running on two nodes destroys nothing, as with an address. at-most-one: running on two nodes can destroy data, as
@@ -53,3 +53,34 @@ function isHarmless(resource: Resource): boolean {
 /** Is it known, or declared with `data=none`, that no node can have newer data of the group than another? */
 export const isFreeOfData = (group: Pick<Group, 'resources' | 'noData'>): boolean =>
   group.noData === true || group.resources.every(isHarmless)
+
+/** What has the record of the group: its first replicated device, or else its only database. One finding could not speak for two. */
+export function recordedResource({ homes, resources }: Group): Resource | undefined {
+  if (homes.length !== 2) return undefined
+  const [database, second] = resources.filter(({ facts }) => facts?.isDatabase)
+  const isRecorded = database?.facts?.waitsForReplica && second === undefined
+  return resources.find(({ facts }) => facts?.replicates) ?? (isRecorded ? database : undefined)
+}
+
+/** True if a node that has been replaced can confirm no write to this storage. For DRBD, `tandem check --live` looks for the handler. */
+export const isFencedByRecord = (
+  resource: Resource,
+  group: Group,
+  { witness }: { readonly witness?: NodeId | undefined },
+): boolean => {
+  const recorded = witness === undefined ? undefined : recordedResource(group)
+  return resource === recorded || (recorded?.facts?.replicates === true && resource.facts?.guard !== undefined)
+}
+
+/** True if the group has data, and neither a pause nor a slow stop of its node can harm them or cause a reset. */
+export function bearsShortTimes(group: Group, cluster: Protection): boolean {
+  const data = group.resources.filter(one => needsCopy({ resources: [one] }))
+  if (data.length === 0 || cluster.watchdog !== undefined || cluster.fences.size > 0) return false
+  return data.every(one => isFencedByRecord(one, group, cluster))
+}
+
+export interface Protection {
+  readonly witness?: NodeId | undefined
+  readonly watchdog?: string | undefined
+  readonly fences: ReadonlyMap<NodeId, unknown>
+}

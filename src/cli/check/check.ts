@@ -16,7 +16,7 @@ import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
 import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
-import { isStorage } from '../../resources/safetyClass.ts'
+import { isFencedByRecord, isStorage } from '../../resources/safetyClass.ts'
 import { filesHere } from '../../system/program.ts'
 
 export interface CheckOptions {
@@ -158,8 +158,10 @@ function describeCut({ nodes, witness, splitPolicy, fences }: Settings): string 
 }
 
 function describeUnfenced(settings: Settings): [string, string][] {
-  const storage = settings.groups.flatMap(({ homes, resources }) =>
-    homes.length > 1 ? resources.filter(isStorage) : [],
+  const storage = settings.groups.flatMap(group =>
+    group.homes.length > 1
+      ? group.resources.filter(one => isStorage(one) && (one.facts?.guard || !isFencedByRecord(one, group, settings)))
+      : [],
   )
   if (storage.length === 0 || !isUnfenced(settings)) return []
   const guard = storage.find(({ facts }) => facts?.guard)?.facts?.guard

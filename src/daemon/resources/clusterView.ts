@@ -6,11 +6,12 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Event } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
-import { aloneAnswer, isBehind, recordedResource, recordOf, whyNotSaving } from '../../core/records.ts'
+import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import { partners } from '../../core/votes.ts'
 import type { Peer } from '../../membership/membership.ts'
+import { recordedResource } from '../../resources/safetyClass.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {

@@ -9,13 +9,16 @@ import type { Settings } from '../../config/settings.ts'
 import { lateStop, racesTakeover } from '../../config/timing.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
+import { bearsShortTimes } from '../../resources/safetyClass.ts'
 
 export interface StopTimes {
   add(record: HistoryRecord): void
   /** How long the group needs to stop, in milliseconds; undefined: one of its resources was never stopped here. */
   of(group: Group): number | undefined
   /** Warnings about groups that stop too slowly for the present warntime and deadtime. */
-  problems(settings: Pick<Settings, 'groups' | 'nodes' | 'pings' | 'fences' | 'timing'>): readonly StatusProblem[]
+  problems(
+    settings: Pick<Settings, 'groups' | 'nodes' | 'pings' | 'fences' | 'timing' | 'witness' | 'watchdog'>,
+  ): readonly StatusProblem[]
 }
 
 /** Selects the records of stops in the history. */
@@ -44,7 +47,7 @@ export function newStopTimes(): StopTimes {
     problems({ groups, timing, ...rest }) {
       if (!racesTakeover(rest)) return []
       return groups.flatMap(group => {
-        if (endsWithLease(group, timing)) return []
+        if (endsWithLease(group, timing) || bearsShortTimes(group, rest)) return []
         const [name, stopMs] = [group.name, knownMs(group)]
         const late = lateStop(timing, stopMs)
         if (late === undefined) return []

@@ -16,6 +16,7 @@ import {
 } from '../../config/timing.ts'
 import { agreedGraceMs } from '../../membership/grace.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
+import { bearsShortTimes } from '../../resources/safetyClass.ts'
 import type { Day } from './gaps.ts'
 
 /** Advice needs measurements of at least this time. */
@@ -62,11 +63,12 @@ export function timingReport(
     self,
     nodes,
     witness,
+    watchdog,
     pings,
     fences,
     timing,
     groups,
-  }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'pings' | 'fences' | 'timing' | 'groups'>,
+  }: Pick<Settings, 'self' | 'nodes' | 'witness' | 'watchdog' | 'pings' | 'fences' | 'timing' | 'groups'>,
   days: readonly Day[],
   stopMs: (group: Group) => number | undefined,
   ping: { readonly gapMs: number; readonly isTooPoor: boolean } = { gapMs: 0, isTooPoor: false },
@@ -80,9 +82,10 @@ export function timingReport(
   const managerMs = Math.max(0, ...days.map(day => day.managerDelayMs))
   const worstDay = days.findLast(day => managerMs > 0 && day.managerDelayMs === managerMs)
 
+  const cluster = { witness, watchdog, fences, timing }
   const stopsAlone = mustStopWhenIsolated(nodes, pings.length > 0) && self !== witness
   const stops = (racesTakeover({ nodes, pings, fences }) ? groups : [])
-    .filter(group => group.homes.includes(self) && !endsWithLease(group, timing))
+    .filter(group => group.homes.includes(self) && !endsWithLease(group, timing) && !bearsShortTimes(group, cluster))
     .map(group => ({ group: group.name, ms: stopMs(group) }))
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
   const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))
@@ -131,13 +134,14 @@ export function timingReport(
     const needs = needsWith(warntimeMs, lease)
     const forCheck = [
       stopsAlone ? deadtimeForStop({ keepaliveMs, warntimeMs }, deletionMs + 1) : 0,
-      Math.min(deadtimeForData(groups, timing), timing.deadtimeMs),
+      Math.min(deadtimeForData(groups, cluster), timing.deadtimeMs),
     ]
     const deadtimeMs = roundUp(Math.max(mostMs(needs), warntimeMs + stepMs, least.deadtimeMs, ...forCheck), stepMs)
     return { needs, warntimeMs, deadtimeMs }
   }
-  // Times that need the exact lease are advised only where such times are in use: another node may lack nftables.
-  const exact = hasShortLease(timing) && shortestWith('exact')
+  // Times that need the exact lease are advised only where such times are in use, or harm no data: another node may lack nftables.
+  const isHarmless = timing.exactLease && groups.length > 0 && groups.every(group => bearsShortTimes(group, cluster))
+  const exact = (hasShortLease(timing) || isHarmless) && shortestWith('exact')
   const best = exact && hasShortTimes({ keepaliveMs, ...exact }) ? exact : shortestWith('lifetime')
   const needs = verdict === 'unknown' ? presentNeeds : best.needs
   const advice =

@@ -79,3 +79,20 @@ test('a group with data is not advised times of which tandem check would warn', 
   const advised = (haResources: string) => report({ times: 'deadtime 10', haResources }).advice?.deadtimeS
   expect([advised(address), advised('alpha Filesystem::/dev/sdb::/srv::ext4\n')]).toEqual([3, 5])
 })
+
+test('guests with a witness and replicated data can have deadtime 3 if they do not pause, however slow their stop is', () => {
+  function advised(gapMs: number, more = '') {
+    const peer = { measuredMs: 3_600_000, counts: { [gapMs]: 7_200 }, outages: 0, longestOutageMs: 0, links: {} }
+    const day = {
+      day: '2026-11-21',
+      keepaliveMs: 500,
+      peers: { beta: peer, gamma: peer },
+      beatDelayMs: 5,
+      managerDelayMs: 20,
+    }
+    const haCf = `keepalive 500ms\nwarntime 2\ndeadtime 6\nbcast eth0\nnode alpha beta\nwitness gamma\n${more}`
+    const haResources = 'alpha drbddisk::r0 Filesystem::/dev/drbd0::/srv::ext4 10.0.0.100/24/eth0\n'
+    return timingReport(settingsOf({ haCf, haResources }, withNftables), [day], () => 8_000).advice!.deadtimeS
+  }
+  expect([advised(520), advised(2_900), advised(520, 'watchdog /dev/watchdog\n')]).toEqual([3, 7, 11])
+})
