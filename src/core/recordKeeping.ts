@@ -191,15 +191,19 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   const { self, witness } = c.config
   const finding = c.findings.get(group.name)
   if (finding === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
-  const runs = c.groups.get(group.name)!.run.live > 0
-  if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
+  const { run, assignment } = c.groups.get(group.name)!
+  const runs = run.live > 0
   const partner = partners(c)[0]!
+  const theirs = isHeard(partner) ? partner.report?.claims.get(group.name)?.state : undefined
+  // After a pause, the handler of DRBD may still ask for a node that has been replaced. A record for it would stop its heir.
+  const isReplaced = assignment.owner === partner.node && (theirs === 'running' || theirs === 'starting')
+  if (finding.is === 'alone' && isReplaced) return undefined // rule: replaced-node-takes-no-record
+  if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
   if (c.lost.has(partner.node)) return undefined
   // One host is away, or of no use. If the other one goes too, no second host could save a new record.
   const lacksWitness = whyNotSaving(c, witness!) !== undefined
   if (runs && (isExempt(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
-  const isHeir =
-    isHeard(partner) && !partner.report!.leaving && partner.report!.claims.get(group.name)?.state === 'stopped'
+  const isHeir = theirs === 'stopped' && !partner.report!.leaving
   if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over
   const record = recordOf(c, group)
   // The look may be from before the partner went silent. Without a second host, that change would also never end.

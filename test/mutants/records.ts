@@ -104,6 +104,11 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'a late handler takes the record from the node that serves',
+    rule: 'replaced-node-takes-no-record',
+    becomes: '',
+  },
+  {
     name: 'the partner returns into the record without a look',
     rule: 'return-needs-look',
     part: ': undefined',

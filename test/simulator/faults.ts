@@ -336,6 +336,12 @@ const actions: Readonly<Record<string, Action>> = {
     host.feed({ type: 'flags', flags: is === 'yes' ? ['unreplicated'] : [] })
     return host.manager !== undefined
   },
+  /** `handler NODE GROUP`: the handler of DRBD asks whether the node may go on alone. */
+  handler(world, [name, group]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'finding', group: group as GroupName, is: 'alone', atMs: host.localMs })
+    return host.manager !== undefined
+  },
   leave(world, [name]) {
     const host = world.host(name as NodeId)
     host.feed({ type: 'leave' })
