@@ -202,6 +202,8 @@ export const bindContext = (
   operations: operations.get(name),
   isUnfenced: isUnfenced({ nodes, ...rest }),
   hasMajority: nodes.length > 2,
+  hasWitness: rest.witness !== undefined,
+  personDecides: rest.unfencedTakeover === false && rest.fences.size === 0,
   servesUnheardMs:
     nodes.length === 2 && rest.fences.size > 0 ? servesUnheardMs(rest.timing.deadtimeMs, rest.fenceTurnMs) : undefined,
   ...factsOf(group),

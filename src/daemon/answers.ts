@@ -21,7 +21,6 @@ export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloa
       const [node, order] = [present.node!, withGroupName(request.order, present.settings.groups)]
       return request.dryRun ? node.dryRun(order, tell) : node.order(order, request.wait, request.timeoutMs, tell)
     },
-    'go-alone': ({ name }) => ({ alone: present.node!.goAlone(name) }),
     reload: (request, tell) => reloader.reload(note => tell({ note }), !request.isLenient, request),
     'reload-result': ({ id }) => reloader.resultOf(id),
     'reload-undo': ({ id, why }) => reloader.undo(id, why),

@@ -4,7 +4,7 @@
  */
 import type { AddressReport } from '../agents/address/keeperState.ts'
 import type { Host } from '../agents/base/host.ts'
-import type { Group, GroupName, Report } from '../common/types.ts'
+import type { AloneAnswer, Group, GroupName, Report } from '../common/types.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Event } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
@@ -71,6 +71,8 @@ export interface NodeHooks {
 export interface RunningNode extends OrderTarget {
   readonly fenceMs: Fencer['tookMs']
   readonly pingGaps: NetworkWatch['pingGaps']
+  /** Answers DRBD's handler, which asks whether the replicated disk of that name may go on without the partner. */
+  goAlone(name: string): AloneAnswer
 }
 
 /** The parts of one node that a feature may use. */

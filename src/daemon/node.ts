@@ -1,7 +1,7 @@
 /** One node with one set of settings: runs the core, which makes all decisions, and the parts around it. */
 
 import type { LockedMemory } from '../agents/base/addresses.ts'
-import type { AloneAnswer, GroupName } from '../common/types.ts'
+import type { GroupName } from '../common/types.ts'
 import { mayBatch } from '../core/batching.ts'
 import { leaseTerms } from '../core/heldAddresses.ts'
 import type { Note } from '../core/note.ts'
@@ -40,8 +40,6 @@ export interface Node extends ReloadableNode, RunningNode, NodeOrders {
   quickStatus(): Status
   /** Carries out `tandem fence test`, `off` and `prove`. */
   readonly fence: OperatorFencing['answer']
-  /** Answers DRBD's handler, which asks whether the replicated disk of that name may go on without the partner. */
-  goAlone(name: string): AloneAnswer
   leave(): void
   /** Why the exact lease has been failing for seconds; undefined if it works, or if there is none. */
   whyLeaseFails(): string | undefined

@@ -2,6 +2,7 @@
 import type { Daemon, Feature } from '../daemon/feature.ts'
 import { alertsFeature } from '../features/alerts/daemon.ts'
 import { clonesFeature } from '../features/clones/daemon.ts'
+import { drbdFeature } from '../features/drbd/daemon.ts'
 import { drillFeature } from '../features/drill/daemon.ts'
 import { fitnessFeature } from '../features/fitness/daemon.ts'
 import { historyFeature } from '../features/history/daemon.ts'
@@ -22,6 +23,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     drillFeature(daemon),
     fitnessFeature(daemon, history),
     clonesFeature(),
+    drbdFeature(daemon),
     history,
     pageFeature(daemon, history, timing),
     simulateFeature(daemon, history),

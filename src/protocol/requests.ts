@@ -151,6 +151,12 @@ const table = [
     { name: v.string() },
     { from: 'root', limitMs: () => 5_000, answer: shape<{ alone: AloneAnswer }>() },
   ),
+  // The whole question of that handler, with the variables of DRBD. Without `peerIs`, the handler must decide itself.
+  row(
+    'fence-peer',
+    { env: v.record(v.string(), v.string()) },
+    { from: 'root', limitMs: () => 5_000, answer: shape<{ peerIs?: { code: number; why: string } }>() },
+  ),
   // What a forecast must know of the running cluster, without any secret.
   row('model', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ model: Model }>() }),
   // May try new keys, stop and start resources, and take that back. `isLenient`: doubtful lines are only warnings, as at a start.

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { fenceAnswer, peerIn } from '../../src/features/drbd/fencePeer.ts'
+import { fenceAnswer, peerIn } from '../../src/features/drbd/fenceAnswer.ts'
 import type { NodeStatus, Status } from '../../src/protocol/status.ts'
 import { installed } from '../madeUpHost/host.ts'
 import { type, withDaemon } from './fake.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { reportOf } from '../../src/agents/drbd/report.ts'
-import { fenceAnswer } from '../../src/features/drbd/fencePeer.ts'
+import { fenceAnswer } from '../../src/features/drbd/fenceAnswer.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { away, none, stateOf } from '../agents/drbd/nine.ts'
 import { stateIn } from '../agents/drbd/recordings.ts'

@@ -1,7 +1,10 @@
 /** DRBD's handler in a pair with a witness, where the record of who has the data decides. */
+import { execa } from 'execa'
 import { describe, expect, test } from 'vitest'
-import { fenceAnswer, needsRecord } from '../../src/features/drbd/fencePeer.ts'
+import { drbdFeature } from '../../src/features/drbd/daemon.ts'
+import { fenceAnswer, needsRecord } from '../../src/features/drbd/fenceAnswer.ts'
 import type { Status } from '../../src/protocol/status.ts'
+import { fakeClock } from '../agents/fakes.ts'
 import { installed } from '../madeUpHost/host.ts'
 import { type, withDaemon } from './fake.ts'
 
@@ -48,6 +51,52 @@ describe('the answer', () => {
     expect(answer('pending')).toEqual({ later: 1, why: 'because', untilOff: true })
     expect(answer('pending', 'Secondary')).toMatchObject({ later: 1, untilOff: false })
     expect(answer('unrecorded')).toMatchObject({ code: death === 'fenced' ? 7 : 5 })
+  })
+})
+
+test.each([undefined, { is: 'pending', why: 'not yet' } as const])(
+  'the wait ends when DRBD has connected again: %j',
+  alone => {
+    const now = status({}, { role: 'Secondary', peers: [{ name: 'peer', connection: 'Connected' }] })
+    expect(fenceAnswer(now, 'beta', 'r0', 0, true, alone)).toHaveProperty('later')
+    expect(fenceAnswer(now, 'beta', 'r0', 1_000, true, alone)).toMatchObject({ code: 1 })
+  },
+)
+
+describe('the quick part', () => {
+  /** What the real bin/fence-answer prints. `answers`: those of the record, one after the other. The last one stays. */
+  function printed(now: Status, answers: string[], ...words: string[]) {
+    const clock = fakeClock()
+    const goAlone = () => ({ is: answers.length > 1 ? answers.shift() : answers[0], why: 'because' })
+    const feature = drbdFeature({ node: () => ({ quickStatus: () => now, goAlone }) }, clock)
+    return withDaemon(
+      async (request, socket) => {
+        const answer = feature.answers[request.verb](request)
+        for (let step = 0; step < 200; step++) await clock.advance(20)
+        socket.write(`${JSON.stringify({ done: true, ...(await answer) })}\n`)
+      },
+      async ({ runDir }) => {
+        const env = { DRBD_RESOURCE: 'r0', DRBD_PEER_NODE_ID: '1', DRBD_NODE_ID_1: 'beta', DRBD_PEERS: '"' }
+        return (await execa('perl', ['bin/fence-answer', '--run-dir', runDir, ...words], { env })).stdout
+      },
+    )
+  }
+  const peers = [{ name: 'beta' }]
+  const silent = status(dead('believed'), { peers })
+
+  test('gives the code of the record, or of a power switch', async () => {
+    expect(await printed(silent, ['pending', 'pending', 'allowed'], '-t', '30')).toBe('5')
+    expect(await printed(status(dead('fenced'), { peers }), ['unrecorded'])).toBe('7')
+  })
+
+  test.each(['pending', 'refused', 'unrecorded'])('leaves "%s" to the whole handler', async is =>
+    expect(await printed(silent, [is])).toBe(''),
+  )
+
+  test('and also a third host, a lost quorum and another peer', async () => {
+    for (const r0 of [{ peers: [...peers, { name: 'gamma' }] }, { peers, quorum: false }])
+      expect(await printed(status(dead('believed'), r0), ['allowed'])).toBe('')
+    expect(await printed(silent, ['allowed'], '-p', 'delta')).toBe('')
   })
 })
 

@@ -1,10 +1,10 @@
 /** If the daemon cannot be started again, bin/last-resort stops all resources, and the other node takes over at once. */
-import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { asUnit, launcher } from '../hosts/installed.ts'
 import { peek, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
+import { lastResort } from './lastResort.ts'
 import {
   calls,
   clean,
@@ -22,7 +22,6 @@ import {
   runs,
   startDaemon,
   startNodes,
-  type TestNode,
   until,
   untilStatus,
   well,
@@ -30,16 +29,6 @@ import {
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
 useNodes()
-
-/** Runs the real program with a fake systemctl that reports the daemon as failed. `answer`: the commands that do so. */
-function lastResort({ host, runDir }: TestNode, answer = 'echo failed'): Promise<string> {
-  const bin = join(host.dir, 'bin')
-  mkdirSync(bin, { recursive: true })
-  writeFileSync(join(bin, 'systemctl'), `#!/bin/sh\ncase "$*" in *ActiveState*) ${answer} ;; esac\n`)
-  chmodSync(join(bin, 'systemctl'), 0o755)
-  const env = [`PATH=${bin}:${process.env['PATH']}`, `TANDEM_RUN_DIR=${runDir}`, `TANDEM_BEAT_DIR=${runDir}`]
-  return runIn(host, [...asUnit, 'env', ...env, launcher(lab, 'last-resort')], 40_000)
-}
 
 test('the peer takes over although the host is alive, and the daemon can be started again later', async () => {
   const haCf = `${leased}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nnode alpha beta\nping ${await lab.gateway()}\n`
@@ -49,7 +38,7 @@ test('the peer takes over although the host is alive, and the daemon can be star
   )
   signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
   await ended(alpha.daemon!)
-  expect(await lastResort(alpha)).toContain('all resources are stopped\nthe other nodes are told to take over\n')
+  expect(await lastResort(lab, alpha)).toContain('all resources are stopped\nthe other nodes are told to take over\n')
   expect(calls(alpha)).toEqual(['start web', 'stop web'])
   const seen = await untilStatus(beta, 'the group on beta', runs('10.77.0.100/24/eth0', 'beta'))
   expect(peer(seen, 'alpha')).toMatchObject({ state: 'dead', death: 'left' })
@@ -84,7 +73,7 @@ test(
     expect(await routes()).toContain('default via 10.77.0.254 src 10.77.0.100')
     misbehave(alpha, 'web.stop-slow')
     await killAll(alpha)
-    const said = await lastResort(alpha)
+    const said = await lastResort(lab, alpha)
     expect(await routes()).toBe(before)
     expect(said).toMatch(/the service addresses are removed.*all resources are stopped/s)
     expect(await hasAddress(alpha, '10.77.0.100')).toBe(false)
@@ -96,7 +85,7 @@ test('the host gets back the routes that the kernel has deleted at the end of a 
   await ip(alpha, 'route replace default via 10.77.0.254 src 10.77.0.100') // as a script of the group might
   const asked = join(alpha.host.dir, 'asked')
   const slowly = `: >${asked}; while ip route | grep -q 'src 10.77.0.100'; do sleep 0.1; done; echo failed`
-  const said = lastResort(alpha, slowly)
+  const said = lastResort(lab, alpha, slowly)
   await until('the first question to systemd', patienceMs, () => existsSync(asked))
   await killAll(alpha)
   expect(await said).toContain('route repaired: default via 10.77.0.254')

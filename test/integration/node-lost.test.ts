@@ -1,6 +1,6 @@
 /** The last of three nodes goes on alone, after an operator has declared the others lost. */
 import { beforeAll, expect, test } from 'vitest'
-import { fenceAnswer, fenceCodes } from '../../src/features/drbd/fencePeer.ts'
+import { fenceAnswer, fenceCodes } from '../../src/features/drbd/fenceAnswer.ts'
 import {
   calls,
   group,

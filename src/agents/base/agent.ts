@@ -65,6 +65,10 @@ export interface BindContext {
   readonly isUnfenced?: boolean
   /** The cluster has a witness or a third node. So after a network split, at most one side has the majority and takes over. */
   readonly hasMajority?: boolean
+  /** The third host is a witness. */
+  readonly hasWitness?: boolean
+  /** No node takes over a group with data without an order. */
+  readonly personDecides?: boolean
   /** With power switches in a pair: how long a node that its peer no longer hears may serve on, until it is switched off. */
   readonly servesUnheardMs?: number | undefined
   /** True if the group uses the agent IPsrcaddr. Its addresses must then never expire: `lasts` in ServiceAddress says why. */

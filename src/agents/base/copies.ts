@@ -40,6 +40,8 @@ export interface CopiesInCluster {
   /** Whether another node reports that no copy could take over the group. */
   knowsNoHeir(group: GroupName): boolean
   isFenced(node: NodeId): boolean
+  /** Of the only other node of the group. Undefined: it is heard or was shut down, or an order of an operator says to wait for it. */
+  silenceOfPartner?(group: GroupName): 'late' | 'dead' | 'fenced' | undefined
   /** Another node that has been given the group and runs it, although this node has not finished its stop. */
   replacedBy(group: GroupName): NodeId | undefined
   /** Another node that would get the group if it failed here, and has reported after this time that its copy could take over. */

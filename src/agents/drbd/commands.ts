@@ -15,6 +15,14 @@ export interface DrbdOperation {
   readonly untilMs: number
 }
 
+/** An operation that does not wait for a running start or stop. */
+export const outOfTurn = (host: Host, name: string, limitMs: number): DrbdOperation => ({
+  host,
+  resource: `drbd ${name}`,
+  action: 'monitor',
+  untilMs: ownMs(host.clock) + limitMs,
+})
+
 /** Has drbdadm and drbdsetup. DRBD is not part of RHEL, but LINBIT's package has the same name. */
 export const drbdPackage = 'drbd-utils'
 

@@ -1,7 +1,6 @@
 /** This node's copies of the DRBD devices that the groups use: their state and their problems. */
 
 import type { Group, GroupName, Outcome } from '../../common/types.ts'
-import { ownMs } from '../../system/clock.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Copies } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
@@ -9,8 +8,9 @@ import { done, failed } from '../base/results.ts'
 import { activityLogProblem } from './activityLog.ts'
 import { forgetBehind, noteLostDisk, noteReconnect, reconnectedTo, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
-import { type DrbdOperation, drbdPackage, explainFailure, readState } from './commands.ts'
+import { drbdPackage, explainFailure, outOfTurn, readState } from './commands.ts'
 import type { Options } from './config.ts'
+import { watchDeadPeers } from './deadPeer.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
@@ -103,18 +103,11 @@ export function drbdCopies(
     return ran.ok ? done : failed(explainFailure(ran, name))
   }
 
-  const outOfTurn = (name: string, limitMs: number): DrbdOperation => ({
-    host,
-    resource: `drbd ${name}`,
-    action: 'monitor',
-    untilMs: ownMs(host.clock) + limitMs,
-  })
-
   const outdateNow = (name: string): Promise<Outcome> =>
-    outdate(outOfTurn(name, 10_000), name).catch((error: Error) => failed(error.message))
+    outdate(outOfTurn(host, name, 10_000), name).catch((error: Error) => failed(error.message))
 
   async function readNow(name: string): Promise<DrbdState | undefined> {
-    const seen = await readState(outOfTurn(name, 5_000), name).catch(() => ({ state: undefined }))
+    const seen = await readState(outOfTurn(host, name, 5_000), name).catch(() => ({ state: undefined }))
     return 'state' in seen ? seen.state : undefined
   }
 
@@ -170,7 +163,11 @@ export function drbdCopies(
         : undefined,
     watch(watcher) {
       const replicated = groups.filter(({ name }) => under(name).length > 0)
-      return watchCopies({
+      if (replicated.length === 0) return () => {}
+      const endPeers = watchDeadPeers(host, watcher.cluster, () =>
+        replicated.flatMap(({ name: group }) => copies(group).map(([name]) => [group, name] as const)),
+      )
+      const endCopies = watchCopies({
         ...watcher,
         groups: replicated,
         copies,
@@ -186,6 +183,10 @@ export function drbdCopies(
         hasNoHeir,
         optionsOf,
       })
+      return () => {
+        endPeers()
+        endCopies()
+      }
     },
   }
 }

@@ -127,7 +127,11 @@ export const drbd: Agent = {
         if ('unknown' in names) return failed(names.unknown)
         const arePeersAlive = (): boolean => peers.length > 0 && peers.every(node => host.cluster?.isAlive(node))
         const arePeersLost = (): boolean => peers.length > 0 && peers.every(node => host.cluster?.isLost(node))
-        return inOrder(names, name => startOne(operation, name, { ...waits, arePeersAlive, arePeersLost }))
+        const isPeerStopping = (): boolean =>
+          peers.some(node => host.cluster?.isAlive(node) && host.cluster.mayRun(node, context.group))
+        return inOrder(names, name =>
+          startOne(operation, name, { ...waits, arePeersAlive, arePeersLost, isPeerStopping }),
+        )
       },
       async stop(host) {
         const operation = begin(host, 'stop', limits.stopMs)
@@ -162,6 +166,7 @@ export const drbd: Agent = {
           homes: context.homes,
           isUnfenced: context.isUnfenced === true,
           hasMajority: context.hasMajority === true,
+          personDecides: context.personDecides === true,
           hasSwitches: context.servesUnheardMs !== undefined,
         }
         return all

@@ -180,6 +180,7 @@ export interface Circumstances {
   readonly hasMajority: boolean
   /** The pair has power switches. */
   readonly hasSwitches?: boolean
+  readonly personDecides?: boolean
   /** The nodes that may run the group. */
   readonly homes?: readonly string[] | undefined
 }
@@ -375,7 +376,11 @@ function fencing(name: string, { options, place }: Judged): Hindrance | undefine
   )
 }
 
-function detection(name: string, link: Judged, { deadtimeMs }: Circumstances): Hindrance | undefined {
+function detection(name: string, link: Judged, around: Circumstances): Hindrance | undefined {
+  const { deadtimeMs, hasSwitches, personDecides, homes } = around
+  // There deadPeer.ts ends the connection.
+  const isPair = homes?.length === 2 && link.options.get('hosts') === '2'
+  if (personDecides || (isPair && (hasSwitches || policyOf(link.options) === 'resource-and-stonith'))) return undefined
   const keys = ['net.ping-int', 'net.ping-timeout', 'net.timeout']
   const timeoutMs = peerTimeoutMs(key => net(link.options, key))
   if (deadtimeMs === undefined || !(timeoutMs > deadtimeMs)) return undefined

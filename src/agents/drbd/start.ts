@@ -5,6 +5,7 @@ import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
+import type { Host } from '../base/host.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
 import { emptyActivityLog } from './activityLog.ts'
 import {
@@ -25,6 +26,7 @@ import {
   setRole,
   waitForChange,
 } from './commands.ts'
+import { willReconnect } from './deadPeer.ts'
 import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
@@ -54,10 +56,13 @@ export interface StartWaits {
   arePeersAlive(): boolean
   /** Whether an operator has declared all of them gone. */
   arePeersLost(): boolean
+  /** Whether a node that is heard again has not finished its stop of the group. */
+  isPeerStopping?(): boolean
 }
 
 /** Read the state again at least this often, because DRBD does not report every change as an event. */
 const lookAgainMs = 300
+const soonMs = 50
 
 export async function startOne(operation: DrbdOperation, name: string, waits: StartWaits): Promise<Outcome> {
   const up = await bringUp(operation, name)
@@ -68,16 +73,52 @@ export async function startOne(operation: DrbdOperation, name: string, waits: St
   return outcome
 }
 
+/**
+ * Makes the resource primary as soon as the peer is no longer primary. DRBD shows a dead peer as primary until it notices the
+ * failure, so this function waits that long. It checks the role of the peer itself, because DRBD can be configured to allow two
+ * primaries. A peer that wakes from a pause may connect at any moment, so each attempt judges the copy anew.
+ */
 async function makePrimary(operation: DrbdOperation, name: string, up: Up, waits: StartWaits): Promise<Outcome> {
-  const ready = await waitUntilPromotable(operation, name, up.state, up.fresh, waits)
-  const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
-  if (forced !== undefined) return forced
-  if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
-  if (reconnectedTo(operation.host, name) !== undefined && !primaryPeer(ready.state)) await checkCopy(operation, name)
-  const behind = whyBehind(operation.host, name, ready.state)
-  if (behind !== undefined) return failedWith(behind.text, behind)
-  if (ready.note) operation.host.note(`${operation.resource}: ${ready.note}`)
-  return promote(operation, name, ready.state)
+  const { host } = operation
+  const { clock } = host
+  let waitingSinceMs: number | undefined
+  let patienceMs: number | undefined
+  for (let last = up.state, fresh = up.fresh; ; fresh = false) {
+    const ready = await waitUntilPromotable(operation, name, last, fresh, waits)
+    const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
+    if (forced !== undefined) return forced
+    if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
+    const { state, note } = ready
+    const isPeerStopping = primaryPeer(state) !== undefined && waits.isPeerStopping?.() === true
+    if (reconnectedTo(host, name) !== undefined && !primaryPeer(state)) await checkCopy(operation, name)
+    const behind = isPeerStopping ? undefined : whyBehind(host, name, state)
+    if (behind !== undefined) return failedWith(behind.text, behind)
+    if (note && waitingSinceMs === undefined && !willReconnect(host, name)) host.note(`${operation.resource}: ${note}`)
+    waitingSinceMs ??= ownMs(clock)
+    // No time limit except that of the whole start: `drbdadm primary` waits for DRBD's fence-peer handler, which can be slow.
+    const ran = primaryPeer(state)
+      ? undefined
+      : await setRole(operation, 'primary', name, state, Number.POSITIVE_INFINITY)
+    if (ran?.ok) return done
+    if (ran !== undefined && !mayPass(host, name, state, ran)) return whyRefused(operation, name, ran)
+    const waitedMs = ownMs(clock) - waitingSinceMs
+    if (waitedMs >= shortestPeerTimeoutMs) patienceMs ??= await configuredPeerTimeoutMs(operation, name)
+    const isOver = !isPeerStopping && patienceMs !== undefined && waitedMs >= patienceMs
+    if (isOver || ownMs(clock) >= operation.untilMs) return whyGivenUp(name, ran, waitedMs)
+    // The event of a disconnect may have come while the state was being read.
+    await waitForChange(operation, name, willReconnect(host, name) ? soonMs : lookAgainMs)
+    const seen = await readState(operation, name)
+    last = ('state' in seen && seen.state) || state
+  }
+}
+
+/** The least `ping-int` of DRBD. */
+const shortestPeerTimeoutMs = 1_000
+
+/** A refusal for want of the peer is void if the peer has connected meanwhile. */
+function mayPass(host: Host, name: string, before: DrbdState, refusal: Ran): boolean {
+  const now = currentState(host.use(drbdEvents), name)
+  return passing.includes(stateErrorOf(refusal)) || (!isConnected(before) && now !== undefined && isConnected(now))
 }
 
 /**
@@ -154,35 +195,9 @@ async function isSplit(operation: DrbdOperation, name: string, state: DrbdState)
       ?.splitFrom.some(id => isApart(state, id))
   )
     return true
+  if (willReconnect(operation.host, name)) return false // it was connected a moment ago
   const ran = await runCommand(operation, 'dmesg', [])
   return ran.ok && splitsInLog(ran.output, name, state).length > 0
-}
-
-/**
- * Makes the resource primary as soon as the peer is no longer primary. DRBD shows a dead peer as primary until it notices the
- * failure, so this function waits that long. It checks the role of the peer itself, because DRBD can be configured to allow two
- * primaries.
- */
-async function promote(operation: DrbdOperation, name: string, first: DrbdState): Promise<Outcome> {
-  const { clock } = operation.host
-  const beganMs = ownMs(clock)
-  let patienceMs: number | undefined
-  for (let state = first; ; ) {
-    let refusal: Ran | undefined
-    if (primaryPeer(state) === undefined) {
-      // No time limit except that of the whole start: `drbdadm primary` waits for DRBD's fence-peer handler, which can be slow.
-      const ran = await setRole(operation, 'primary', name, state, Number.POSITIVE_INFINITY)
-      if (ran.ok) return done
-      if (!passing.includes(stateErrorOf(ran))) return whyRefused(operation, name, ran)
-      refusal = ran
-    }
-    patienceMs ??= await configuredPeerTimeoutMs(operation, name)
-    if (ownMs(clock) - beganMs >= patienceMs || ownMs(clock) >= operation.untilMs)
-      return whyGivenUp(name, refusal, ownMs(clock) - beganMs)
-    await waitForChange(operation, name, lookAgainMs)
-    const seen = await readState(operation, name)
-    if ('state' in seen && seen.state !== undefined) state = seen.state
-  }
 }
 
 /** Reasons for which DRBD refuses a change of state (`enum drbd_state_rv` in its source). Most have the same exit code, 11. */

@@ -2,12 +2,13 @@
 import { advise } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
-import { findProgram } from '../../system/program.ts'
+import { findProgram, ownProgram } from '../../system/program.ts'
 import {
   type Agent,
   type BindContext,
   type Bound,
   type DataProblem,
+  type LastStop,
   type Timeouts,
   timeoutsFor,
 } from '../base/agent.ts'
@@ -24,7 +25,7 @@ import { hasRecord } from './roles/commitWaits.ts'
 import { demote } from './roles/demote.ts'
 import { leave, leaveRunning } from './roles/leaving.ts'
 import { promote } from './roles/promote.ts'
-import { clientMissing } from './server/clientPrograms.ts'
+import { clientMissing, passwordEnvironment } from './server/clientPrograms.ts'
 import { adviceFor, readState } from './server/databaseState.ts'
 import { newWatch } from './server/holdUps.ts'
 import { DatabaseError } from './sql/session.ts'
@@ -107,6 +108,7 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
       ? {}
       : {
           ready: host => readiness(pairOn(host)),
+          ...(context.hasWitness && settings.semiSync && { lastStop: () => lastStop(settings) }),
           tending: {
             everyMs: settings.lookEveryMs,
             mayRefuse: true,
@@ -123,6 +125,14 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
         }),
   }
 }
+
+const lastStop = (settings: MysqlSettings): LastStop => ({
+  by: 'program',
+  file: ownProgram('close-database'),
+  args: [settings.socket, settings.user, String(settings.semiSyncTimeoutMs)],
+  env: passwordEnvironment(settings),
+  limitMs: 10_000,
+})
 
 /** The replica takes the last heartbeat for the death of the primary. Anything else would refuse each take-over from a host that hangs. */
 function shortTimeout(

@@ -34,6 +34,7 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     const peer = state().members.peers.get(node)
     return peer !== undefined && !peer.left && (peer.health === 'up' || peer.health === 'late')
   },
+  deathOf: node => deathOf(state().members.peers.get(node)),
   isLost: node => state().lost.has(node),
   hasLeft: node => state().members.peers.get(node)?.report?.left === true,
   mayRun(node, group) {
@@ -56,6 +57,7 @@ export const copiesInCluster = (
       ({ health, report }) => health === 'up' && report?.claims.get(group)?.noHeir,
     ),
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
+  silenceOfPartner: group => silenceOfPartner(state(), group),
   replacedBy: group => replacedBy(state(), group),
   heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),
   records: state().records && recordAccess(state, post, nowMs),
@@ -103,6 +105,17 @@ function standingOf(c: Cluster, group: Group): RecordStanding {
   const record = recordOf(c, group)
   if (record === undefined) return c.config.nodes.every(node => whyNotSaving(c, node) === undefined) ? 'due' : 'none'
   return record.only === undefined ? 'both' : record.only === c.config.self ? 'self' : 'partner'
+}
+
+function deathOf(peer: Peer | undefined): 'dead' | 'fenced' | undefined {
+  if (peer?.health !== 'dead' || peer.left) return undefined
+  return peer.fenced === undefined ? 'dead' : 'fenced'
+}
+
+function silenceOfPartner(c: Cluster, group: GroupName): 'late' | ReturnType<typeof deathOf> {
+  const [partner, third] = groupOf(c, group).homes.flatMap(node => c.members.peers.get(node) ?? [])
+  if (third !== undefined || isInMaintenance(c, group) || c.standing.disarmed) return undefined
+  return partner?.health === 'late' ? 'late' : deathOf(partner)
 }
 
 function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {

@@ -3,7 +3,7 @@
  * without a disk. The agent's part follows `agents/drbd/start.ts` and `care.ts`.
  */
 
-import { fenceCodes } from '../../../src/features/drbd/fencePeer.ts'
+import { fenceCodes } from '../../../src/features/drbd/fenceAnswer.ts'
 import { failResource } from '../hostFaults.ts'
 import { clusterOn, handlerAnswer, reportCopy } from './daemon.ts'
 import { after } from './ledger.ts'

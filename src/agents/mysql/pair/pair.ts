@@ -5,6 +5,7 @@ import type { DatabaseState } from '../server/databaseState.ts'
 import { readInDepth } from '../server/readInDepth.ts'
 import { type DatabaseAddress, DatabaseError, databaseClient, type OpenDatabase, type Session } from '../sql/session.ts'
 import { type Statement, systemSchemas } from '../sql/statements.ts'
+import { unlessDead } from './deadNode.ts'
 import { isAfterBoot, type MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
 
@@ -34,7 +35,7 @@ export const openOwn = (pair: Pair): Promise<Session> =>
 
 /** Connects to the database of `node`, runs `work`, and disconnects. Throws a DatabaseError if the database fails. */
 export const withDatabaseOf = <T>(pair: Pair, node: string, work: (session: Session) => Promise<T>): Promise<T> =>
-  withSession(connect(pair, pair.settings.addresses.get(node)!), work)
+  withSession(unlessDead(pair.host, pair.resource, node, connect(pair, pair.settings.addresses.get(node)!)), work)
 
 async function connect(
   { host, settings }: Pair,

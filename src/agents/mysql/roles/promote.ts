@@ -33,6 +33,7 @@ import {
   abortText,
   closedBy,
   type DatabaseState,
+  goodbyeTimeout,
   hasApplierFailed,
   type Replica,
   readState,
@@ -222,6 +223,7 @@ async function takeRole(
   const before = await readState(session)
   const statements = statementsFor(before.version)
   if (before.replica !== undefined) {
+    if ((before.values.get(goodbyeTimeout) ?? '1') !== '1') await execute(session, [`SET GLOBAL ${goodbyeTimeout}=1`])
     if (before.replica.receiver !== 'stopped') await executeSlowly(pair, session, statements.stopReceiver)
     const rest = mayMissData ? 'applied' : await applyRest(pair, session)
     if (rest === 'late')

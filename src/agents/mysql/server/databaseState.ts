@@ -126,12 +126,16 @@ export const closedBy = (values: ReadonlyMap<string, string>): readonly string[]
     name => isOn(values.get(name)) && !(name === 'tx_read_only' && values.has('transaction_read_only')),
   )
 
+/** A replica of MariaDB that stops receiving first logs in to its source, and waits this many seconds for a dead one. 0 is no limit. */
+export const goodbyeTimeout = 'rpl_semi_sync_slave_kill_conn_timeout'
+
 const variableNames = [
   ...['version', 'server_id', 'server_uuid', 'read_only', 'super_read_only', 'relay_log_recovery', 'ssl_cert'],
   ...['log_bin', 'binlog_format', 'log_slave_updates', 'log_replica_updates', 'gtid_strict_mode', 'gtid_mode'],
   ...['gtid_binlog_pos', 'gtid_binlog_state', 'gtid_slave_pos', 'gtid_executed'],
   ...['rpl_semi_sync_master_enabled', 'rpl_semi_sync_slave_enabled'],
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
+  goodbyeTimeout,
   ...['hostname', 'socket', 'performance_schema', ...riskyNames, ...closingNames],
 ]
 

@@ -24,7 +24,7 @@ import { includesAll } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 
 const everyMs = 500
-/** While the answer of a second host is near. */
+/** While the death of the partner, or the answer of a second host, is near. */
 const soonMs = 100
 /** The server counts the time of a statement in whole seconds. */
 const secondMs = 1_000
@@ -39,6 +39,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   let mayBeEndless = true
   let wasEndless = false
   let waitingSinceMs: number | undefined
+  let isHeldUp = false
   let askedSinceMs: number | undefined
   /** Commits that began before this time have the finite timeout. */
   let raisedAtMs = Number.NEGATIVE_INFINITY
@@ -77,6 +78,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     waitingSinceMs = runsMs === undefined ? undefined : (waitingSinceMs ?? ownMs(host.clock))
     // A statement may have run for long before its commit.
     const waitedMs = Math.min(runsMs ?? 0, ownMs(host.clock) - (waitingSinceMs ?? 0))
+    isHeldUp = waitedMs >= secondMs
     const isOverdue = waitedMs >= settings.semiSyncTimeoutMs
     if (standingOf(pair) === 'none') {
       record?.withdraw()
@@ -148,6 +150,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
 
   return {
     async step() {
+      isHeldUp = false
       const why = await look().catch((error: unknown) => {
         if (!(error instanceof DatabaseError)) throw error
         if (error.kind === 'not-running') mayBeEndless = false
@@ -157,7 +160,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
       askedSinceMs = why === undefined ? undefined : (askedSinceMs ?? ownMs(host.clock))
       const isSlow = askedSinceMs !== undefined && ownMs(host.clock) - askedSinceMs >= 2 * secondMs
       watch.notAlone = isSlow && hasRecord(pair) ? `commits may not go on without ${partner}: ${why}` : undefined
-      return why === undefined || isSlow ? everyMs : soonMs
+      return (why === undefined && !isHeldUp) || isSlow ? everyMs : soonMs
     },
     end() {
       isEnded = true
