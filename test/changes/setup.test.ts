@@ -80,12 +80,12 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
   })
 
   // Only in the long form, to keep the short one short.
-  test('if the installed nftables fails its trial, the usual times are written', needs('long form'), async () => {
+  test('if the installed nftables fails its trial, longer times are written', needs('long form'), async () => {
     await withoutNft('/usr/local/broken-nft')
     expect(await type(`${setup} ${check} --yes`)).toContain(
-      'after 10 s of silence, because 1 s would need the exact lease, but nftables does not work on beta (Operation not supported)',
+      'after 6 s of silence, because 1 s would need the exact lease, but nftables does not work on beta (Operation not supported)',
     )
-    expect(deadtimes()).toEqual(['10', '10'])
+    expect(deadtimes()).toEqual(['6', '6'])
   })
 
   test('a service that is declared free of data gets 4 s; push warns of a group that is not', async () => {

@@ -179,6 +179,33 @@ describe('tandem setup --database', {
   })
 })
 
+test('tandem setup --database --witness makes a pair of guests without a watchdog, which survives a power loss', {
+  ...needs('root', 'mmdebstrap', 'systemd-container'),
+  timeout: roundLimitMs,
+}, async ({ onTestFinished }) => {
+  const lab = await openServers([], ['mariadb-server'], true)
+  onTestFinished(() => lab.close())
+  await lab.sh(
+    'n1',
+    'dpkg --install /share/tandem_*.deb && DEBIAN_FRONTEND=noninteractive apt-get -qy install mariadb-server',
+  )
+  await lab.sh(
+    'n1',
+    `mariadb -e "CREATE DATABASE shop; CREATE TABLE shop.orders (id SERIAL); GRANT ALL ON shop.* TO app IDENTIFIED BY 'secret'"`,
+  )
+  const said = await lab.sh('n1', `${command.replace('--person-decides', '--witness gamma')} --prove 2>&1`)
+  report(said)
+  expect(said).toMatch(/after 6 s of silence.*none is missing.*all well/s)
+  expect(await lab.sh('n3', 'grep -o "^deadtime [0-9]*" /etc/ha.d/ha.cf')).toBe('deadtime 6')
+  expect(await lab.sh('n2', 'tandem check 2>&1')).not.toMatch(/HA16|no fencing/)
+  const asClient = (text: string) =>
+    lab.sh('n2', `mariadb -NB --connect-timeout 1 -h 10.77.0.100 -u app -psecret -e "${text}"`)
+  await asClient('INSERT INTO shop.orders VALUES (7)')
+  await lab.crash('n1')
+  const rows = () => asClient('REPLACE INTO shop.orders VALUES (8); SELECT GROUP_CONCAT(id) FROM shop.orders')
+  await expect.poll(rows, { timeout: patienceMs, interval: 500 }).toBe('7,8')
+})
+
 const installMysql = `set -e; ln -s /share/mysql /opt/mysql; ${products.mysql.install}
 systemctl start mysql; dpkg --install /share/tandem_*.deb`
 

@@ -33,7 +33,8 @@ original data. It asks the running service what it needs, and gives that to the 
 At the end it tries the service there; --yes alone leaves that out.
 
 The other node takes over after 1 s if the group has only an address and a check, there is a ping
-node, and nftables works on both machines; after 4 s with --data none; otherwise after 10 s.
+node, and nftables works on both machines; after 3 s with data and a witness on real servers; after
+4 s with --data none; otherwise after 6 s. A poor network, or Azure, gets 10 s.
 
 Exit codes: 0 the pair runs, 1 a step has failed, 4 refused before anything was changed.`
 
@@ -91,7 +92,10 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .option('--fence-user <name>', 'the user on the Redfish boards')
     .option('--fence-password-file <file>', 'a file with the password of the power switches')
     .option('--witness <host>', 'protect the data by a third host, which is set up too')
-    .option('--watchdog <device>', 'with data: the watchdog of each node; a database with a witness needs one')
+    .option(
+      '--watchdog <device>',
+      'with data: the watchdog of each node; needed if a witness protects a disk and a database',
+    )
     .option('--person-decides', 'protect the data by taking over from a silent node only on your order')
     .optionsGroup('The run:')
     .option(

@@ -155,8 +155,9 @@ async function askProtection(pair: Pair, flags: DataFlags, ask: Ask): Promise<Pr
         },
       })
   if (typeof chosen === 'string') return chosen
-  // DRBD has a handler that stops a node which is cut off. A database has nothing like it.
-  const needsWatchdog = flags.database === true && chosen.witness !== undefined && !chosen.hasSwitches
+  // A group has one record of who has the data. If that belongs to the disk, nothing stops a database that is cut off.
+  const needsWatchdog =
+    flags.database === true && wantsDisk(flags) && chosen.witness !== undefined && !chosen.hasSwitches
   const watchdog = flags.watchdog ?? (needsWatchdog ? '/dev/watchdog' : undefined)
   if (watchdog !== undefined && !/^\/dev\/[\w/]+$/.test(watchdog))
     return '--watchdog: write a device, such as /dev/watchdog'

@@ -480,8 +480,13 @@ async function planDisk(
 async function planDatabase(site: Site, server: Server, paths: Paths, moving: readonly string[]) {
   const { pair, answers, data, ending } = site
   const [here, there] = pair
-  if (!data.hasSwitches && data.witness !== undefined && !isReliable(data.watchdog, { watchdog: watchdogFacts }))
-    return `a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
+  if (
+    data.disk &&
+    !data.hasSwitches &&
+    data.witness !== undefined &&
+    !isReliable(data.watchdog, { watchdog: watchdogFacts })
+  )
+    return `beside a disk, a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
   const [datadir = '', ...others] = server.survey.data.map(paths.real)
   const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
   const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
@@ -501,7 +506,7 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   const places = network.map(
     ({ address, family }, at) => `${pair[at]!.name}=${family === 6 ? `[${address}]` : address}`,
   )
-  const { deadtimeMs } = timesOf.usual
+  const { deadtimeMs } = timesOf.usual // the longest one that setup writes
   const servesMs = data.hasSwitches ? servesUnheardMs(deadtimeMs) : deadtimeMs
   const includes = await planEdits(site, server.include, [])
   if (typeof includes === 'string') return includes

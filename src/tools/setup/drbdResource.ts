@@ -83,7 +83,7 @@ export function resourceText(resource: DrbdResource, asksTandem: boolean): strin
       'protocol C;  # a write is confirmed only when both disks have it',
       'verify-alg crc32c;  # for "drbdadm verify"',
       ...(isNine ? fencing : []),
-      'ping-int 2; ping-timeout 30; timeout 50;  # notice a dead node within deadtime, but give a busy one 3 s',
+      'ping-int 1; ping-timeout 40; timeout 50;  # give a busy or paused node 4 s',
       '# After a split brain, an administrator decides which changes are discarded.',
       'after-sb-0pri discard-zero-changes; after-sb-1pri disconnect; after-sb-2pri disconnect;',
     ]),

@@ -29,6 +29,8 @@ export interface Machine {
   readonly hosts: string
   readonly interfaces: readonly Interface[]
   readonly gateways: readonly string[]
+  /** `guest`: a virtual machine or a container, or not known. */
+  readonly platform: 'real' | 'guest' | 'azure'
 }
 
 const { configDir } = usualFolders
@@ -50,7 +52,12 @@ const questions = {
   hosts: 'cat /etc/hosts',
   interfaces: 'ip -j addr show',
   routes: 'ip -4 route show default; ip -6 route show default',
+  virtualization: 'systemd-detect-virt',
+  assetTag: 'cat /sys/class/dmi/id/chassis_asset_tag',
 }
+
+/** All guests of Azure have it, and no others of Hyper-V. */
+const azureTag = '7783-7084-3265-9085-8269-3286-77'
 
 /** Returns the facts, or the problem. */
 export async function inspect(remote: Remote): Promise<Machine | string> {
@@ -83,6 +90,8 @@ export async function inspect(remote: Remote): Promise<Machine | string> {
     hosts: told('hosts'),
     interfaces: readInterfaces(told('interfaces')),
     gateways: gatewaysIn(told('routes')),
+    platform:
+      told('assetTag').trim() === azureTag ? 'azure' : told('virtualization').trim() === 'none' ? 'real' : 'guest',
   }
 }
 

@@ -3,6 +3,7 @@ import { errorIn } from '../../agents/address/gateRules.ts'
 import { exactLeaseTrial } from '../../agents/address/gateTrial.ts'
 import { sayDuration, tenths } from '../../common/duration.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
+import { deadtimeForDelay } from '../../config/timing.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { SetupAnswers } from './answers.ts'
 import { installSteps } from './install.ts'
@@ -18,40 +19,83 @@ export interface Choice {
   readonly says: string
 }
 
-type Known = Pick<SetupAnswers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData' | 'data'>
+export interface Known extends Pick<SetupAnswers, 'services' | 'ping' | 'pingGapMs' | 'hasNoData' | 'data'> {
+  readonly nodes?: readonly Pick<Machine, 'name' | 'platform'>[]
+  /** The longest gap that was measured between the hosts. */
+  readonly hostGapMs?: number | undefined
+}
 
-const suits = ({ pingGapMs = 0 }: Known, pace: Pace): boolean => suitsPingGap(timingOf(pace), pingGapMs)
+/** With a witness, a majority takes the place of the ping node. */
+const suits = ({ pingGapMs = 0, data }: Known, pace: Pace): boolean =>
+  data?.witness !== undefined || suitsPingGap(timingOf(pace), pingGapMs)
+
+const sayPingGaps = ({ ping, pingGapMs = 0 }: Known): string =>
+  `the answers of the ping node ${ping} have gaps of ${tenths(pingGapMs / 1_000)}`
+
+const sayDeadtime = (pace: Pace): string => sayDuration(timesOf[pace].deadtimeMs)
 
 const hasOnlyAddresses = ({ services, data }: Known): boolean => data === undefined && !services.words.some(isService)
 
-export const wantsExactLease = (answers: Known): boolean =>
-  hasOnlyAddresses(answers) && answers.ping !== undefined && suits(answers, 'addresses')
+/** Why a healthy host might count as dead with these times. The measurement is short, so it gets the large reserve of a delay. */
+function whyUnsteady(known: Known, pace: Pace): Problem {
+  const { nodes = [], hostGapMs = 0 } = known
+  const onAzure = nodes.find(({ platform }) => platform === 'azure')
+  if (onAzure) return `${onAzure.name} runs on Azure, which pauses its guests for several seconds`
+  if (deadtimeForDelay(timesOf[pace].keepaliveMs, hostGapMs) > timesOf[pace].deadtimeMs)
+    return `the answers of the hosts to each other have gaps of ${tenths(hostGapMs / 1_000)}`
+  return suits(known, pace) ? undefined : `${sayPingGaps(known)}. A better one gives ${sayDeadtime(pace)}`
+}
+
+/** Apart from the exact lease. */
+function whyNotWitnessed(known: Known): Problem {
+  const { data, nodes = [], hostGapMs } = known
+  if (data?.witness === undefined) return 'the group has data'
+  if (data.hasSwitches || data.watchdog !== undefined)
+    return `a node that only pauses would be ${data.hasSwitches ? 'switched off' : 'reset'}`
+  const guest = nodes.find(({ platform }) => platform !== 'real')
+  if (guest)
+    return `${guest.name} is a virtual machine, which its host may pause. Later, tandem timing says whether ${sayDeadtime('witnessed')} would do`
+  return hostGapMs === undefined ? 'the network cannot be measured with ping' : whyUnsteady(known, 'witnessed')
+}
+
+export const wantsExactLease = (known: Known): boolean =>
+  known.data
+    ? whyNotWitnessed(known) === undefined
+    : hasOnlyAddresses(known) && known.ping !== undefined && suits(known, 'addresses')
 
 /** @param whyNoLease why the exact lease has failed its trial on a machine. */
-export function choosePace(answers: Known, whyNoLease: Problem): Choice {
-  const choice = (pace: Pace, why: string): Choice => ({
+export function choosePace(known: Known, whyNoLease: Problem): Choice {
+  const [wanted, why] = known.data ? paceForData(known, whyNoLease) : paceWithoutData(known, whyNoLease)
+  const unsteady = wanted === 'steady' ? whyUnsteady(known, wanted) : undefined
+  const pace = unsteady === undefined ? wanted : 'usual'
+  return {
     pace,
-    says: `Times: the other node takes over after ${sayDuration(timesOf[pace].deadtimeMs)} of silence, because ${why}.`,
-  })
-  if (answers.data) return choice('usual', 'the group has data')
-  const [fastest, faster] = [timesOf.addresses, timesOf.withoutData].map(({ deadtimeMs }) => sayDuration(deadtimeMs))
-  const wanted = hasOnlyAddresses(answers) ? 'addresses' : answers.hasNoData ? 'withoutData' : 'usual'
-  if (!suits(answers, wanted)) {
-    const isEnough = wanted === 'addresses' && suits(answers, 'withoutData')
-    const gaps = `the answers of the ping node ${answers.ping} have gaps of ${tenths(answers.pingGapMs! / 1_000)}`
-    return choice(
-      isEnough ? 'withoutData' : 'usual',
-      `${gaps}. A better one gives ${sayDuration(timesOf[wanted].deadtimeMs)}`,
-    )
+    says: `Times: the other node takes over after ${sayDeadtime(pace)} of silence, because ${unsteady ?? why}.`,
   }
-  if (!hasOnlyAddresses(answers))
-    return answers.hasNoData
-      ? choice('withoutData', 'you have declared that the services have no data')
-      : choice('usual', `the services may have data. If they have none, --data none gives ${faster}`)
-  if (wantsExactLease(answers) && whyNoLease === undefined)
-    return choice('addresses', 'the group has only addresses and checks, and there is a ping node')
-  const lack = `${fastest} would need ${answers.ping === undefined ? 'a ping node' : `the exact lease, but ${whyNoLease}`}`
-  return answers.hasNoData ? choice('withoutData', lack) : choice('usual', `${lack}. --data none gives ${faster}`)
+}
+
+function paceForData(known: Known, whyNoLease: Problem): readonly [Pace, why: string] {
+  const why =
+    whyNotWitnessed(known) ??
+    (whyNoLease && `${sayDeadtime('witnessed')} would need the exact lease, but ${whyNoLease}`)
+  return why === undefined
+    ? ['witnessed', 'the nodes are real servers, and a witness protects the data']
+    : ['steady', why]
+}
+
+function paceWithoutData(known: Known, whyNoLease: Problem): readonly [Pace, why: string] {
+  const ifNoData = `--data none gives ${sayDeadtime('withoutData')}`
+  const wanted = hasOnlyAddresses(known) ? 'addresses' : known.hasNoData ? 'withoutData' : 'steady'
+  if (!suits(known, wanted)) {
+    const isEnough = wanted === 'addresses' && suits(known, 'withoutData')
+    return [isEnough ? 'withoutData' : 'usual', `${sayPingGaps(known)}. A better one gives ${sayDeadtime(wanted)}`]
+  }
+  if (wanted === 'withoutData') return [wanted, 'you have declared that the services have no data']
+  if (wanted === 'steady') return [wanted, `the services may have data. If they have none, ${ifNoData}`]
+  if (wantsExactLease(known) && whyNoLease === undefined)
+    return [wanted, 'the group has only addresses and checks, and there is a ping node']
+  const lack = `${sayDeadtime(wanted)} would need ${known.ping === undefined ? 'a ping node' : `the exact lease, but ${whyNoLease}`}`
+  return known.hasNoData ? ['withoutData', lack] : ['steady', `${lack}. ${ifNoData}`]
 }
 
 async function tryLease({ remote }: Machine): Promise<Problem> {

@@ -1,4 +1,4 @@
-/** Measures a ping node from both machines, as tandemd will find it. */
+/** Measures with ping what tandemd will find: the gaps of a ping node, and those between the hosts. */
 import { subnetOf } from '../../common/hostNetwork.ts'
 import { hasPassedNoRouter, pingRetryMs } from '../../common/pingRule.ts'
 import { graceMs } from '../../daemon/network/pingAnswers.ts'
@@ -14,6 +14,7 @@ const [short, long] = [25, 150]
 interface Trial {
   readonly isComplete: boolean
   readonly gapMs: number
+  readonly longestGapMs: number
   readonly tripMs: number
   readonly hasPassedNoRouter: boolean
 }
@@ -38,18 +39,32 @@ export function readTrial(output: string, count: number): Trial | undefined {
     isComplete: replies.length >= count,
     // One long gap may be a pause of this machine, unless it has taken most of the time.
     gapMs: longestMs > (count * everyMs) / 2 ? longestMs : secondMs,
+    longestGapMs: longestMs,
     tripMs: trips[trips.length >> 1]!,
     hasPassedNoRouter: replies.every(({ ttl }) => hasPassedNoRouter(ttl)),
   }
 }
 
-async function gapFrom({ remote, interfaces }: Machine, address: string, mayFill: boolean): Promise<number> {
+async function trialFrom({ remote }: Machine, address: string): Promise<Trial | undefined> {
   const tryWith = async (count: number): Promise<Trial | undefined> => {
     const pace = ['-i', String(everyMs / 1_000), '-c', String(count), '-W', '2']
     return readTrial((await remote.run(['ping', '-n', '-D', '-U', ...pace, '--', address])).stdout, count)
   }
   const first = await tryWith(short)
-  const trial = first?.isComplete ? first : ((await tryWith(long)) ?? first)
+  return first?.isComplete ? first : ((await tryWith(long)) ?? first)
+}
+
+/** The longest gap between the answers of these hosts, pauses of the machines included; undefined: one does not answer ping. */
+export async function gapBetween(
+  paths: readonly (readonly [from: Machine, address: string])[],
+): Promise<number | undefined> {
+  const trials = await Promise.all(paths.map(([machine, address]) => trialFrom(machine, address)))
+  return trials.includes(undefined) ? undefined : Math.max(...trials.map(trial => trial!.longestGapMs))
+}
+
+async function gapFrom(machine: Machine, address: string, mayFill: boolean): Promise<number> {
+  const { interfaces } = machine
+  const trial = await trialFrom(machine, address)
   if (trial === undefined) return 0
   const isNeighbour = trial.hasPassedNoRouter && subnetOf({ address }, { interfaces, routes: [] }) !== undefined
   return mayFill && isNeighbour && trial.gapMs < graceMs / 2 ? trial.tripMs + everyMs : trial.gapMs

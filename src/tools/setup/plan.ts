@@ -8,7 +8,8 @@ import { filesFor, mistakesIn } from './files.ts'
 import { hostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
 import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
-import { choosePace, planLease, wantsExactLease } from './pace.ts'
+import { choosePace, type Known, planLease, wantsExactLease } from './pace.ts'
+import { gapBetween } from './pingNode.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
 import { programsOn } from './programs.ts'
@@ -61,13 +62,15 @@ export async function makePlan(
   const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
   const data = answers.data && (await planData(pair, answers, answers.data, links, tools))
   if (typeof data === 'string') return data
-  const pace = await planPace(pair, answers, flags, warn)
+  const toWitness = link ? pair.map(machine => [machine, link.address] as const) : []
+  const hostGapMs = await gapBetween([[here, links[0]![1].address], ...toWitness])
+  const pace = await planPace(pair, { ...answers, nodes: pair, hostGapMs }, flags, warn)
   const storage = data && { ...data.storage, protection: { ...answers.data, witness: link } }
   const key = randomBytes(32)
   const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage)
   const usual = await usualSteps(pair, answers, flags, filesNow, data)
   if (typeof usual === 'string') return usual
-  const forWitness = link ? filesForWitness(pair, answers, links[0]!, key, storage!, link) : []
+  const forWitness = (): NewFile[] => filesForWitness(pair, answers, links[0]!, key, storage!, link!, pace.now().pace)
   const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
   if (typeof ofWitness === 'string') return ofWitness
   // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
@@ -84,6 +87,7 @@ export async function makePlan(
     ? [
         ...data.first,
         ...usual.install,
+        ...pace.steps,
         ...data.checks,
         ...usual.handOver[1]!,
         ...data.settings,
@@ -110,7 +114,7 @@ export async function makePlan(
 }
 
 /** The times still change if one of the `steps` installs nftables, and its trial then fails. */
-async function planPace(pair: Pair, answers: SetupAnswers, flags: PlanFlags, warn: (text: string) => void) {
+async function planPace(pair: Pair, answers: Known, flags: PlanFlags, warn: (text: string) => void) {
   let whyNoLease: Problem
   let isPlanned = false
   const leaseFailed = (why: string): void => {

@@ -11,6 +11,7 @@ import { whyNoHeartbeats } from './probes.ts'
 import { startStep } from './start.ts'
 import { filesStep, type NewFile, printedLines, type Step } from './steps.ts'
 import type { ProtectionLines } from './texts.ts'
+import type { Pace } from './times.ts'
 import { instanceFolders, listInstances, newInstance } from './witnessHost.ts'
 
 type WitnessLink = NonNullable<ProtectionLines['witness']> & {
@@ -56,6 +57,7 @@ export function filesForWitness(
   key: Buffer,
   storage: Storage,
   link: WitnessLink,
+  pace?: Pace,
 ): NewFile[] {
   const { ownDevice: device, instance } = link
   const network: Network = [
@@ -64,7 +66,7 @@ export function filesForWitness(
   ]
   const protection = { ...storage.protection, witness: { ...link, device }, ...(instance && { watchdog: undefined }) }
   const { configDir } = instance === undefined ? usualFolders : instanceFolders(instance)
-  return filesFor(pair, answers, [network], key, 'usual', { ...storage, protection })
+  return filesFor(pair, answers, [network], key, pace, { ...storage, protection })
     .filter(({ path }) => /\/(ha\.cf|authkeys)$/.test(path))
     .map(file => ({ ...file, path: join(configDir, basename(file.path)) }))
 }
@@ -74,12 +76,12 @@ export async function witnessSteps(
   here: Machine,
   witness: Machine,
   flags: PrepareFlags,
-  files: readonly NewFile[],
+  files: () => readonly NewFile[],
   instance: string | undefined,
 ): Promise<Step[] | string> {
   const install = await planInstall(here, witness, flags, [])
   if (typeof install === 'string') return install
-  const write = await filesStep(witness, () => files)
+  const write = await filesStep(witness, files)
   if (typeof write === 'string') return write
   return [...install, write, startStep(witness.remote, instance)]
 }

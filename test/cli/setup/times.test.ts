@@ -1,10 +1,12 @@
 /** Which times `tandem setup` chooses for which answers, and what `tandem check` says about them. */
 import { beforeEach, expect, test } from 'vitest'
+import { agentFacts } from '../../../src/agents/builtins.ts'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
 import { type AnswerFlags, collectAnswers } from '../../../src/tools/setup/answers.ts'
 import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
 import type { Pair } from '../../../src/tools/setup/networks.ts'
 import { choosePace } from '../../../src/tools/setup/pace.ts'
+import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { read } from '../../config/reading.ts'
 import { newTerminal } from '../fake.ts'
 
@@ -69,12 +71,12 @@ test.each([
   [{ check, service: ['healthy::proxy'] }, undefined, '1', 'main 10.0.0.100/24/eth0 healthy::proxy', 'only addresses'],
   [{ check: 'command /bin/true', data: 'none' }, undefined, '1', 'main 10.0.0.100/24/eth0 healthy::main', 'only'],
   [{ service: ['none'] }, undefined, '1', 'main 10.0.0.100/24/eth0', 'only addresses'],
-  [{ check, ping: 'none' }, undefined, '10', 'main 10.0.0.100/24/eth0 healthy::main', 'would need a ping node'],
-  [{ check }, 'nft is broken', '10', 'main 10.0.0.100/24/eth0 healthy::main', 'but nft is broken'],
+  [{ check, ping: 'none' }, undefined, '6', 'main 10.0.0.100/24/eth0 healthy::main', 'would need a ping node'],
+  [{ check }, 'nft is broken', '6', 'main 10.0.0.100/24/eth0 healthy::main', 'but nft is broken'],
   [{ check, data: 'none' }, 'nft is broken', '4', 'main data=none 10.0.0.100/24/eth0 healthy::main', 'broken'],
   [{ data: 'none' }, undefined, '4', 'web data=none 10.0.0.100/24/eth0 haproxy', 'you have declared'],
-  [{}, undefined, '10', 'web 10.0.0.100/24/eth0 haproxy', '--data none gives 4 s'],
-  [{ check, service: ['haproxy'] }, undefined, '10', 'web 10.0.0.100/24/eth0 haproxy', 'may have data'],
+  [{}, undefined, '6', 'web 10.0.0.100/24/eth0 haproxy', '--data none gives 4 s'],
+  [{ check, service: ['haproxy'] }, undefined, '6', 'web 10.0.0.100/24/eth0 haproxy', 'may have data'],
 ])('%j, with the trial %s, gives deadtime %s and no warning about it', async (flags, why, deadtime, line, reason) => {
   const done = await setUp(flags, why)
   expect([done.deadtime, done.texts.haResources]).toEqual([deadtime, `alpha name=${line}\n`])
@@ -148,4 +150,55 @@ test.each([
 test('a ping node that is too poor for all times is refused', async () => {
   router = { everyMs: 5_000, ttl: 60 }
   await expect(setUp({ check, ping: '192.0.2.1' })).rejects.toThrow(/--ping: the answers of 192.0.2.1 have gaps of/)
+})
+
+const on = (platform: string) => ({
+  nodes: [
+    { name: 'alpha', platform: 'real' },
+    { name: 'beta', platform },
+  ],
+})
+const witnessed = { services: { words: ['shop'] }, data: { witness: 'gamma' }, hostGapMs: 60, ...on('real') }
+
+test.each([
+  [{}, undefined, /3 s .* real servers/],
+  [{}, 'nft is broken', /6 s .* but nft is broken/],
+  [on('guest'), undefined, /6 s .* beta is a virtual machine.* tandem timing/],
+  [on('azure'), undefined, /10 s .* beta runs on Azure/],
+  [{ ...on('azure'), data: undefined }, undefined, /10 s .* Azure/],
+  [{ data: { witness: 'gamma', watchdog: '/dev/watchdog' } }, undefined, /6 s .* reset/],
+  [{ data: { witness: 'gamma', hasSwitches: true } }, undefined, /6 s .* switched off/],
+  [{ data: { hasSwitches: true } }, undefined, /6 s .* has data/],
+  [{ data: { hasSwitches: true }, ping: '192.0.2.1', pingGapMs: 1_800 }, undefined, /10 s .* ping node/],
+  [{ hostGapMs: undefined }, undefined, /6 s .* cannot be measured/],
+  [{ hostGapMs: 700 }, undefined, /6 s .* gaps of 0.7 s/],
+  [{ hostGapMs: 1_500 }, undefined, /10 s .* gaps of 1.5 s/],
+])('data and a witness, but %j, with the trial %s: %s', (more, why, says) =>
+  expect(choosePace({ ...witnessed, ...more }, why).says).toMatch(says),
+)
+
+const onDrbd = 'drbddisk::r0 Filesystem::/dev/drbd0::/srv::ext4'
+test.each([
+  [`${onDrbd} nginx`, '', '', []],
+  ['mysqlrole::main', '', '', []],
+  ['mysqlrole::main', 'semi_sync = off', '', ['HA163', 'HA164']],
+  [`mysqlrole::main ${onDrbd}`, '', '', ['HA163', 'HA164']],
+  [`${onDrbd} Filesystem::/dev/sdb::/mnt::ext4`, '', '', ['HA163', 'HA164']],
+  [`${onDrbd} keep::/var/leases`, '', '', ['HA164']],
+  [onDrbd, '', 'fence alpha fence_dummy plug=a\nfence beta fence_dummy plug=b\n', ['HA164']],
+])('with a witness at deadtime 3, %s %s %s gives the warnings %j', (line, key, more, codes) => {
+  const protection = { witness: { name: 'gamma', device: 'eth0', address: '10.0.0.3' } }
+  const haCf =
+    haCfFor({ nodes: ['alpha', 'beta'], links: [], broadcasts: ['eth0'], pace: 'witnessed', protection }) + more
+  const agentsIni = /mysql/.test(line)
+    ? `[mysqlrole::main]\ndatabases = alpha=10.0.0.1, beta=10.0.0.2\nuser = tandem\n${key}\n`
+    : undefined
+  const { problems } = read(
+    { haCf, haResources: `alpha ${line} 10.0.0.100/24/eth0\n`, agentsIni },
+    { ...withNftables, ...agentFacts },
+  )
+  expect(
+    problems.map(({ code }) => code).filter(code => /^HA(12.|16[34])/.test(code)),
+    JSON.stringify(problems),
+  ).toEqual(codes)
 })
