@@ -204,10 +204,12 @@ export const suites = {
     about: 'a pair with real DRBD and a witness, judged by what its clients are told',
     needs: 'root',
     options: {
-      '--only WHAT...': 'scenes, sequences, upgrades, or a part of the name of a scene',
+      '--only WHAT...':
+        'scenes, sequences, upgrades, or a part of the name of a scene; not by default: short-pauses (with --usual-times), long-pauses',
       '--seeds COUNT': 'the number of random sequences of faults (3)',
       '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
-      '--usual-times': 'the times that tandem setup writes, in place of short ones',
+      '--usual-times': 'the times that tandem setup writes for guests, also for DRBD',
+      '--shortest-times': 'those that it writes for real servers',
       '--service-watchdogs': 'let systemd kill the daemons of a thawed guest for having hung',
       '--product DIR': 'test the built programs of another source tree',
     },

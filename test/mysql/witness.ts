@@ -3,12 +3,15 @@ import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { processesOf } from '../hosts/host.ts'
+import { type Pace, timesOf } from '../../src/tools/setup/times.ts'
+import { processesOf, runIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
+import { lastResort } from '../integration/lastResort.ts'
 import {
   configure,
   freeze,
+  killAll,
   log,
   openNodes,
   outlast,
@@ -19,19 +22,39 @@ import {
   untilStatus,
 } from '../integration/nodeLab.ts'
 import { until } from './course.ts'
-import { type Member, name, newMember, recipe, startTandem, untilReplicated, writeHosts } from './member.ts'
+import {
+  type Member,
+  name,
+  newMember,
+  recipe,
+  startServer,
+  startTandem,
+  untilReplicated,
+  writeHosts,
+} from './member.ts'
+import { isMysql } from './products.ts'
 import { lostRows, typeOk, untilServed, type WholePair } from './wholePair.ts'
 
 const timeoutMs = 10_000
-const haCf =
-  'node db1 db2 third\nwitness third\nkeepalive 200ms\nwarntime 1\ndeadtime 3\ninitdead 20\nbcast eth0 eth1\nauto_failback off\n'
 
-const withWitness = (text: string): string =>
-  /^node /m.test(text) ? haCf : text.replace(/^semi_sync_timeout = .*/m, `semi_sync_timeout = ${timeoutMs}ms`)
+interface Choices {
+  readonly pace?: Pace
+  /** Another built source tree. */
+  readonly tree?: string
+  /** Where the client writes. Default: at the own address of db1, the first primary. */
+  readonly address?: string
+}
 
-/** Runs a scene while a client writes at the address of db1, the first primary. */
-export async function onPairWithWitness(scene: (pair: WholePair) => Promise<void>): Promise<void> {
-  const lab = await openNodes(['db1', 'db2', 'third'])
+/** Runs a scene while a client writes. */
+export async function onPairWithWitness<T>(
+  scene: (pair: WholePair) => Promise<T>,
+  { pace = 'witnessed', tree, address }: Choices = {},
+): Promise<T> {
+  const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
+  const haCf = `node db1 db2 third\nwitness third\nkeepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime ${deadtimeMs}ms\ninitdead 20\nbcast eth0 eth1\nauto_failback off\n`
+  const withWitness = (text: string): string =>
+    /^node /m.test(text) ? haCf : text.replace(/^semi_sync_timeout = .*/m, `semi_sync_timeout = ${timeoutMs}ms`)
+  const lab = { ...(await openNodes(['db1', 'db2', 'third'])), ...(tree && { dist: join(tree, 'dist') }) }
   let client: ChildProcess | undefined
   try {
     await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
@@ -44,7 +67,7 @@ export async function onPairWithWitness(scene: (pair: WholePair) => Promise<void
     for (const one of members) startTandem(lab, one, 'mysql-pair', '', withWitness)
     await untilReplicated(primary, replica)
     await primary.server.run('CREATE DATABASE app', 'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60))')
-    const words = [process.execPath, join(import.meta.dirname, 'client.mjs'), primary.server.host, '1']
+    const words = [process.execPath, join(import.meta.dirname, 'client.mjs'), address ?? primary.server.host, '1']
     const [file, ...args] = inNetwork(lab.lan, words)
     client = spawn(file!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const confirmed: WholePair['confirmed'] = []
@@ -53,7 +76,7 @@ export async function onPairWithWitness(scene: (pair: WholePair) => Promise<void
       confirmed.push({ id: id!, atMs: atMs! })
     })
     await untilServed({ confirmed })
-    await scene({ lab, members, primary, replica, confirmed, close: lab.close })
+    return await scene({ lab, members, primary, replica, confirmed, close: lab.close })
   } catch (error) {
     for (const node of lab.nodes.values()) console.log(log(node).split('\n').slice(-40).join('\n'))
     throw error
@@ -66,6 +89,31 @@ export async function onPairWithWitness(scene: (pair: WholePair) => Promise<void
 const timeoutOf = async ({ server }: Member): Promise<number> =>
   Number(await server.value('SELECT @@rpl_semi_sync_master_timeout'))
 
+/** `Server.signal` would reach only the program that has entered the host. */
+function pidOfServer({ node }: Member): number {
+  const found = processesOf(node.host).filter(({ command }) => /^\S*(mariadbd|mysqld) /.test(command))
+  assert.equal(found.length, 1)
+  return found[0]!.pid
+}
+
+const untilEndless = (member: Member) => until('the endless timeout', async () => (await timeoutOf(member)) > timeoutMs)
+
+/** Cuts the replication, and lets four commits wait. The result counts those that were confirmed, once each has its answer. */
+async function holdCommits({ primary, replica }: WholePair): Promise<() => Promise<number>> {
+  await untilEndless(primary)
+  const rule = `type filter hook input priority 0; ip saddr ${primary.server.host} tcp sport 3306 drop;`
+  await runIn(replica.node.host, ['nft', `table ip cut { chain cut { ${rule} }; }`])
+  let answers: PromiseSettledResult<void>[] | undefined
+  const commits = [1, 2, 3, 4].map(id => primary.server.run(`INSERT INTO app.t VALUES (-${id}, 'waits')`))
+  void Promise.allSettled(commits).then(all => (answers = all))
+  const waiting = "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%waits%' AND TIME > 0"
+  await until('waiting commits', async () => (await primary.server.value(waiting)) === '4')
+  return async () => {
+    await until('the end of the waiting commits', async () => answers !== undefined, 30_000)
+    return answers!.filter(({ status }) => status === 'fulfilled').length
+  }
+}
+
 const untilPrimary = ({ node }: Member): Promise<unknown> =>
   untilStatus(node, `the group on ${node.name}`, runs(name, node.name), 60_000)
 
@@ -77,11 +125,9 @@ async function losesNothing(pair: WholePair): Promise<void> {
 export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise<void>>> = {
   async 'a frozen primary that wakes after the take-over confirms nothing'(pair) {
     const { primary, replica } = pair
-    const all = processesOf(primary.node.host)
-    const pidsOf = (isServer: boolean): number[] =>
-      all.filter(({ command }) => /^\S*(mariadbd|mysqld) /.test(command) === isServer).map(({ pid }) => pid)
-    assert.equal(pidsOf(true).length, 1)
-    const [wakeServer, wakeManager] = [freeze(pidsOf(true)), freeze(pidsOf(false))]
+    const server = pidOfServer(primary)
+    const others = processesOf(primary.node.host).flatMap(({ pid }) => (pid === server ? [] : pid))
+    const [wakeServer, wakeManager] = [freeze([server]), freeze(others)]
     await untilPrimary(replica)
     // The manager comes last, so that its stop of the group cannot help.
     wakeServer()
@@ -89,6 +135,44 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     await losesNothing(pair)
     wakeManager()
     await untilStatus(primary.node, 'the stop on the former primary', runs(name, replica.node.name), 60_000)
+    await losesNothing(pair)
+  },
+
+  async 'the last resort makes the primary read-only, and leaves the finite timeout behind'(pair) {
+    const { lab, primary } = pair
+    await untilEndless(primary)
+    await killAll(primary.node)
+    await lastResort(lab, primary.node)
+    assert.deepEqual([await primary.server.value('SELECT @@read_only + 0'), await timeoutOf(primary)], ['1', timeoutMs])
+    await losesNothing(pair)
+  },
+
+  async 'the last resort ends waiting commits, and confirms none'(pair) {
+    const { lab, primary } = pair
+    const confirmed = await holdCommits(pair)
+    await killAll(primary.node)
+    await lastResort(lab, primary.node)
+    assert.equal(await confirmed(), 0)
+  },
+
+  async 'at an orderly stop of the server, MariaDB confirms no waiting commit, and MySQL all, as the manual says'(
+    pair,
+  ) {
+    const confirmed = await holdCommits(pair)
+    process.kill(pidOfServer(pair.primary), 'SIGTERM')
+    assert.equal((await confirmed()) > 0, isMysql())
+  },
+
+  async 'a replaced server that its unit starts again after a SIGKILL confirms nothing'(pair) {
+    const { primary, replica } = pair
+    const confirmed = await holdCommits(pair)
+    await killAll(primary.node)
+    process.kill(pidOfServer(primary), 'SIGKILL')
+    await untilPrimary(replica)
+    const before = pair.confirmed.length
+    await startServer(primary)
+    await outlast(replica.node, 3_000)
+    assert.deepEqual([await confirmed(), pair.confirmed.length], [0, before])
     await losesNothing(pair)
   },
 
@@ -100,9 +184,9 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
 
   async 'commits go on while the replica hangs, and it takes over with all rows when it has caught up'(pair) {
     const { lab, primary, replica } = pair
-    replica.server.signal('SIGSTOP')
+    const wake = freeze([pidOfServer(replica)])
     await untilServed(pair, 5, 30_000)
-    replica.server.signal('SIGCONT')
+    wake()
     await untilReplicated(primary, replica)
     await untilServed(pair)
     await powerLoss(lab, primary.node)
@@ -128,7 +212,7 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     pair,
   ) {
     const { primary, replica } = pair
-    await until('the endless timeout', async () => (await timeoutOf(primary)) > timeoutMs)
+    await untilEndless(primary)
     await typeOk(pair, primary.node.name, 'tandem maintenance on --reason backup')
     await replica.server.run('STOP SLAVE')
     await untilServed(pair, 5, 30_000)

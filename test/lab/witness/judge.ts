@@ -25,7 +25,7 @@ export interface Stage {
   heal(): void
   wait(deadtimes: number): Promise<void>
   /** Waits until this node confirms a record that is sent from now on. */
-  untilConfirms(guest: GuestName): Promise<unknown>
+  untilConfirms(guest: GuestName | 'the service address'): Promise<unknown>
   /** Cuts the power as soon as both nodes promise a take-over from this one, and waits for that take-over. */
   switchOffOncePromised(guest: GuestName): Promise<void>
 }

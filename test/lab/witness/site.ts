@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { resourceText } from '../../../src/tools/setup/drbdResource.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
+import type { Pace } from '../../../src/tools/setup/times.ts'
 import { labFolder } from '../../machines/folder.mjs'
 import { authkeys, group, journalServer, mountPoint, opsviewWeb } from '../files.ts'
 import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
@@ -59,7 +60,8 @@ const shortened = (text: string): string =>
 export interface SiteOptions {
   /** A built source tree on this machine. */
   readonly product: string
-  readonly hasUsualTimes: boolean
+  /** These times of `tandem setup`, with its times for DRBD. Default: `deadtime 5`, and a DRBD that notices a cut soon. */
+  readonly pace?: Pace | undefined
   /**
    * The clock of a frozen guest goes on, so after a thaw systemd would kill the daemons for having hung. Without this option it does
    * not, as on a host whose clock stands still in a pause: then the daemons go on with what they knew before.
@@ -67,13 +69,14 @@ export interface SiteOptions {
   readonly hasServiceWatchdogs: boolean
 }
 
-function filesOf(isNine: boolean, hasUsualTimes: boolean) {
-  const timed = (text: string): string => (hasUsualTimes ? text : shortened(text))
+function filesOf(isNine: boolean, pace: Pace | undefined) {
+  // The guests have no exact lease, and a lease by lifetime fits into deadtime 3 only with more heartbeats.
+  const timed = (text: string): string => (pace ? text.replace('keepalive 250ms', 'keepalive 100ms') : shortened(text))
   const haCf = haCfFor({
     nodes: guests,
     links: [guests.map(guest => ({ device: 'eth0', address: addressOf(guest) }))],
     protection: { witness: { name: 'w', device: 'eth0', address: addressOf('w') } },
-    pace: 'usual',
+    pace: pace ?? 'usual',
   })
   const ends = guests.map(host => ({ host, disk: '/dev/ubdb', address: addressOf(host) }))
   return { haCf: timed(haCf), drbd: timed(resourceText({ name: 'r0', minor: 0, port: 7788, isNine, ends }, true)) }
@@ -159,10 +162,10 @@ function signal(pids: readonly number[], name: NodeJS.Signals): void {
 
 /** The hosts are off until `renew`. */
 export async function openSite(options: SiteOptions): Promise<Site> {
-  const { product, hasUsualTimes } = options
+  const { product, pace } = options
   const lab = await openLaboratory(labFolder, { disk: '32M' })
   const isNine = await hasNine(lab)
-  const files = filesOf(isNine, hasUsualTimes)
+  const files = filesOf(isNine, pace)
   const deadtimeMs = Number(/^deadtime (\d+)/m.exec(files.haCf)![1]) * 1_000
   const states: Record<HostName, ReturnType<Site['stateOf']>> = { n1: 'on', n2: 'on', w: 'off' }
   let witness: ReturnType<typeof bootWitness> | undefined

@@ -7,6 +7,7 @@ import { history, latestRelease } from '../../released/releases.ts'
 import { seed } from '../../seed.ts'
 import { options, root } from '../../suite.ts'
 import { play, type Scene } from './judge.ts'
+import { longPause, shortPauses } from './pauses.ts'
 import { scenes } from './scenes.ts'
 import { sequenceOf } from './sequences.ts'
 import { openSite, type Site } from './site.ts'
@@ -14,9 +15,10 @@ import { upgrades } from './upgrades.ts'
 
 /** Each seed of the tests has a thousand sequences of its own. */
 const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
-const parts = ['scenes', 'sequences', 'upgrades']
-const only: readonly string[] = options.only ?? parts
-const hasUsualTimes = options['usual-times'] === true
+const generated = { sequences: sequenceOf, 'short-pauses': shortPauses, 'long-pauses': longPause }
+const parts = ['scenes', ...Object.keys(generated), 'upgrades']
+const only: readonly string[] = options.only ?? ['scenes', 'sequences', 'upgrades']
+const pace = options['shortest-times'] ? 'witnessed' : options['usual-times'] ? 'steady' : undefined
 const hasServiceWatchdogs = options['service-watchdogs'] === true
 
 for (const text of only)
@@ -28,7 +30,7 @@ const commandFor = (words: string): string =>
   [
     modules && `LAB_MODULES=${modules}`,
     `npm run suite -- witness ${words}`,
-    hasUsualTimes && '--usual-times',
+    pace && (pace === 'steady' ? '--usual-times' : '--shortest-times'),
     hasServiceWatchdogs && '--service-watchdogs',
     product !== root && `--product ${product}`,
   ]
@@ -44,11 +46,13 @@ const playsOf = (part: string, list: readonly Scene[]) =>
 
 const plays = [
   ...playsOf('scenes', scenes),
-  ...Array.from({ length: seeds }, (_, at) => ({
-    scene: sequenceOf(first + at),
-    isChosen: only.includes('sequences'),
-    again: commandFor(`--only sequences --first ${first + at} --seeds 1`),
-  })),
+  ...Object.entries(generated).flatMap(([part, sceneOf]) =>
+    Array.from({ length: seeds }, (_, at) => ({
+      scene: sceneOf(first + at),
+      isChosen: only.includes(part),
+      again: commandFor(`--only ${part} --first ${first + at} --seeds 1`),
+    })),
+  ),
   // These come last, because they may leave the hosts with the release.
   ...playsOf('upgrades', upgrades),
 ]
@@ -58,7 +62,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   /** What passes leaves the hosts fit for the next one, which saves a boot. */
   let isFit = false
   beforeAll(async () => {
-    site = await openSite({ product: resolve(product), hasUsualTimes, hasServiceWatchdogs })
+    site = await openSite({ product: resolve(product), pace, hasServiceWatchdogs })
     // The witness and the clients would outlive an interrupted run.
     for (const signal of ['SIGINT', 'SIGTERM'])
       process.once(signal, () => {
