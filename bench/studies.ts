@@ -3,6 +3,8 @@ import { builtRelease, type Release, releases } from '../test/released/releases.
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
+import { dataPairs, dataTable, playData } from './data/data.ts'
+import { dataFaults } from './data/pair.ts'
 import { measureHarm } from './harm/harm.ts'
 import { pairNames } from './harm/players.ts'
 import { troubles } from './harm/troubles.ts'
@@ -44,6 +46,7 @@ export const studyOptions = {
   faults: { type: 'string' },
   troubles: { type: 'string' },
   older: { type: 'string' },
+  deadtime: { type: 'string', default: '3' },
   systemd: { type: 'boolean' },
 } as const
 
@@ -65,6 +68,8 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --troubles ${Object.keys(troubles).join()}
            --pairs ${pairNames.join()}; --older COMMIT for the last three
            --systemd: in containers with the packaged units; --minutes N: a watch without troubles; --seconds N of each load
+    data: from a fault to the next confirmed write, in pairs with a witness; --runs 10 --deadtime 3|6|10
+           --pairs ${Object.keys(dataPairs).join()} --faults ${dataFaults.join()}; --older COMMIT
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
@@ -90,6 +95,7 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   peers,
   faults: allFaults,
   harm,
+  data,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   setupCopy: (_, values) => setupCopy(positive({ runs: '3', ...values }, 'runs', 100)),
   busyLosses: busyStudy(['losses']),
@@ -191,6 +197,27 @@ async function peers(root: string, values: Values): Promise<Study> {
   const duels = await compareProducts({ root, rounds, say })
   const figures = duels.map(duel => ({ ...duel, ratio: ratioOf(duel) }))
   return { figures, text: duelsText(duels, rounds), failures: duels.flatMap(failuresOf) }
+}
+
+async function data(root: string, values: Values): Promise<Study> {
+  function chosen<Name extends string>(option: string, all: readonly Name[], usual = all): readonly Name[] {
+    const names = String(values[option] ?? usual).split(',') as Name[]
+    if (names.every(name => all.includes(name))) return names
+    throw new Error(`--${option} ${values[option]}: write some of ${all}`)
+  }
+  const pace = ({ 3: 'witnessed', 6: 'steady', 10: 'usual' } as const)[Number(values['deadtime'])]
+  if (pace === undefined) throw new Error(`--deadtime ${values['deadtime']}: write 3, 6 or 10`)
+  const older = values['older'] as string | undefined
+  const plan = {
+    pairs: chosen('pairs', Object.keys(dataPairs), ['drbd', 'mariadb', 'mysql-8.4']),
+    faults: chosen('faults', dataFaults),
+    rounds: positive({ runs: '10', ...values }, 'runs', 1000),
+    trees: [['this tree', root] as const, ...(older ? [[older, await builtCommit(root, older)] as const] : [])],
+    pace,
+    say,
+  }
+  const figures = await playData(plan)
+  return { figures, text: dataTable(figures, plan), failures: [] }
 }
 
 async function allFaults(root: string, values: Values): Promise<Study> {

@@ -97,3 +97,6 @@ export const tandemWithCheck = (root: string): Contender =>
   tandemWith(root, 'Tandem with a check', withCheck('addresses'))
 
 export const tandemWithService = (root: string): Contender => tandemWith(root, 'Tandem with a service', withService)
+
+export const tandemAtDefaults = (root: string): Contender =>
+  tandemWith(root, 'Tandem, defaults', { ...withService, pace: 'steady' })

@@ -3,7 +3,8 @@
  * namespaces. Plain JavaScript without dependencies, because node_modules may be missing.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { forHosts, provide } from '../../scripts/programs.mjs'
 
@@ -36,6 +37,16 @@ export async function prepareHosts() {
   await becomeRoot()
 }
 
+/** A bundled file still finds the programs beside its source. */
+const ownFolders = {
+  name: 'own folders',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll('import.meta.dirname', JSON.stringify(dirname(path))),
+      loader: 'default',
+    })),
+}
+
 /** Prepares the hosts, builds Tandem and `folder/entry.ts`, and imports that. */
 export async function prepare(entry, folder = 'bench') {
   await prepareHosts()
@@ -52,6 +63,7 @@ export async function prepare(entry, folder = 'bench') {
     format: 'esm',
     packages: 'external',
     logLevel: 'warning',
+    plugins: [ownFolders],
   })
   return import(outfile)
 }

@@ -1,0 +1,40 @@
+/** MariaDB or MySQL on hosts made of namespaces. Each round has a new pair. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { processesOf } from '../../test/hosts/host.ts'
+import { sleep } from '../../test/hosts/shell.ts'
+import { freeze, powerLoss } from '../../test/integration/nodeLab.ts'
+import { getProduct, useProduct } from '../../test/mysql/products.ts'
+import { lostRows, serviceAddress, untilServed, type WholePair } from '../../test/mysql/wholePair.ts'
+import { onPairWithWitness } from '../../test/mysql/witness.ts'
+import { type DataFault, type OpenPair, type Round, recordsIn } from './pair.ts'
+
+/** A confirmation that was on its way at the fault has arrived by then. */
+const underWayMs = 500
+
+async function measure(pair: WholePair, fault: DataFault): Promise<Round> {
+  const { lab, primary, replica, confirmed } = pair
+  const [victim, survivor] = fault === 'partner' ? [replica, primary] : [primary, replica]
+  await sleep(1_000 + 2_000 * Math.random())
+  const faultAtMs = Date.now()
+  if (fault === 'freeze') freeze(processesOf(victim.node.host).map(({ pid }) => pid))
+  else await powerLoss(lab, victim.node)
+  await sleep(underWayMs)
+  const before = confirmed.length
+  await untilServed(pair, 50)
+  assert.deepEqual(await lostRows({ ...pair, primary: survivor }), [], 'confirmed rows are lost')
+  const history = recordsIn(readFileSync(`${survivor.node.stateDir}/records.jsonl`, 'utf8'))
+  return { faultAtMs, confirmedAtMs: confirmed[before]!.atMs, history }
+}
+
+export const database =
+  (name: string): OpenPair =>
+  async (tree, pace) => {
+    const product = getProduct(name)
+    if (typeof product === 'string') throw new Error(product)
+    useProduct(product)
+    return {
+      play: fault => onPairWithWitness(pair => measure(pair, fault), { tree, pace, address: serviceAddress }),
+      close() {},
+    }
+  }
