@@ -11,7 +11,7 @@ import type { Claim, Group, NodeId } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
 import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
-import { hasData } from '../resources/safetyClass.ts'
+import { hasData, isFencedByRecord, isStorage, recordedResource } from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
@@ -175,7 +175,7 @@ const constraints: readonly Constraint[] = [
     code: 'still-held',
     of: 'alive',
     always: true,
-    when: ({ claim }) => claim !== undefined && claim.state !== 'stopped', // rule: peer-has-stopped
+    when: x => x.claim !== undefined && x.claim.state !== 'stopped' && !isFrozenOut(x), // rule: peer-has-stopped
     says: (c, node, group) =>
       `waits until ${node} has stopped the group (state there: ${claimOf(c, group, node)?.state})`,
     passes: true,
@@ -310,6 +310,18 @@ const against = (x: Case, goesOn: boolean): Constraint | undefined =>
   constraintsOf[x.kind].find(
     one => (!goesOn || one.always) && one.when(x) && !(one.override && isAccepted(x, one.override)),
   )
+
+/**
+ * The peer has woken after this node has taken the data from it. It can confirm no write, and on a frozen disk its stop may never
+ * end. So the take-over goes on, as it would if the peer had woken later.
+ */
+function isFrozenOut({ c, group, claim }: Case): boolean {
+  if (!claim?.frozen || claim.state !== 'stopping' || !isAgreed(c, group, claim)) return false // rule: take-over-passes-frozen-node
+  const { resources } = group
+  const hasData =
+    mayWriteAlone(c, group) && c.groups.get(group.name)!.run.up > resources.indexOf(recordedResource(group)!)
+  return hasData && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
+}
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))

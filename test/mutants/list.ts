@@ -178,8 +178,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a peer that still runs the group is no obstacle',
     rule: 'peer-has-stopped',
-    part: "claim !== undefined && claim.state !== 'stopped'",
-    becomes: "claim?.state === 'running'",
+    part: "x.claim !== undefined && x.claim.state !== 'stopped'",
+    becomes: "x.claim?.state === 'running'",
   },
   {
     name: 'a peer that reports another assignment is no obstacle',

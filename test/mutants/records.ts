@@ -109,6 +109,12 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'a take-over waits for a node that is frozen for good',
+    rule: 'take-over-passes-frozen-node',
+    becomes: 'return false',
+  },
+  { name: 'a take-over does not wait for a node that can stop', rule: 'take-over-passes-frozen-node', becomes: '' },
+  {
     name: 'the partner returns into the record without a look',
     rule: 'return-needs-look',
     part: ': undefined',

@@ -342,6 +342,12 @@ const actions: Readonly<Record<string, Action>> = {
     host.feed({ type: 'finding', group: group as GroupName, is: 'alone', atMs: host.localMs })
     return host.manager !== undefined
   },
+  /** `frozen NODE GROUP`: the agent reports that DRBD has frozen the disk. */
+  frozen(world, [name, group]) {
+    const host = world.host(name as NodeId)
+    host.feed({ type: 'frozen', group: group as GroupName, is: true })
+    return host.manager !== undefined
+  },
   leave(world, [name]) {
     const host = world.host(name as NodeId)
     host.feed({ type: 'leave' })
