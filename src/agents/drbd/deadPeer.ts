@@ -30,7 +30,7 @@ export const portProbe: Tool<(where: Port) => Promise<boolean>> =
       }
       const cancel = atDeadline(clock, answerWithinMs, () => end(false))
       const socket = connect(where, () => end(true))
-      socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => end(!code.endsWith('UNREACH')))
+      socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code !== 'EHOSTUNREACH' && code !== 'ENETUNREACH'))
     })
 
 /** From the output of `drbdsetup show`: where the peer is, if both ends freeze when they lose each other. */
