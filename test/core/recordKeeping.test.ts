@@ -1,7 +1,7 @@
 /** Orders of single heartbeats and writes to disk, which a story cannot choose. */
 import { expect, test } from 'vitest'
 import { alpha, beta } from './config.ts'
-import { threeHosts } from './threeHosts.ts'
+import { rivals, threeHosts } from './threeHosts.ts'
 
 test('a node goes on alone only after it and a second host have saved first the promise, and then the record', () => {
   const { primary, witness, talk } = threeHosts()
@@ -19,7 +19,7 @@ test('a node goes on alone only after it and a second host have saved first the 
 })
 
 test.each([alpha, beta])('%s has missed that its partner went on alone, and is refused', home => {
-  const { primary, secondary, witness, talk } = threeHosts(home)
+  const { primary, secondary, witness, talk } = rivals(home)
   secondary.goAlone()
   talk(secondary, witness)
   expect(secondary.goAlone()).toBe('allowed')
@@ -32,7 +32,7 @@ test.each([alpha, beta])('%s has missed that its partner went on alone, and is r
 test('in each order of four exchanges with the witness, at most one of two nodes that ask at once is allowed', () => {
   const winners = new Set<string>()
   for (let order = 0; order < 2 ** 4; order++) {
-    const { primary, secondary, witness, talk } = threeHosts()
+    const { primary, secondary, witness, talk } = rivals()
     const nodes = [primary, secondary]
     const allowed = new Set<string>()
     const ask = () => nodes.filter(node => node.goAlone() === 'allowed').map(({ self }) => allowed.add(self))
@@ -84,7 +84,7 @@ test('a new manager that was saving the return of the partner does not rely on t
 })
 
 test('a rebuilt witness is no second host for a node that has missed the last change', () => {
-  const { primary, secondary, witness, talk, rebuilt } = threeHosts()
+  const { primary, secondary, witness, talk, rebuilt } = rivals()
   secondary.goAlone()
   talk(secondary, witness)
   const blank = rebuilt(witness)

@@ -101,3 +101,10 @@ export function threeHosts(home = alpha) {
     rebuilt: ({ self, gen }: Host) => started(self, gen + 1),
   }
 }
+
+/** The same, but the secondary does not know that its partner runs the group. Only then does it ask for a record. */
+export function rivals(home = alpha): ReturnType<typeof threeHosts> {
+  const hosts = threeHosts(home)
+  hosts.secondary.hear(hosts.primary, { claims: new Map() })
+  return hosts
+}

@@ -11,7 +11,7 @@ import { recordProblems } from '../../src/views/records.ts'
 import { away, type Sample, stateOf } from '../agents/drbd/nine.ts'
 import { fakeClock } from '../agents/fakes.ts'
 import { alpha, beta } from '../core/config.ts'
-import { type Host, threeHosts, web } from '../core/threeHosts.ts'
+import { type Host, rivals, threeHosts, web } from '../core/threeHosts.ts'
 
 /** alpha goes on alone, and all three hosts know it. */
 function withLonePrimary() {
@@ -116,7 +116,7 @@ describe('an agent', () => {
   })
 
   test('learns from the witness alone that its node has been replaced', () => {
-    const { primary, secondary, witness, talk } = threeHosts()
+    const { primary, secondary, witness, talk } = rivals()
     secondary.goAlone()
     talk(secondary, witness)
     expect(primary.view().replacedBy(web)).toBeUndefined()

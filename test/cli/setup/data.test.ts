@@ -43,8 +43,11 @@ describe('the protection', () => {
     expect(await answers(disk, 'witness', 'gamma')).toMatchObject({ witness: 'gamma', watchdog: undefined })
   })
 
-  test('of a database by a witness needs a watchdog', async () =>
-    expect(await answers({ database: true, witness: 'gamma' })).toMatchObject({ watchdog: '/dev/watchdog' }))
+  test('of a database by a witness needs a watchdog only beside a disk', async () => {
+    const database = { database: true, witness: 'gamma' }
+    expect(await answers(database)).toMatchObject({ watchdog: undefined })
+    expect(await answers({ ...database, ...disk })).toMatchObject({ watchdog: '/dev/watchdog' })
+  })
 
   test.each([
     [{ ...disk, personDecides: true, witness: 'gamma' }, 'contradicts'],
