@@ -39,7 +39,7 @@ export interface BeatOptions {
   /** The process was started at real-time priority. */
   readonly realtime: boolean
   exit(code: number): void
-  /** Called after each timer event once settings have arrived, so that systemd can be told that this process does not hang. */
+  /** Called when settings arrive and after each later timer event, so that systemd can be told that this process does not hang. */
   onActive?(timing: Timing): void
 }
 
@@ -287,6 +287,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     active = next
     post({ type: 'settings', config: configOf(settings, realtime), boot: randomBytes(16).toString('hex') })
     links.configure(settings.links, settings.avoid ?? [])
+    onActive?.(settings.timing)
   }
 
   function tellStats(heard?: Hearing): void {

@@ -56,7 +56,7 @@ export interface HeartbeatWatchdog {
   ready(): void
   /** Asks for the time that a bridge needs. */
   ending(): void
-  /** To be called after each timer event. */
+  /** To be called with new settings, and after each timer event. */
   active(timing: Pick<Timing, 'keepaliveMs' | 'deadtimeMs'>): void
 }
 

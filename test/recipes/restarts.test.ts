@@ -81,7 +81,7 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
     [
       'systemd reloads just after such a snapshot, and so forgets the time that it has granted',
       2,
-      (host: Host) => site.pause(host, 2.8).then(() => site.lab.sh(host, 'systemctl daemon-reexec')),
+      (host: Host) => site.pause(host, 3).then(() => site.lab.sh(host, 'systemctl daemon-reexec')),
     ],
     ['it hangs', 0, (host: Host) => site.lab.sh(host, hang)],
   ])('systemd restarts tandem-beat, and clients notice nothing: %s', async (_, late, trouble) => {
