@@ -23,6 +23,10 @@ vi.mock('../../src/tools/setup/probes.ts', () =>
   ),
 )
 vi.mock('../../src/cli/status/statusCommand.ts', () => ({ statusCommand: async () => 0 }))
+vi.mock('../../src/tools/setup/pingNode.ts', async original => ({
+  ...(await original()),
+  gapBetween: async () => undefined,
+}))
 vi.mock('../../src/system/holdSignals.ts', () => ({
   holdSignals(then: () => void) {
     world.ctrlC = then

@@ -45,20 +45,21 @@ export function readTrial(output: string, count: number): Trial | undefined {
   }
 }
 
-async function trialFrom({ remote }: Machine, address: string): Promise<Trial | undefined> {
+/** @param mayBeMute a firewall may drop all pings. The long trial would then only cost time. */
+async function trialFrom({ remote }: Machine, address: string, mayBeMute = false): Promise<Trial | undefined> {
   const tryWith = async (count: number): Promise<Trial | undefined> => {
     const pace = ['-i', String(everyMs / 1_000), '-c', String(count), '-W', '2']
     return readTrial((await remote.run(['ping', '-n', '-D', '-U', ...pace, '--', address])).stdout, count)
   }
   const first = await tryWith(short)
-  return first?.isComplete ? first : ((await tryWith(long)) ?? first)
+  return (first?.isComplete ?? mayBeMute) ? first : ((await tryWith(long)) ?? first)
 }
 
 /** The longest gap between the answers of these hosts, pauses of the machines included; undefined: one does not answer ping. */
 export async function gapBetween(
   paths: readonly (readonly [from: Machine, address: string])[],
 ): Promise<number | undefined> {
-  const trials = await Promise.all(paths.map(([machine, address]) => trialFrom(machine, address)))
+  const trials = await Promise.all(paths.map(([machine, address]) => trialFrom(machine, address, true)))
   return trials.includes(undefined) ? undefined : Math.max(...trials.map(trial => trial!.longestGapMs))
 }
 

@@ -1,11 +1,12 @@
 /** Which times `tandem setup` chooses for which answers, and what `tandem check` says about them. */
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test, vi } from 'vitest'
 import { agentFacts } from '../../../src/agents/builtins.ts'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
 import { type AnswerFlags, collectAnswers } from '../../../src/tools/setup/answers.ts'
 import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
 import type { Pair } from '../../../src/tools/setup/networks.ts'
 import { choosePace } from '../../../src/tools/setup/pace.ts'
+import { gapBetween } from '../../../src/tools/setup/pingNode.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { read } from '../../config/reading.ts'
 import { newTerminal } from '../fake.ts'
@@ -176,6 +177,19 @@ test.each([
 ])('data and a witness, but %j, with the trial %s: %s', (more, why, says) =>
   expect(choosePace({ ...witnessed, ...more }, why).says).toMatch(says),
 )
+
+test('the gaps between the hosts are measured, and a host that answers no ping gets only the short trial', async () => {
+  router.everyMs = 700
+  expect(await gapBetween([[pair[0], '10.0.0.2']])).toBeCloseTo(700, -1)
+  const run = vi.fn(async () => ({ stdout: '' }))
+  expect(
+    await gapBetween([
+      [pair[0], '10.0.0.2'],
+      [{ remote: { run } }, '10.0.0.3'],
+    ]),
+  ).toBeUndefined()
+  expect(run).toHaveBeenCalledOnce()
+})
 
 const onDrbd = 'drbddisk::r0 Filesystem::/dev/drbd0::/srv::ext4'
 test.each([
