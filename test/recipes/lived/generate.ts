@@ -50,7 +50,9 @@ export const sayServer = ({ kind, beta, traits }: Server): string =>
 
 /** All usual traits at once. `nth` chooses the one of each set. */
 export function fullServer(kind: Kind, beta: Second, nth: number): Server {
-  const usual = traits.filter(one => one.kinds.includes(kind) && !one.isRare)
+  // With `--database`, setup rightly refuses traits that clash.
+  const isDumped = kind === 'mariadb' || kind === 'mysql'
+  const usual = traits.filter(one => one.kinds.includes(kind) && !one.isRare && !(isDumped && one.clashesWith))
   const chosen = (set: string) => {
     const all = usual.filter(one => one.set === set)
     return all[nth % all.length]
