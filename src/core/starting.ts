@@ -318,9 +318,9 @@ const against = (x: Case, goesOn: boolean): Constraint | undefined =>
 function isFrozenOut({ c, group, claim }: Case): boolean {
   if (!claim?.frozen || claim.state !== 'stopping' || !isAgreed(c, group, claim)) return false // rule: take-over-passes-frozen-node
   const { resources } = group
-  const hasData =
+  const hasDisk =
     mayWriteAlone(c, group) && c.groups.get(group.name)!.run.up > resources.indexOf(recordedResource(group)!)
-  return hasData && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
+  return hasDisk && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
 }
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
