@@ -22,10 +22,10 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
   mayHaveRunElsewhere(group) {
     const c = state()
     const { assignment, run } = c.groups.get(group)!
-    // A reinstalled home cannot know that it has run the group. But a peer without a copy would not call itself ready.
-    const hasCopy = ({ health, report }: Peer): boolean => {
+    // A reinstalled home cannot know that it has run the group. But a peer without a copy would not have called itself ready.
+    const hasCopy = ({ report }: Peer): boolean => {
       const claim = report?.claims.get(group)
-      return health !== 'dead' && claim !== undefined && !claim.unchecked && !claim.unready
+      return claim !== undefined && !claim.unchecked && !claim.unready
     }
     const hasRun = assignment.epoch.counter > 0 || partners(c).some(hasCopy)
     return assignment.owner !== c.config.self || (hasRun && run.trial === undefined)
