@@ -17,6 +17,13 @@ export interface ClusterView {
   mayRun(node: NodeId, group: GroupName): boolean
   /** Undefined unless this is a pair with a witness, and the record of its group belongs to that resource. */
   recordOf?(resource: string): OwnRecord | undefined
+  readonly notices?: AgentNotices
+}
+
+/** One short text of a resource for its agent on the other nodes. The heartbeats carry it for as long as it stands. */
+export interface AgentNotices {
+  post(resource: string, text: string | undefined): void
+  of(node: string, resource: string): string | undefined
 }
 
 /**
@@ -24,6 +31,10 @@ export interface ClusterView {
  * finding would make the first one now, else `none`.
  */
 export type RecordStanding = 'none' | 'due' | 'both' | 'self' | 'partner'
+
+/** Whether a record says that this node has every confirmed write of the resource. */
+export const isInRecord = (cluster: ClusterView | undefined, resource: string): boolean =>
+  ['both', 'self'].includes(cluster?.recordOf?.(resource)?.standing() ?? 'none')
 
 /** `RecordAccess` for one resource, whose agent holds up the writes itself. */
 export interface OwnRecord {

@@ -33,9 +33,12 @@ export const portProbe: Tool<(where: Port) => Promise<boolean>> =
       socket.on('error', ({ code }: NodeJS.ErrnoException) => end(code !== 'EHOSTUNREACH' && code !== 'ENETUNREACH'))
     })
 
-/** From the output of `drbdsetup show`: where the peer is, if both ends freeze when they lose each other. */
+/** From the output of `drbdsetup show`: whether both ends freeze when they lose each other. */
+export const freezes = (shown: string): boolean => /^\s*fencing\s+resource-and-stonith;/m.test(shown)
+
+/** Where the peer is, if they do. */
 function portsOfFreezing(shown: string): readonly Port[] {
-  if (!/^\s*fencing\s+resource-and-stonith;/m.test(shown)) return []
+  if (!freezes(shown)) return []
   const found = shown.matchAll(/_remote_host[\s{]+(?:address\s+)?ipv[46] \[?([^\s\]]+)\]?:(\d+);/g)
   return [...found].map(([, host = '', port]) => ({ host, port: Number(port) }))
 }

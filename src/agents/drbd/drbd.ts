@@ -3,6 +3,7 @@ import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
 import { ownMs } from '../../system/clock.ts'
 import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
+import { isInRecord } from '../base/clusterView.ts'
 import type { Host } from '../base/host.ts'
 import {
   cannot,
@@ -130,7 +131,13 @@ export const drbd: Agent = {
         const isPeerStopping = (): boolean =>
           peers.some(node => host.cluster?.isAlive(node) && host.cluster.mayRun(node, context.group))
         return inOrder(names, name =>
-          startOne(operation, name, { ...waits, arePeersAlive, arePeersLost, isPeerStopping }),
+          startOne(operation, name, {
+            ...waits,
+            arePeersAlive,
+            arePeersLost,
+            isPeerStopping,
+            isInRecord: () => isInRecord(host.cluster, resource),
+          }),
         )
       },
       async stop(host) {

@@ -26,7 +26,7 @@ import {
   setRole,
   waitForChange,
 } from './commands.ts'
-import { willReconnect } from './deadPeer.ts'
+import { freezes, willReconnect } from './deadPeer.ts'
 import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
@@ -58,6 +58,8 @@ export interface StartWaits {
   arePeersLost(): boolean
   /** Whether a node that is heard again has not finished its stop of the group. */
   isPeerStopping?(): boolean
+  /** Whether the record of a witness says that this node has all data. */
+  isInRecord?(): boolean
 }
 
 /** Read the state again at least this often, because DRBD does not report every change as an event. */
@@ -150,11 +152,12 @@ async function waitUntilPromotable(
   name: string,
   first: DrbdState,
   fresh: boolean,
-  { connectWaitMs, syncWaitMs, arePeersAlive }: StartWaits,
+  waits: StartWaits,
 ): Promise<
   | { readonly state: DrbdState; readonly note?: string | undefined }
   | { readonly failed: string; readonly commands?: readonly Step[] }
 > {
+  const { connectWaitMs, syncWaitMs, arePeersAlive } = waits
   const { clock } = operation.host
   const beganMs = ownMs(clock)
   for (let state = first; ; ) {
@@ -164,7 +167,9 @@ async function waitUntilPromotable(
     const progress = sayProgress(progressOf(state, operation.host.read('/proc/drbd')))
     const promotable = mayPromote(name, state, split, progress)
     // The peer may have newer data. DRBD learns that only when the two nodes are connected.
-    const mayConnect = fresh ? !reachesAllCopies(state) : seeksPeers(state) && arePeersAlive()
+    const mayConnect = fresh
+      ? !reachesAllCopies(state)
+      : seeksPeers(state) && arePeersAlive() && !(await isPeerFrozen(operation, name, waits))
     const awaitsPeer = (mayConnect || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
     if ((!awaitsPeer && !awaitsSync) || ownMs(clock) >= operation.untilMs)
@@ -183,6 +188,12 @@ async function waitUntilPromotable(
  */
 const seeksPeers = (state: DrbdState): boolean =>
   !isStandAlone(state) && connectionsOf(state).every(one => !isLinked(one) && peerDiskOf(one) !== 'Outdated')
+
+/** A primary that has woken during this take-over confirms nothing without a new record, and DRBD needs seconds to connect to it. */
+async function isPeerFrozen(operation: DrbdOperation, name: string, waits: StartWaits): Promise<boolean> {
+  if (!waits.isInRecord?.() || !waits.isPeerStopping?.()) return false
+  return freezes((await runCommand(operation, 'drbdsetup', ['show', name])).output)
+}
 
 /** Whether there is an unresolved split brain. Also searches the kernel log, as DRBD's events do not show older split brains. */
 async function isSplit(operation: DrbdOperation, name: string, state: DrbdState): Promise<boolean> {

@@ -83,3 +83,22 @@ test.each([
   const bound = bindDrbd(['r0'], { homes: ['alpha', 'beta'] })
   expect(await finish(bound.start({ ...host, cluster }, { holdUntilMs: undefined }))).toEqual({ ok: true })
 })
+
+test.each([
+  ['goes on at once if the record protects the data', 'both', 'resource-and-stonith', false],
+  ['waits for the connection without a record', 'none', 'resource-and-stonith', true],
+  ['waits for the connection if that primary can still write', 'both', 'resource-only', true],
+])('if the primary wakes just after the verdict, the take-over %s', async (_, standing, fencing, waits) => {
+  const { host, drbd, clock, finish } = fakeHost({ connection: 'Connecting', followed: {} })
+  const output = shownBy('nine').replace('resource-and-stonith', fencing)
+  drbd.answers.set('drbdsetup show', () => ({ code: 0, output }))
+  const cluster = {
+    isLost: () => false,
+    isAlive: () => true,
+    mayRun: () => true,
+    recordOf: () => ({ standing: () => standing }),
+  }
+  const [bound, beganMs] = [bindDrbd(['r0'], { homes: ['alpha', 'beta'] }), clock.nowMs()]
+  expect(await finish(bound.start({ ...host, cluster }, { holdUntilMs: undefined }))).toEqual({ ok: true })
+  expect(clock.nowMs() - beganMs > 1_000).toBe(waits)
+})

@@ -1,4 +1,5 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
+import { isInRecord } from '../../base/clusterView.ts'
 import type { Host } from '../../base/host.ts'
 import type { MysqlSettings } from '../config/settings.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
@@ -101,7 +102,7 @@ export const situationOf = (
   records: memory.risks.records([...settings.addresses.keys()]),
   nowMs: host.clock.nowMs(),
   isAfterBoot: isAfterBoot(memory),
-  isInRecord: ['both', 'self'].includes(host.cluster?.recordOf?.(resource)?.standing() ?? 'none'),
+  isInRecord: isInRecord(host.cluster, resource),
 })
 
 /** All databases except the system schemas. */
