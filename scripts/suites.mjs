@@ -186,6 +186,7 @@ export const suites = {
       '--first N': 'of the parts rounds and sequences, the number of the first one (1)',
       '--sequences COUNT': 'random sequences of faults for each server (as --times); TANDEM_SEED chooses them',
       '--at-once COUNT': 'sequences that run at the same time (2)',
+      '--witness': 'the sequences have a witness in place of the power switches',
       '--case WORD,...':
         'of the parts settings, cases, administration and departures, only those with one of these words in their name',
     },
@@ -205,7 +206,7 @@ export const suites = {
     needs: 'root',
     options: {
       '--only WHAT...':
-        'scenes, sequences, upgrades, or a part of the name of a scene; not by default: short-pauses (with --usual-times), long-pauses',
+        'scenes, sequences, upgrades, or a part of the name of a scene; not by default: short-pauses and backups (with --usual-times), long-pauses',
       '--seeds COUNT': 'the number of random sequences of faults (3)',
       '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
       '--usual-times': 'the times that tandem setup writes for guests, also for DRBD',

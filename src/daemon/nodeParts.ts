@@ -12,6 +12,7 @@ import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock, nowMs } from '../system/clock.ts'
 import { textFiles } from '../system/durableFiles.ts'
 import { openHolderQuestions } from './control/holderQuestions.ts'
+import { agentNotices, type Notices } from './control/notices.ts'
 import { Orders } from './control/orders.ts'
 import type { Feature, NodeHooks } from './feature.ts'
 import { watchFailedStops } from './fencing/failedStops.ts'
@@ -72,7 +73,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
   const { state, post, node, noted, lacking } = core
   const warn = (text: string): void => journal.say('WARN', text)
 
-  const resources = openResources(startup, options, core, {
+  const resources = openResources(startup, options, core, (): Notices => notices, {
     onMonitor: line => network.monitorLine(line),
     onAddress(group, change) {
       for (const one of hooks) one.address?.(group, change)
@@ -157,6 +158,7 @@ function openResources(
   { dirs, journal, beatProgram }: Startup,
   { settings, onSystemdUnits }: NodeOptions,
   { state, post }: Core,
+  notices: () => Notices,
   listeners: Pick<Parameters<typeof openLocalResources>[3] & object, 'onMonitor' | 'onAddress'>,
 ): LocalResources {
   const resources: LocalResources = openLocalResources(
@@ -169,7 +171,7 @@ function openResources(
       onLapsed: (group, is, isExpired) => post({ type: 'lapsed', group, is, isExpired }),
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
-      cluster: { ...clusterView(state), recordOf: ownRecords(state, post, nowMs) },
+      cluster: { ...clusterView(state), recordOf: ownRecords(state, post, nowMs), notices: agentNotices(notices) },
       onCopy(group, address) {
         if (isInMaintenance(state(), group)) return
         if (state().groups.get(group)!.assignment.owner !== settings.self)

@@ -26,6 +26,7 @@ import { playSequences } from './sequences/play.ts'
 import { settingTests } from './settings.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
+import { takeBack } from './takeBack.ts'
 import { setups } from './variations.ts'
 import { waitingCommits } from './waitingCommits.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
@@ -90,7 +91,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
   // A block of its own, so that the shared pair ends with it, and frees its port for the next part.
   settings: server => describe('settings', () => settingTests(server, words)),
   cases(server) {
-    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits])
+    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits, ...takeBack])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }
@@ -143,7 +144,8 @@ const parts: typeof usualParts = {
       `${sequences} random sequences of faults lose no confirmed row, and end with service`,
       needs('root'),
       async () => {
-        const { broken } = shown(await playSequences(server, first, sequences, options['at-once'] ?? 2, print))
+        const plan = { first, count: sequences, atOnce: options['at-once'] ?? 2, hasWitness: options.witness === true }
+        const { broken } = shown(await playSequences(server, plan, print))
         expect(broken).toEqual([])
       },
     ),

@@ -9,6 +9,7 @@ import { createHost } from '../../src/agents/host.ts'
 import { keys, readMysqlSettings } from '../../src/agents/mysql/config/settings.ts'
 import { mysqlrole } from '../../src/agents/mysql/mysqlrole.ts'
 import { memoryFiles } from '../../src/agents/mysql/pair/memory.ts'
+import type { Pair } from '../../src/agents/mysql/pair/pair.ts'
 import { type Rebuilt, type ReseedOptions, reseed } from '../../src/agents/mysql/reseed/reseed.ts'
 import type { GroupName, NodeId, Outcome } from '../../src/common/types.ts'
 import { type KeyValue, operationsWith } from '../../src/config/operations.ts'
@@ -23,6 +24,7 @@ export interface LabNode {
   readonly server: Server
   readonly host: Host
   readonly bound: Bound
+  readonly pair: Pair
   /** Binds the agent again with other keys, as `tandem reload` does. */
   reload(values: Values): void
   /** Log messages of the agent. */
@@ -138,6 +140,9 @@ function labNode(
     get bound() {
       return bound
     },
+    get pair() {
+      return { ...pair, host }
+    },
     reload(values) {
       ;({ bound, pair } = bind({ ...own, ...values }))
     },
@@ -156,8 +161,7 @@ function labNode(
       return outcome
     },
     accept: reason => pair.memory.accept({ reason, at: new Date().toISOString() }),
-    reseed: options =>
-      reseed({ ...pair, host }, { acceptDataLoss: true, dryRun: false, tell: () => undefined, ...options }),
+    reseed: options => reseed(node.pair, { acceptDataLoss: true, dryRun: false, tell: () => undefined, ...options }),
     tend: () => bound.tending!.tend(host, () => node.stand),
     close: () => host.close(),
   }

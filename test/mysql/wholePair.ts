@@ -182,6 +182,10 @@ export async function reboot({ lab, members }: WholePair, member: Member): Promi
   // A host that boots during the attempt of its peer is switched off again.
   const isFenced = ({ nodes }: Status): boolean => nodes.some(({ death }) => death === 'fenced')
   await untilStatus(members.find(one => one !== member)!.node, 'the confirmed "off"', isFenced, 90_000)
+  await bootAgain({ lab }, member)
+}
+
+export async function bootAgain({ lab }: Pick<WholePair, 'lab'>, member: Member): Promise<void> {
   await powerOn(member.node)
   await writeHosts(lab, member.node)
   await lab.heal(member.node.name)

@@ -1,6 +1,7 @@
 /** A pair with a witness, on whole nodes. Its clients write at the own address of a server, where no lease protects them. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Pace, timesOf } from '../../src/tools/setup/times.ts'
@@ -13,6 +14,7 @@ import {
   freeze,
   killAll,
   log,
+  type NodeLab,
   openNodes,
   outlast,
   powerLoss,
@@ -33,7 +35,7 @@ import {
   writeHosts,
 } from './member.ts'
 import { isMysql } from './products.ts'
-import { lostRows, typeOk, untilServed, type WholePair } from './wholePair.ts'
+import { bootAgain, follow, lostRows, stepOf, typeOk, untilProblem, untilServed, type WholePair } from './wholePair.ts'
 
 const timeoutMs = 10_000
 
@@ -45,26 +47,32 @@ interface Choices {
   readonly address?: string
 }
 
+/** Starts Tandem on both members and on the host `third`, without power switches. */
+export async function startWithWitness(lab: NodeLab, members: readonly Member[], pace: Pace): Promise<void> {
+  const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
+  const haCf = `node db1 db2 third\nwitness third\nkeepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime ${deadtimeMs}ms\ninitdead 20\nbcast eth0 eth1\nauto_failback off\n`
+  const withWitness = (text: string): string =>
+    /^node /m.test(text) ? haCf : text.replace(/^semi_sync_timeout = .*/m, `semi_sync_timeout = ${timeoutMs}ms`)
+  const third = lab.node('third')
+  await writeHosts(lab, third)
+  configure(third, { haCf, haresources: recipe('mysql-pair/haresources') })
+  startDaemon(lab, third)
+  for (const one of members) startTandem(lab, one, 'mysql-pair', '', withWitness)
+}
+
 /** Runs a scene while a client writes. */
 export async function onPairWithWitness<T>(
   scene: (pair: WholePair) => Promise<T>,
   { pace = 'witnessed', tree, address }: Choices = {},
 ): Promise<T> {
-  const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
-  const haCf = `node db1 db2 third\nwitness third\nkeepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime ${deadtimeMs}ms\ninitdead 20\nbcast eth0 eth1\nauto_failback off\n`
-  const withWitness = (text: string): string =>
-    /^node /m.test(text) ? haCf : text.replace(/^semi_sync_timeout = .*/m, `semi_sync_timeout = ${timeoutMs}ms`)
   const lab = { ...(await openNodes(['db1', 'db2', 'third'])), ...(tree && { dist: join(tree, 'dist') }) }
   let client: ChildProcess | undefined
   try {
     await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
     await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
     const members = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)]
-    const [primary, replica, third] = [members[0]!, members[1]!, lab.node('third')]
-    await writeHosts(lab, third)
-    configure(third, { haCf, haresources: recipe('mysql-pair/haresources') })
-    startDaemon(lab, third)
-    for (const one of members) startTandem(lab, one, 'mysql-pair', '', withWitness)
+    const [primary, replica] = [members[0]!, members[1]!]
+    await startWithWitness(lab, members, pace)
     await untilReplicated(primary, replica)
     await primary.server.run('CREATE DATABASE app', 'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60))')
     const words = [process.execPath, join(import.meta.dirname, 'client.mjs'), address ?? primary.server.host, '1']
@@ -122,6 +130,17 @@ async function losesNothing(pair: WholePair): Promise<void> {
   assert.deepEqual(await lostRows({ ...pair, primary: pair.replica }), [])
 }
 
+async function crashWithWaitingCommits(pair: WholePair): Promise<void> {
+  await holdCommits(pair)
+  await powerLoss(pair.lab, pair.primary.node)
+  await untilPrimary(pair.replica)
+  await runIn(pair.replica.node.host, ['nft', 'delete table ip cut'])
+  await pair.replica.server.run("INSERT INTO app.t VALUES (0, 'after the take-over')")
+}
+
+const reseedAsAdvised = async (pair: WholePair, member: Member): Promise<string> =>
+  follow(pair, member, stepOf(await untilProblem(member, /They are saved/), /reseed/))
+
 export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise<void>>> = {
   async 'a frozen primary that wakes after the take-over confirms nothing'(pair) {
     const { primary, replica } = pair
@@ -155,6 +174,14 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     assert.equal(await confirmed(), 0)
   },
 
+  async 'the last resort also ends a server whose socket file is gone'({ lab, primary }) {
+    await untilEndless(primary)
+    await killAll(primary.node)
+    rmSync(primary.server.socket)
+    await lastResort(lab, primary.node)
+    await until('the end of the server', async () => primary.server.hasEnded(), 10_000)
+  },
+
   async 'at an orderly stop of the server, MariaDB confirms no waiting commit, and MySQL all, as the manual says'(
     pair,
   ) {
@@ -174,6 +201,42 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     await outlast(replica.node, 3_000)
     assert.deepEqual([await confirmed(), pair.confirmed.length], [0, before])
     await losesNothing(pair)
+  },
+
+  async 'after a power loss with waiting commits, MariaDB rejoins by itself, and MySQL by the command of status'(pair) {
+    const { primary, replica } = pair
+    await crashWithWaitingCommits(pair)
+    await bootAgain(pair, primary)
+    if (isMysql()) await reseedAsAdvised(pair, primary)
+    await untilReplicated(replica, primary)
+    await powerLoss(pair.lab, replica.node)
+    await untilPrimary(primary)
+    assert.deepEqual(await lostRows(pair), [])
+    assert.equal(await primary.server.value('SELECT COUNT(*) FROM app.t WHERE id < 0'), '0')
+  },
+
+  async 'a former primary does not rejoin by itself with a commit that it has confirmed alone'(pair) {
+    const { lab, primary, replica } = pair
+    await primary.server.run('RENAME TABLE app.t TO app.quiet') // so that this commit is the only one
+    await untilEndless(primary)
+    await powerLoss(lab, replica.node)
+    await primary.server.run("INSERT INTO app.quiet VALUES (-1, 'confirmed')")
+    await powerLoss(lab, primary.node)
+    await bootAgain(pair, replica)
+    await untilStatus(
+      replica.node,
+      'the death of db1',
+      ({ nodes }) => nodes.some(({ state }) => state === 'dead'),
+      60_000,
+    )
+    await typeOk(pair, 'db2', 'tandem takeover all --accept-lost-nodes --reason test')
+    await untilPrimary(replica)
+    await bootAgain(pair, primary)
+    await untilProblem(primary, /They are saved/)
+    await outlast(primary.node, 6_000)
+    assert.equal(await primary.server.value('SELECT text FROM app.quiet WHERE id = -1'), 'confirmed')
+    await reseedAsAdvised(pair, primary)
+    await untilReplicated(replica, primary)
   },
 
   async 'commits go on when the replica dies'(pair) {

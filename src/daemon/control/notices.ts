@@ -1,12 +1,13 @@
 /** Short lists that a node adds to its heartbeats only while it has something to say. Releases up to 0.3.0 skip them. */
 import * as v from 'valibot'
+import type { AgentNotices } from '../../agents/base/clusterView.ts'
 import type { NodeId } from '../../common/types.ts'
 
 /** The words of each topic. */
 export const NoticesNote = v.record(v.string(), v.array(v.string()))
 export type NoticesNote = v.InferOutput<typeof NoticesNote>
 
-type Topic = 'errors' | 'hardware' | 'taken-back'
+type Topic = 'errors' | 'hardware' | 'taken-back' | `of ${string}`
 
 export interface Notices {
   /** Replaces what this node says on that topic. */
@@ -32,3 +33,9 @@ export function openNotices(
     note: () => (own.size === 0 ? undefined : Object.fromEntries(own)),
   }
 }
+
+/** Each resource has a topic of its own. */
+export const agentNotices = (notices: () => Notices): AgentNotices => ({
+  post: (resource, text) => notices().post(`of ${resource}`, text === undefined ? [] : [text]),
+  of: (node, resource) => notices().of(node as NodeId, `of ${resource}`)[0],
+})

@@ -1,5 +1,6 @@
 /** Plays random sequences of faults, each on a new pair, and judges by what the clients were told. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { readState } from '../../../src/agents/mysql/server/databaseState.ts'
 import { group, log, powerLoss, status } from '../../integration/nodeLab.ts'
 import { seed, seeded } from '../../seed.ts'
 import { until } from '../course.ts'
@@ -24,9 +25,7 @@ interface Verdict {
 
 export async function playSequences(
   server: string,
-  first: number,
-  count: number,
-  atOnce: number,
+  { first, count, atOnce, hasWitness }: { first: number; count: number; atOnce: number; hasWitness: boolean },
   print: (line: string) => void,
 ) {
   const verdicts: (Verdict & { readonly tookS: number })[] = []
@@ -35,7 +34,7 @@ export async function playSequences(
     while (next < first + count) {
       const [number, beganMs] = [next++, Date.now()]
       const sequence = generate(seeded(`sequence ${number} of ${server}`))
-      const verdict = await playOnNewPair(sequence, print)
+      const verdict = await playOnNewPair(sequence, hasWitness, print)
       const { rows, moves, order, excuse, broken } = verdict
       const tookS = Math.round((Date.now() - beganMs) / 1_000)
       const notes = [
@@ -45,7 +44,7 @@ export async function playSequences(
         ...broken,
       ]
       print(`sequence ${number}, ${tookS} s: ${tell(sequence)} => ${notes.filter(Boolean).join('; ')}`)
-      const again = `TANDEM_SEED=${seed} npm run suite -- mysql --servers ${server} --only sequences --first ${number} --times 1`
+      const again = `TANDEM_SEED=${seed} npm run suite -- mysql --servers ${server} --only sequences --first ${number} --times 1${hasWitness ? ' --witness' : ''}`
       if (broken.length > 0 || excuse !== undefined) print(`  to repeat it: ${again}`)
       verdicts.push({ ...verdict, tookS, broken: broken.map(text => `${text} (${again})`) })
     }
@@ -66,10 +65,10 @@ export async function playSequences(
   }
 }
 
-async function playOnNewPair(sequence: Sequence, print: (line: string) => void): Promise<Verdict> {
+async function playOnNewPair(sequence: Sequence, hasWitness: boolean, print: (line: string) => void): Promise<Verdict> {
   let site: Site | undefined
   try {
-    site = await openSite()
+    site = await openSite(hasWitness)
     const verdict = await play(site, sequence).catch((error: Error) => failure(error))
     if (verdict.broken.length > 0)
       for (const { node } of site.machines)
@@ -127,9 +126,23 @@ async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
     broken: [
       ...(unexcused > 0 ? [`${unexcused} confirmed rows are lost`] : []),
       ...(forked.length > 0 ? [`two histories: a server confirmed rows without ${describe(forked)}`] : []),
+      ...(await strayRows(site, server)),
       ...site.errors,
     ],
   }
+}
+
+/** A former primary that has become a replica must have kept none of its unconfirmed rows. */
+async function strayRows({ machines }: Site, server: number): Promise<string[]> {
+  const [primary, other] = [machines[server - 1]!, machines[2 - server]!]
+  if (!isUp(other) || (await other.server.root(readState)).replica?.receiver !== 'running') return []
+  const rows = await other.server.root(session => session.query('SELECT id FROM app.t'))
+  await sleep(1_000) // a replica can show a row a moment before its primary does
+  const { lost } = await tallyOf(
+    primary.server,
+    rows.map(row => Number(row['id'])),
+  )
+  return lost === 0 ? [] : [`the replica has ${lost} rows that the primary lacks`]
 }
 
 function describe(rows: readonly Confirmed[]): string {

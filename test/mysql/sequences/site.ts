@@ -8,6 +8,7 @@ import { run } from '../../hosts/shell.ts'
 import { type NodeLab, openNodes, powerOn, startDaemon } from '../../integration/nodeLab.ts'
 import { type Member, newMember, startServer, startTandem, untilReplicated, writeHosts } from '../member.ts'
 import { serviceAddress } from '../wholePair.ts'
+import { startWithWitness } from '../witness.ts'
 
 /** As the manual asks: more than `deadtime` and two turns. */
 const semiSyncTimeoutS = 14
@@ -51,8 +52,8 @@ export const hasEnded = (child: ChildProcess | undefined): boolean =>
 export const isUp = ({ node, server }: Member): boolean =>
   node.host.power !== undefined && !server.hasEnded() && !hasEnded(node.daemon)
 
-export async function openSite(): Promise<Site> {
-  const lab = await openNodes(['db1', 'db2'])
+export async function openSite(hasWitness: boolean): Promise<Site> {
+  const lab = await openNodes(['db1', 'db2', ...(hasWitness ? ['third'] : [])])
   const [confirmed, forks, errors]: [Confirmed[], Site['forks'][number][], string[]] = [[], [], []]
   const keepers: Promise<void>[] = []
   let clients: ChildProcess | undefined
@@ -91,7 +92,8 @@ export async function openSite(): Promise<Site> {
     await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
     await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
     const members = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)] as const
-    for (const one of members) startTandem(lab, one, 'mysql-pair', '', shorten)
+    if (hasWitness) await startWithWitness(lab, members, 'witnessed')
+    else for (const one of members) startTandem(lab, one, 'mysql-pair', '', shorten)
     await untilReplicated(...members)
     await members[0].server.run(
       'CREATE DATABASE app',

@@ -6,6 +6,7 @@ import type { NodeId, Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import { explain } from '../../../system/ran.ts'
 import { done, failed } from '../../base/results.ts'
+import { forgetInherited, rememberInherited } from '../pair/inherited.ts'
 import {
   execute,
   executeSlowly,
@@ -43,7 +44,7 @@ import { hasReached, includesAll, isSamePosition } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor, unsupported } from '../sql/statements.ts'
 import { hasAbortedSince } from './aborts.ts'
-import { semiSyncOfPrimary, untilAlone } from './commitWaits.ts'
+import { semiSyncOfPrimary, standingOf, untilAlone } from './commitWaits.ts'
 import { untilWritesPass, whileEndingBlockers } from './endBlockers.ts'
 import { logFilteredTail } from './filteredTail.ts'
 
@@ -222,6 +223,8 @@ async function takeRole(
   const { host, resource, memory } = pair
   const before = await readState(session)
   const statements = statementsFor(before.version)
+  const inherits = before.flavour === 'MariaDB' && standingOf(pair) === 'both' && !mayMissData && !replicaComes
+  forgetInherited(pair)
   if (before.replica !== undefined) {
     if ((before.values.get(goodbyeTimeout) ?? '1') !== '1') await execute(session, [`SET GLOBAL ${goodbyeTimeout}=1`])
     if (before.replica.receiver !== 'stopped') await executeSlowly(pair, session, statements.stopReceiver)
@@ -243,6 +246,7 @@ async function takeRole(
     host.note(
       `${resource}: the database is no longer a replica of ${sourceHost}:${sourcePort}; it had received ${received} and applied ${before.applied}`,
     )
+    if (inherits && !areOthersLost(pair)) await recorded(pair, rememberInherited(pair, await readState(session)))
     await executeSlowly(pair, session, statements.removeSource)
     if (before.flavour === 'MariaDB') await logFilteredTail(pair, await readState(session))
   }

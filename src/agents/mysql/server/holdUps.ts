@@ -40,6 +40,8 @@ export async function readActivity(session: Session, settings: MysqlSettings): P
 export interface Watch {
   /** Why the record does not let commits go on without a missing replica. */
   notAlone?: string | undefined
+  /** The saved transactions that could not be taken back. */
+  notTakenBack?: string
   /** When each wait was first seen, by node. */
   readonly since: Map<string, ReadonlyMap<string, number>>
   /** The replicas that are behind only because they are, or were, held up. */

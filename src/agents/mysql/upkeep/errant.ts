@@ -162,7 +162,7 @@ async function commitEmpty(pair: Pair, session: Session, gtids: Gtids): Promise<
 }
 
 /** MariaDB has one sequence for all servers, so the primary has used these numbers itself. This deletes the binary log of the replica. */
-async function rewriteHistory(pair: Pair, session: Session, errant: Gtids): Promise<void> {
+export async function rewriteHistory(pair: Pair, session: Session, errant: Gtids): Promise<void> {
   const { version, replica } = await readState(session)
   const statements = statementsFor(version)
   if (replica !== undefined) await executeSlowly(pair, session, statements.stopReplica)

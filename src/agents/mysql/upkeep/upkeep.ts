@@ -5,6 +5,7 @@
 import { advise } from '../../../common/advice.ts'
 import type { NodeId } from '../../../common/types.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../../base/agent.ts'
+import { tellInherited } from '../pair/inherited.ts'
 import { plainRisk, risksFor, statesOf } from '../pair/judgeRisks.ts'
 import type { Sighting } from '../pair/memory.ts'
 import {
@@ -41,6 +42,7 @@ import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { saveErrant } from './errant.ts'
 import { type Look, newLook } from './look.ts'
+import { rejoinIfUnconfirmed } from './rejoin.ts'
 import { notCopiedText, statusOf, statusWithoutAnswer } from './status.ts'
 import { recordRisks, setBack } from './watchSettings.ts'
 
@@ -189,6 +191,7 @@ function lagOf({ own, sighting }: Situation, primary: DatabaseState, nowMs: numb
 export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch): Promise<DataReport> {
   const look = newLook(pair, watch)
   watch.stuck = undefined
+  tellInherited(pair)
   try {
     return await withOwn(pair, async session => {
       const others = await readOthers(pair, look.read)
@@ -203,7 +206,10 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const unrecorded = await whyNotRecorded(recordSuccessors(pair, situation, stand()))
       const now = stand()
       if (needsSuperReadOnly(situation, now)) await execute(session, ...statementsFor(own.version).readOnly(true))
-      const failure = await perform(pair, session, situation, nextTask(situation, now, pair.settings.pauseLimitMs))
+      const task = nextTask(situation, now, pair.settings.pauseLimitMs)
+      const failure = await perform(pair, session, situation, task)
+      if (task.do === 'save-errant' && stand() === 'not-held')
+        await rejoinIfUnconfirmed(pair, session, situation, watch)
       const ofEvents = await tendEvents(pair, session, situation, look, stand())
       const told = statusOf({ ...situation, memory: pair.memory.memory() }, now)
       const stuck = look.holdUps.find(one => one.node === pair.node && stopsAllCommits(one))

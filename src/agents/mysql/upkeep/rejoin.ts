@@ -1,0 +1,132 @@
+/**
+ * Takes back the commits that were waiting for the replica when a MariaDB primary crashed, so that it becomes a replica without a new
+ * copy. `init_rpl_role` would drop them too, but at the start of the server, before anybody knows whether they were confirmed.
+ */
+import { dirname, join } from 'node:path'
+import { explain } from '../../../system/ran.ts'
+import { unconfirmedFrom } from '../pair/inherited.ts'
+import type { Pair } from '../pair/pair.ts'
+import { findPrimary, type Situation } from '../pair/promotionRule.ts'
+import { accountOptions, passwordEnvironment } from '../server/clientPrograms.ts'
+import { type DatabaseState, type LogPosition, readState } from '../server/databaseState.ts'
+import type { Watch } from '../server/holdUps.ts'
+import { formatGtids, type Gtids, includesAll, isSamePosition, parseGtids, subtract } from '../sql/gtids.ts'
+import type { Session } from '../sql/session.ts'
+import { statementsFor } from '../sql/statements.ts'
+import { rewriteHistory } from './errant.ts'
+import { hasWholeRows, readLogTail } from './logTail.ts'
+
+const limitMs = 120_000
+
+/** Hard links need neither time nor room. A folder would count as a database. */
+const keepLogs = `cd "$1"
+prefix=$2
+shift 2
+for log; do [ "$log" -ef "$prefix$log" ] || ln -- "$log" "$prefix$log"; done
+sync .`
+
+const writeUndo = '"$1" --no-defaults --flashback --verbose --start-position="$2" "$3" >"$4"'
+
+const applyUndo = 'file=$1; shift; "$@" --binary-mode --init-command="SET sql_log_bin=0" <"$file"'
+
+/** Tries once, after the transactions have been saved. The next check makes the database a replica. */
+export async function rejoinIfUnconfirmed(
+  pair: Pair,
+  session: Session,
+  { own, others }: Situation,
+  watch: Watch,
+): Promise<void> {
+  const [{ errant }, primary] = [pair.memory.memory(), findPrimary(others)]
+  const isDue = errant !== undefined && 'file' in errant && errant.gtids !== watch.notTakenBack
+  const from = isDue && primary && own.replica === undefined ? unconfirmedFrom(pair, primary) : undefined
+  if (from === undefined) return
+  watch.notTakenBack = errant!.gtids
+  const why = await takeBackUnconfirmed(pair, session, from, primary![1].gtids).catch(({ message }: Error) => message)
+  if (why !== undefined)
+    pair.host.note(`${pair.resource}: Tandem cannot take back the last commits of ${pair.node}: ${why}`)
+}
+
+/**
+ * Returns why the database needs a new copy instead, or undefined. Throws a DatabaseError.
+ * @param from no client was told of the commits from here on
+ * @param ofPrimary the transactions of the present primary
+ */
+export async function takeBackUnconfirmed(
+  pair: Pair,
+  session: Session,
+  from: LogPosition,
+  ofPrimary: Gtids,
+): Promise<string | undefined> {
+  const { host, resource, settings, memory } = pair
+  const own = await readState(session)
+  const tail = await readLogTail(session, from)
+  if (typeof tail === 'string') return tail
+  const [row = {}] = await session.query(
+    'SELECT BINLOG_GTID_POS(?, ?) AS first, BINLOG_GTID_POS(?, ?) AS last, @@log_bin_basename AS base',
+    [from.file, from.offset, from.file, tail.end],
+    limitMs,
+  )
+  const primaryHas = (position: unknown): boolean =>
+    typeof position === 'string' && includesAll(ofPrimary, parseGtids('MariaDB', position))
+  const isAtEnd = ({ position }: DatabaseState): boolean => isSamePosition('MariaDB', position, String(row['last']))
+  const errant = subtract(own.gtids, ofPrimary)
+  if (!isAtEnd(own)) return 'some were written after the crash'
+  if (
+    !primaryHas(row['first']) ||
+    tail.gtids.some(primaryHas) ||
+    !includesAll(parseGtids('MariaDB', tail.gtids.join()), errant)
+  )
+    return 'the two databases differ in other transactions too'
+
+  const { binlog, client } = statementsFor(own.version).programs
+  const [folder, prefix] = [dirname(String(row['base'])), `tandem-${tail.gtids[0]}-`]
+  const logs = (await session.query('SHOW BINARY LOGS')).map(log => String(log['Log_name']))
+  const undo = `mysqlrole-${settings.name}-undo.sql`
+  try {
+    const path = host.lasting.path(undo)
+    const obstacle =
+      (await run(pair, binlog[0]!, writeUndo, [binlog[0]!, String(from.offset), join(folder, from.file), path])) ??
+      (hasWholeRows(host.lasting.read(undo) ?? '', tail)
+        ? undefined
+        : 'the binary log does not have exactly the columns of their rows') ??
+      (await run(pair, 'ln', keepLogs, [folder, prefix, ...logs]))
+    if (obstacle !== undefined) return obstacle
+    if (memory.memory().role === 'rebuilding') return 'a new copy has begun'
+    // From here on the rows and the GTIDs disagree. After an interruption, only a new copy helps.
+    await memory.remember({ role: 'rebuilding' })
+    const failure = await run(pair, client[0]!, applyUndo, [
+      path,
+      client[0]!,
+      ...accountOptions(settings, own, { socket: settings.socket }),
+    ])
+    if (failure !== undefined) return failure
+  } finally {
+    host.lasting.remove(undo)
+  }
+  await session.query('FLUSH LOCAL ENGINE LOGS', [], limitMs) // whatever innodb_flush_log_at_trx_commit says
+  if (!isAtEnd(await readState(session))) return 'a client has written meanwhile'
+  await rewriteHistory(pair, session, errant)
+  await memory.begin('replica')
+  host.note(
+    `${resource}: no client was told of the last commits of ${pair.node} (up to ${formatGtids('MariaDB', errant)}), so Tandem has taken them back. The former binary log is kept as ${join(folder, prefix)}*; delete those files when no backup needs them`,
+  )
+  return undefined
+}
+
+/** Returns why the script has failed, or undefined. */
+async function run(
+  { host, resource, settings }: Pair,
+  command: string,
+  script: string,
+  args: readonly string[],
+): Promise<string | undefined> {
+  const ran = await host.run({
+    resource,
+    action: 'keep-errant',
+    file: '/bin/sh',
+    args: ['-ec', `umask 077\n${script}`, 'sh', ...args],
+    env: passwordEnvironment(settings),
+    timeoutMs: limitMs,
+  })
+  return ran.ok ? undefined : explain({ ...ran, command })
+}
