@@ -4,7 +4,7 @@ import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
 import { dataPairs, dataTable, playData } from './data/data.ts'
-import { dataFaults } from './data/pair.ts'
+import { dataFaults, protections } from './data/pair.ts'
 import { measureHarm } from './harm/harm.ts'
 import { pairNames } from './harm/players.ts'
 import { troubles } from './harm/troubles.ts'
@@ -47,6 +47,9 @@ export const studyOptions = {
   troubles: { type: 'string' },
   older: { type: 'string' },
   deadtime: { type: 'string', default: '3' },
+  protections: { type: 'string' },
+  pacemaker: { type: 'string' },
+  'fence-turn': { type: 'string' },
   systemd: { type: 'boolean' },
 } as const
 
@@ -68,8 +71,9 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --troubles ${Object.keys(troubles).join()}
            --pairs ${pairNames.join()}; --older COMMIT for the last three
            --systemd: in containers with the packaged units; --minutes N: a watch without troubles; --seconds N of each load
-    data: from a fault to the next confirmed write, in pairs with a witness; --runs 10 --deadtime 3|6|10
-           --pairs ${Object.keys(dataPairs).join()} --faults ${dataFaults.join()}; --older COMMIT
+    data: from a fault to the next confirmed write; --runs 10 --deadtime 3|6|10
+           --pairs ${dataPairs.join()} --faults ${dataFaults.join()}
+           --protections ${Object.keys(protections).join()} --fence-turn SECONDS; beside --older COMMIT and --pacemaker defaults,token1000
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
@@ -208,12 +212,21 @@ async function data(root: string, values: Values): Promise<Study> {
   const pace = ({ 3: 'witnessed', 6: 'steady', 10: 'usual' } as const)[Number(values['deadtime'])]
   if (pace === undefined) throw new Error(`--deadtime ${values['deadtime']}: write 3, 6 or 10`)
   const older = values['older'] as string | undefined
+  const times = {
+    pace,
+    fenceTurnS: values['fence-turn'] === undefined ? undefined : positive(values, 'fence-turn', 30),
+  }
+  const rivals = values['pacemaker'] === undefined ? [] : chosen('pacemaker', ['defaults', 'token1000'])
   const plan = {
-    pairs: chosen('pairs', Object.keys(dataPairs), ['drbd', 'mariadb', 'mysql-8.4']),
+    pairs: chosen('pairs', dataPairs, ['drbd', 'mariadb', 'mysql-8.4']),
+    protections: chosen('protections', Object.keys(protections) as (keyof typeof protections)[], ['witness']),
     faults: chosen('faults', dataFaults),
     rounds: positive({ runs: '10', ...values }, 'runs', 1000),
-    trees: [['this tree', root] as const, ...(older ? [[older, await builtCommit(root, older)] as const] : [])],
-    pace,
+    players: [
+      { name: 'this tree', tree: root, ...times },
+      ...(older ? [{ name: older, tree: await builtCommit(root, older), ...times }] : []),
+      ...rivals.map(name => ({ name: `Pacemaker (${name})`, ...(name === 'token1000' && { tokenMs: 1_000 }) })),
+    ],
     say,
   }
   const figures = await playData(plan)

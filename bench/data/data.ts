@@ -1,23 +1,24 @@
-/** The time from a fault to the next confirmed write in a pair with data and a witness, and where that time goes. */
-import { type Pace, timesOf } from '../../src/tools/setup/times.ts'
+/** The time from a fault to the next confirmed write in a pair with data, and where that time goes. */
 import { closeOnSignal } from '../../test/hosts/setup.ts'
-import { cell, spread, summary } from '../../test/hosts/stats.ts'
+import { cell, spread } from '../../test/hosts/stats.ts'
 import { productNames } from '../../test/mysql/products.ts'
-import { database } from './database.ts'
-import { drbdFile } from './drbdFile.ts'
-import type { DataFault, DataPair, OpenPair, Round } from './pair.ts'
+import { toInstall } from '../products/contender.ts'
+import { openDatabases } from './database.ts'
+import { openGuests } from './guests.ts'
+import { pacemakerPackages } from './pacemaker.ts'
+import { type DataFault, type DataPair, type Player, protections, type Round } from './pair.ts'
+import { file, postgresql, type Service } from './services.ts'
 
-export const dataPairs: Readonly<Record<string, OpenPair>> = {
-  drbd: drbdFile,
-  ...Object.fromEntries(productNames.map(name => [name, database(name)])),
-}
+const onGuests: Readonly<Record<string, Service>> = { drbd: file, postgresql }
+
+export const dataPairs: readonly string[] = [...Object.keys(onGuests), ...productNames]
 
 export interface DataPlan {
-  /** Built source trees by their names. The ratios refer to the last one. */
-  readonly trees: readonly (readonly [name: string, tree: string])[]
+  /** The ratios compare the first one with each other one. */
+  readonly players: readonly Player[]
   readonly pairs: readonly string[]
+  readonly protections: readonly (keyof typeof protections)[]
   readonly faults: readonly DataFault[]
-  readonly pace: Pace
   readonly rounds: number
   say(text: string): void
 }
@@ -27,46 +28,72 @@ type Phases = Record<string, number>
 
 interface Result {
   readonly pair: string
+  readonly protection: string
   readonly fault: DataFault
-  readonly tree: string
-  readonly rounds: readonly Phases[]
+  readonly player: string
+  readonly rounds: Phases[]
 }
 
-function phasesOf({ faultAtMs, confirmedAtMs, history }: Round): Phases {
+function phasesOf({ faultAtMs, confirmedAtMs, marks }: Round): Phases {
   const seconds = (ms: number): number => Math.round(ms / 10) / 100
   const phases: Phases = { outage: seconds(confirmedAtMs - faultAtMs) }
   let lastMs = faultAtMs
-  for (const { time, code, job } of history) {
-    const name = code === 'node-dead' ? 'silence' : job?.op === 'start' && job.ok && job.resources[0]!.split('::')[0]
-    const atMs = Math.min(Date.parse(time), confirmedAtMs)
-    if (!name || atMs < lastMs) continue
-    phases[name] = seconds(atMs - lastMs)
+  for (const mark of marks) {
+    const atMs = Math.min(mark.atMs, confirmedAtMs)
+    if (atMs < lastMs || mark.phase in phases) continue
+    phases[mark.phase] = seconds(atMs - lastMs)
     lastMs = atMs
   }
   return { ...phases, rest: seconds(confirmedAtMs - lastMs) }
 }
 
+/** Throws before the first round, because a run takes long. */
+async function checkPlan(plan: DataPlan): Promise<void> {
+  const hasPacemaker = plan.players.some(player => !('tree' in player))
+  const hasBoards = plan.protections.some(name => protections[name].hasBoards)
+  if ((hasPacemaker || hasBoards) && !plan.pairs.every(pair => pair in onGuests))
+    throw new Error(`Pacemaker and boards need virtual machines: write --pairs ${Object.keys(onGuests)}`)
+  const missing = await toInstall({
+    ...(hasPacemaker && pacemakerPackages),
+    ...(hasBoards && { fence_redfish: 'fence-agents' }),
+    ...Object.assign({}, ...plan.pairs.map(pair => onGuests[pair]?.packages)),
+  })
+  if (missing !== undefined) throw new Error(`this needs another program, but ${missing}`)
+}
+
+const caseOf = ({ pair, protection, fault }: Result): string => `${pair}, ${protection}, ${fault}`
+
+async function playPair(plan: DataPlan, pair: string, open: DataPair): Promise<Result[]> {
+  const results: Result[] = []
+  for (const protection of plan.protections)
+    for (const player of plan.players) {
+      const play = await open.handTo(player, protections[protection])
+      for (const fault of plan.faults) {
+        const result: Result = { pair, protection, fault, player: player.name, rounds: [] }
+        while (result.rounds.length < plan.rounds) {
+          result.rounds.push(phasesOf(await play(fault)))
+          plan.say(`${caseOf(result)}, ${player.name}: ${JSON.stringify(result.rounds.at(-1))}`)
+        }
+        results.push(result)
+      }
+    }
+  return results
+}
+
 export async function playData(plan: DataPlan): Promise<readonly Result[]> {
+  await checkPlan(plan)
   const results: Result[] = []
   const { log } = console
   console.log = plan.say // the laboratories tell their progress
   let open: DataPair | undefined
   closeOnSignal(async () => open?.close())
   try {
-    for (const pair of plan.pairs)
-      for (const [tree, path] of plan.trees) {
-        open = await dataPairs[pair]!(path, plan.pace)
-        for (const fault of plan.faults) {
-          const rounds: Phases[] = []
-          while (rounds.length < plan.rounds) {
-            rounds.push(phasesOf(await open.play(fault)))
-            plan.say(`${pair}, ${fault}, ${tree}: ${JSON.stringify(rounds.at(-1))}`)
-          }
-          results.push({ pair, fault, tree, rounds })
-        }
-        open.close()
-        open = undefined
-      }
+    for (const pair of plan.pairs) {
+      open = pair in onGuests ? await openGuests(onGuests[pair]!) : openDatabases(pair)
+      results.push(...(await playPair(plan, pair, open)))
+      open.close()
+      open = undefined
+    }
     return results
   } finally {
     open?.close()
@@ -74,16 +101,18 @@ export async function playData(plan: DataPlan): Promise<readonly Result[]> {
   }
 }
 
-export function dataTable(results: readonly Result[], { pace, rounds, trees }: DataPlan): string {
-  const median = ({ rounds }: Result, phase: string): number => spread(rounds.map(one => one[phase] ?? 0)).median
-  const rows = results.map(one => {
-    const base = results.findLast(({ pair, fault }) => pair === one.pair && fault === one.fault)!
-    const ratio =
-      base === one ? '' : `; ${(median(one, 'outage') / median(base, 'outage')).toFixed(2)} of ${trees.at(-1)![0]}`
-    const { outage, ...phases } = summary(one.rounds)
-    const parts = Object.keys(phases).map(name => `${name} ${median(one, name).toFixed(2)}`)
-    return `| ${one.pair}, ${one.fault}, ${one.tree} | ${cell(outage!)}${ratio} | ${parts.join(', ')} |`
-  })
-  const title = `deadtime ${timesOf[pace].deadtimeMs / 1_000}, ${rounds} rounds`
-  return [`| ${title} | seconds to the next confirmed write | phases |`, '|---|---|---|', ...rows].join('\n')
+export function dataTable(results: readonly Result[], { rounds, players }: DataPlan): string {
+  const of = ({ rounds }: Result, phase: string) => spread(rounds.map(one => one[phase] ?? 0))
+  const rows = [...new Set(results.map(caseOf))].flatMap(name =>
+    results
+      .filter(one => caseOf(one) === name)
+      .map((one, at, [first]) => {
+        const ratio = at === 0 ? '' : (of(first!, 'outage').median / of(one, 'outage').median).toFixed(2)
+        const [, ...phases] = new Set(one.rounds.flatMap(Object.keys))
+        const parts = phases.map(phase => `${phase} ${of(one, phase).median.toFixed(2)}`)
+        return `| ${name} | ${one.player} | ${cell(of(one, 'outage'))} | ${ratio} | ${parts.join(', ')} |`
+      }),
+  )
+  const head = `| ${rounds} rounds | manager | seconds to the next confirmed write | ratio of ${players[0]!.name} to it | phases |`
+  return [head, '|---|---|---|---|---|', ...rows].join('\n')
 }

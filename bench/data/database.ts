@@ -7,7 +7,7 @@ import { freeze, powerLoss } from '../../test/integration/nodeLab.ts'
 import { getProduct, useProduct } from '../../test/mysql/products.ts'
 import { lostRows, serviceAddress, untilServed, type WholePair } from '../../test/mysql/wholePair.ts'
 import { onPairWithWitness } from '../../test/mysql/witness.ts'
-import { type DataFault, type OpenPair, type Round, recordsIn } from './pair.ts'
+import { type DataFault, type DataPair, marksInHistory, type Round } from './pair.ts'
 
 /** A confirmation that was on its way at the fault has arrived by then. */
 const underWayMs = 500
@@ -23,18 +23,17 @@ async function measure(pair: WholePair, fault: DataFault): Promise<Round> {
   const before = confirmed.length
   await untilServed(pair, 50)
   assert.deepEqual(await lostRows({ ...pair, primary: survivor }), [], 'confirmed rows are lost')
-  const history = recordsIn(readFileSync(`${survivor.node.stateDir}/records.jsonl`, 'utf8'))
-  return { faultAtMs, confirmedAtMs: confirmed[before]!.atMs, history }
+  const marks = marksInHistory(readFileSync(`${survivor.node.stateDir}/records.jsonl`, 'utf8'))
+  return { faultAtMs, confirmedAtMs: confirmed[before]!.atMs, marks }
 }
 
-export const database =
-  (name: string): OpenPair =>
-  async (tree, pace) => {
-    const product = getProduct(name)
-    if (typeof product === 'string') throw new Error(product)
-    useProduct(product)
-    return {
-      play: fault => onPairWithWitness(pair => measure(pair, fault), { tree, pace, address: serviceAddress }),
-      close() {},
-    }
+export function openDatabases(name: string): DataPair {
+  const product = getProduct(name)
+  if (typeof product === 'string') throw new Error(product)
+  useProduct(product)
+  return {
+    handTo: async player => fault =>
+      onPairWithWitness(pair => measure(pair, fault), { ...player, address: serviceAddress }),
+    close() {},
   }
+}

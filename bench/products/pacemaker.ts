@@ -6,40 +6,52 @@ import { address, type Contender, startWebServer, toInstall, webServer } from '.
 
 const log = 'pacemaker.log'
 
-const packages = {
+export const packages = {
   corosync: 'corosync',
   pacemakerd: 'pacemaker',
   crm_mon: 'pacemaker-cli-utils',
   '/usr/lib/ocf/resource.d/heartbeat/IPaddr2': 'resource-agents',
 }
 
-/** Without `two_node`, the survivor of a pair has no quorum and starts nothing. */
-const corosyncConf = (all: readonly Host[]): string => `totem {
+/** Without `two_node` or a third vote, the survivor of a pair has no quorum and starts nothing. */
+export const corosyncConf = (
+  all: readonly Pick<Host, 'name' | 'address'>[],
+  votes = 'two_node: 1',
+  tokenMs?: number,
+): string => `totem {
   version: 2
   cluster_name: bench
+  ${tokenMs === undefined ? '' : `token: ${tokenMs}`}
 }
 quorum {
   provider: corosync_votequorum
-  two_node: 1
+  ${votes}
 }
 nodelist {
 ${all.map((host, at) => `  node {\n    name: ${host.name}\n    nodeid: ${at + 1}\n    ring0_addr: ${host.address}\n  }\n`).join('')}}
 `
 
-/** The intervals of the monitors are those that pcs writes. They play no part after a crash. */
-const server = `<primitive id="server" class="lsb" type="demo-web">
-    <operations><op id="server-monitor" name="monitor" interval="15s"/></operations>
+type Values = Readonly<Record<string, string | number>>
+
+export function keys(tag: string, owner: string, values: Values): string {
+  const pairs = Object.entries(values).map(
+    ([name, value]) => `<nvpair id="${owner}-${name}" name="${name}" value="${value}"/>`,
+  )
+  return `<${tag} id="${owner}-keys">${pairs.join('')}</${tag}>`
+}
+
+/** @param monitorS the interval that pcs writes. It plays no part after a crash. */
+export function primitive(id: string, agent: string, values: Values, monitorS: number): string {
+  const words = agent.split(':')
+  return `<primitive id="${id}" class="${words[0]}" ${words.length > 2 ? `provider="${words[1]}"` : ''} type="${words.at(-1)}">
+    ${keys('instance_attributes', id, values)}
+    <operations><op id="${id}-monitor" name="monitor" interval="${monitorS}s"/></operations>
   </primitive>`
+}
+
 const group = (hasService: boolean): string => `<group id="web">
-  <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
-    <instance_attributes id="address-keys">
-      <nvpair id="address-ip" name="ip" value="${address}"/>
-      <nvpair id="address-mask" name="cidr_netmask" value="24"/>
-      <nvpair id="address-nic" name="nic" value="eth0"/>
-    </instance_attributes>
-    <operations><op id="address-monitor" name="monitor" interval="10s"/></operations>
-  </primitive>
-  ${hasService ? server : ''}
+  ${primitive('address', 'ocf:heartbeat:IPaddr2', { ip: address, cidr_netmask: 24, nic: 'eth0' }, 10)}
+  ${hasService ? primitive('server', 'lsb:demo-web', {}, 15) : ''}
 </group>`
 
 const ownFolders = ['/etc/corosync', '/etc/init.d', '/var/lib/corosync', '/var/lib/pacemaker', '/var/log']

@@ -143,7 +143,7 @@ case $1 in
 start) lives /run/journal.pid || perl /etc/ha.d/journal.pl ${hasApache ? '127.0.0.1 8081' : `0.0.0.0 ${port}`} || exit 1
   runs || apache start ;;
 stop) ends /run/apache-lab/web.pid; ends /run/journal.pid; exit 0 ;;
-status) runs && echo running || echo stopped ;;
+status) runs && echo running || { echo stopped; exit 3; } ;;
 esac
 `
 

@@ -70,6 +70,8 @@ export interface Laboratory {
   /** The kernel of the guest has begun a reset by softdog. User Mode Linux sometimes hangs there, after it has ended all processes. */
   isResetting(guest: GuestName): boolean
   isOff(guest: GuestName): Promise<boolean>
+  /** Blocks until systemd has started everything. */
+  untilReady(guest: GuestName): void
   /** Drops everything between the guests, or ends that. They still reach this machine and the management boards. */
   separate(is: boolean): void
   /** Reboots the guest in an orderly way. Resolves when it is up again. */
@@ -145,6 +147,7 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
       const { nodes } = await control({ command: 'status' }, { dir })
       return nodes.find(({ name }) => name === guest)!.state === 'off'
     },
+    untilReady: guest => void lab(['wait', guest, 'ready']),
     separate(is) {
       const ports = guests.flatMap(guest => [`${guest}-e0`, `${guest}-e1`])
       const isolate = (port: string): string => `ip link set ${port} type bridge_slave isolated ${is ? 'on' : 'off'}`

@@ -133,7 +133,11 @@ export function untilWell(pair: Pair, withinMs = 240_000): Promise<GuestName> {
 }
 
 /** Checks that each acknowledged record is in the journal exactly once and no line is damaged. Returns the number of records. */
-export async function checkJournal({ lab }: Pair, active: GuestName, acknowledged: Iterable<number>): Promise<number> {
+export async function checkJournal(
+  { lab }: Pick<Pair, 'lab'>,
+  active: GuestName,
+  acknowledged: Iterable<number>,
+): Promise<number> {
   const lines = (await lab.sh(active, `cat ${journal}`)).split('\n')
   const counts = new Map<number, number>()
   for (const line of lines) {

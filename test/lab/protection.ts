@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Need, ofHost, program } from '../needs.ts'
 import { authkeys, fencingEdit, group, mountPoint, secondGroup } from './files.ts'
-import { guests, hasNine, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, hasNine, type Laboratory } from './laboratory.ts'
 
 /** `board`: management boards and Debian's `fence_redfish`. `watchdog`: `softdog` in each guest, and a witness on this machine. */
 export type Protection = 'board' | 'watchdog'
@@ -28,10 +28,23 @@ ucast eth0 10.77.0.1
 ucast eth0 10.77.0.2
 bcast eth1
 `
-const fenceLines = guests.map(
-  (guest, at) =>
-    `fence ${guest} fence_redfish ip=10.77.0.${201 + at} systems_uri=/redfish/v1/Systems/${guest} username=ha password=@/etc/ha.d/fence.key ssl_insecure=1\n`,
-)
+
+/** The options of `fence_redfish`, without the password. */
+export const boardOf = (guest: GuestName) => ({
+  ip: `10.77.0.${201 + guests.indexOf(guest)}`,
+  systems_uri: `/redfish/v1/Systems/${guest}`,
+  username: 'ha',
+  ssl_insecure: 1,
+})
+
+export const fenceDevice = (guest: GuestName): string =>
+  [
+    'fence_redfish',
+    ...Object.entries(boardOf(guest)).map(option => option.join('=')),
+    'password=@/etc/ha.d/fence.key',
+  ].join(' ')
+
+const fenceLines = guests.map(guest => `fence ${guest} ${fenceDevice(guest)}\n`)
 const haCf: Readonly<Record<Protection, string>> = {
   board: `${ofGuests}ping 10.77.0.254\n${fenceLines.join('')}`,
   watchdog: `${ofGuests}ucast eth0 10.77.0.254\nwitness w\nwatchdog /dev/watchdog\n`,

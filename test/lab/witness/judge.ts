@@ -7,7 +7,8 @@ import { type Confirmation, nowMs, startWriter } from '../client.ts'
 import { type GuestName, guests, other } from '../laboratory.ts'
 import { checkJournal, ensure, type PairStatus, sleep, statusOf, until } from '../pair.ts'
 import { areCopiesEqual, typeSteps } from '../replication.ts'
-import { addressOf, type Cut, type HostName, hosts, type Site } from './site.ts'
+import { addressOf, type HostName } from '../setupFiles.ts'
+import { type Cut, hosts, type Site } from './site.ts'
 
 /** What a scene may do. Each wait ends with an error as soon as a client has been told something wrong. */
 export interface Stage {
@@ -79,7 +80,7 @@ const statusesOf = (site: Site): Promise<Statuses> =>
   Promise.all(guests.map(guest => (site.stateOf(guest) === 'on' ? statusOf(site.pair, guest) : undefined)))
 
 /** The node after whose death both nodes promise a take-over. */
-const promisedFor = (statuses: Statuses): GuestName | undefined =>
+export const promisedFor = (statuses: Statuses): GuestName | undefined =>
   guests.find(guest =>
     statuses.every(status => status?.groups[0]?.takeover?.promised && status.groups[0].on.join() === guest),
   )

@@ -1,26 +1,56 @@
-/** Pauses of a whole guest, as a hypervisor makes them. A seed determines their lengths. */
+/** Pauses of a whole guest, as a hypervisor makes them, and of its disk in a backup. A seed determines their lengths. */
 import { between, pick, randomFor } from '../../../src/forecast/hosts/random.ts'
 import { nowMs } from '../client.ts'
+import { mountPoint } from '../files.ts'
 import { guests } from '../laboratory.ts'
 import { ensure } from '../pair.ts'
-import type { Scene } from './judge.ts'
+import { installed } from '../protection.ts'
+import type { Scene, Stage } from './judge.ts'
 
-/** Ten pauses of up to half a deadtime. DRBD must keep its connection and its roles, or a copy would be barred. */
+/** Ten times a trouble that must change nothing. DRBD must keep its connection and its roles, or a copy would be barred. */
+async function tenHarmless(
+  { site, active, wait, untilConfirms }: Stage,
+  trouble: (nth: number) => Promise<unknown>,
+): Promise<void> {
+  const changes = () => site.pair.lab.sh(active, 'dmesg | grep -cE "drbd.*(conn|role)[(]"; cat /run/journal.pid')
+  const before = await changes()
+  for (let nth = 1; nth <= 10; nth++) {
+    await trouble(nth)
+    await untilConfirms('the service address')
+    await wait(0.25)
+  }
+  ensure((await changes()) === before, 'DRBD has lost its connection or changed a role, or the service was restarted')
+}
+
+/** Pauses of up to half a deadtime. */
 export const shortPauses = (seed: number): Scene => ({
   name: `short pauses ${seed}`,
-  async run({ site, active, freeze, bringBack, wait, untilConfirms }) {
+  run(stage) {
     const random = randomFor(seed, 'short pauses')
-    const changes = () => site.pair.lab.sh(active, 'dmesg | grep -cE "drbd.*(conn|role)[(]"; cat /run/journal.pid')
-    const before = await changes()
-    for (let left = 10; left > 0; left--) {
+    return tenHarmless(stage, async nth => {
       const guest = pick(random, guests)
-      await freeze(guest)
-      await wait(left === 1 ? 0.5 : between(random, 0.1, 0.5))
-      await bringBack(guest)
-      await untilConfirms('the service address')
-      await wait(0.25)
-    }
-    ensure((await changes()) === before, 'DRBD has lost its connection or changed a role, or the service was restarted')
+      await stage.freeze(guest)
+      await stage.wait(nth === 10 ? 0.5 : between(random, 0.1, 0.5))
+      await stage.bringBack(guest)
+    })
+  },
+})
+
+/** A dump onto the replicated disk, a snapshot, and an archive that empties the cache and fills the queue of the system disk. */
+const backup = (frozenS: number): string => `set -e
+dd if=/dev/urandom of=${mountPoint}/dump bs=1M count=12 conv=fsync status=none
+fsfreeze -f ${mountPoint}; sleep ${frozenS.toFixed(1)}; fsfreeze -u ${mountPoint}
+echo 3 >/proc/sys/vm/drop_caches
+dd if=/dev/zero of=/var/tmp/image bs=1M count=600 conv=fsync status=none &
+tar -czf /var/tmp/backup.tgz -C / .${mountPoint}/dump .${installed}
+wait $!
+rm ${mountPoint}/dump /var/tmp/image /var/tmp/backup.tgz`
+
+export const backups = (seed: number): Scene => ({
+  name: `backups ${seed}`,
+  run(stage) {
+    const random = randomFor(seed, 'backups')
+    return tenHarmless(stage, () => stage.site.pair.lab.sh(stage.active, backup(between(random, 0.2, 3))))
   },
 })
 

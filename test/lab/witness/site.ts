@@ -1,22 +1,17 @@
 /** Two guests and a witness with the files that `tandem setup --disk --witness` writes, and the faults of these three hosts. */
 
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { resourceText } from '../../../src/tools/setup/drbdResource.ts'
-import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import type { Pace } from '../../../src/tools/setup/times.ts'
 import { labFolder } from '../../machines/folder.mjs'
-import { authkeys, group, journalServer, mountPoint, opsviewWeb } from '../files.ts'
+import { keepDisks, makeDrbdDisk, restoreDisks } from '../disks.ts'
+import { journalServer, opsviewWeb } from '../files.ts'
 import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
-import { type Pair, sleep, until } from '../pair.ts'
-import { bootWitness, installed, installPackage, startWitness } from '../protection.ts'
+import { type Pair, sleep } from '../pair.ts'
+import { bootWitness, installed, startWitness } from '../protection.ts'
+import { drbdOfSetup, type HostName, haCfOfSetup, haCfOfWitness, installTandem } from '../setupFiles.ts'
 import { openPackages, type Packages } from './packages.ts'
 
-export type HostName = GuestName | 'w'
 export const hosts: readonly HostName[] = [...guests, 'w']
-
-export const addressOf = (host: HostName): string => `10.77.0.${{ n1: 1, n2: 2, w: 254 }[host]}`
 
 /** One direction between two hosts. The clients always reach both guests. */
 export interface Cut {
@@ -70,20 +65,10 @@ export interface SiteOptions {
 }
 
 function filesOf(isNine: boolean, pace: Pace | undefined) {
-  // The guests have no exact lease, and a lease by lifetime fits into deadtime 3 only with more heartbeats.
-  const timed = (text: string): string => (pace ? text.replace('keepalive 250ms', 'keepalive 100ms') : shortened(text))
-  const haCf = haCfFor({
-    nodes: guests,
-    links: [guests.map(guest => ({ device: 'eth0', address: addressOf(guest) }))],
-    protection: { witness: { name: 'w', device: 'eth0', address: addressOf('w') } },
-    pace: pace ?? 'usual',
-  })
-  const ends = guests.map(host => ({ host, disk: '/dev/ubdb', address: addressOf(host) }))
-  return { haCf: timed(haCf), drbd: timed(resourceText({ name: 'r0', minor: 0, port: 7788, isNine, ends }, true)) }
+  const timed = (text: string): string => (pace ? text : shortened(text))
+  const haCf = haCfOfSetup(pace ?? 'usual', { hasWitness: true, hasBoards: false })
+  return { haCf: timed(haCf), drbd: timed(drbdOfSetup(isNine)) }
 }
-
-/** As with setup, the address is last. */
-const haResources = `n1 name=web drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview-web ${group}\n`
 
 async function install(
   lab: Laboratory,
@@ -91,32 +76,14 @@ async function install(
   { haCf, drbd }: ReturnType<typeof filesOf>,
 ): Promise<void> {
   const watchdogs = `[Service]\nExecStartPre=systemctl service-watchdogs ${hasServiceWatchdogs ? 'yes' : 'no'}\n`
-  const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
   const files: readonly (readonly [string, string, string?])[] = [
-    ['/etc/ha.d/ha.cf', `${haCf}logfile /var/log/ha-log\n`],
-    ['/etc/ha.d/haresources', haResources],
-    ['/etc/ha.d/authkeys', authkeys, '600'],
     ['/etc/ha.d/resource.d/opsview-web', opsviewWeb(false), '755'],
     ['/etc/ha.d/journal.pl', journalServer],
-    ['/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n'],
-    ['/etc/drbd.d/r0.res', drbd],
     ['/etc/systemd/system/tandemd.service.d/lab.conf', watchdogs],
   ]
   await Promise.all(guests.flatMap(guest => files.map(([path, text, mode]) => lab.write(guest, path, text, mode))))
-  await onBoth(`${installPackage(product)}
-ln -sf ${installed}/bin/tandem ${installed}/bin/tandem-drbd-fence /usr/bin
-systemctl enable -q --no-reload tandemd
-mkdir -p ${mountPoint}
-modprobe drbd
-drbdadm create-md --force r0 </dev/null # with room for one peer, as most disks have it
-sed -i '/fencing /s/^/#/' /etc/drbd.d/r0.res # the handler needs tandemd
-drbdadm up r0`)
-  await until('the connection of DRBD', 120_000, async () => (await lab.sh('n1', 'drbdadm cstate r0')) === 'Connected')
-  // The disks have only zeros, so no initial copy is needed.
-  await lab.sh('n1', 'drbdsetup new-current-uuid --clear-bitmap 0 && drbdadm primary r0')
-  await lab.sh('n1', 'mkfs.ext4 -qF /dev/drbd0 && drbdadm secondary r0')
-  for (const guest of guests) await lab.sh(guest, 'drbdadm down r0')
-  await onBoth("sed -i '/fencing /s/^#//' /etc/drbd.d/r0.res && sync")
+  await installTandem(lab, product, haCf, 'opsview-web')
+  await makeDrbdDisk(lab, drbd)
 }
 
 const packets = {
@@ -176,11 +143,6 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   const managers = (): number[] => onWitness('dist/tandemd.cjs')
   const packages = openPackages(lab, product, onWitness)
 
-  function copyDisks(from: string, to: string): void {
-    for (const path of guests.flatMap(guest => ['system', 'disk0'].map(disk => join(lab.dir, guest, disk))))
-      execFileSync('cp', ['--sparse=always', `${path}.${from}`, `${path}.${to}`])
-  }
-
   async function untilEnded(hasEnded: () => Promise<boolean>): Promise<void> {
     for (const endMs = Date.now() + 5 * deadtimeMs; Date.now() < endMs && !(await hasEnded()); ) await sleep(100)
   }
@@ -226,10 +188,10 @@ export async function openSite(options: SiteOptions): Promise<Site> {
     async renew() {
       await Promise.all(hosts.map(site.switchOff))
       site.setCuts([])
-      copyDisks('new', 'img')
+      restoreDisks(lab)
       packages.reset()
       witnessLog.length = 0
-      witness = startWitness(lab, packages.ofWitness, files.haCf.replaceAll(' eth0 ', ' br0 '), onLine)
+      witness = startWitness(lab, packages.ofWitness, haCfOfWitness(files.haCf), onLine)
       states.w = 'on'
       await Promise.all(guests.map(site.bringBack))
     },
@@ -244,6 +206,6 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   console.log(`DRBD ${await lab.sh('n1', 'modinfo -F version drbd')}, the programs of ${product}`)
   await install(lab, options, files)
   await Promise.all(guests.map(site.switchOff))
-  copyDisks('img', 'new')
+  keepDisks(lab)
   return site
 }

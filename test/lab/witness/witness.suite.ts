@@ -7,7 +7,7 @@ import { history, latestRelease } from '../../released/releases.ts'
 import { seed } from '../../seed.ts'
 import { options, root } from '../../suite.ts'
 import { play, type Scene } from './judge.ts'
-import { longPause, shortPauses } from './pauses.ts'
+import { backups, longPause, shortPauses } from './pauses.ts'
 import { scenes } from './scenes.ts'
 import { sequenceOf } from './sequences.ts'
 import { openSite, type Site } from './site.ts'
@@ -15,7 +15,7 @@ import { upgrades } from './upgrades.ts'
 
 /** Each seed of the tests has a thousand sequences of its own. */
 const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
-const generated = { sequences: sequenceOf, 'short-pauses': shortPauses, 'long-pauses': longPause }
+const generated = { sequences: sequenceOf, 'short-pauses': shortPauses, 'long-pauses': longPause, backups }
 const parts = ['scenes', ...Object.keys(generated), 'upgrades']
 const only: readonly string[] = options.only ?? ['scenes', 'sequences', 'upgrades']
 const pace = options['shortest-times'] ? 'witnessed' : options['usual-times'] ? 'steady' : undefined
