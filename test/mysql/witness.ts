@@ -219,10 +219,14 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     const { lab, primary, replica } = pair
     await primary.server.run('RENAME TABLE app.t TO app.quiet') // so that this commit is the only one
     await untilEndless(primary)
-    await powerLoss(lab, replica.node)
+    const chains = ['input', 'output'].map(
+      hook => `chain ${hook} { type filter hook ${hook} priority 0; policy drop; };`,
+    )
+    await runIn(replica.node.host, ['nft', `table ip cut { ${chains.join(' ')} }`])
     await primary.server.run("INSERT INTO app.quiet VALUES (-1, 'confirmed')")
     await powerLoss(lab, primary.node)
-    await bootAgain(pair, replica)
+    await runIn(replica.node.host, ['nft', 'delete table ip cut'])
+    await outlast(replica.node, 5_000)
     await untilStatus(
       replica.node,
       'the death of db1',
