@@ -111,7 +111,7 @@ sync
 systemctl start ${units}`
   const ownFiles = `lock_file=${lab.dir}/qnetd.pid,local_socket_file=${lab.dir}/qnetd.sock`
   const qnetd = ['corosync-qnetd', '-f', '-s', 'off', '-l', addressOf('w'), '-S', ownFiles]
-  const endWitness = hasWitness ? lab.runOnNetwork(qnetd, () => {}) : undefined
+  const endWitness = hasWitness ? lab.runOnNetwork(['sh', '-c', 'exec "$@" 2>&1', 'sh', ...qnetd], () => {}) : undefined
   await Promise.all(
     guests.map(async guest => {
       for (const [path, text] of Object.entries(files)) await lab.write(guest, path, text)

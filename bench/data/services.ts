@@ -33,7 +33,7 @@ const findPrograms = 'for bin in /usr/lib/postgresql/*/bin; do :; done; cd /'
 const asOwner = 'setpriv --reuid postgres --regid postgres --clear-groups'
 const psql = '$bin/psql -XqAt -U postgres'
 
-/** The lock file on the disk may name a process of the other host. */
+/** It has a pid file of its own, because that on the disk may name a process of the other host. */
 const postgresqlScript = `#!/bin/sh
 ${findPrograms}
 runs() { [ -s /tmp/postgres.pid ] && read pid </tmp/postgres.pid && kill -0 $pid 2>/dev/null; }
