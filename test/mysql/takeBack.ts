@@ -1,6 +1,6 @@
 /** A MariaDB that has crashed takes its last commits back exactly, or changes nothing. A dump of its rows is the judge. */
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readState } from '../../src/agents/mysql/server/databaseState.ts'
 import { takeBackUnconfirmed } from '../../src/agents/mysql/upkeep/rejoin.ts'
@@ -13,8 +13,8 @@ import type { Server } from './server.ts'
 const schema = `CREATE DATABASE shop; USE shop
 CREATE TABLE plain (id INT PRIMARY KEY AUTO_INCREMENT, n INT UNIQUE, text VARCHAR(300))
 INSERT INTO plain SELECT seq, seq, REPEAT('é', 100) FROM seq_1_to_200
-CREATE TABLE types (id INT PRIMARY KEY, f FLOAT, d DECIMAL(30,9), b LONGBLOB, j JSON, e ENUM('a','b'), s SET('a','b'), bits BIT(9), c CHAR(200) CHARSET utf8mb4, t TIME(3), y YEAR, u UUID, i INET6, g POINT, changed TIMESTAMP(6) DEFAULT NOW(6) ON UPDATE NOW(6), hidden INT INVISIBLE DEFAULT 7)
-INSERT INTO types SELECT seq, 1234567.1, -1.5, x'000a23232320205cff27', '[1]', 'a', 'a,b', 257, '😀', '-1:2:3.4', 2001, UUID(), '::1', POINT(1,2), NOW(6) FROM seq_1_to_3
+CREATE TABLE types (id INT PRIMARY KEY, f FLOAT, d DECIMAL(30,9), b LONGBLOB, j JSON, e ENUM('a','b'), s SET('a','b'), bits BIT(9), c CHAR(200) CHARSET utf8mb4, t TIME(3), y YEAR, u UUID, i INET6, changed TIMESTAMP(6) DEFAULT NOW(6) ON UPDATE NOW(6), hidden INT INVISIBLE DEFAULT 7)
+INSERT INTO types SELECT seq, 1234567.1, -1.5, x'000a23232320205cff27', '[1]', 'a', 'a,b', 257, '😀', '-1:2:3.4', 2001, UUID(), '::1', NOW(6) FROM seq_1_to_3
 CREATE TABLE keyless (n INT, f FLOAT); INSERT INTO keyless VALUES (1, 0.1), (1, 0.1), (2, NULL)
 CREATE TABLE computed (id INT PRIMARY KEY, n INT, v INT AS (n + 1), s INT AS (n + 2) STORED, KEY (v)); INSERT INTO computed (id, n) VALUES (1, 1)
 CREATE TABLE parted (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 3; INSERT INTO parted VALUES (1), (5)
@@ -24,6 +24,7 @@ CREATE TABLE watched (id INT PRIMARY KEY, n INT); INSERT INTO watched VALUES (1,
 CREATE TABLE audit (id INT PRIMARY KEY AUTO_INCREMENT, n INT)
 CREATE TRIGGER audits AFTER UPDATE ON watched FOR EACH ROW INSERT INTO audit (n) VALUES (NEW.n)
 CREATE TABLE \`größe 1\` (id INT PRIMARY KEY)
+CREATE TABLE places (id INT PRIMARY KEY, g POINT); INSERT INTO places VALUES (1, POINT(1,2))
 CREATE TABLE versioned (id INT PRIMARY KEY) WITH SYSTEM VERSIONING
 CREATE TABLE aria (id INT PRIMARY KEY) ENGINE=Aria`
 
@@ -34,7 +35,7 @@ const changes = [
   'DELETE FROM plain WHERE id % 2 = 0',
   "REPLACE INTO plain VALUES (3, 5, 'two rows go')",
   "INSERT INTO plain VALUES (7, -7, '') ON DUPLICATE KEY UPDATE text = UUID()",
-  "UPDATE types SET f = f * 2, d = NULL, b = REPEAT('x', 20000), e = 'b', c = '', g = POINT(3,4), hidden = 8",
+  "UPDATE types SET f = f * 2, d = NULL, b = REPEAT('x', 20000), e = 'b', c = '', hidden = 8",
   'DELETE FROM types LIMIT 1',
   'UPDATE keyless SET n = n + 1',
   'DELETE FROM keyless LIMIT 1',
@@ -120,7 +121,15 @@ export const takeBack: readonly Case[] = [
     }
     const kept = readdirSync(join(node.server.dir, 'data')).filter(name => /^tandem-.*-mysql-bin\.000001$/.test(name))
     assert.equal(kept.length, all.length)
+    assert.ok(kept.some(name => readFileSync(join(node.server.dir, 'data', name)).includes('CREATE DATABASE shop')))
   }),
+  onShop(
+    'commits with geometry, which not each mariadb-binlog reads, are taken back exactly or not at all',
+    async node => {
+      const { why, before, crashed, after } = await crashAfter(node, 'UPDATE places SET g = POINT(3,4)')
+      assert.deepEqual([after, node.pair.memory.memory().role], [why === undefined ? before : crashed, 'replica'])
+    },
+  ),
   onShop('commits that may be confirmed, or cannot be taken back exactly, stay as they are', async node => {
     for (const [statements, reason, afterwards] of refused) {
       const { why, crashed, after } = await crashAfter(node, statements, afterwards)

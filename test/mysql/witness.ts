@@ -135,7 +135,7 @@ async function crashWithWaitingCommits(pair: WholePair): Promise<void> {
   await powerLoss(pair.lab, pair.primary.node)
   await untilPrimary(pair.replica)
   await runIn(pair.replica.node.host, ['nft', 'delete table ip cut'])
-  await pair.replica.server.run("INSERT INTO app.t VALUES (0, 'after the take-over')")
+  await pair.replica.server.run('REPLACE INTO app.t VALUES (0, UUID())')
 }
 
 const reseedAsAdvised = async (pair: WholePair, member: Member): Promise<string> =>
@@ -204,15 +204,16 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   },
 
   async 'after a power loss with waiting commits, MariaDB rejoins by itself, and MySQL by the command of status'(pair) {
-    const { primary, replica } = pair
-    await crashWithWaitingCommits(pair)
-    await bootAgain(pair, primary)
-    if (isMysql()) await reseedAsAdvised(pair, primary)
-    await untilReplicated(replica, primary)
-    await powerLoss(pair.lab, replica.node)
-    await untilPrimary(primary)
-    assert.deepEqual(await lostRows(pair), [])
-    assert.equal(await primary.server.value('SELECT COUNT(*) FROM app.t WHERE id < 0'), '0')
+    // The second time, the history has transactions of both servers.
+    for (const roles of [pair, { ...pair, primary: pair.replica, replica: pair.primary }]) {
+      const { primary, replica } = roles
+      await crashWithWaitingCommits(roles)
+      await bootAgain(pair, primary)
+      if (isMysql()) await reseedAsAdvised(pair, primary)
+      await untilReplicated(replica, primary)
+      await losesNothing(roles)
+      assert.equal(await primary.server.value('SELECT COUNT(*) FROM app.t WHERE id < 0'), '0')
+    }
   },
 
   async 'a former primary does not rejoin by itself with a commit that it has confirmed alone'(pair) {
