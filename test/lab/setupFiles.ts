@@ -27,7 +27,7 @@ export const haCfOfSetup = (pace: Pace, { hasWitness, hasBoards }: Guards): stri
     // The guests have no exact lease, and a lease by lifetime fits into deadtime 3 only with more heartbeats.
   }).replace('keepalive 250ms', 'keepalive 100ms')
 
-export const haCfOfWitness = (haCf: string): string => haCf.replaceAll(' eth0 ', ' br0 ').replace(/^fence.*\n/gm, '')
+export const haCfOfWitness = (haCf: string): string => haCf.replaceAll(' eth0 ', ' br0 ')
 
 export function drbdOfSetup(isNine: boolean): string {
   const ends = guests.map(host => ({ host, disk: '/dev/ubdb', address: addressOf(host) }))
