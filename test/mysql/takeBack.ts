@@ -20,6 +20,8 @@ CREATE TABLE computed (id INT PRIMARY KEY, n INT, v INT AS (n + 1), s INT AS (n 
 CREATE TABLE parted (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 3; INSERT INTO parted VALUES (1), (5)
 CREATE TABLE parent (id INT PRIMARY KEY, n INT); INSERT INTO parent VALUES (1, 1), (2, 2)
 CREATE TABLE child (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE); INSERT INTO child VALUES (1, 1), (2, 2)
+CREATE TABLE owner (id INT PRIMARY KEY)
+CREATE TABLE owned (id INT PRIMARY KEY, owner INT, FOREIGN KEY (owner) REFERENCES owner (id))
 CREATE TABLE watched (id INT PRIMARY KEY, n INT); INSERT INTO watched VALUES (1, 1), (2, 2)
 CREATE TABLE audit (id INT PRIMARY KEY AUTO_INCREMENT, n INT)
 CREATE TRIGGER audits AFTER UPDATE ON watched FOR EACH ROW INSERT INTO audit (n) VALUES (NEW.n)
@@ -41,7 +43,7 @@ const changes = [
   'DELETE FROM keyless LIMIT 1',
   'UPDATE computed SET n = n + 1',
   'UPDATE parted SET id = id + 1',
-  'INSERT IGNORE INTO parent VALUES (9, 9); INSERT IGNORE INTO child VALUES (9, 9)',
+  'INSERT IGNORE INTO owner VALUES (9); INSERT IGNORE INTO owned VALUES (9, 9)',
   'UPDATE parent SET n = n + 1',
   'UPDATE watched SET n = n + 1',
   "UPDATE plain, computed SET text = 'joined', computed.n = computed.n + 1",
@@ -53,6 +55,7 @@ const insert = 'INSERT INTO keyless VALUES (5, 5)'
 /** What happens before the crash, the reason, and what happens after the restart. */
 const refused: readonly (readonly [string, RegExp, string?])[] = [
   ['DELETE FROM parent WHERE id = 1', /through a foreign key/],
+  ['INSERT INTO parent VALUES (9, 9); INSERT INTO child VALUES (9, 9)', /through a foreign key/],
   ['CREATE TABLE later (id INT)', /not only changes of rows/],
   ['INSERT INTO aria VALUES (1)', /not only changes of rows/],
   ['INSERT INTO versioned VALUES (1)', /no plain table/],
@@ -130,6 +133,11 @@ export const takeBack: readonly Case[] = [
       assert.deepEqual([after, node.pair.memory.memory().role], [why === undefined ? before : crashed, 'replica'])
     },
   ),
+  onShop('no older row without a parent is deleted when the insert of that parent is taken back', async node => {
+    await node.server.run('SET foreign_key_checks = 0', 'INSERT INTO shop.child VALUES (77, 77)')
+    await crashAfter(node, 'INSERT INTO parent VALUES (77, 77)')
+    assert.equal(await node.server.value('SELECT COUNT(*) FROM shop.child WHERE id = 77'), '1')
+  }),
   onShop('commits that may be confirmed, or cannot be taken back exactly, stay as they are', async node => {
     for (const [statements, reason, afterwards] of refused) {
       const { why, crashed, after } = await crashAfter(node, statements, afterwards)

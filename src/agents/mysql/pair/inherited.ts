@@ -20,7 +20,7 @@ const Inherited = v.pipe(
 
 const fileOf = ({ settings }: Pair): string => `mysqlrole-${settings.name}.inherited.json`
 
-/** @param own a replica that receives no more, and has applied every confirmed commit. */
+/** Call this for a replica that receives no more, and has applied every confirmed commit. */
 export const rememberInherited = (pair: Pair, { replica, startedAtS }: DatabaseState): Promise<void> =>
   pair.host.sinceBoot.write(fileOf(pair), JSON.stringify({ version: 1, ...replica?.readTo, startedAtS }))
 

@@ -81,13 +81,14 @@ async function columnsOf(session: Session, name: string, changes: ReadonlySet<st
   if (parts.length !== 2) return 'has a dot in its name'
   const [table] = await session.query(`SELECT ENGINE, TABLE_TYPE FROM information_schema.TABLES ${where}`, parts)
   if (table?.['ENGINE'] !== 'InnoDB' || table['TABLE_TYPE'] !== 'BASE TABLE') return 'is no plain table of InnoDB'
+  // An insert is undone by a delete, which would also reach older rows that had no parent.
   const rules = await session.query(
-    'SELECT UPDATE_RULE AS `Update`, DELETE_RULE AS `Delete` FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?',
+    'SELECT UPDATE_RULE AS `Update`, DELETE_RULE AS `Delete`, DELETE_RULE AS `Write` FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?',
     parts,
     searchMs,
   )
   const spreads = (rule: Row): boolean => [...changes].some(change => /^(CASCADE|SET)/.test(String(rule[change])))
-  if (rules.some(spreads)) return 'changes other rows through a foreign key, and the binary log lacks those'
+  if (rules.some(spreads)) return 'can change other rows through a foreign key, and the binary log lacks those'
   return (await session.query(`SELECT 1 FROM information_schema.COLUMNS ${where}`, parts)).length
 }
 

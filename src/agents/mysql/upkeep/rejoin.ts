@@ -108,7 +108,7 @@ export async function takeBackUnconfirmed(
   await rewriteHistory(pair, session, errant)
   await memory.begin('replica')
   host.note(
-    `${resource}: no client was told of the last commits of ${pair.node} (up to ${formatGtids('MariaDB', errant)}), so Tandem has taken them back. The former binary log is kept as ${join(folder, prefix)}*; delete those files when no backup needs them`,
+    `${resource}: by the record, the last commits of ${pair.node} (up to ${formatGtids('MariaDB', errant)}) were not confirmed, so Tandem has taken them back. The former binary log is kept as ${join(folder, prefix)}*; delete those files when no backup needs them`,
   )
   return undefined
 }
