@@ -2,6 +2,7 @@
 import type { EventEmitter } from 'node:events'
 import type { Command, Option } from 'commander'
 import { clStatusUsage } from '../../src/cli/clStatus.ts'
+import { exitCodes } from '../../src/cli/frame/help.ts'
 import { usualFolders } from '../../src/common/folders.ts'
 import { scopes } from '../../src/core/events.ts'
 import { daemonOptions, optionText } from '../../src/daemon/host/options.ts'
@@ -60,7 +61,7 @@ function after(command: Command): string {
   }
   const emitter = command as unknown as EventEmitter // a Command is an EventEmitter, but commander's types omit that
   emitter.emit('afterHelp', { error: false, command, write })
-  if (command.parent) emitter.emit('beforeHelp', { error: false, command, write: (part: string) => write(`\n${part}`) })
+  emitter.emit('beforeHelp', { error: false, command, write: (part: string) => write(`\n${part}`) })
   return text
 }
 
@@ -91,10 +92,6 @@ function commandParts(command: Command): readonly string[] {
   return shared === '' ? parts : [subsection(roff(command.name()), shared), ...parts]
 }
 
-/** The list of exit codes at the end of `tandem --help`. */
-const exitCodes = (program: Command): readonly string[] =>
-  [...after(program).matchAll(/^ {2}(\d) {2}(.*)$/gm)].map(([, code = '', text = '']) => tagged(bold(code), text))
-
 export function tandemPage(program: Command, version: string): string {
   return page(
     { name: 'tandem', section: '8', about: 'shows and controls the cluster', version },
@@ -114,11 +111,11 @@ export function tandemPage(program: Command, version: string): string {
       ...program.options.map(optionItem),
       tagged(
         bold('-h, --help'),
-        'print help: "tandem --help" lists all commands, and "tandem move --help" explains the command move',
+        'print help: "tandem --help" lists the daily commands, "tandem help --all" all of them, and "tandem move --help" explains the command move',
       ),
     ),
     section('COMMANDS', ...subcommands(program).flatMap(commandParts)),
-    section('EXIT STATUS', ...exitCodes(program)),
+    section('EXIT STATUS', ...exitCodes.map((text, code) => tagged(bold(String(code)), text))),
     section('ENVIRONMENT', tagged(bold('NO_COLOR'), 'any value turns colours off')),
     fileList,
     section('EXAMPLES', verbatim('tandem check\ntandem status --watch\ntandem takeover --dry-run\ntandem explain')),

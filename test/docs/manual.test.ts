@@ -51,3 +51,15 @@ test('tandem --help begins with setup', async () => {
   expect(out.split('\n')[0]).toContain('tandem setup')
   expect(/^ {2}([a-z]+) /m.exec(out)![1]).toBe('setup')
 })
+
+test('tandem --help has a dozen commands, and names the call that lists the others', async () => {
+  const listed = (text: string): string[] => text.match(/(?<=^ {2})[a-z]+/gm)!
+  const short = (await type(['tandem', '--help'])).out
+  expect(listed(short)).toHaveLength(12)
+  expect(short.split('\n').filter(line => line.length > 80)).toEqual([])
+  const all = await type(/^All commands.*: +(.*)/m.exec(short)![1]!.split(' '))
+  expect(listed(all.out)).toEqual(expect.arrayContaining([...listed(short), 'switchover', 'drill', 'fence']))
+  expect(all).toMatchObject({ code: 0, out: expect.stringContaining('4  refused') })
+  expect(await type(['tandem', '--help', '--all'])).toEqual(all)
+  expect((await type(['tandem', 'dril'])).err).toContain('Did you mean drill?')
+})

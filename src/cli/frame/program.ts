@@ -1,16 +1,17 @@
-/** What all commands of `tandem` share: the parser, the global options, the help, and the exit code after wrong usage. */
+/** What all commands of `tandem` share: the parser, the global options, and the exit code after wrong usage. */
 import { Command, CommanderError, Help, type Option } from 'commander'
 import about from '../../../package.json' with { type: 'json' }
 import { exit } from '../../common/exitCodes.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { defaultRunDir } from './client.ts'
+import { formatHelp } from './help.ts'
 import { runOn, takeNode } from './onNode.ts'
 import { failureCode } from './pluginCodes.ts'
 
 /** Adds commands to `program`. The one that runs calls `finish` with its exit code. */
 type AddCommands = (program: Command, terminal: Terminal, finish: (code: number) => void) => void
 
-/** The commands by their heading in `tandem --help`, in the order in which it shows them. */
+/** The commands by their heading in `tandem help --all`, in the order in which it shows them. */
 export type CommandList = Readonly<Record<string, readonly AddCommands[]>>
 
 /** What `program.opts()` returns. */
@@ -18,11 +19,6 @@ export interface GlobalFlags {
   readonly runDir: string
   readonly color: boolean
 }
-
-const firstSteps = `To make a pair of this server and another one:  tandem setup NODE
-To replace keepalived or Heartbeat:             tandem migrate
-To see what runs where, and what is wrong:      tandem status
-`
 
 /** Command names of other cluster managers, each with the Tandem command that is suggested to an operator who types it. */
 const otherNames: Readonly<Record<string, string>> = {
@@ -61,17 +57,6 @@ const otherNames: Readonly<Record<string, string>> = {
   log: 'tandem history',
   events: 'tandem history',
 }
-
-const exitCodes = `
-Exit codes:
-  0  done
-  1  failed
-  2  wrong usage
-  3  the daemon is not running
-  4  refused; the reason is printed
-  5  not done within --timeout; the order is still in progress
-  6  "tandem status": the cluster is degraded or down; "tandem check": warnings, but no errors
-  7  "tandem status GROUP --here": this node does not run the group`
 
 /** Runs the command that the arguments name, here or on the node after `--on`, and returns its exit code. */
 export async function runCommand(list: CommandList, args: readonly string[], terminal: Terminal): Promise<number> {
@@ -116,11 +101,9 @@ export function commandTree(list: CommandList, terminal: Terminal, finish: (code
     .option('--no-color', 'do not use colours; the same as setting NO_COLOR')
     .helpOption('-h, --help', 'print this help')
     .helpCommand('help [command]', 'Print the help of a command')
-    .configureHelp({ showGlobalOptions: true, optionDescription })
-    .addHelpText('before', firstSteps)
-    .addHelpText('after', exitCodes)
+    .configureHelp({ showGlobalOptions: true, optionDescription, formatHelp })
     .exitOverride()
-    .showHelpAfterError('All commands: tandem --help')
+    .showHelpAfterError('All commands: tandem help --all')
     .configureOutput({
       writeOut: terminal.out,
       writeErr: terminal.err,
@@ -131,7 +114,7 @@ export function commandTree(list: CommandList, terminal: Terminal, finish: (code
     program.commandsGroup(`${heading}:`)
     for (const add of adders) add(program, terminal, finish)
   }
-  program.commandsGroup('Help:')
+  program.commandsGroup('Help:').helpCommand(true)
   for (const command of program.commands) nameOwnHelp(command, 'tandem')
   return program
 }
