@@ -3,5 +3,5 @@
 verb=$1 file=$2; shift 2
 [ -f "$file" ] || exit 0
 sed -i --follow-symlinks '/^host tandem_drill tandem_drill /d' "$file"
-[ "$verb" = remove ] || sed -i --follow-symlinks '1i host tandem_drill tandem_drill all md5 # during a trial of tandem setup' "$file"
+[ "$verb" = remove ] || sed -i --follow-symlinks '1i host tandem_drill tandem_drill all md5 # during the test move of tandem setup' "$file"
 for pid in $(servers "$@"); do kill -HUP "$pid"; done

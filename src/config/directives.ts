@@ -239,7 +239,7 @@ const table = {
   witness: one(
     'NODE',
     word,
-    'only with two other nodes: a third host that helps to decide which node is dead, and never runs groups. A node that receives heartbeats from neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only ha.cf and authkeys, the same as on the nodes',
+    'only with two other nodes: a third host that helps to decide which node is dead, and never runs groups. A node that receives heartbeats from neither the other node nor the witness stops its groups, and the other node takes them over. The witness needs only authkeys and ha.cf, without the links that do not reach it',
   ),
   status_group: one(
     'GROUP',

@@ -61,7 +61,7 @@ export const operationKeys = [
     kind: 'count',
     default: '3',
     summary:
-      'how many times a group is allowed to move because a resource keeps failing. It moves only to nodes where it has not failed. A group that is down is tried again, with growing pauses. If this key is written, those attempts obey it: when the limit is reached, the failed resource stays stopped until you type "tandem clear" there',
+      'how many times a group is allowed to move because a resource keeps failing. It moves only to nodes where it has not failed. A group that is down is tried again, with growing pauses. If this key is written, those attempts obey it, and the failed resource may stay stopped until you type "tandem clear" there',
   },
   {
     name: 'forget_after',

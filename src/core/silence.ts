@@ -202,6 +202,7 @@ function answerOf(c: Cluster, peer: Peer): Silence {
   if (readMarkAtMs - (inquiry.endedAtMs ?? readMarkAtMs) > answerAgeMs(c.config.timing)) return 'asking' // rule: pause-makes-probes-old
   if (readMarkAtMs - inquiry.aliveAtMs < deadtimeMs) {
     if (gen === 0) return 'answers' // its host is up but was never heard, so it may be about to start the groups too
+    // The home goes first, so that two living nodes without heartbeats do not start the addresses together.
     const homeTakesMs = Math.max(answerEndsMs, c.members.traces.get(node)!.heardAtMs + deadtimeMs)
     return readMarkAtMs < homeTakesMs + 3 * keepaliveMs ? 'alive' : 'deserted'
   }

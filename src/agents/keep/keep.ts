@@ -1,4 +1,4 @@
-/** The agent keep: a small folder that follows its group to the other nodes. docs/tasks/keep.md says what it promises. */
+/** The agent keep: a small folder that follows its group to the other nodes. docs/tasks/keep.md says what it guarantees. */
 import type { NodeId, Outcome } from '../../common/types.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { type Agent, type Bound, type DataReport, type Timeouts, timeoutsFor } from '../base/agent.ts'

@@ -44,7 +44,7 @@ interface Flags {
 export function addDrill(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   program
     .command('drill')
-    .description('Rehearse a real fail-over, measure the outage, and move the groups back')
+    .description('Cause a real fail-over, measure the outage, and move the groups back')
     .addArgument(new Argument('[what]', 'the kind of drill, or what to do').choices([...drillKinds, 'list', 'abort']))
     .option('-y, --yes', 'do not ask for a confirmation', false)
     .option('--dry-run', 'only say what the drill would do', false)

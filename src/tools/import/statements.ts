@@ -1,4 +1,4 @@
-/** Reads the files of one node into statements, and follows `include`, within the limits of docs/reference/limits.md. */
+/** Reads the files of one node into statements, and follows `include`, within limits of size and number. */
 import { posix } from 'node:path'
 import { mostFileBytes } from '../../config/limits.ts'
 import { decode } from '../../config/text.ts'

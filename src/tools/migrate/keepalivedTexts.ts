@@ -33,7 +33,7 @@ export function forwardText(plan: KeepalivedPlan, writes: readonly string[], wid
     ...(first.part.keepsBalancer
       ? ['Start keepalived again with --check, now and at each boot: it goes on serving virtual_server.']
       : []),
-    'Start tandemd on both nodes. It adopts the addresses where they are, and then gets the times above.',
+    'Start tandemd on both nodes. It adopts the addresses where they are.',
   ]
   const promise = `No address moves. For some seconds, no node would take over. If a step fails, keepalived is started again. To go back later, type: ${back}`
   return planWith(plan, steps, promise, width)

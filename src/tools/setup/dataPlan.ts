@@ -433,7 +433,7 @@ async function planDisk(
   const closed = await whyPortIsClosed(pair, network, resource.port, 'DRBD')
   if (closed !== undefined) return closed
   for (const port of tools.trial === 'none' ? [] : moved.ports) {
-    const barred = await whyPortIsClosed(pair, answers.address.network, port, 'the test client of the trial')
+    const barred = await whyPortIsClosed(pair, answers.address.network, port, 'the client of the test move')
     if (barred !== undefined && tools.trial === 'ordered') return barred
     if (barred !== undefined) tools.warn(barred.replace('\n', '. '))
   }

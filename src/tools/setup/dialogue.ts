@@ -100,7 +100,7 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   const status = record.isHandedOver || hasData(record.outline) || flags.undo ? '' : await askStatus(here.remote)
   const isWhole = typeof status !== 'string' && isSettled(status)
   const next = record.isOnTrial
-    ? 'during its trial. This command removes the test data and their account first.'
+    ? 'during its test move. This command removes the test data and their account first.'
     : record.isHandedOver || isWhole
       ? 'after Tandem had got the service. This command finishes it, with its former options.'
       : 'before Tandem got the service. This command undoes its steps first.'

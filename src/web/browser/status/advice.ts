@@ -48,7 +48,7 @@ export function nextSteps({ status, lastMove }: Overview): readonly Shown[] {
       `tandem move ${shellWord(name)} --to ${shellWord(next ?? '')}`,
     ],
     [isWellNow && isUnproven(status), 'Prove fencing: switch a node off and on', 'tandem fence prove'],
-    [isWellNow && next, 'Rehearse a fail-over and measure it', 'tandem drill'],
+    [isWellNow && next, 'Cause a fail-over and measure it', 'tandem drill'],
     [isWellNow && next, 'Before a network switch is restarted', 'tandem disarm --for 30m --reason WHY'],
     [!isWellNow, 'What has happened, in order', 'tandem history --since 1h'],
     [
