@@ -9,7 +9,8 @@ import { coldStart, healedCut, idle, soak } from './benchCases.ts'
 import { missedLimits } from './caseLimits.ts'
 import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
 import { load } from './load.ts'
-import { type Study, studies, studyOptions, usageOfStudies } from './studies.ts'
+import { studies, studyOptions, usageOfStudies } from './studies.ts'
+import type { Study } from './study.ts'
 
 interface Entry {
   readonly run: Case

@@ -12,7 +12,7 @@ import { ForecastWorld } from '../src/forecast/world.ts'
 import { spread } from '../test/hosts/stats.ts'
 import type { Recording } from './coreReplay.ts'
 import { clusterOf } from './scale.ts'
-import type { Study } from './studies.ts'
+import type { Study } from './study.ts'
 
 const [few, many] = [10, 100]
 /** Ten times the groups may cost ten times as much. */

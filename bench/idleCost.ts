@@ -12,7 +12,7 @@ import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { spread } from '../test/hosts/stats.ts'
 import { putFile, seal, spawnConfined } from './products/confinement.ts'
 import { address, startWebServer, toInstall } from './products/contender.ts'
-import type { Study } from './studies.ts'
+import type { Study } from './study.ts'
 import { memoryOf, processorSeconds, secondsOf } from './usage.ts'
 
 export interface IdlePlan {

@@ -4,7 +4,7 @@ import { tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep, until } from '../test/hosts/shell.ts'
 import { addressOf, clusterOf, settleMs } from './scale.ts'
-import type { Study } from './studies.ts'
+import type { Study } from './study.ts'
 import { processorSeconds } from './usage.ts'
 
 /** The announcements of the addresses belong to the start. */

@@ -17,10 +17,9 @@ import {
   waitUntilAllIdle,
   withMixedCluster,
 } from './mixedCluster.ts'
-import { type Loss, stepsOf } from './oneOfManyReport.ts'
-import { measureResponseTime, type ResponseTime } from './responseTime.ts'
-import { cost, type Homes, nameOf, timing } from './scale.ts'
-import type { Cost } from './scaleReport.ts'
+import { type Loss, type RealNodeCost, type Row, stepsOf } from './oneOfManyReport.ts'
+import { measureResponseTime } from './responseTime.ts'
+import { cost, nameOf, timing } from './scale.ts'
 import { secondsOf } from './usage.ts'
 
 const random = seeded('bench oneOfMany')
@@ -46,19 +45,6 @@ export interface OneOfManyPlan {
   readonly rows?: string
   say(text: string): void
 }
-
-/** The cost of an idle cluster for the real node. */
-export interface RealNodeCost extends Cost {
-  /** Processor time of the process with the simulated nodes, in percent of a core. */
-  readonly peersPercent: number
-  /** The longest delay of a simulated node. */
-  readonly peersLateMs: number
-}
-
-export type Row =
-  | { readonly part: 'cost'; readonly cost: RealNodeCost }
-  | { readonly part: Homes; readonly loss: Loss }
-  | { readonly part: 'answer'; readonly answer: ResponseTime }
 
 export async function runOneOfMany(plan: OneOfManyPlan): Promise<readonly Row[]> {
   const { nodes, groups, rows: path, say } = plan

@@ -1,9 +1,22 @@
 /** Formats the results of the case `oneOfMany`. */
 import type { HistoryRecord } from '../src/protocol/record.ts'
 import { cell, spread } from '../test/hosts/stats.ts'
-import type { RealNodeCost, Row } from './oneOfMany.ts'
 import type { ResponseTime } from './responseTime.ts'
-import { costPlot, type FailOver, failOverTable, growth, misses, percentOf } from './scaleReport.ts'
+import type { Homes } from './scale.ts'
+import { type Cost, costPlot, type FailOver, failOverTable, growth, misses, percentOf } from './scaleReport.ts'
+
+/** The cost of an idle cluster for the real node. */
+export interface RealNodeCost extends Cost {
+  /** Processor time of the process with the simulated nodes, in percent of a core. */
+  readonly peersPercent: number
+  /** The longest delay of a simulated node. */
+  readonly peersLateMs: number
+}
+
+export type Row =
+  | { readonly part: 'cost'; readonly cost: RealNodeCost }
+  | { readonly part: Homes; readonly loss: Loss }
+  | { readonly part: 'answer'; readonly answer: ResponseTime }
 
 /** The stages of a fail-over, and who measures each. "peers" are the simulated nodes. */
 export const stages = {

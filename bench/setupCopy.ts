@@ -5,7 +5,7 @@ import { findFolders } from '../src/tools/setup/folders.ts'
 import type { Machine } from '../src/tools/setup/machine.ts'
 import { openStandIn } from '../test/changes/setup/standIns.ts'
 import { spread } from '../test/hosts/stats.ts'
-import type { Study } from './studies.ts'
+import type { Study } from './study.ts'
 
 const diskMegabytes = 2_500
 

@@ -3,7 +3,7 @@ import { runIn } from '../test/hosts/host.ts'
 import { closeOnSignal, setUp } from '../test/hosts/setup.ts'
 import { spread } from '../test/hosts/stats.ts'
 import { startTestbed } from '../test/hosts/testbed.ts'
-import type { Study } from './studies.ts'
+import type { Study } from './study.ts'
 
 const mostRatio = 2.5
 

@@ -21,14 +21,8 @@ import { duelsText, failuresOf, ratioOf } from './products/report.ts'
 import { rounds } from './rounds.ts'
 import { setupCopy } from './setupCopy.ts'
 import { statusCost } from './statusCost.ts'
+import type { Study } from './study.ts'
 import { runTally, tally, tallyText } from './tally.ts'
-
-export interface Study {
-  /** For `--json`. */
-  readonly figures: object
-  readonly text: string
-  readonly failures: readonly string[]
-}
 
 export const studyOptions = {
   count: { type: 'string' },

@@ -57,12 +57,14 @@ const impure = [
 ]
 
 const root = fileURLToPath(new URL('..', import.meta.url))
-const sources = new Map(
-  readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter(path => /\.tsx?$/.test(path))
-    .map(path => `src/${path}`)
-    .map(path => [path, readFileSync(join(root, path), 'utf8')] as const),
-)
+const sourcesIn = (folder: string): Sources =>
+  new Map(
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+      .filter(path => /\.tsx?$/.test(path))
+      .map(path => `${folder}/${path}`)
+      .map(path => [path, readFileSync(join(root, path), 'utf8')] as const),
+  )
+const sources = sourcesIn('src')
 
 describe('imports point one way', () => {
   for (const [path, source] of sources) {
@@ -114,6 +116,7 @@ describe('nothing imports in a circle', () => {
   const withPlanted = (planted: Record<string, string>) => new Map([...sources, ...Object.entries(planted)])
 
   test('no files', () => expect(filesInCircles(sources)).toEqual([]))
+  test('no files of the benchmarks', () => expect(filesInCircles(sourcesIn('bench'))).toEqual([]))
   test('no folders, at any depth', () => expect(foldersInCircles(sources)).toEqual([]))
 
   test('a planted circle of files is caught', () => {

@@ -2,7 +2,7 @@
 import { run, sleep } from '../../test/hosts/shell.ts'
 import { asScript, inGroups } from './controlGroups.ts'
 import { apply, diskSpeed, type Machine, mib } from './machine.ts'
-import type { Scene } from './troubles.ts'
+import type { Scene } from './pair.ts'
 
 const limitMs = (seconds: number): number => seconds * 1000 + 60_000
 

@@ -13,6 +13,13 @@ export interface Pair extends Player {
   readonly lab: Lab
 }
 
+export interface Scene {
+  /** Does this with all pairs at the same time. */
+  each(work: (pair: Pair) => Promise<unknown>): Promise<void>
+  /** The length of a load. */
+  readonly seconds: number
+}
+
 /** The time between two ARP requests of the observer. */
 const arpEveryMs = 20
 const steadyMs = 200

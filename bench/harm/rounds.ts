@@ -10,8 +10,8 @@ import { crashWithCable, faults } from '../products/faults.ts'
 import { hasService } from '../products/tandem.ts'
 import { ofService } from './gaps.ts'
 import type { Machine } from './machine.ts'
-import { activeOf, bootAgain, type Harm, order, type Pair, takeHarm, untilRecovered } from './pair.ts'
-import type { Scene, Trouble } from './troubles.ts'
+import { activeOf, bootAgain, type Harm, order, type Pair, type Scene, takeHarm, untilRecovered } from './pair.ts'
+import type { Trouble } from './troubles.ts'
 
 const random = seeded('bench harm')
 

@@ -5,14 +5,7 @@ import { signal, sleep, wake } from '../../test/hosts/shell.ts'
 import type { Order } from '../products/contender.ts'
 import { backup, hangingDisk, memoryPressure, quota } from './loads.ts'
 import type { Machine } from './machine.ts'
-import { activeOf, daemonsOn, order, type Pair } from './pair.ts'
-
-export interface Scene {
-  /** Does this with all pairs at the same time. */
-  each(work: (pair: Pair) => Promise<unknown>): Promise<void>
-  /** The length of a load. */
-  readonly seconds: number
-}
+import { activeOf, daemonsOn, order, type Pair, type Scene } from './pair.ts'
 
 /** What the pairs of this tree must show. report.ts has the rules. */
 export type Limit = 'noGap' | 'noDrop' | 'asKeepalived' | 'takeover' | 'none'

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
 import { refusals, troublesOf } from '../../bench/mixedCluster.ts'
-import type { Row } from '../../bench/oneOfMany.ts'
 import {
   costsOf,
   failOverOf,
   type Loss,
   missesOf,
   oneOfManyText,
+  type Row,
   stages,
   stageTable,
   stepsOf,
