@@ -5,6 +5,7 @@ import { mistakes } from '../test/config/largeFiles.ts'
 import { type Host, runIn } from '../test/hosts/host.ts'
 import { clientAddress, crash, forget, reboot } from '../test/hosts/lab.ts'
 import { answeredByTwo } from '../test/hosts/observer.ts'
+import { rootOf } from '../test/hosts/processes.ts'
 import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
@@ -53,7 +54,7 @@ export async function besideBusyLoops<T>(count: number, work: () => Promise<T>):
 }
 
 const runsScripts = ({ power }: Host): boolean =>
-  services.every(name => existsSync(`/proc/${power?.init}/root/run/${name}.up`))
+  services.every(name => existsSync(`${rootOf(power?.init)}/run/${name}.up`))
 
 /** The end of the log of the host, to explain a failure. */
 const endOfLog = (host: Host): string => (peek(`${host.dir}/tandemd.log`) ?? '').split('\n').slice(-25).join('\n')

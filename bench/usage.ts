@@ -1,7 +1,6 @@
 /** Processor time and memory of the processes on a host. */
-import { readdirSync } from 'node:fs'
 import { type Host, processesOf } from '../test/hosts/host.ts'
-import { peek } from '../test/hosts/shell.ts'
+import { cpuMsOf, numbersOf, statOf } from '../test/hosts/processes.ts'
 
 /** The processes of the host, without those that keep the namespaces open. */
 function measuredPids(host: Host): number[] {
@@ -18,18 +17,7 @@ export function processorSeconds(host: Host): number {
 
 /** Processor time of one process, exact to the nanosecond, plus that of its ended children in steps of 10 ms. */
 export function secondsOf(pid: number): number {
-  const stat = peek(`/proc/${pid}/stat`)?.split(') ')[1]?.split(' ') ?? []
-  const own = threadStats(pid).reduce((sum, stats) => sum + Number(stats.split(' ')[0]) / 1e9, 0)
-  return own + (Number(stat[13] ?? 0) + Number(stat[14] ?? 0)) / 100 // cutime and cstime, in 1/100 s
-}
-
-/** The file schedstat of each thread. */
-function threadStats(pid: number): string[] {
-  try {
-    return readdirSync(`/proc/${pid}/task`).flatMap(task => peek(`/proc/${pid}/task/${task}/schedstat`) ?? [])
-  } catch {
-    return []
-  }
+  return (cpuMsOf(pid) || 0) / 1000 + (statOf(pid)?.endedChildrenTicks ?? 0) / 100
 }
 
 export interface Memory {
@@ -41,10 +29,10 @@ export interface Memory {
 export function memoryOf(host: Host): Memory {
   const sum = { pssKib: 0, dirtyKib: 0, processes: 0 }
   for (const pid of measuredPids(host)) {
-    const text = peek(`/proc/${pid}/smaps_rollup`)
-    if (text === undefined) continue
-    sum.pssKib += Number(/^Pss:\s+(\d+)/m.exec(text)?.[1] ?? 0)
-    sum.dirtyKib += Number(/^Private_Dirty:\s+(\d+)/m.exec(text)?.[1] ?? 0)
+    const [pssKib, dirtyKib] = numbersOf(pid, 'smaps_rollup', 'Pss', 'Private_Dirty')
+    if (Number.isNaN(pssKib)) continue
+    sum.pssKib += pssKib!
+    sum.dirtyKib += dirtyKib!
     sum.processes++
   }
   return sum

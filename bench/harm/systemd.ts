@@ -1,7 +1,8 @@
 /** Hosts that are containers with a real systemd, the Debian package of Tandem or of keepalived, and its units. */
-import { cpSync, mkdirSync, mkdtempSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { type Host, powerOff, runIn } from '../../test/hosts/host.ts'
+import { procLink } from '../../test/hosts/processes.ts'
 import { endSignals } from '../../test/hosts/setup.ts'
 import { run, until } from '../../test/hosts/shell.ts'
 import { type Container, startContainer } from '../../test/recipes/nspawn.ts'
@@ -88,7 +89,7 @@ export async function openSystemd(root: string, say: (text: string) => void): Pr
       return container.init() !== undefined
     })
     const init = container.init()!
-    host.power = { unshare: nspawn, init, pidns: readlinkSync(`/proc/${init}/ns/pid`), entered: [] }
+    host.power = { unshare: nspawn, init, pidns: procLink(init, 'ns/pid')!, entered: [] }
     await shell(host, 'until systemctl is-active --quiet multi-user.target; do sleep 0.2; done')
   }
 

@@ -1,6 +1,7 @@
 /** keepalived with an address and a `track_script`. All times are its defaults, unless `advertS` is given. */
 import { writeFileSync } from 'node:fs'
 import { type Host, type Process, processesOf } from '../../test/hosts/host.ts'
+import { statOf } from '../../test/hosts/processes.ts'
 import { patienceMs, peek, run, signal, sleep, until } from '../../test/hosts/shell.ts'
 import { putFile, seal, spawnConfined } from './confinement.ts'
 import { address, type Contender, startWebServer, toInstall } from './contender.ts'
@@ -40,7 +41,7 @@ function launch(host: Host): void {
 
 function daemons(processes: readonly Process[]) {
   const all = processes.filter(({ command }) => /^(\S*\/)?keepalived /.test(command)).map(({ pid }) => pid)
-  const parentOf = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(peek(`/proc/${pid}/status`) ?? '')?.[1])
+  const parentOf = (pid: number): number => Number(statOf(pid)?.parent)
   const main = all.find(pid => !all.includes(parentOf(pid)))
   return { main, deciding: all.find(pid => parentOf(pid) === main), all }
 }

@@ -8,6 +8,7 @@ import { logName, longestLog } from '../../src/system/logs.ts'
 import { runBriefly } from '../../src/system/program.ts'
 import { endEarlier, type RunProgram, runner } from '../../src/system/runner.ts'
 import { eventually } from '../eventually.ts'
+import { statOf } from '../hosts/processes.ts'
 import { fakeClock } from './fakes.ts'
 
 let dir: string
@@ -94,7 +95,7 @@ describe('after this process has stood still for longer than the limit', () => {
     const pid = Number(readFileSync(began, 'utf8'))
     clock.stall(13_000)
     await clock.advance(1_000)
-    return { isAlive: () => existsSync(`/proc/${pid}`), end: () => clock.advance(5_000).then(() => ran) }
+    return { isAlive: () => statOf(pid) !== undefined, end: () => clock.advance(5_000).then(() => ran) }
   }
 
   test('a program still has the rest of its time, and is then killed', async () => {

@@ -20,6 +20,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { type ConnectOptions, connect } from '../../src/remote/connect.ts'
 import { notFinished, type Remote } from '../../src/remote/remote.ts'
 import type { Terminal } from '../../src/system/terminal.ts'
+import { processesWith, procFile } from '../hosts/processes.ts'
 import { chosen, needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { type Server, startSshd } from './login/server.ts'
@@ -372,22 +373,15 @@ describe.each(['this host', 'Debian 13'])('%s', needs('root', 'openssh-server', 
   })
 
   describe('the connection of the ssh program', () => {
-    const processesWith = (text: string): string[] =>
-      readdirSync('/proc').filter(pid => {
-        try {
-          return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(text)
-        } catch {
-          return false
-        }
-      })
-
     test('has no password in a command line or an environment, and leaves nothing behind', async () => {
       const how = { server: postQuantum!, user: 'pat', answers: ['pat pw'] }
       const { remote, temporary } = await login(how)
       await expectRoot(remote)
-      const ours = processesWith(temporary).flatMap(pid => [`/proc/${pid}/cmdline`, `/proc/${pid}/environ`])
+      const ours = processesWith(temporary)
       expect(ours).not.toEqual([])
-      expect(ours.filter(file => readFileSync(file, 'utf8').includes('pat pw'))).toEqual([])
+      expect(ours.filter(pid => ['cmdline', 'environ'].some(file => procFile(pid, file)!.includes('pat pw')))).toEqual(
+        [],
+      )
       ;(remote as Remote).close()
       await vi.waitFor(() => expect([...readdirSync(temporary), ...processesWith(temporary)]).toEqual([]), patiently)
     })

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Respawn } from '../../src/config/settings.ts'
 import { keepRespawning, type Respawned } from '../../src/daemon/host/respawn.ts'
 import { eventually } from '../eventually.ts'
+import { isAlive } from '../hosts/processes.ts'
 
 let dir: string
 let told: string[]
@@ -22,13 +23,6 @@ const pids = (name: string): number[] => {
       .map(Number)
   } catch {
     return []
-  }
-}
-const lives = (pid: number): boolean => {
-  try {
-    return !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z')
-  } catch {
-    return false
   }
 }
 const until = (what: () => boolean) => eventually(() => expect(what()).toBe(true))
@@ -52,7 +46,7 @@ test('a program that ends is started again, unless it exits with 100', async () 
   expect(told).toContain(`Managed ${dir}/once exited with return code 100.`)
   expect(told).toContain(`Managed ${dir}/loyal exited with SIGKILL.`)
   respawned.stop()
-  await until(() => !lives(pids('loyal')[1]!))
+  await until(() => !isAlive(pids('loyal')[1]!))
 })
 
 test('a program does not inherit the raised limit of open files', async () => {
@@ -66,8 +60,8 @@ test('a reload does not restart programs of unchanged lines', async () => {
   respawned.use([kept, dropped])
   await until(() => pids('kept').length === 1 && pids('dropped').length === 1)
   respawned.use([kept])
-  await until(() => !lives(pids('dropped')[0]!))
-  expect([pids('kept').length, lives(pids('kept')[0]!)]).toEqual([1, true])
+  await until(() => !isAlive(pids('dropped')[0]!))
+  expect([pids('kept').length, isAlive(pids('kept')[0]!)]).toEqual([1, true])
 })
 
 test('programs of a killed daemon are ended before they are started again', async () => {
@@ -76,6 +70,6 @@ test('programs of a killed daemon are ended before they are started again', asyn
   await until(() => pids('client').length === 1)
   const next = keepRespawning(dir, journal)
   next.use([line])
-  await until(() => pids('client').length >= 2 && !lives(pids('client')[0]!))
+  await until(() => pids('client').length >= 2 && !isAlive(pids('client')[0]!))
   next.stop()
 })

@@ -2,6 +2,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { powerOff, waitUntilDark } from '../hosts/host.ts'
+import { procFile } from '../hosts/processes.ts'
 import { peek, signal, sleep } from '../hosts/shell.ts'
 import * as hosts from '../integration/nodeLab.ts'
 import { type Name, nodes } from './generate.ts'
@@ -51,7 +52,7 @@ export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair 
     const { place, power } = lab.node(node).host
     const starts = linesOf(node, 'starts')
     const services = filesOf(node, '.up').map(file => ({ service: file.slice(0, -3), size: linesOf(node, file)[0]! }))
-    const local = power && peek(`/proc/${place.pid}/net/fib_trie`)?.match(/10\.77\.0\.1\d\d(?=\s+\/32 host LOCAL)/g)
+    const local = power && procFile(place.pid, 'net/fib_trie')?.match(/10\.77\.0\.1\d\d(?=\s+\/32 host LOCAL)/g)
     return {
       services: services.sort((a, b) => starts.lastIndexOf(a.service) - starts.lastIndexOf(b.service)),
       addresses: [...new Set(local)],

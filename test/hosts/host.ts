@@ -3,9 +3,10 @@
  * A power loss ends its processes and removes /run and /dev/shm. Its network interface survives.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { appendFileSync, closeSync, mkdirSync, openSync, readdirSync, readlinkSync } from 'node:fs'
+import { appendFileSync, closeSync, mkdirSync, openSync } from 'node:fs'
 import { endInput, inNetwork, newPlace, type Place, startReady } from './place.ts'
-import { peek, run, signal, until } from './shell.ts'
+import { allPids, childrenOf, commandOf, procLink, statOf } from './processes.ts'
+import { run, signal, until } from './shell.ts'
 
 export interface Host {
   readonly name: string
@@ -62,10 +63,8 @@ export async function powerOn(host: Host): Promise<void> {
   ].join('\n')
   const unshare = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child', 'sh', '-c', init]
   const started = await startReady(inNetwork(host.place, unshare))
-  const pid = started.process.pid ?? 0
-  const children = peek(`/proc/${pid}/task/${pid}/children`) ?? ''
-  const first = Number(children.trim().split(' ')[0])
-  host.power = { unshare: started.process, init: first, pidns: readlinkSync(`/proc/${first}/ns/pid`), entered: [] }
+  const first = childrenOf(started.process.pid!)[0]!
+  host.power = { unshare: started.process, init: first, pidns: procLink(first, 'ns/pid')!, entered: [] }
 }
 
 /** Kills all processes of the host at once. The addresses stay on the interface. */
@@ -126,28 +125,20 @@ export interface Process {
 const hasOnlyForked = 0x40
 
 /** Between fork and exec, a child of Node.js still has the command line of its parent. */
-function isForkOfNode(pid: string): boolean {
-  const flags = Number(peek(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ')[6])
-  return (flags & hasOnlyForked) !== 0 && readlinkSync(`/proc/${pid}/exe`).endsWith('/node')
-}
+const isForkOfNode = (pid: number): boolean =>
+  ((statOf(pid)?.flags ?? 0) & hasOnlyForked) !== 0 && procLink(pid, 'exe')?.endsWith('/node') === true
 
 /** The running processes of the host, with process 1 and the helper processes. The numbers are those outside of the host. */
 export function processesOf(host: Host): Process[] {
-  const found: Process[] = []
-  for (const entry of readdirSync('/proc')) {
-    if (!/^\d+$/.test(entry) || !host.power) continue
-    try {
-      if (readlinkSync(`/proc/${entry}/ns/pid`) !== host.power.pidns || isForkOfNode(entry)) continue
-    } catch {
-      continue // the process has ended
-    }
-    const command = (peek(`/proc/${entry}/cmdline`) ?? '').replaceAll('\0', ' ').trim()
-    if (command !== '') found.push({ pid: Number(entry), command }) // a zombie has no command line
-  }
-  return found
+  const pidns = host.power?.pidns
+  if (pidns === undefined) return []
+  return allPids()
+    .filter(pid => procLink(pid, 'ns/pid') === pidns && !isForkOfNode(pid))
+    .map(pid => ({ pid, command: commandOf(pid) }))
+    .filter(({ command }) => command !== '')
 }
 
 /** Waits until all processes of a host have ended after a power loss. `init`: its process 1. */
 export async function waitUntilDark(host: Host, init: number): Promise<void> {
-  await until(`the end of all processes of ${host.name}`, 10_000, () => peek(`/proc/${init}/stat`) === undefined)
+  await until(`the end of all processes of ${host.name}`, 10_000, () => statOf(init) === undefined)
 }

@@ -5,6 +5,7 @@ import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { HistoryRecord } from '../../src/protocol/record.ts'
 import { type Host, processesOf, runIn, spawnIn } from './host.ts'
+import { rootOf } from './processes.ts'
 
 /** The part of `tandem status --json` that the laboratory reads. */
 export interface Status {
@@ -127,7 +128,7 @@ export async function history(host: Host, codes: readonly string[]): Promise<rea
 /** The reply, or undefined after an error or three seconds without data. */
 export function ask<T>(host: Host, request: object): Promise<T | undefined> {
   if (!host.power) return Promise.resolve(undefined)
-  const socket = createConnection(`/proc/${host.power.init}/root${runDir}/control.sock`)
+  const socket = createConnection(`${rootOf(host.power.init)}${runDir}/control.sock`)
   return new Promise(resolve => {
     const finish = (answer: T | undefined) => {
       socket.destroy()

@@ -1,6 +1,7 @@
 /** Helpers for all parts of the laboratory: time, waiting, programs, signals. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { statOf } from './processes.ts'
 
 /** CLOCK_MONOTONIC in ms. The observer and Tandem use the same clock. */
 export function nowMs(): number {
@@ -66,7 +67,7 @@ export function run(argv: readonly string[], input = '', limitMs = 20_000): Prom
   })
 }
 
-/** The text of a file, or undefined if it cannot be read. Files in /proc can disappear at any time. */
+/** The text of a file, or undefined if it cannot be read. */
 export function peek(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')
@@ -86,7 +87,7 @@ export function signal(pid: number, name: NodeJS.Signals): void {
 
 /** Sends SIGCONT to a process and to its parent, because nsenter stops itself when its child is stopped. */
 export function wake(pid: number): void {
-  const parent = Number(peek(`/proc/${pid}/stat`)?.split(') ')[1]?.split(' ')[1] ?? 0)
+  const parent = statOf(pid)?.parent ?? 0
   signal(pid, 'SIGCONT')
   if (parent > 1) signal(parent, 'SIGCONT')
 }

@@ -16,6 +16,7 @@ import { systemd as systemdAgent } from '../../src/agents/systemd/systemd.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { logName } from '../../src/system/logs.ts'
 import { explain } from '../../src/system/ran.ts'
+import { isAlive, statOf } from '../hosts/processes.ts'
 import { patienceMs } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 
@@ -239,7 +240,7 @@ exit 0
     )
     const outcome = await bound.start(withTimeLimit(host, 1_000), noLease)
     expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('still running after 1 s, killed') })
-    await expect.poll(() => alive(Number(readFileSync(pidFile, 'utf8'))), { timeout: patienceMs }).toBe(false)
+    await expect.poll(() => isAlive(Number(readFileSync(pidFile, 'utf8'))), { timeout: patienceMs }).toBe(false)
   })
 
   test('a monitor that hangs reports the status unknown, not stopped', async () => {
@@ -267,12 +268,12 @@ exit 0
     expect(await bound.start(host, noLease)).toEqual({ ok: true })
     const [pid] = readFileSync(leftovers, 'utf8').split('\n').map(Number)
     await expect.poll(() => statSync(rounds).size).toBeGreaterThanOrEqual(30)
-    expect(alive(pid!)).toBe(true)
+    expect(isAlive(pid!)).toBe(true)
     // The process has written 3 MiB. The log is truncated regularly, but may have grown since then by a second of output.
     await expect.poll(() => logSize(bound, 'start')).toBeLessThanOrEqual(256 * 1024 + 2 * 1024 * 1024)
     expect(await bound.monitor(host)).toEqual({ status: 'running' })
     expect(await bound.stop(host)).toEqual({ ok: true })
-    expect(alive(pid!)).toBe(true)
+    expect(isAlive(pid!)).toBe(true)
   })
 
   test('a missing program is named in the error', async () => {
@@ -324,7 +325,7 @@ describe('an operation that an earlier manager left running', () => {
       execFileSync('setsid', ['sh', '-c', `sleep ${seconds} >/dev/null 2>&1 & echo $!`], { encoding: 'utf8' }),
     )
     writeFileSync(leftovers, `${pid}\n`)
-    const time = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ')[19]
+    const time = statOf(pid)!.startTicks
     writeFileSync(join(dir, 'agents/left::over.running'), `${pid} ${time} start\n`)
     return pid
   }
@@ -333,13 +334,13 @@ describe('an operation that an earlier manager left running', () => {
     const pid = leaveRunning(1)
     const ran = await host.run(request('monitor', 10_000))
     expect(ran).toMatchObject({ ok: true, output: 'done\n' })
-    expect(alive(pid)).toBe(false)
+    expect(isAlive(pid)).toBe(false)
   })
   test('is named in the error if it is still running at the time limit', async () => {
     const pid = leaveRunning(600)
     const ran = await host.run(request('monitor', 600))
     expect(explain(ran)).toContain(`an earlier start (process ${pid}) is still running`)
-    expect(alive(pid)).toBe(true)
+    expect(isAlive(pid)).toBe(true)
   })
   test('is ignored if its process id belongs to another process now', async () => {
     leaveRunning(600)
@@ -426,15 +427,6 @@ describe('the environment of an agent', () => {
     expect(out.trim()).toMatch(/\n16\n0$/)
   })
 })
-
-function alive(pid: number): boolean {
-  try {
-    // A zombie counts as dead.
-    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
-  } catch {
-    return false
-  }
-}
 
 function logSize(bound: Bound, action: string): number {
   return statSync(join(dir, 'agents', logName(bound.resource, action))).size

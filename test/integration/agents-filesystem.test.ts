@@ -23,6 +23,7 @@ import { isProblem } from '../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../src/agents/filesystem/filesystem.ts'
 import { createHost } from '../../src/agents/host.ts'
 import type { GroupName, NodeId, Resource } from '../../src/common/types.ts'
+import { isAlive, procFile, procLink, statOf } from '../hosts/processes.ts'
 import { patienceMs } from '../hosts/shell.ts'
 import { needs, ofHost } from '../needs.ts'
 import { fuse, type HangingDisk, hangingDisk, hangingServer } from './hangingDisk.ts'
@@ -78,7 +79,9 @@ beforeEach(async () => {
   mkdirSync(point)
   mkdirSync(other)
   ns = spawn('unshare', ['-m', '--propagation', 'private', 'sleep', '600'], { stdio: 'ignore' })
-  await expect.poll(() => namespaceOf(ns.pid!), { timeout: patienceMs }).not.toBe(namespaceOf(process.pid))
+  await expect
+    .poll(() => procLink(ns.pid!, 'ns/mnt'), { timeout: patienceMs })
+    .not.toBe(procLink(process.pid, 'ns/mnt'))
   host = {
     ...real,
     // Short waits: the real time limits are tested with a simulated clock.
@@ -112,13 +115,6 @@ function isDiskFree(): boolean {
   }
 }
 
-function namespaceOf(pid: number): string {
-  try {
-    return execFileSync('readlink', [`/proc/${pid}/ns/mnt`], { encoding: 'utf8' })
-  } catch {
-    return ''
-  }
-}
 function removed(path: string): boolean {
   rmSync(path, { recursive: true, force: true })
   return !existsSync(path)
@@ -136,13 +132,6 @@ const withDiskOf = (type: string) =>
     ofHost(new RegExp(`\\b${type}$`, 'm').test(readFileSync('/proc/filesystems', 'utf8')), `${type} in the kernel`),
     type === 'xfs' ? 'xfsprogs' : 'btrfs-progs',
   )
-const alive = (pid: number): boolean => {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
-  } catch {
-    return false
-  }
-}
 
 /** Starts a process in the namespace that is no child of this process: the agent never ends its own children. */
 function startUser(script: string): number {
@@ -179,7 +168,7 @@ function bindLine(...all: readonly (readonly string[])[]): readonly Bound[] {
   }))
   return all.map(words => bind(words, {}, line))
 }
-const mounted = (path = point): boolean => readFileSync(`/proc/${ns.pid}/mountinfo`, 'utf8').includes(` ${path} `)
+const mounted = (path = point): boolean => procFile(ns.pid!, 'mountinfo')!.includes(` ${path} `)
 const why = (text: string | RegExp) => ({
   ok: false,
   why: typeof text === 'string' ? expect.stringContaining(text) : expect.stringMatching(text),
@@ -360,7 +349,7 @@ describe('a file system on a disk', withDisk, () => {
         )
         const user = startUser(`exec 3>${point}/file; READY; exec sleep 609`)
         expect(await bound.stop(host)).toEqual({ ok: true })
-        expect(alive(user)).toBe(false)
+        expect(isAlive(user)).toBe(false)
         expect(await bound.monitor(host)).toEqual({ status: 'stopped' })
       }
       await bind([link, point, type]).start(host, noLease)
@@ -404,7 +393,7 @@ describe('a file system on a disk', withDisk, () => {
     await ext4().start(host, noLease)
     const copy = spawn('nsenter', ['-t', `${ns.pid}`, '-m', 'unshare', '-m', 'sleep', '601'], { stdio: 'ignore' })
     leftovers.push(copy.pid!)
-    await expect.poll(() => readFileSync(`/proc/${copy.pid}/comm`, 'utf8')).toBe('sleep\n')
+    await expect.poll(() => statOf(copy.pid!)?.name).toBe('sleep')
     expect(await ext4().stop(host)).toMatchObject(why(`in the mount namespace of sleep (${copy.pid})`))
     expect(await ext4().monitor(host)).toMatchObject({
       status: 'unknown',
@@ -472,7 +461,7 @@ describe('a file system on a disk', withDisk, () => {
     // Process numbers start again at pid_max, so the younger process can come first.
     if (withFile < inDirectory) named.reverse()
     expect(notes.join()).toContain(`is busy, so Tandem sends SIGTERM to ${named.join(', ')}`)
-    expect([inDirectory, withFile].filter(alive)).toEqual([])
+    expect([inDirectory, withFile].filter(isAlive)).toEqual([])
   })
 
   test('stop sends SIGKILL to a process that ignores SIGTERM', async () => {
@@ -481,7 +470,7 @@ describe('a file system on a disk', withDisk, () => {
     expect(await ext4().stop(host)).toEqual({ ok: true })
     // Its `sleep` is named too, and before it if the process numbers have just started again.
     expect(notes.find(note => note.includes('sends SIGKILL to'))).toContain(`sh (${stubborn}, fd 3`)
-    expect(alive(stubborn)).toBe(false)
+    expect(isAlive(stubborn)).toBe(false)
   })
 
   test('stop skips no signal on a host so slow that one umount outlasts all waits', async () => {
@@ -498,7 +487,7 @@ describe('a file system on a disk', withDisk, () => {
     }
     expect(await ext4().stop(slow)).toEqual({ ok: true })
     expect(notes.join()).toMatch(/SIGTERM to sleep.*SIGKILL to sleep/)
-    expect(alive(stubborn)).toBe(false)
+    expect(isAlive(stubborn)).toBe(false)
   })
 
   test('stop never kills child processes of the manager, and names them instead', async () => {
@@ -506,14 +495,14 @@ describe('a file system on a disk', withDisk, () => {
     const inside = ['-t', `${ns.pid}`, '-m', 'sh', '-c', `cd ${point} && exec sleep 604`]
     const child = spawn('nsenter', inside, { stdio: 'ignore' })
     leftovers.push(child.pid!)
-    await expect.poll(() => readFileSync(`/proc/${child.pid}/comm`, 'utf8')).toBe('sleep\n')
+    await expect.poll(() => statOf(child.pid!)?.name).toBe('sleep')
     expect(await ext4().stop(host)).toMatchObject(
       why(/sleep \(\d+, cwd .*is not ended by Tandem, because it is part of Tandem/),
     )
-    expect(alive(child.pid!)).toBe(true)
+    expect(isAlive(child.pid!)).toBe(true)
     expect(mounted()).toBe(true)
     kill(child.pid!)
-    await expect.poll(() => alive(child.pid!)).toBe(false)
+    await expect.poll(() => isAlive(child.pid!)).toBe(false)
     expect(await ext4().stop(host)).toEqual({ ok: true })
   })
 
@@ -524,7 +513,7 @@ describe('a file system on a disk', withDisk, () => {
     expect(await ext4().stop(host)).toMatchObject(
       why(`sshd (${system}, cwd ${point}) is not ended by Tandem, because operators log in with it`),
     )
-    expect([alive(system), mounted()]).toEqual([true, true])
+    expect([isAlive(system), mounted()]).toEqual([true, true])
     kill(system)
     await expect.poll(() => ext4().stop(host), { timeout: patienceMs }).toEqual({ ok: true })
   })
@@ -535,7 +524,7 @@ describe('a file system on a disk', withDisk, () => {
     const service = startUser(`exec unshare -m --propagation slave sh -c "cd ${point}; READY; exec sleep 607"`)
     const idle = startUser('exec unshare -m --propagation slave sh -c "READY; exec sleep 608"')
     expect(await ext4().stop(host)).toEqual({ ok: true })
-    expect([service, idle].map(alive)).toEqual([false, true])
+    expect([service, idle].map(isAlive)).toEqual([false, true])
   })
 
   test('stop does not kill a process whose open file is hidden by the mount', async () => {
@@ -544,7 +533,7 @@ describe('a file system on a disk', withDisk, () => {
     await ext4().start(host, noLease)
     const user = startUser(`exec 3>${point}/above; READY; exec sleep 606`)
     expect(await ext4().stop(host)).toEqual({ ok: true })
-    expect([below, user].map(alive)).toEqual([true, false])
+    expect([below, user].map(isAlive)).toEqual([true, false])
   })
 
   test('stop fails if the kernel uses a file on it, for example by a loop device, and names the user', async () => {
@@ -596,7 +585,7 @@ describe('an XFS that was shut down', withDiskOf('xfs'), () => {
     expect(await bound.monitor(host)).toEqual(shutDown)
     expect(await bound.start(host, noLease)).toMatchObject(why('was shut down after an error'))
     expect(await bound.stop(host)).toEqual({ ok: true })
-    expect([alive(user), mounted()]).toEqual([false, false])
+    expect([isAlive(user), mounted()]).toEqual([false, false])
     expect(await bound.start(host, noLease)).toEqual({ ok: true })
     expect(await bound.monitor(host)).toEqual({ status: 'running' })
     expect(await bound.stop(host)).toEqual({ ok: true })

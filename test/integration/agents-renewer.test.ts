@@ -1,16 +1,14 @@
 /** bin/lease with the real kernel: without its manager, killed, frozen, and with what tandem-beat tells it. */
-import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
-import { descendantsOf } from '../../src/system/processes.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
+import { descendantsOf, isAlive, numbersOf } from '../hosts/processes.ts'
 import { sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { outlastKeeper } from './keeperLab.ts'
 import {
   changes,
   crash,
-  isAlive,
   isThere,
   keepRenewing,
   lab,
@@ -362,7 +360,7 @@ describe('a lease by lifetime', withNft, () => {
 })
 
 describe('memory', withNft, () => {
-  const lockedKiB = (pid: number) => Number(/VmLck:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1])
+  const lockedKiB = (pid: number) => numbersOf(pid, 'status', 'VmLck')[0]!
 
   async function start(launcher: readonly string[]): Promise<void> {
     await crash()

@@ -1,7 +1,7 @@
 /** Three hosts on one switch: `here` runs the driver, `there` is the other node, `gateway` is a ping node. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -9,7 +9,8 @@ import { build } from 'esbuild'
 import type { PingNode } from '../../src/config/settings.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { patienceMs, peek, run, until } from '../hosts/shell.ts'
+import { childrenOf, commandOf, isAlive } from '../hosts/processes.ts'
+import { patienceMs, run, until } from '../hosts/shell.ts'
 
 export type Order =
   | { readonly do: 'open-pings'; readonly pings: readonly PingNode[]; readonly keepaliveMs: number }
@@ -142,20 +143,13 @@ async function connectDriver(child: ChildProcess): Promise<Driver> {
     process: child,
     events,
     order: order => void child.stdin!.write(`${JSON.stringify(order)}\n`),
-    children: () => childrenOf(pid),
+    children: () =>
+      childrenOf(pid)
+        .filter(isAlive)
+        .map(pid => ({ pid, command: commandOf(pid) })),
   }
-}
-
-function childrenOf(parent: number): { pid: number; command: string }[] {
-  return readdirSync('/proc').flatMap(entry => {
-    const fields = (peek(`/proc/${entry}/stat`) ?? '').split(') ')[1]?.split(' ') ?? []
-    if (Number(fields[1]) !== parent || fields[0] === 'Z') return []
-    return [{ pid: Number(entry), command: (peek(`/proc/${entry}/cmdline`) ?? '').replaceAll('\0', ' ').trim() }]
-  })
 }
 
 /** Waits until all these processes have ended. */
 export const untilEnded = (pids: readonly number[]): Promise<void> =>
-  until(`end of ${pids.join(' ')}`, patienceMs, () =>
-    pids.every(pid => (peek(`/proc/${pid}/stat`) ?? ') Z').split(') ')[1]?.[0] === 'Z'),
-  )
+  until(`end of ${pids.join(' ')}`, patienceMs, () => !pids.some(isAlive))

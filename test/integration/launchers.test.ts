@@ -3,11 +3,12 @@
  * it with each supported version, which it names in TANDEM_TEST_NODE: vitest itself does not run on the oldest one.
  */
 import { execFile } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
 import { asUnit } from '../hosts/installed.ts'
+import { procLink } from '../hosts/processes.ts'
 import { configure, log, powerLoss, runIn, runs, serves, type TestNode, until, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
 
@@ -133,7 +134,7 @@ test('a pair moves its group, serves the page and fails over', async () => {
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, 30_000)
   for (const { host } of [alpha, beta]) {
     const daemons = processesOf(host).filter(({ command }) => /^tandem-beat|^node .*tandemd\.cjs/.test(command))
-    expect(daemons.map(({ pid }) => readlinkSync(`/proc/${pid}/exe`))).toEqual([nodeJs, nodeJs])
+    expect(daemons.map(({ pid }) => procLink(pid, 'exe'))).toEqual([nodeJs, nodeJs])
   }
 
   await tandem(beta, 'takeover')

@@ -17,7 +17,6 @@ import { lateEndMs, leaseMs, lifetimeSeconds } from '../../src/common/lease.ts'
 import type { Timing } from '../../src/common/types.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { nowMs } from '../../src/system/clock.ts'
-import { readIfThere } from '../../src/system/optionalFiles.ts'
 import { ownProgram } from '../../src/system/program.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
@@ -184,7 +183,6 @@ export async function standInForBeat(onConnection: (socket: Socket) => void = ()
 }
 
 export const renewerPid = () => Number(readFileSync(join(lab.dir, 'lease.pid'), 'utf8'))
-export const isAlive = (pid: number) => /^State:\s+[^ZX\s]/m.test(readIfThere(`/proc/${pid}/status`) ?? '')
 
 /** Asks the renewer for its state, as a second manager would. */
 export async function lookAtRenewer(): Promise<RenewerState> {

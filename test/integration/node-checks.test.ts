@@ -4,6 +4,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
+import { numbersOf } from '../hosts/processes.ts'
 import { signal, wake } from '../hosts/shell.ts'
 import {
   calls,
@@ -119,7 +120,7 @@ test('pauses of tandemd fail no check and no monitor, and the status tells of th
   const other = await serve(beta, 83)
   await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, runs('g', 'alpha'))
   const [logged, manager] = [logFromNow(alpha), pidOf(alpha, 'tandemd')!]
-  const inHost = /^NSpid:.*\t(\d+)$/m.exec(readFileSync(`/proc/${manager}/status`, 'utf8'))![1]!
+  const inHost = String(numbersOf(manager, 'status', 'NSpid')[0])
   for (const pauseMs of [700, 1_500, 4_000, 13_000]) {
     writeFileSync(`${order}.new`, inHost)
     renameSync(`${order}.new`, order)

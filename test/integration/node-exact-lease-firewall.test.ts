@@ -7,7 +7,8 @@ import { describe, expect, test } from 'vitest'
 import { silences, unanswered, withTwoHolders } from '../hosts/holders.ts'
 import { processesOf } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
-import { nowMs, peek, run } from '../hosts/shell.ts'
+import { statOf } from '../hosts/processes.ts'
+import { nowMs, run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { powerLoss, sleep, type TestNode, type } from './nodeLab.ts'
@@ -25,8 +26,8 @@ const block = (node: TestNode): Promise<string> =>
 /** The processor time of all processes of the host and their ended children, in ticks. */
 const ticksOf = ({ host }: TestNode): number =>
   processesOf(host)
-    .flatMap(({ pid }) => peek(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ').slice(11, 15) ?? [])
-    .reduce((sum, ticks) => sum + Number(ticks), 0)
+    .flatMap(({ pid }) => statOf(pid) ?? [])
+    .reduce((sum, stat) => sum + stat.ownTicks + stat.endedChildrenTicks, 0)
 
 /** Counts the transactions of nftables on the host. */
 async function generationOf({ runDir }: TestNode): Promise<number> {

@@ -4,7 +4,8 @@ import { once } from 'node:events'
 import { readFileSync, statSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { inNetwork } from '../hosts/place.ts'
-import { peek, run, signal } from '../hosts/shell.ts'
+import { childrenOf, statOf } from '../hosts/processes.ts'
+import { run, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import {
@@ -85,11 +86,7 @@ function watchAnswers(): () => Promise<string[]> {
   }
 }
 
-const nftOfAlpha = (): number => {
-  const pid = pidOf(alpha, 'tandemd')
-  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').map(Number)
-  return children.find(child => peek(`/proc/${child}/comm`) === 'nft\n')!
-}
+const nftOfAlpha = (): number => childrenOf(pidOf(alpha, 'tandemd')!).find(child => statOf(child)?.name === 'nft')!
 
 /** Beside the exact lease the lifetime is only a backstop, of at most 12 s. */
 const backstop = /valid_lft (\d|1[0-2])sec/

@@ -28,6 +28,7 @@ import {
 } from '../hosts/host.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { commandOf, descendantsOf, isAlive } from '../hosts/processes.ts'
 import { patienceMs, peek, run, signal, sleep, until, wake, whileAnswering } from '../hosts/shell.ts'
 
 export interface NodeLab {
@@ -313,9 +314,9 @@ export async function killAll(node: TestNode, { withRenewer = false } = {}): Pro
     return kinds.flatMap(isKind => all.flatMap(({ pid, command }) => (isKind(command.split(' ')) ? pid : [])))
   }
   // tandemd may start one of the others just before its end.
-  for (let pids = found(); pids.length > 0; pids = found().filter(lives)) {
+  for (let pids = found(); pids.length > 0; pids = found().filter(isAlive)) {
     for (const pid of pids) signal(pid, 'SIGKILL')
-    for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !lives(pid))
+    for (const pid of pids) await until(`end of ${pid} on ${node.name}`, patienceMs, () => !isAlive(pid))
   }
 }
 
@@ -323,16 +324,14 @@ export async function killAll(node: TestNode, { withRenewer = false } = {}): Pro
 export const renewerOf = (node: TestNode): number[] =>
   processesOf(node.host).flatMap(({ pid, command }) => (command === 'tandem-lease' ? pid : []))
 
-const lives = (pid: number): boolean => (peek(`/proc/${pid}/stat`) ?? ') Z').split(') ')[1]?.[0] !== 'Z'
-
 /** The process id as seen from outside the host; undefined if the process does not run. */
 export function pidOf(node: TestNode, name: 'tandemd' | 'beat'): number | undefined {
   const program = name === 'beat' ? 'tandem-beat' : 'tandemd'
   const init = node.host.power?.init
   if (init === undefined) return undefined
-  return childrenOf(init)
-    .concat(node.daemon?.pid === undefined ? [] : childrenOf(node.daemon.pid))
-    .find(pid => isProgram((peek(`/proc/${pid}/cmdline`) ?? '').split('\0'), program))
+  return descendantsOf(init)
+    .concat(node.daemon?.pid === undefined ? [] : descendantsOf(node.daemon.pid))
+    .find(pid => isProgram(commandOf(pid).split(' '), program))
 }
 
 const isProgram = (words: readonly string[], program: string): boolean =>
@@ -340,11 +339,6 @@ const isProgram = (words: readonly string[], program: string): boolean =>
 
 /** The launchers find Node.js in the PATH. */
 const isNode = (word: string | undefined): boolean => word === process.execPath || word === 'node'
-
-function childrenOf(pid: number): number[] {
-  const own = (peek(`/proc/${pid}/task/${pid}/children`) ?? '').split(' ').filter(Boolean).map(Number)
-  return own.flatMap(child => [child, ...childrenOf(child)])
-}
 
 /** undefined if the manager does not answer. */
 export async function status(node: TestNode): Promise<Status | undefined> {

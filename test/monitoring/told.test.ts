@@ -1,11 +1,12 @@
 /** bin/told, started by a real Nagios that runs as the user nagios from a folder of its own. */
 import { spawn, spawnSync } from 'node:child_process'
-import { appendFileSync, chmodSync, copyFileSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
+import { appendFileSync, chmodSync, copyFileSync, existsSync, mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { childrenOf, processesWith, statOf } from '../hosts/processes.ts'
 import { patienceMs, peek, run, signal, sleep, until } from '../hosts/shell.ts'
 import { ended } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
@@ -45,7 +46,7 @@ async function startNagios(services: number) {
   onTestFinished(async () => {
     child.kill('SIGKILL')
     await ended(child)
-    await until('the end of Nagios', patienceMs, () => processesIn(top).length === 0)
+    await until('the end of Nagios', patienceMs, () => processesWith(top).length === 0)
   })
   await until('the command pipe', 120_000, () => existsSync(`${top}/var/rw/nagios.cmd`))
   const read = (name: string): string => peek(`${top}/var/${name}`) ?? ''
@@ -53,7 +54,7 @@ async function startNagios(services: number) {
     top,
     read,
     /** Sends a signal to the main process. */
-    signal: (name: NodeJS.Signals): void => signal(firstChildOf(firstChildOf(child.pid!)), name),
+    signal: (name: NodeJS.Signals): void => signal(childrenOf(childrenOf(child.pid!)[0]!)[0]!, name),
     fail(service: number, mailS: number): void {
       const result = `PROCESS_SERVICE_CHECK_RESULT;server;s${service};2;${mailS}`
       appendFileSync(`${top}/var/rw/nagios.cmd`, `[${Math.floor(Date.now() / 1_000)}] ${result}\n`)
@@ -111,7 +112,7 @@ describe('told', needs(...forNagios), () => {
     const nagios = await startNagios(10_000)
     let [slowestMs, mostAtWork, isOver] = [0, 0, false]
     const watching = (async () => {
-      for (let before: readonly string[] = []; !isOver; await sleep(200)) {
+      for (let before: readonly number[] = []; !isOver; await sleep(200)) {
         slowestMs = Math.max(slowestMs, await echoMs(`${nagios.top}/var/rw/nagios.qh`))
         const now = sleepingTold(nagios.top)
         mostAtWork = Math.max(mostAtWork, now.filter(pid => before.includes(pid)).length)
@@ -135,14 +136,9 @@ describe('told', needs(...forNagios), () => {
   })
 })
 
-const firstChildOf = (pid: number): number => Number.parseInt(peek(`/proc/${pid}/task/${pid}/children`)!, 10)
-
-const processesIn = (top: string): string[] =>
-  readdirSync('/proc').filter(pid => /^\d+$/.test(pid) && peek(`/proc/${pid}/cmdline`)?.includes(top))
-
 /** The told processes that wait for something. The others are about to end. */
-const sleepingTold = (top: string): string[] =>
-  processesIn(top).filter(pid => /^\d+ \(told\) S /.test(peek(`/proc/${pid}/stat`) ?? ''))
+const sleepingTold = (top: string): number[] =>
+  processesWith(top).filter(pid => statOf(pid)?.name === 'told' && statOf(pid)?.state === 'S')
 
 function echoMs(path: string): Promise<number> {
   const beganMs = performance.now()

@@ -6,6 +6,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { processesOf, spawnIn } from '../hosts/host.ts'
 import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
+import { rootOf } from '../hosts/processes.ts'
 import { nowMs, peek, signal, wake } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
 import { behave, misbehave, powerLoss, sleep, startNodes, type TestNode, type, until } from '../integration/nodeLab.ts'
@@ -92,7 +93,7 @@ const monOf = (node: TestNode): number[] =>
   processesOf(node.host).flatMap(({ pid, command }) => (/^\S*perl.* \/usr\/sbin\/mon$/.test(command) ? [pid] : []))
 
 const messages = (node: TestNode, channel: 'mail' | 'push'): string[] =>
-  (peek(`/proc/${node.host.power!.init}/root/run/inbox/${channel}`) ?? '').split('\n').slice(0, -1)
+  (peek(`${rootOf(node.host.power!.init)}/run/inbox/${channel}`) ?? '').split('\n').slice(0, -1)
 
 /** Returns a function that waits for a message that arrives after this call, and returns the time at which it was found. */
 function expecting(node: TestNode, channel: 'mail' | 'push' = 'mail'): (text: RegExp) => Promise<number> {
@@ -183,7 +184,7 @@ describe('recipe two-mons', needs('root', 'mon', 'openssh-server', 'curl', 'open
     timeout: limitMs,
   }, async () => {
     const alertsOfMonb = (about: string): number =>
-      (peek(`/proc/${monb.host.power!.init}/root/var/log/mon/history.log`) ?? '')
+      (peek(`${rootOf(monb.host.power!.init)}/var/log/mon/history.log`) ?? '')
         .split('\n')
         .filter(line => line.startsWith(`alert ${about} `)).length
     await shell(monb, 'touch /run/inbox/mail-fails /run/inbox/push-fails')

@@ -1,10 +1,11 @@
 /** A generated network in namespaces of its own, with Tandem on its two nodes. */
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { closeHost, type Host, newHost, powerOff, powerOn, runIn, waitUntilDark } from '../hosts/host.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, newPlace, type Place, startReady } from '../hosts/place.ts'
+import { procFile, rootOf } from '../hosts/processes.ts'
 import { tandem, writeFiles } from '../hosts/product.ts'
 import { nowMs, peek, run, signal, wake } from '../hosts/shell.ts'
 import { filesOf, script } from './files.ts'
@@ -143,13 +144,13 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
 }
 
 function resourcesOn(host: Host, { name, addresses, hasScript }: Group): readonly boolean[] {
-  const started = (): boolean => peek(`/proc/${host.power?.init}/root/run/svc.${name}`) !== undefined
+  const started = (): boolean => peek(`${rootOf(host.power?.init)}/run/svc.${name}`) !== undefined
   return [...addresses.map(address => hasAddress(host, address)), ...(hasScript ? [started()] : [])]
 }
 
 /** Reads /proc, because starting `ip` ten times a second would cost more than the daemons do. */
 function hasAddress({ place }: Host, { address, kind }: ServiceAddress): boolean {
-  const read = (file: string): string => readFileSync(`/proc/${place.pid}/net/${file}`, 'utf8')
+  const read = (file: string): string => procFile(place.pid, `net/${file}`)!
   if (isIpv6(address)) {
     const [start = '', end = ''] = address.split('::').map(half =>
       half

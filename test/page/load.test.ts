@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { cpuMsOf } from '../hosts/processes.ts'
 import { peer, pidOf, sleep, startNodes, status, type } from '../integration/nodeLab.ts'
 import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
 import { has, needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forPages, useChromium } from './chromium.ts'
-import { cpuMsOf, get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
+import { get, memoryOf, openStream, type PageServer, startCommand, startServer } from './server.ts'
 import { spread, untilTitle } from './statusView.ts'
 
 /** A short keepalive, because it gives the most updates, and the most heartbeats to measure. */

@@ -6,6 +6,7 @@ import { connect } from 'node:net'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { limits } from '../../src/web/server/connections.ts'
+import { procFile } from '../hosts/processes.ts'
 import { patienceMs, sleep, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
@@ -36,7 +37,7 @@ function exchange(text: string): Promise<string> {
 }
 
 const rightsOf = ({ process }: PageServer): string =>
-  readFileSync(`/proc/${process.pid}/status`, 'utf8')
+  procFile(process.pid!, 'status')!
     .match(/^(Uid|Gid|Groups|CapPrm):.*/gm)!
     .join(' ')
     .replace(/\s+/g, ' ')

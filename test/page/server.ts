@@ -1,10 +1,10 @@
 /** Starts the built server of the page, and reads its answers and its use of memory and processor. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
 import { type IncomingHttpHeaders, type RequestOptions, request } from 'node:http'
 import { type AddressInfo, createServer } from 'node:net'
 import { resolve } from 'node:path'
+import { numbersOf } from '../hosts/processes.ts'
 
 export const tandem = resolve('bin/tandem')
 
@@ -85,13 +85,6 @@ export async function openStream({ port }: PageServer): Promise<Stream> {
   return { code: response.statusCode, text: () => text, close: () => asked.destroy() }
 }
 
-/** The processor time of all threads of a process so far. */
-export const cpuMsOf = (pid: number): number =>
-  readdirSync(`/proc/${pid}/task`).reduce(
-    (sum, task) => sum + Number(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8').split(' ')[0]) / 1e6,
-    0,
-  )
-
 /**
  * The memory of a process in MiB. Most of its RSS is the program `node`, which all Node.js processes share. Here many processes
  * share it, so the PSS is lower than on a real node. `onNode` is the PSS if only tandemd and tandem-beat share it.
@@ -102,9 +95,6 @@ export function memoryOf(pid: number): {
   readonly own: number
   readonly onNode: number
 } {
-  const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8')
-  const [rss = 0, pss = 0, own = 0] = ['Rss', 'Pss', 'Anonymous'].map(
-    name => Number(RegExp(`^${name}: +(\\d+)`, 'm').exec(text)![1]) / 1024,
-  )
+  const [rss = 0, pss = 0, own = 0] = numbersOf(pid, 'smaps_rollup', 'Rss', 'Pss', 'Anonymous').map(kib => kib / 1024)
   return { rss, pss, own, onNode: own + (rss - own) / 3 }
 }

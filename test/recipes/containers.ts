@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { execa } from 'execa'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
+import { rootOf } from '../hosts/processes.ts'
 import { run, until } from '../hosts/shell.ts'
 import type { GuestName } from '../lab/laboratory.ts'
 import { type Container, startContainer } from './nspawn.ts'
@@ -69,7 +70,7 @@ export async function openContainers(
     places,
     share: join(dir, 'share'),
     changesOf: host => join(dir, host, 'upper'),
-    rootOf: host => `/proc/${initOf(host)}/root`,
+    rootOf: host => rootOf(initOf(host)),
     enter: host => [
       ...['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'LC_ALL=C.UTF-8'],
       ...['nsenter', '-t', String(initOf(host)), '-m', '-u', '-i', '-n', '-p', '-r', '-w'],

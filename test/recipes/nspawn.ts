@@ -2,7 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { peek, run, signal, until } from '../hosts/shell.ts'
+import { childrenOf, statOf } from '../hosts/processes.ts'
+import { run, signal, until } from '../hosts/shell.ts'
 
 export interface Container {
   readonly nspawn: ChildProcess
@@ -45,9 +46,6 @@ grep -qsw "$hostname" root/etc/hosts || echo "127.0.1.1 $hostname" >>root/etc/ho
 exec systemd-nspawn --quiet --boot --directory=root --machine="$hostname" --register=no --keep-unit --link-journal=no --resolv-conf=off \\
   --console=passive --capability=CAP_NET_ADMIN --network-namespace-path="$netns" --bind-ro="$dir/share:/share" "$@"`
 
-const childrenOf = (pid: number | undefined): number[] =>
-  (peek(`/proc/${pid}/task/${pid}/children`) ?? '').split(' ').filter(Boolean).map(Number)
-
 export function startContainer({ tree, dir, name, hostname, netns, more = [] }: ContainerOptions): Container {
   for (const part of ['upper', 'work', 'root']) mkdirSync(join(dir, name, part), { recursive: true })
   const cgroup = `${basename(dir)}-${name}`
@@ -60,12 +58,12 @@ export function startContainer({ tree, dir, name, hostname, netns, more = [] }: 
   const nspawn = spawn(file!, args, { env, stdio: ['ignore', 'ignore', 'inherit'] })
   return {
     nspawn,
-    init: () => childrenOf(nspawn.pid).find(pid => peek(`/proc/${pid}/comm`) === 'systemd\n'),
+    init: () => childrenOf(nspawn.pid!).find(pid => statOf(pid)?.name === 'systemd'),
     async end() {
       const hasEnded = (): boolean => nspawn.exitCode !== null || nspawn.signalCode !== null
       await until(`the end of ${name}`, limitMs, () => {
         // Again and again, because a container that has only just been started has no process yet.
-        if (!hasEnded()) for (const pid of childrenOf(nspawn.pid)) signal(pid, 'SIGKILL')
+        if (!hasEnded()) for (const pid of childrenOf(nspawn.pid!)) signal(pid, 'SIGKILL')
         return hasEnded()
       })
       await run(withCgroups('find "/sys/fs/cgroup/$1" -type d -delete', cgroup), '', limitMs)

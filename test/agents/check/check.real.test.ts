@@ -1,7 +1,7 @@
 /** Checks against real servers on loopback and real programs. */
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type ServerResponse } from 'node:http'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,6 +12,7 @@ import { wasKilled } from '../../../src/common/types.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 import { monotonicClock } from '../../../src/system/clock.ts'
 import { runner } from '../../../src/system/runner.ts'
+import { isAlive } from '../../hosts/processes.ts'
 import { needs, ofHost } from '../../needs.ts'
 
 const ends: (() => unknown)[] = []
@@ -132,7 +133,6 @@ describe('a command', () => {
     expect(await ask('command /bin/gone')).toMatch(/^\/bin\/gone: .*not installed/)
   })
 
-  const isAlive = (pid: string) => existsSync(`/proc/${pid}`) && !/\) Z/.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
   const hanging = (file: string) => `command sh -c 'trap "" TERM; sleep 60 & echo $! >${file}; wait'`
 
   test('is killed with its children at the limit, which is not the killed start of a resource', async () => {
@@ -145,7 +145,7 @@ describe('a command', () => {
     const why = await answer
     expect(why).toBe('sh: no end within 20 s')
     expect(wasKilled(why!)).toBe(false)
-    await expect.poll(() => isAlive(readFileSync(file, 'utf8').trim())).toBe(false)
+    await expect.poll(() => isAlive(Number(readFileSync(file, 'utf8')))).toBe(false)
   })
 
   test.each([
@@ -159,7 +159,7 @@ describe('a command', () => {
     await expect.poll(() => readFileSync(file, 'utf8')).toMatch(/\d\n/)
     if (hangs) cancel.abort()
     await answer
-    await expect.poll(() => isAlive(readFileSync(file, 'utf8').trim())).toBe(false)
+    await expect.poll(() => isAlive(Number(readFileSync(file, 'utf8')))).toBe(false)
   })
 
   test('runs as its user, with the groups and the home of that user', needs('root', 'util-linux'), async () => {
@@ -196,6 +196,6 @@ describe('a command', () => {
     await expect.poll(() => readFileSync(file, 'utf8')).toMatch(/\d\n/)
     cancel.abort()
     await answer
-    await expect.poll(() => isAlive(readFileSync(file, 'utf8').trim())).toBe(false)
+    await expect.poll(() => isAlive(Number(readFileSync(file, 'utf8')))).toBe(false)
   })
 })

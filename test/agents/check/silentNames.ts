@@ -1,13 +1,13 @@
 /** Runs in namespaces of its own, where the name server is on loopback. Prints what the checks have found; see names.real.test.ts. */
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runCheck } from '../../../src/agents/check/check.ts'
 import { openDatabase } from '../../../src/agents/mysql/sql/session.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
+import { childrenOf } from '../../hosts/processes.ts'
 
 /** The last byte of the address of each name that is answered; 0: there is no such name. All other queries are dropped. */
 const zone = new Map([
@@ -58,7 +58,7 @@ async function main(): Promise<void> {
   await until(async () => others.some(one => one !== 'passes') || (await ask('tcp://moving.example:80')) === 'passes')
   await until(async () => (await ask('http://app.example/')) !== 'passes' || queries.lastIndexOf('app') > 2)
   const after = [await ask('http://app.example/'), await ask('http://app.example:81/')]
-  const children = readFileSync(`/proc/self/task/${process.pid}/children`, 'utf8').trim().split(' ').length
+  const children = childrenOf(process.pid).length
   console.log(JSON.stringify({ before, gone, silent: silent[0], others, after, queries, children }))
   process.exit(0)
 }

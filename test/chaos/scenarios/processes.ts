@@ -1,6 +1,7 @@
 /** Killed and paused programs. The services on the node continue to run. */
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
+import { rootOf } from '../../hosts/processes.ts'
 import { nowMs, peek, signal } from '../../hosts/shell.ts'
 import { logFromNow, renewerOf } from '../../integration/nodeLab.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
@@ -28,7 +29,7 @@ const tracerPids = (cluster: TestCluster): string =>
   cluster.nodes
     .flatMap(({ name, host }) =>
       cluster.groups.map(
-        ({ service }) => `${name} ${service} ${peek(`/proc/${host.power?.init}/root/run/tracer-${service}.pid`)}`,
+        ({ service }) => `${name} ${service} ${peek(`${rootOf(host.power?.init)}/run/tracer-${service}.pid`)}`,
       ),
     )
     .join()

@@ -1,7 +1,7 @@
 /** Two guests and a witness with the files that `tandem setup --disk --witness` writes, and the faults of these three hosts. */
 
-import { readFileSync } from 'node:fs'
 import type { Pace } from '../../../src/tools/setup/times.ts'
+import { commandOf, descendantsOf } from '../../hosts/processes.ts'
 import { labFolder } from '../../machines/folder.mjs'
 import { keepDisks, makeDrbdDisk, restoreDisks } from '../disks.ts'
 import { journalServer, opsviewWeb } from '../files.ts'
@@ -105,18 +105,6 @@ function rulesFor(cuts: readonly Cut[]): string {
   return ['add table bridge cuts', ...chains, ...rules].join('\n')
 }
 
-/** Empty if the process has ended. */
-function procFile(pid: number, name: string): string {
-  try {
-    return readFileSync(`/proc/${pid}/task/${pid}/${name}`, 'utf8')
-  } catch {
-    return ''
-  }
-}
-
-const processesBelow = (pid: number): number[] =>
-  (procFile(pid, 'children').match(/\d+/g) ?? []).map(Number).flatMap(child => [child, ...processesBelow(child)])
-
 function signal(pids: readonly number[], name: NodeJS.Signals): void {
   for (const pid of pids)
     try {
@@ -138,8 +126,8 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   let witness: ReturnType<typeof bootWitness> | undefined
   const witnessLog: string[] = []
   const onLine = (line: string): void => void witnessLog.push(line)
-  const ofWitness = (): number[] => (witness === undefined ? [] : processesBelow(witness.pid))
-  const onWitness = (text: string): number[] => ofWitness().filter(pid => procFile(pid, 'cmdline').includes(text))
+  const ofWitness = (): number[] => (witness === undefined ? [] : descendantsOf(witness.pid))
+  const onWitness = (text: string): number[] => ofWitness().filter(pid => commandOf(pid).includes(text))
   const managers = (): number[] => onWitness('dist/tandemd.cjs')
   const packages = openPackages(lab, product, onWitness)
 
@@ -164,7 +152,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       const pids = ofWitness()
       witness?.()
       witness = undefined
-      await untilEnded(async () => pids.every(pid => procFile(pid, 'cmdline') === ''))
+      await untilEnded(async () => pids.every(pid => commandOf(pid) === ''))
     },
     async shutDown(host) {
       if (host === 'w') signal(managers().slice(0, 1), 'SIGTERM')

@@ -7,6 +7,7 @@ import type { Action } from '../../../src/forecast/types.ts'
 import { type Host, processesOf, runIn } from '../../hosts/host.ts'
 import { clientAddress, crash, cut, cutHeartbeatLink, hostNamed, type Lab, openLab } from '../../hosts/lab.ts'
 import { endInput, inNetwork, startReady } from '../../hosts/place.ts'
+import { rootOf } from '../../hosts/processes.ts'
 import { history, tandem, writeFiles } from '../../hosts/product.ts'
 import { serviceAddress } from '../../hosts/setup.ts'
 import { nowMs, signal, sleep, until, wake } from '../../hosts/shell.ts'
@@ -34,7 +35,7 @@ const fenceMs = { ask: 500, off: 2_000 }
 /** A shorter time without an answer is no outage: the machine is shared with the other rounds. */
 const noOutageMs = 500
 
-const runDirOf = (host: Host): string => `/proc/${host.power!.init}/root/run/tandem`
+const runDirOf = (host: Host): string => `${rootOf(host.power!.init)}/run/tandem`
 
 export async function startCluster(round: Round): Promise<RealCluster> {
   const lab = await openLab({
@@ -78,7 +79,7 @@ export async function startCluster(round: Round): Promise<RealCluster> {
       lab.switchCommands.stdin!.write(ports.map(port => `link set ${port} down\n`).join(''))
     const pids = processesOf(host).map(({ pid }) => pid)
     const service = processesOf(host).find(({ command }) => command.includes('sockaddr_in(7008'))
-    if (action.verb === 'break') writeFileSync(`/proc/${host.power!.init}/root/run/broken`, '')
+    if (action.verb === 'break') writeFileSync(`${rootOf(host.power!.init)}/run/broken`, '')
     const atMs = nowMs()
     if (action.verb === 'off') return powerLoss(host)
     if (action.verb === 'isolate') unplug(host.port, `q-${host.name}`)
