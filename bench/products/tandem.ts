@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { textsFor, type Wishes } from '../../src/tools/setup/texts.ts'
 import { timesOf } from '../../src/tools/setup/times.ts'
+import { daemonsAmong } from '../../test/hosts/daemons.ts'
 import type { Host } from '../../test/hosts/host.ts'
 import { clientAddress } from '../../test/hosts/lab.ts'
 import { history, tandem, writeFiles } from '../../test/hosts/product.ts'
@@ -69,10 +70,8 @@ export function tandemWith(
     },
     release: product.release,
     daemons(processes) {
-      const pids = (name: RegExp): number[] =>
-        processes.filter(({ command }) => name.test(command)).map(({ pid }) => pid)
-      const [main] = pids(/^(tandemd\b|\S*node .*\/tandemd\.cjs)/)
-      return { main, deciding: main, all: pids(/^(tandem(d|-beat|-lease)\b|\S*node .*\/tandem(d|-beat)\.cjs)/) }
+      const [main] = daemonsAmong(processes, 'tandemd')
+      return { main, deciding: main, all: daemonsAmong(processes, 'tandemd', 'tandem-beat', 'tandem-lease') }
     },
     async order(host, order) {
       const pid = product.manager(host)

@@ -4,7 +4,8 @@ import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:
 import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { HistoryRecord } from '../../src/protocol/record.ts'
-import { type Host, processesOf, runIn, spawnIn } from './host.ts'
+import { daemonsOf, startTandemd } from './daemons.ts'
+import { type Host, runIn } from './host.ts'
 import { rootOf } from './processes.ts'
 
 /** The part of `tandem status --json` that the laboratory reads. */
@@ -84,13 +85,9 @@ export function configure(host: Host, example: string, timing?: Timing, haresour
  */
 export function tandem(root: string, prefix: readonly string[] = []): Product {
   const enabled = new Map<Host, ChildProcess>()
-  const pidOf = (host: Host, program: string) =>
-    processesOf(host).find(({ command }) => isProgram(command, program))?.pid
 
   function launch(host: Host): void {
-    const folders = ['--config-dir', `${host.dir}/ha.d`, '--state-dir', `${host.dir}/state`, '--run-dir', runDir]
-    const argv = [...prefix, `${root}/bin/tandemd`, '--foreground', ...folders, '--node', host.name]
-    const child = spawnIn(host, argv, 'tandemd.log')
+    const child = startTandemd({ host, runDir }, [...prefix, `${root}/bin/tandemd`])
     enabled.set(host, child)
     child.once('exit', () => {
       setTimeout(() => {
@@ -101,17 +98,11 @@ export function tandem(root: string, prefix: readonly string[] = []): Product {
   return {
     start: launch,
     release: host => void enabled.delete(host),
-    manager: host => pidOf(host, 'tandemd'),
-    beat: host => pidOf(host, 'tandem-beat'),
+    manager: host => daemonsOf(host, 'tandemd')[0],
+    beat: host => daemonsOf(host, 'tandem-beat')[0],
     status: askStatus,
     takeover: host => runIn(host, [`${root}/bin/tandem`, '--run-dir', runDir, 'takeover', 'all'], 30_000),
   }
-}
-
-/** True if the process has the name of the program or is its script in node. A shell or chrt that will start it does not count. */
-function isProgram(command: string, program: string): boolean {
-  const words = command.split(' ')
-  return words[0] === program || (/(^|\/)node$/.test(words[0]!) && words.some(word => word.endsWith(`/${program}.cjs`)))
 }
 
 /** Reads the status from the control socket, as `tandem status` does. This is cheaper than starting that program. */

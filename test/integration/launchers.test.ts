@@ -6,7 +6,8 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { processesOf, spawnIn } from '../hosts/host.ts'
+import { daemonsOf, startTandemd } from '../hosts/daemons.ts'
+import { spawnIn } from '../hosts/host.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { procLink } from '../hosts/processes.ts'
 import { configure, log, powerLoss, runIn, runs, serves, type TestNode, until, untilStatus, well } from './nodeLab.ts'
@@ -115,12 +116,9 @@ describe('long output', () => {
 })
 
 test('a pair moves its group, serves the page and fails over', async () => {
+  const unit = (name: string): string[] => [...asUnit, 'env', `PATH=${PATH}`, join(bin, name)]
   const start = (node: TestNode, name: string, ...words: string[]): unknown =>
-    spawnIn(
-      node.host,
-      [...asUnit, 'env', `PATH=${PATH}`, join(bin, name), '--run-dir', node.runDir, ...words],
-      'tandemd.log',
-    )
+    spawnIn(node.host, [...unit(name), '--run-dir', node.runDir, ...words], 'tandemd.log')
   const tandem = (node: TestNode, ...words: string[]): Promise<string> =>
     runIn(node.host, ['env', `PATH=${PATH}`, join(bin, 'tandem'), '--run-dir', node.runDir, ...words])
   const haCf = 'keepalive 300ms\nwarntime 3\ndeadtime 6\ninitdead 30\nbcast eth0\nauto_failback off\nnode alpha beta\n'
@@ -128,13 +126,12 @@ test('a pair moves its group, serves the page and fails over', async () => {
   start(alpha, 'tandem-beat')
   for (const node of [alpha, beta]) {
     configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100 svc::web\n' })
-    const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--node', node.name]
-    start(node, 'tandemd', ...folders, ...(node === alpha ? ['--beat-dir', node.runDir] : []))
+    startTandemd(node, [...unit('tandemd'), ...(node === alpha ? ['--beat-dir', node.runDir] : [])])
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, 30_000)
   for (const { host } of [alpha, beta]) {
-    const daemons = processesOf(host).filter(({ command }) => /^tandem-beat|^node .*tandemd\.cjs/.test(command))
-    expect(daemons.map(({ pid }) => procLink(pid, 'exe'))).toEqual([nodeJs, nodeJs])
+    const daemons = daemonsOf(host, 'tandemd', 'tandem-beat')
+    expect(daemons.map(pid => procLink(pid, 'exe'))).toEqual([nodeJs, nodeJs])
   }
 
   await tandem(beta, 'takeover')

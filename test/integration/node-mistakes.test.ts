@@ -3,6 +3,7 @@ import { type ExecFileException, execFile } from 'node:child_process'
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import { folderOptions } from '../hosts/daemons.ts'
 import { signal } from '../hosts/shell.ts'
 import {
   calls,
@@ -45,10 +46,7 @@ const start = (argv: readonly string[], asUser?: number): Promise<Ended> =>
     )
   })
 
-const daemon = (...more: string[]): string[] => {
-  const folders = ['--config-dir', alpha.configDir, '--state-dir', alpha.stateDir, '--run-dir', alpha.runDir]
-  return [launcher(lab, 'tandemd'), ...folders, ...more]
-}
+const daemon = (...more: string[]): string[] => [launcher(lab, 'tandemd'), ...folderOptions(alpha), ...more]
 const writeValidFiles = () =>
   configure(alpha, { haCf: `${quick}bcast eth0\nnode alpha\n`, haresources: 'alpha svc::web\n' })
 
@@ -122,7 +120,6 @@ test('a second daemon with the same run folder exits, and the first one keeps ru
   const second = startDaemon(lab, alpha)
   expect(await ended(second)).toBe(1)
   expect(log(alpha)).toMatch(/^tandemd: another tandemd runs already and answers on .*control\.sock$/m)
-  alpha.daemon = first
   expect(runs('svc::web', 'alpha')((await status(alpha))!)).toBe(true)
   expect(calls(alpha)).toEqual(['start web'])
   signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')

@@ -15,20 +15,11 @@ import { join } from 'node:path'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
-import {
-  boot,
-  closeHost,
-  type Host,
-  newHost,
-  powerOff,
-  processesOf,
-  runIn,
-  spawnIn,
-  waitUntilDark,
-} from '../hosts/host.ts'
+import { daemonsAmong, daemonsOf, startTandemd } from '../hosts/daemons.ts'
+import { boot, closeHost, type Host, newHost, powerOff, processesOf, runIn, waitUntilDark } from '../hosts/host.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
-import { commandOf, descendantsOf, isAlive } from '../hosts/processes.ts'
+import { isAlive } from '../hosts/processes.ts'
 import { patienceMs, peek, run, signal, sleep, until, wake, whileAnswering } from '../hosts/shell.ts'
 
 export interface NodeLab {
@@ -229,11 +220,9 @@ export interface StartOptions {
 
 /** Starts bin/tandemd, which starts the heartbeat process. */
 export function startDaemon(lab: NodeLab, node: TestNode, { path, reader }: StartOptions = {}): ChildProcess {
-  const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
-  const words = [launcher(lab, 'tandemd'), ...folders, '--node', node.name]
   const before = path === undefined ? [] : ['env', `PATH=${path}:${process.env['PATH']}`]
   const shell = reader === undefined ? [] : ['sh', '-c', `"$@" 2>&1 | ${reader}`, 'sh']
-  node.daemon = spawnIn(node.host, [...asUnit, ...shell, ...before, ...words], 'tandemd.log')
+  node.daemon = startTandemd(node, [...asUnit, ...shell, ...before, launcher(lab, 'tandemd')])
   return node.daemon
 }
 
@@ -301,17 +290,17 @@ export function logFromNow(node: TestNode): () => string {
  * over; if it is killed too, that is left to the kernel.
  */
 export async function killAll(node: TestNode, { withRenewer = false } = {}): Promise<void> {
-  // By the namespace, not by the parents: a process that has lost its parent must not live on into the next test.
-  const isRenewer = (words: readonly string[]): boolean =>
-    words[0] === 'tandem-lease' || words.some(word => word.endsWith('/bin/lease'))
-  // A new heartbeat process is still `chrt` for a moment.
-  const isBeat = (words: readonly string[]): boolean =>
-    words[0] === 'tandem-beat' || words.some(word => word.endsWith('/tandem-beat.cjs'))
-  // The manager comes first, because it replaces the others when they end.
-  const kinds = [(words: readonly string[]) => isProgram(words, 'tandemd'), isBeat, ...(withRenewer ? [isRenewer] : [])]
   function found(): number[] {
     const all = processesOf(node.host)
-    return kinds.flatMap(isKind => all.flatMap(({ pid, command }) => (isKind(command.split(' ')) ? pid : [])))
+    // A new helper is still `chrt` or `perl` for a moment.
+    const starting = (file: string) =>
+      all.flatMap(({ pid, command }) => (`${command} `.includes(`${file} `) ? pid : []))
+    return [
+      ...daemonsAmong(all, 'tandemd'), // first, because it replaces the others when they end
+      ...daemonsAmong(all, 'tandem-beat'),
+      ...starting('/tandem-beat.cjs'),
+      ...(withRenewer ? [...daemonsAmong(all, 'tandem-lease'), ...starting('/bin/lease')] : []),
+    ]
   }
   // tandemd may start one of the others just before its end.
   for (let pids = found(); pids.length > 0; pids = found().filter(isAlive)) {
@@ -321,24 +310,11 @@ export async function killAll(node: TestNode, { withRenewer = false } = {}): Pro
 }
 
 /** The processes of `tandem-lease`, as seen from outside the host. */
-export const renewerOf = (node: TestNode): number[] =>
-  processesOf(node.host).flatMap(({ pid, command }) => (command === 'tandem-lease' ? pid : []))
+export const renewerOf = (node: TestNode): number[] => daemonsOf(node.host, 'tandem-lease')
 
 /** The process id as seen from outside the host; undefined if the process does not run. */
-export function pidOf(node: TestNode, name: 'tandemd' | 'beat'): number | undefined {
-  const program = name === 'beat' ? 'tandem-beat' : 'tandemd'
-  const init = node.host.power?.init
-  if (init === undefined) return undefined
-  return descendantsOf(init)
-    .concat(node.daemon?.pid === undefined ? [] : descendantsOf(node.daemon.pid))
-    .find(pid => isProgram(commandOf(pid).split(' '), program))
-}
-
-const isProgram = (words: readonly string[], program: string): boolean =>
-  words[0] === program || (isNode(words[0]) && words.some(word => word.endsWith(`/${program}.cjs`)))
-
-/** The launchers find Node.js in the PATH. */
-const isNode = (word: string | undefined): boolean => word === process.execPath || word === 'node'
+export const pidOf = (node: TestNode, name: 'tandemd' | 'beat'): number | undefined =>
+  daemonsOf(node.host, name === 'beat' ? 'tandem-beat' : name)[0]
 
 /** undefined if the manager does not answer. */
 export async function status(node: TestNode): Promise<Status | undefined> {

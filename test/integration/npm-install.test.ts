@@ -14,6 +14,7 @@ import { dirname, join, resolve } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { deadLinksBelow } from '../docs/links.ts'
+import { startTandemd } from '../hosts/daemons.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { configure, powerLoss, runIn, runs, serves, switchOn, until, untilStatus, well } from './nodeLab.ts'
 import { alpha, beta, lab, useNodes } from './useNodes.ts'
@@ -156,8 +157,7 @@ describe('a pair', () => {
       'keepalive 300ms\nwarntime 3\ndeadtime 8\ninitdead 60\nbcast eth0\nauto_failback off\nnode alpha beta\n'
     const start = ({ node, way }: Member): void => {
       configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100 svc::web\n' })
-      const folders = ['--config-dir', node.configDir, '--state-dir', node.stateDir, '--run-dir', node.runDir]
-      spawnIn(node.host, ['env', PATH, program(way, 'tandemd'), ...folders, '--node', node.name], 'tandemd.log')
+      startTandemd(node, ['env', PATH, program(way, 'tandemd')])
     }
     pair.forEach(start)
     for (const { node } of pair) await untilStatus(node, 'the start', well, 90_000)
