@@ -6,6 +6,7 @@ import { asUnit, launcher } from '../hosts/installed.ts'
 import { type Observer, startObserver } from '../hosts/observer.ts'
 import { ownSystem, shell } from '../hosts/ownSystem.ts'
 import { nowMs, run, until } from '../hosts/shell.ts'
+import { systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   leased,
@@ -62,30 +63,21 @@ const postQuantum = '-o KexAlgorithms=sntrup761x25519-sha512@openssh.com'
 const witnessOptions = / --config-dir .*/.exec(readFileSync('debian/tandem-witness@.service', 'utf8'))![0]
 
 /** Takes the place of systemd for tandemd and tandem-witness@NAME. The file `enabled` survives a power loss. */
-const systemctl = (lab: NodeLab, { host }: TestNode): string => `#!/bin/sh
-pid=/run/$3.pid name=\${3#*@}
-runs() { kill -0 "$(cat $pid 2>/dev/null)" 2>/dev/null; }
-case $3 in
-tandemd) options= enabled=${host.dir}/enabled ;;
-tandem-witness@*) options="${witnessOptions.replaceAll('%i', '$name')}" enabled=/run/$3.enabled
-  mkdir -p /run/tandem-witness/$name /var/lib/tandem-witness/$name ;;
-*) exit 1 ;;
-esac
-case "$1 $2" in
-'enable --now')
-  : >$enabled
-  PATH=/run/own:$PATH # has the Node.js of the test
-  runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
-    sh -c 'echo $$ >$0; exec ${launcher(lab, 'tandemd')} "$@"' $pid $options </dev/null >>${host.dir}/$3.log 2>&1
-  until [ -s $pid ]; do sleep 0.05; done ;;
-'disable --now')
-  rm -f $enabled
-  if runs; then kill "$(cat $pid)"; fi
-  while runs; do sleep 0.1; done
-  rm -f $pid ;;
-*) exit 1 ;;
-esac
-`
+const tandemUnits = (lab: NodeLab, { host }: TestNode) => ({
+  each: `pid=/run/$unit.pid name=\${unit#*@}
+    case $unit in
+    tandemd) options= enabled=${host.dir}/enabled ;;
+    tandem-witness@*) options="${witnessOptions.replaceAll('%i', '$name')}" ;;
+    *) exit 1 ;;
+    esac`,
+  runs: 'kill -0 "$(cat $pid 2>/dev/null)" 2>/dev/null',
+  start: `[ $unit = tandemd ] || mkdir -p /run/tandem-witness/$name /var/lib/tandem-witness/$name
+    PATH=/run/own:$PATH # has the Node.js of the test
+    runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
+      sh -c 'echo $$ >$0; exec ${launcher(lab, 'tandemd')} "$@"' $pid $options </dev/null >>${host.dir}/$unit.log 2>&1
+    until [ -s $pid ]; do sleep 0.05; done`,
+  stop: 'if runs; then kill "$(cat $pid)"; fi; while runs; do sleep 0.1; done; rm -f $pid',
+})
 
 export async function openCluster(): Promise<RunningCluster> {
   const names = ['alpha', 'beta', 'gamma']
@@ -114,7 +106,7 @@ export async function openCluster(): Promise<RunningCluster> {
       cp hosts /etc/hosts; cp key /root/.ssh/id_ed25519; cp key.pub /root/.ssh/authorized_keys
       echo "* $(cat key.pub)" >/root/.ssh/known_hosts
       /usr/sbin/sshd -f /dev/null -h ${lab.dir}/key -o StrictModes=no ${name === 'gamma' ? postQuantum : ''}`
-    await shell(node, script, systemctl(lab, node))
+    await shell(node, script, systemctl(tandemUnits(lab, node)))
     await lab.heal(name)
     if (existsSync(join(node.host.dir, 'enabled'))) await shell(node, 'systemctl enable --now tandemd')
   }

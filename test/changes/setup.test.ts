@@ -16,10 +16,6 @@ const check = '--check tcp://127.0.0.1:22'
 
 const installed =
   'Package: tandem\nStatus: install ok installed\nVersion: 1\nArchitecture: all\nMaintainer: -\nDescription: -\n'
-const systemctl = `#!/bin/sh
-[ "$1" = -q ] && shift
-case $* in 'is-active tandemd') kill -0 "$(cat /run/tandemd.pid)" ;; *) exec nice -n -10 /usr/bin/systemctl "$@" ;; esac
-`
 const service = `#!/bin/sh
 case $1 in start) : >/run/mine ;; stop) rm -f /run/mine ;; status) [ -e /run/mine ] && echo running || { echo stopped; exit 3; } ;; esac
 `
@@ -37,7 +33,6 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
       await cluster.exchange(name)
       const node = cluster.lab.node(name)
       await put(node, '/var/lib/dpkg/status', installed)
-      await put(node, '/usr/local/bin/systemctl', systemctl, '755')
       await put(node, '/etc/ha.d/resource.d/mine', service, '755')
       await put(node, '/usr/local/bin/apt-get', '#!/bin/sh\nexit 100\n', '755')
       // The network namespace of a simulated host outlives a power loss, and its tables with it.

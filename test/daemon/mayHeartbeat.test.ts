@@ -1,16 +1,19 @@
 /** bin/may-heartbeat with a fake systemctl: whether the service manager may start Heartbeat on a host with Tandem. */
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { systemctl } from '../hosts/systemctl.ts'
 
 function ask(tandem: { readonly state: string; readonly atBoot: boolean }) {
   const bin = mkdtempSync(join(tmpdir(), 'tandem-may-heartbeat-'))
   onTestFinished(() => rmSync(bin, { recursive: true }))
-  const answers = `*is-enabled*) exit ${tandem.atBoot ? 0 : 1} ;; show*) echo ${tandem.state} ;;`
-  writeFileSync(join(bin, 'systemctl'), `#!/bin/sh\ncase "$*" in ${answers} esac\n`)
-  chmodSync(join(bin, 'systemctl'), 0o755)
+  const properties = {
+    ActiveState: `echo ${tandem.state}`,
+    UnitFileState: `echo ${tandem.atBoot ? 'enabled' : 'disabled'}`,
+  }
+  writeFileSync(join(bin, 'systemctl'), systemctl({ properties }), { mode: 0o755 })
   const { status, stdout } = spawnSync(resolve('bin/may-heartbeat'), {
     env: { PATH: `${bin}:${process.env['PATH']}` },
     encoding: 'utf8',

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { systemctl } from '../hosts/systemctl.ts'
 
 const stopsHelpers = ['--no-block stop tandem-beat.service tandem-lease.service']
 
@@ -15,7 +16,8 @@ test.each([
   ['an end without a job', '', 'SIGTERM', stopsHelpers],
 ])('at %s, with the jobs "%s", tandemd gets %s', async (_, jobs, signal, orders) => {
   const bin = mkdtempSync(join(tmpdir(), 'tandem-service-stop-'))
-  const script = `#!/bin/sh\nif [ "$1" = list-jobs ]; then echo '${jobs}'; else echo "$*" >>${bin}/orders; fi\n`
+  const before = `[ "$1" = list-jobs ] || echo "$*" >>${bin}/orders`
+  const script = systemctl({ before, stop: ':', verbs: { 'list-jobs': `echo '${jobs}'` } })
   writeFileSync(join(bin, 'systemctl'), script, { mode: 0o755 })
   writeFileSync(join(bin, 'orders'), '')
   const daemon = spawn('sleep', ['600'])

@@ -23,16 +23,15 @@ import { startTimeOf } from '../../src/system/processes.ts'
 import { holding, name, stopOf, timing } from '../daemon/holding.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { patienceMs } from '../hosts/shell.ts'
+import { systemctl } from '../hosts/systemctl.ts'
 
 /** Prints the time since the boot in hundredths of a second. That is the clock of the last-resort stop. */
 const clock = `sed 's/ .*//; s/[.]//' /proc/uptime`
 
 /** For systemctl: carries out the first line of the file `changes`, if its time has come. */
-const nextChange = `case "$*" in *ActiveState*)
-  if [ -s changes ] && read -r afterMs change <changes && [ $((10 * ($(${clock}) - $(cat began)))) -ge $afterMs ]; then
-    sed -i 1d changes; eval "$change"
-  fi ;;
-esac`
+const nextChange = `if [ -s changes ] && read -r afterMs change <changes && [ $((10 * ($(${clock}) - $(cat began)))) -ge $afterMs ]; then
+  sed -i 1d changes; eval "$change"
+fi`
 
 const noLease = { timing: { ...timing, deadtimeMs: 3_000 }, graceMs: Number.POSITIVE_INFINITY }
 /** The times of a new pair with this deadtime. */
@@ -47,13 +46,7 @@ describe('the last-resort stop', () => {
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'tandem-last-resort-'))
     mkdirSync(join(folder, 'bin'))
-    const shown =
-      '*Job*) cat job ;; *Result*) cat result ;; *SubState*) cat phase ;; *MainPID*) cat main ;; show*) cat state ;;'
-    const answers = `${shown} *stop*) echo inactive >state ;; *start*) echo active >state ;;`
-    program(
-      'systemctl',
-      `cd "${folder}"; echo "$@" >>asked; ${nextChange}\ncase "$*" in ${answers} esac 2>/dev/null; exit 0`,
-    )
+    installSystemctl()
     state('activating')
     aliveFileWriter(folder)()
   })
@@ -67,6 +60,15 @@ describe('the last-resort stop', () => {
     writeFileSync(path, `#!/bin/sh\n${text}\n`)
     chmodSync(path, 0o755)
     return path
+  }
+  function installSystemctl(verbs = {}): void {
+    const shown = { Job: 'cat job', Result: 'cat result', SubState: 'cat phase', MainPID: 'echo 0' }
+    const units = {
+      before: `cd "${folder}"; echo "$@" >>asked; exec 2>/dev/null`,
+      properties: { ...shown, ActiveState: `${nextChange}; cat state` },
+      verbs: { start: 'echo active >state', stop: 'echo inactive >state', kill: ':', ...verbs },
+    }
+    program('systemctl', systemctl(units))
   }
   const noting = (file: string): string => program(file, `echo "${file} $1 $HA_X" >>"${folder}/log"`)
   const hanging = (limitMs: number): LastStop =>
@@ -171,8 +173,7 @@ describe('the last-resort stop', () => {
   })
 
   test('kills a daemon that hangs, but not the heartbeats, which still have to tell the peers', async () => {
-    const answers = 'show*) cat state 2>/dev/null ;; *kill*main*) echo inactive >state ;;'
-    program('systemctl', `cd "${folder}"; echo "$@" >>asked; case "$*" in *Job*|*Result*) ;; ${answers} esac`)
+    installSystemctl({ start: ':', stop: ':', kill: 'if grep -q kill-who=main asked; then echo inactive >state; fi' })
     const told = await heartbeats()
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
     expect(await run()).toMatchObject({ code: 0 })

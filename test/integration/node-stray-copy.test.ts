@@ -2,27 +2,20 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { systemctl } from '../hosts/systemctl.ts'
 import { configure, runIn, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
 import { lab, useNodes } from './useNodes.ts'
 
 useNodes()
 
-/** The unit runs while /run/demo exists. */
-const systemctl = `#!/bin/sh
-case " $* " in
-*" show "*) [ -e /run/demo ] && state=active || state=inactive
-  printf 'LoadState=loaded\\nActiveState=%s\\nSubState=x\\nResult=success\\n' $state ;;
-*" start "*) : >/run/demo; echo start >>/run/demo.log ;;
-*" stop "*) rm -f /run/demo; echo stop >>/run/demo.log ;;
-esac
-`
+const verbs = { start: 'start; echo start >>/run/demo.log', stop: 'stop; echo stop >>/run/demo.log' }
 const sh = (node: TestNode, script: string) => runIn(node.host, ['sh', '-ec', script], 120_000)
 
 test('a unit that starts on the waiting node is stopped there', async () => {
   const [alpha, beta] = [...lab.nodes.values()] as [TestNode, TestNode]
   for (const node of [alpha, beta]) {
     mkdirSync(node.host.dir, { recursive: true })
-    writeFileSync(join(node.host.dir, 'systemctl'), systemctl, { mode: 0o755 })
+    writeFileSync(join(node.host.dir, 'systemctl'), systemctl({ verbs }), { mode: 0o755 })
     await sh(
       node,
       `mount -t tmpfs tmpfs /usr/local/sbin; cp ${node.host.dir}/systemctl /usr/local/sbin
@@ -38,7 +31,7 @@ test('a unit that starts on the waiting node is stopped there', async () => {
   await untilWell(beta)
 
   await sh(beta, 'systemctl start demo@one')
-  await sh(beta, 'for _ in $(seq 600); do [ -e /run/demo ] || exit 0; sleep 0.1; done; exit 1')
+  await sh(beta, 'for _ in $(seq 600); do [ -e /run/units/demo@one ] || exit 0; sleep 0.1; done; exit 1')
   for (const node of [alpha, beta]) await untilWell(node)
   const logs = await Promise.all([alpha, beta].map(node => sh(node, 'xargs </run/demo.log')))
   expect(logs.map(log => log.trim())).toEqual(['start', 'start stop'])

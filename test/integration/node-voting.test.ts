@@ -2,6 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { systemctl } from '../hosts/systemctl.ts'
 import {
   calls,
   configure,
@@ -25,16 +26,6 @@ useNodes({ names: ['alpha', 'beta', 'gamma'] })
 
 const name = 'svc::web'
 const unit = '[Service]\nExecStart=/bin/true\n'
-/** A fake systemctl with the commands that are used. The unit runs while the file `upFile` exists. */
-const systemctl = (upFile: string): string => `#!/bin/sh
-for word; do :; done
-case "$*" in
-*start*) : >${upFile} ;;
-*stop*) rm -f ${upFile} ;;
-*show*) [ -e ${upFile} ] && state=active || state=inactive
-  printf 'LoadState=loaded\\nActiveState=%s\\nSubState=x\\nResult=success\\n' $state ;;
-esac
-`
 /** What systemctl prints in a container or with another init system. */
 const withoutSystemd = `#!/bin/sh
 echo "System has not been booted with systemd as init system (PID 1). Can't operate." >&2
@@ -46,7 +37,7 @@ async function install(node: TestNode, isVoter: boolean): Promise<void> {
   const files = join(node.host.dir, 'files')
   mkdirSync(files, { recursive: true })
   writeFileSync(join(files, 'demo.service'), unit)
-  writeFileSync(join(files, 'systemctl'), isVoter ? withoutSystemd : systemctl('/run/demo'), { mode: 0o755 })
+  writeFileSync(join(files, 'systemctl'), isVoter ? withoutSystemd : systemctl(), { mode: 0o755 })
   const folders = ['/usr/local/sbin', '/usr/local/lib']
   await runIn(node.host, ['sh', '-ec', folders.map(folder => `mount -t tmpfs tmpfs ${folder}`).join('; ')])
   const units = '/usr/local/lib/systemd/system'

@@ -1,10 +1,11 @@
 /** What OCF agents are told by real daemons: instance names, also across an upgrade, and whether a check is a probe. */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { history, releases, withRelease } from '../released/releases.ts'
+import { lastResort } from './lastResort.ts'
 import {
   clean,
   configure,
@@ -89,14 +90,10 @@ async function moveTo(node: TestNode): Promise<void> {
   expect([await copies(other), await names(other), (await copies(node)).length]).toEqual([[], [], 1])
 }
 
-async function lastResort(node: TestNode): Promise<void> {
+async function stopAsLastResort(node: TestNode): Promise<void> {
   await until('the file held', limitMs, () => peek(join(node.runDir, 'held'))?.includes('group ') === true)
   await killAll(node)
-  const bin = join(node.host.dir, 'bin')
-  mkdirSync(bin, { recursive: true })
-  writeFileSync(join(bin, 'systemctl'), '#!/bin/sh\ncase "$*" in *ActiveState*) echo failed ;; esac\n', { mode: 0o755 })
-  const env = [`PATH=${bin}:${process.env['PATH']}`, `TANDEM_RUN_DIR=${node.runDir}`, `TANDEM_BEAT_DIR=${node.runDir}`]
-  const said = await runIn(node.host, ['env', ...env, resolve('bin/last-resort')], limitMs)
+  const said = await lastResort(lab, node)
   expect([said, await copies(node)]).toEqual([expect.stringContaining('all resources are stopped'), []])
 }
 
@@ -113,7 +110,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
     expect(await copies(alpha)).toEqual(first)
     await moveTo(beta)
     expect(await names(beta)).toEqual([name])
-    await lastResort(beta)
+    await stopAsLastResort(beta)
   })
 
   test.each(releases)(
@@ -168,7 +165,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
       await restart(lab, alpha)
       await checkedAgain(alpha)
       expect([await copies(alpha), await names(alpha)]).toEqual([second, [expect.stringMatching(longName)]])
-      await lastResort(alpha)
+      await stopAsLastResort(alpha)
     })
 
     test('gets the short name at a restart in place, and the last resort follows', async () => {
@@ -180,7 +177,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
       await until('the new start', limitMs, async () => (await names(alpha)).some(name => shortName.test(name)))
       await checkedAgain(alpha)
       expect([(await copies(alpha)).length, (await names(alpha)).length]).toEqual([1, 1])
-      await lastResort(alpha)
+      await stopAsLastResort(alpha)
     })
   })
 })

@@ -154,7 +154,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   })
 
   test('a daemon that stands still is stopped within stop_timeout', needs('long form'), async () => {
-    await runIn(active.host, ['/usr/local/sbin/systemctl', 'freeze'])
+    await runIn(active.host, ['/usr/local/sbin/systemctl', 'freeze', 'nagios4'])
     const [since, orderedAtMs] = [logFromNow(active), Date.now()]
     await move()
     expect(Date.now() - orderedAtMs).toBeLessThan(stopTimeoutMs)

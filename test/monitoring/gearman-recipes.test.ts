@@ -1,12 +1,13 @@
 /**
  * The recipes nagios-workers and naemon-workers, with the commands of their READMEs, on two nodes and one worker. The hosts have no
- * systemd, so gearman/systemctl runs the units. The packages are not installed again.
+ * systemd, so gearman/unitFiles.ts runs the units. The packages are not installed again.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { ownSystem, put, shell } from '../hosts/ownSystem.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
 import { nowMs, run } from '../hosts/shell.ts'
+import { systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   openNodes,
@@ -21,6 +22,7 @@ import {
 import { needs, ofHost } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forGearman } from './gearman/site.ts'
+import { unitFiles } from './gearman/unitFiles.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
 
 const fileOf = (recipe: string, name: string): string => readFileSync(`${recipeFolder(recipe)}/${name}`, 'utf8')
@@ -65,12 +67,12 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
     install -D -t /usr/lib/tandem/bin "$1"/bin/notify "$1"/bin/tandem-gearman
     install -D -t /usr/lib/tandem/dist "$1"/dist/tandem-gearman.cjs
     cp "$1"/debian/tandem-gearman.service /usr/lib/systemd/system/
-    cp --remove-destination "$1"/test/monitoring/gearman/systemctl /usr/bin/
     ln -sf /run/own/node /usr/local/sbin/node
     install -d -o nagios /run/nagios4`
   for (const node of lab.nodes.values()) {
     await ownSystem(lab, node)
     await shell(node, install, process.cwd())
+    await put(node, '/usr/bin/systemctl', systemctl(unitFiles), '755')
     await put(node, '/usr/local/bin/check_where', '#!/bin/sh\necho "on $(hostname) at $(date +%s)"\n', '755')
   }
   await follow(nag1, [2])

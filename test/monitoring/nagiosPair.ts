@@ -6,6 +6,7 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { patienceMs, peek, run } from '../hosts/shell.ts'
+import { inOwnNamespace, systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   type Files,
@@ -116,7 +117,7 @@ async function install({ host }: TestNode): Promise<void> {
     ln -s /srv/mon/var /var/lib/nagios4
     install -D "$1" /usr/lib/tandem/told
     printf %s "$2" | install -D /dev/stdin /usr/local/sbin/systemctl`
-  await runIn(host, ['sh', '-ec', script, 'sh', toldProgram, systemctl(host.dir)])
+  await runIn(host, ['sh', '-ec', script, 'sh', toldProgram, systemctl(nagiosUnit(host.dir))])
 }
 
 /**
@@ -124,26 +125,18 @@ async function install({ host }: TestNode): Promise<void> {
  * when it ends, as with KillMode=mixed. Unlike systemd, a start waits until Nagios takes commands. In the folder of the host, the
  * file `stopped` gets the time at which a stop began, and a file `stop-fails` makes stops fail.
  */
-const systemctl = (dir: string): string => `#!/bin/sh
-pipe=/srv/mon/var/rw/nagios.cmd
-main() { { read -r pid </run/nagios.pid && cat "/proc/$pid/task/$pid/children"; } 2>/dev/null | grep .; }
-case " $* " in
-*" show "*)
-  if main >/dev/null; then state=active; else state=inactive; fi
-  printf 'LoadState=loaded\\nActiveState=%s\\nSubState=-\\nResult=success\\n' $state ;;
-*" start "*)
-  rm -f $pipe /srv/mon/var/nagios4.pid
-  setsid unshare --pid --fork --mount-proc /usr/sbin/nagios4 /etc/nagios4/nagios.cfg >/dev/null 2>&1 &
-  echo $! >/run/nagios.pid
-  until [ -p $pipe ]; do kill -0 $! || exit 1; sleep 0.02; done ;;
-*" freeze "*)
-  kill -STOP $(main) ;;
-*" stop "*)
-  date +%s%3N >${dir}/stopped
-  [ ! -e ${dir}/stop-fails ] || exit 1
-  pid=$(main) || exit 0
-  kill -TERM $pid; kill -CONT $pid
-  while main >/dev/null; do sleep 0.02; done
-  rm -f $pipe ;;
-esac
-`
+const nagiosUnit = (dir: string) => ({
+  ...inOwnNamespace,
+  each: 'pipe=/srv/mon/var/rw/nagios.cmd',
+  start: `rm -f $pipe /srv/mon/var/nagios4.pid
+    setsid unshare --pid --fork --mount-proc /usr/sbin/nagios4 /etc/nagios4/nagios.cfg >/dev/null 2>&1 &
+    echo $! >/run/$unit.pid
+    until [ -p $pipe ]; do kill -0 $! || exit 1; sleep 0.02; done`,
+  stop: `date +%s%3N >${dir}/stopped
+    [ ! -e ${dir}/stop-fails ] || exit 1
+    pid=$(main) || exit 0
+    kill -TERM $pid; kill -CONT $pid
+    while runs; do sleep 0.02; done
+    rm -f $pipe`,
+  verbs: { freeze: 'kill -STOP $(main)' },
+})

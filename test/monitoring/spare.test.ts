@@ -7,6 +7,7 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
 import { nowMs, patienceMs, peek, run } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
+import { inOwnNamespace, systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   group,
@@ -43,26 +44,18 @@ const cores = [
 type Core = (typeof cores)[number]
 
 /** Starts and stops an instance as the lines of the installed nagios@.service say. The process namespace acts as its cgroup. */
-const systemctl = String.raw`#!/bin/sh
-for word; do case $word in nagios@*) name=$(echo "$word" | sed 's/^nagios@//; s/.service$//') ;; esac; done
-value() { sed -n "s/%i/$name/g; s/^$1=//p" /etc/systemd/system/nagios@.service; }
-main() { { read -r pid <"/run/$name.pid" && cat "/proc/$pid/task/$pid/children"; } 2>/dev/null | grep .; }
-case " $* " in
-*" show "*)
-  if main >/dev/null; then state=active; else state=inactive; fi
-  printf 'LoadState=loaded\nActiveState=%s\nSubState=-\nResult=success\n' $state ;;
-*" start "*)
-  user=$(value User)
-  install -d -o "$user" -g "$user" "/run/$(value RuntimeDirectory)" "/var/log/$(value LogsDirectory)"
-  setsid unshare --pid --fork --mount-proc setpriv --reuid="$user" --regid="$user" --init-groups $(value ExecStart) >/dev/null 2>&1 &
-  echo $! >"/run/$name.pid"
-  until main >/dev/null; do kill -0 $! || exit 1; sleep 0.02; done ;;
-*" stop "*)
-  pid=$(main) && kill -TERM $pid
-  while main >/dev/null; do sleep 0.02; done
-  rm -rf "/run/$(value RuntimeDirectory)" ;;
-esac
-`
+const instances = {
+  ...inOwnNamespace,
+  each: `value() { sed -n "s/%i/\${unit#*@}/g; s/^$1=//p" /etc/systemd/system/nagios@.service; }`,
+  start: `user=$(value User)
+    install -d -o "$user" -g "$user" "/run/$(value RuntimeDirectory)" "/var/log/$(value LogsDirectory)"
+    setsid unshare --pid --fork --mount-proc setpriv --reuid="$user" --regid="$user" --init-groups $(value ExecStart) >/dev/null 2>&1 &
+    echo $! >"/run/$unit.pid"
+    until runs; do kill -0 $! || exit 1; sleep 0.02; done`,
+  stop: `pid=$(main) && kill -TERM $pid
+    while runs; do sleep 0.02; done
+    rm -rf "/run/$(value RuntimeDirectory)"`,
+}
 
 /** Gamma lacks this program from the beginning to the end. */
 const ownCheck = '/usr/local/lib/nagios/check_snmp_int.pl'
@@ -104,7 +97,7 @@ async function install(lab: NodeLab, node: TestNode): Promise<void> {
   await put(node, '/etc/hosts', hosts.join(''))
   await shell(node, prepare, lab.dir, onDisk(node, '/srv'), launcher(lab, 'told'))
   await startSshd(node)
-  await put(node, '/usr/local/sbin/systemctl', systemctl, '755')
+  await put(node, '/usr/local/sbin/systemctl', systemctl(instances), '755')
   await put(node, '/usr/bin/mail', `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(lab)}/mails\n`, '755')
   if (node.name !== 'gamma') await put(node, ownCheck, '#!/bin/sh\necho OK\n', '755')
   await follow(node, 2)

@@ -9,37 +9,28 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { limited, runProgram } from '../../../src/remote/remote.ts'
+import { systemctl } from '../../hosts/systemctl.ts'
 
 export const forStandIns = ['root', 'util-linux', 'mount', 'iproute2', 'e2fsprogs', 'rsync', 'drbd-utils']
 
-const systemctl = `[ "$1" = -q ] && shift
-verb=$1; shift; now=; [ "$1" = --now ] && now=yes
-for unit; do :; done
-start() {
-  [ ! -e /etc/units/$unit.masked ] || { echo "Unit $unit is masked" >&2; exit 1; }
-  [ ! -e /run/units/$unit ] || return 0
-  path=$(sed -n s/^AssertPathIsMountPoint=//p /etc/systemd/*/$unit.service.d/*.conf 2>/dev/null)
-  [ -z "$path" ] || mountpoint -q "$path" || { echo "Assertion failed on job for $unit" >&2; exit 1; }
-  if [ $unit = tandemd ] && [ "$(uname -n)" = alpha ]; then
-    [ -e /etc/ha.d/ha.cf ] || return 0
-    drbdadm primary && mount /dev/drbd0 /srv/shop && : >/run/units/shop || exit 1
-  fi
-  : >/run/units/$unit
+const units = {
+  each: 'enabled=/etc/units/$unit',
+  start: `[ ! -e /etc/units/$unit.masked ] || { echo "Unit $unit is masked" >&2; exit 1; }
+    runs && return
+    path=$(sed -n s/^AssertPathIsMountPoint=//p /etc/systemd/*/$unit.service.d/*.conf 2>/dev/null)
+    [ -z "$path" ] || mountpoint -q "$path" || { echo "Assertion failed on job for $unit" >&2; exit 1; }
+    if [ $unit = tandemd ] && [ "$(uname -n)" = alpha ]; then
+      [ -e /etc/ha.d/ha.cf ] || return 0
+      drbdadm primary && mount /dev/drbd0 /srv/shop && : >/run/units/shop || exit 1
+    fi
+    : >/run/units/$unit`,
+  properties: { Id: 'echo $unit.service' },
+  verbs: {
+    'list-unit-files': 'echo shop.service enabled',
+    mask: ': >/etc/units/$unit.masked',
+    unmask: 'rm -f /etc/units/$unit.masked',
+  },
 }
-case $verb in
-  list-unit-files) echo 'shop.service enabled' ;;
-  is-active) [ -e /run/units/$unit ] ;;
-  show) case $* in --value*Id*) echo $unit.service ;; esac
-    [ "$1" = --value ] || { [ ! -e /etc/units/$unit ] || echo UnitFileState=enabled; [ ! -e /run/units/$unit ] || echo ActiveState=active; } ;;
-  mask) : >/etc/units/$unit.masked ;;
-  unmask) rm -f /etc/units/$unit.masked ;;
-  enable) : >/etc/units/$unit; [ -z "$now" ] || start ;;
-  disable) rm -f /etc/units/$unit /run/units/$unit ;;
-  start) start ;;
-  stop) rm -f /run/units/$unit ;;
-  daemon-reload | reset-failed) ;;
-  *) exit 1 ;;
-esac`
 
 /** The real drbdmeta writes the signature. A primary is the disk itself. */
 const drbdadm = `case $1 in
@@ -58,7 +49,7 @@ const status = {
 }
 
 const programs = {
-  systemctl,
+  systemctl: systemctl(units),
   drbdadm,
   tandem: `case $1 in check) echo '{"problems":[]}' ;; status) [ -e /run/units/tandemd ] && echo '${JSON.stringify(status)}' ;; esac`,
   'dpkg-query': 'case $* in *tandem) echo installed 1 ;; esac',
