@@ -192,7 +192,7 @@ export function startChange(
     }
     journal.say('ERROR', `${cause}; Tandem takes the change back`)
     if (id !== undefined)
-      await restoreScripts(dirs, id).catch((error: Error) =>
+      await restoreScripts(dirs, id, text => journal.say('ERROR', text)).catch((error: Error) =>
         journal.say('ERROR', `the former scripts cannot be written: ${error.message}`),
       )
     const ran = continuedLines(node.state(), former.groups)

@@ -3,12 +3,16 @@
  * saves it on all nodes before its first step, and removes it after its last. So after an interruption `tandem status` can say on
  * each node which state the cluster is in, and the command can go on where it stopped.
  */
+
+import { join } from 'node:path'
+import * as v from 'valibot'
 import { advise } from '../common/advice.ts'
 import type { Folders } from '../common/folders.ts'
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { textFiles } from '../system/durableFiles.ts'
+import { readStoredNow, type Say } from '../system/storedFile.ts'
 import { type FileSet, isScript, type Versions, writeShared } from './sharedFiles.ts'
 
 /** What heartbeats tell about the files of their sender. */
@@ -38,14 +42,23 @@ export interface Change {
   readonly prepared?: { readonly files: FileSet; readonly from: Versions; readonly digests: Digests } | undefined
 }
 
+const StoredFiles = v.record(v.string(), v.nullable(v.object({ base64: v.string(), mode: v.number() })))
+const StoredVersions = v.record(v.string(), v.string())
+const StoredDigests = v.object({ nodeCount: v.number(), configDigest: v.number(), groupsDigest: v.number() })
+/** The command of a later release may store more fields, and must get them back. */
+const StoredChange = v.looseObject({
+  ...v.entriesFromList(['id', 'name', 'advice', 'by', 'time'], v.string()),
+  node: v.optional(v.string()),
+  key: v.optional(v.number()),
+  wanted: v.optional(StoredVersions),
+  prepared: v.optional(v.looseObject({ files: StoredFiles, from: StoredVersions, digests: StoredDigests })),
+})
+
 const fileName = 'change.json'
 
-export function readChange(stateDir: string): Change | undefined {
-  try {
-    return JSON.parse(textFiles(stateDir).read(fileName) ?? '')
-  } catch {
-    return undefined
-  }
+export function readChange(stateDir: string, say: Say): Change | undefined {
+  const loss = 'this node no longer knows which change is unfinished, until its command is typed again'
+  return readStoredNow(join(stateDir, fileName), StoredChange, loss, say)
 }
 
 export const saveChange = (stateDir: string, change: Change): Promise<void> =>
@@ -56,6 +69,7 @@ export function removeChange(stateDir: string): void {
 }
 
 const scriptsFile = 'former-scripts.json'
+const StoredScripts = v.object({ id: v.string(), files: StoredFiles })
 
 /** Keeps the scripts among the files that a change replaces. The former lines may not run with the new ones. */
 export async function keepScripts(stateDir: string, id: string, present: FileSet): Promise<void> {
@@ -66,9 +80,10 @@ export async function keepScripts(stateDir: string, id: string, present: FileSet
 export async function restoreScripts(
   { stateDir, configDir }: Pick<Folders, 'stateDir' | 'configDir'>,
   id: string,
+  say: Say,
 ): Promise<void> {
-  const kept = JSON.parse(textFiles(stateDir).read(scriptsFile) ?? '{}') as { id?: string; files: FileSet }
-  if (kept.id === id) await writeShared(configDir, kept.files)
+  const kept = readStoredNow(join(stateDir, scriptsFile), StoredScripts, 'the new scripts stay in resource.d', say)
+  if (kept?.id === id) await writeShared(configDir, kept.files)
 }
 
 export const sameDigests = (a: Digests, b: Digests): boolean =>

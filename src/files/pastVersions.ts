@@ -2,7 +2,11 @@
  * The versions that the shared files of this node have had. From these lists of two nodes, `tandem push` finds out when a file was
  * last equal on both. tandemd keeps the lists, so they also cover files that were copied by hand.
  */
+
+import { join } from 'node:path'
+import * as v from 'valibot'
 import { textFiles } from '../system/durableFiles.ts'
+import { readStoredNow, type Say } from '../system/storedFile.ts'
 import { presentVersions, type Versions } from './sharedFiles.ts'
 
 /** The versions of each file, the oldest first. */
@@ -11,18 +15,17 @@ export type PastVersions = Readonly<Record<string, readonly string[]>>
 const fileName = 'versions.json'
 const mostVersions = 100
 
-export function readPastVersions(stateDir: string): PastVersions {
-  try {
-    return JSON.parse(textFiles(stateDir).read(fileName) ?? '{}')
-  } catch {
-    return {} // without the lists, `tandem push` overwrites nothing
-  }
+const Stored = v.record(v.string(), v.array(v.string()))
+
+export function readPastVersions(stateDir: string, say: Say): PastVersions {
+  const loss = '"tandem push" no longer knows when the files were last equal, and may refuse to overwrite one'
+  return readStoredNow(join(stateDir, fileName), Stored, loss, say) ?? {}
 }
 
 /** Adds the versions that the files have now. Writes only if one is new. */
-export async function notePresentVersions(configDir: string, stateDir: string): Promise<void> {
+export async function notePresentVersions(configDir: string, stateDir: string, say: Say): Promise<void> {
   const present = await presentVersions(configDir)
-  const past = readPastVersions(stateDir)
+  const past = readPastVersions(stateDir, say)
   const added = Object.entries(present)
     .filter(([name, version]) => past[name]?.at(-1) !== version)
     .map(([name, version]) => [name, [...(past[name] ?? []), version].slice(-mostVersions)])
@@ -30,9 +33,9 @@ export async function notePresentVersions(configDir: string, stateDir: string): 
 }
 
 /** Records that all nodes have these versions. Older ones no longer matter. */
-export function noteEqualVersions(stateDir: string, versions: Versions): Promise<void> {
+export function noteEqualVersions(stateDir: string, versions: Versions, say: Say): Promise<void> {
   const lists = Object.entries(versions).map(([name, version]) => [name, [version]])
-  return save(stateDir, { ...readPastVersions(stateDir), ...Object.fromEntries(lists) })
+  return save(stateDir, { ...readPastVersions(stateDir, say), ...Object.fromEntries(lists) })
 }
 
 export const forgetVersions = (stateDir: string): void => textFiles(stateDir).remove(fileName)

@@ -1,42 +1,66 @@
-/** Reads the JSON files of the state folder. What cannot be understood is reported, and copied before the next write replaces it. */
+/** Reads and checks stored JSON. What cannot be understood is reported, and copied before the next write replaces it. */
 import { createHash } from 'node:crypto'
-import { copyFile, readFile } from 'node:fs/promises'
+import { copyFileSync, existsSync, readFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import * as v from 'valibot'
 
-/** Copies the file, and returns a clause that says where to. The same content gets the same name, so restarts add no copies. */
-export async function keepBackup(path: string): Promise<string> {
+export type Say = (text: string) => void
+
+/** Copies the file, and returns a clause that says where to. The same content gets the same name, and is written only once. */
+export function keepBackup(path: string): string {
   try {
-    const hash = createHash('sha256').update(await readFile(path))
-    const copy = `${path}.unread-${hash.digest('hex').slice(0, 8)}`
-    await copyFile(path, copy)
+    const content = readFileSync(path)
+    const copy = `${path}.unread-${createHash('sha256').update(content).digest('hex').slice(0, 8)}`
+    if (!existsSync(copy) || !readFileSync(copy).equals(content)) copyFileSync(path, copy)
     return `the file as it was is kept as ${copy}`
   } catch (error) {
     return `no copy of the file could be kept (${(error as Error).message})`
   }
 }
 
-/** Says nothing if the file is only missing. @param loss a clause that says what this node lacks without the file. */
-export async function reportUnread(
+const checked = <T>(schema: v.GenericSchema<unknown, T>, text: string): T => v.parse(schema, JSON.parse(text))
+
+/** Returns undefined if the file is missing or unreadable. @param loss a clause that says what this node lacks without the file. */
+export const readStored = <T>(
   path: string,
-  error: unknown,
+  schema: v.GenericSchema<unknown, T>,
   loss: string,
-  say: (text: string) => void,
-): Promise<void> {
-  const { code, message } = error as NodeJS.ErrnoException
-  if (code !== 'ENOENT') say(`${path} cannot be read (${message}): ${loss}; ${await keepBackup(path)}`)
+  say: Say,
+): Promise<T | undefined> =>
+  readFile(path, 'utf8')
+    .then(text => checked(schema, text))
+    .catch(error => reportUnread(path, error, loss, say))
+
+/** As `readStored`, for a caller that cannot wait. */
+export function readStoredNow<T>(
+  path: string,
+  schema: v.GenericSchema<unknown, T>,
+  loss: string,
+  say: Say,
+): T | undefined {
+  try {
+    return checked(schema, readFileSync(path, 'utf8'))
+  } catch (error) {
+    return reportUnread(path, error as Error, loss, say)
+  }
 }
 
-/** Returns undefined if the file is missing or unreadable. */
-export async function readStored<Schema extends v.GenericSchema>(
-  path: string,
-  schema: Schema,
-  loss: string,
-  say: (text: string) => void,
-): Promise<v.InferOutput<Schema> | undefined> {
+/** Undefined if the text is no JSON of that schema. For what can be learnt again, or whose caller deals with the damage. */
+export function parseJson<T>(schema: v.GenericSchema<unknown, T>, text: string | undefined): T | undefined {
   try {
-    return v.parse(schema, JSON.parse(await readFile(path, 'utf8')))
-  } catch (error) {
-    await reportUnread(path, error, loss, say)
+    return text === undefined ? undefined : checked(schema, text)
+  } catch {
     return undefined
   }
+}
+
+function reportUnread(path: string, error: NodeJS.ErrnoException, loss: string, say: Say): undefined {
+  if (error.code !== 'ENOENT') say(`${path} cannot be read (${whyUnread(error)}): ${loss}; ${keepBackup(path)}`)
+}
+
+/** The messages of the parsers quote the content, which may have keys and passwords. */
+function whyUnread(error: Error): string {
+  if (!v.isValiError(error)) return error instanceof SyntaxError ? 'it is not valid JSON' : error.message
+  const place = v.getDotPath(error.issues[0])
+  return place === null ? 'its content has the wrong form' : `${place} is missing or wrong`
 }

@@ -1,5 +1,5 @@
 /** Each change of a running cluster takes one command, and no probe of a client is lost. The output is the one in docs/. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
@@ -54,6 +54,13 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     await typeAsShown('alpha', 'tandem push --yes')
     for (const node of ['alpha', 'beta']) expect((await statusOf(node)).timing.deadtimeS).toBe(5)
     await expectNoOutage('change deadtime', 'alpha', 'beta')
+  })
+
+  test('push names a damaged record of another node, and its copy', async () => {
+    const record = join(cluster.lab.node('beta').stateDir, 'change.json')
+    writeFileSync(record, '{}')
+    const output = await type('alpha', 'tandem push --dry-run').finally(() => rmSync(record))
+    expect(output).toMatch(/^warning: on beta, \S+change\.json cannot be read .* kept as \S+\.unread-/m)
   })
 
   test('key rotate', async () => {

@@ -22,7 +22,7 @@ async function interrupted(files: FileSet, reload: () => readonly object[] = () 
   const alpha = { node: 'alpha', health: 'up', boot: 'first', report: { ...digests, nodes } }
   const said: string[] = []
   vi.useFakeTimers()
-  watchChanges({
+  const watch = watchChanges({
     configDir: dir,
     stateDir: dir,
     settings: () => ({ nodes, configDigest: 1, groupsDigest: 1 }) as never,
@@ -34,7 +34,7 @@ async function interrupted(files: FileSet, reload: () => readonly object[] = () 
   const prepared = { files, from: {}, digests }
   await saveChange(dir, { id: '1', name: 'push', advice: '', by: 'alpha', time: '', prepared })
   await vi.advanceTimersByTimeAsync(10_000)
-  return { alpha, said }
+  return { alpha, said, watch }
 }
 
 test('beta leaves the change to the command, until alpha has restarted, also if it never seemed dead', async () => {
@@ -64,4 +64,12 @@ test('beta gets its files back if its release cannot read the new ones', async (
   await vi.advanceTimersByTimeAsync(2_000)
   vi.useRealTimers()
   await vi.waitFor(() => expect([...seen, haCf()]).toEqual(['new', 'old']), 4_000)
+})
+
+test('a damaged record is logged once, and does not break the status', async () => {
+  const { said, watch } = await interrupted({})
+  writeFileSync(join(dir, 'change.json'), 'null')
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(watch.problems()).toEqual([])
+  expect(said).toEqual([expect.stringContaining('change.json cannot be read')])
 })

@@ -1,5 +1,5 @@
 /** corpus/COMMIT/state holds the state folder that the daemon of each release left after the day of scenario.ts. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test, vi } from 'vitest'
@@ -12,8 +12,9 @@ import { openAlertFile } from '../../src/features/alerts/outbox.ts'
 import { openDrillFile } from '../../src/features/drill/drillFile.ts'
 import { newRecentHistory } from '../../src/features/history/recentHistory.ts'
 import { openGapMeter } from '../../src/features/timing/gapMeter.ts'
+import { readChange, restoreScripts } from '../../src/files/change.ts'
 import { filesCopy } from '../../src/files/configuration.ts'
-import { readPastVersions } from '../../src/files/pastVersions.ts'
+import { notePresentVersions, readPastVersions } from '../../src/files/pastVersions.ts'
 import type { HistoryRecord } from '../../src/protocol/record.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
@@ -133,7 +134,7 @@ describe.each(releases.slice(1))('the other files of %s', release => {
       text(folder, 'files/ha.cf'),
       text(folder, 'files/authkeys.sha256'),
     ])
-    expect(readPastVersions(folder)).toEqual(json(folder, 'versions.json'))
+    expect(readPastVersions(folder, unexpected)).toEqual(json(folder, 'versions.json'))
   })
 })
 
@@ -177,5 +178,54 @@ describe.each(releases.slice(1))('what cannot be understood in the files of %s i
     await vi.waitFor(() => expect(said).not.toEqual([]), 20_000)
     expect(copiesIn(folder).map(one => text(folder, one))).toEqual([content])
     expect(said).toEqual([expect.stringContaining(`${name} cannot be read`)])
+  })
+})
+
+describe('the records of a change', () => {
+  function folderWith(name: string, content: string): string {
+    const folder = mkdtempSync(join(root, 'change'))
+    writeFileSync(join(folder, 'ha.cf'), '')
+    writeFileSync(join(folder, name), content, { mode: 0o600 })
+    return folder
+  }
+  const readers = {
+    'change.json': readChange,
+    'versions.json': (folder: string, say: (text: string) => void) => notePresentVersions(folder, folder, say),
+    'former-scripts.json': (folder: string, say: (text: string) => void) =>
+      restoreScripts({ stateDir: folder, configDir: folder }, '1', say),
+  }
+  // The corpus has no unfinished change. All releases write these fields.
+  const least = { id: '1', name: 'push', advice: 'type: tandem push', by: 'alpha', time: '2026-01-01T00:00:00.000Z' }
+  const files = { 'resource.d/web': { base64: btoa('former'), mode: 0o755 }, 'agents.ini': null }
+  const digests = { nodeCount: 2, configDigest: 1, groupsDigest: 2 }
+  const most = { ...least, node: 'beta', key: 2, wanted: { a: 'b' }, prepared: { files, from: { a: 'c' }, digests } }
+
+  test.each([least, most, { ...least, ofLaterRelease: true }])('change.json opens whole (%#)', change => {
+    expect(readChange(folderWith('change.json', JSON.stringify(change)), expect.unreachable)).toEqual(change)
+  })
+
+  test('former-scripts.json brings the scripts back', async () => {
+    const folder = folderWith('former-scripts.json', JSON.stringify({ id: '1', files }))
+    await readers['former-scripts.json'](folder, expect.unreachable)
+    expect(text(folder, 'resource.d/web')).toBe('former')
+  })
+
+  test.each([
+    ['change.json', '{"authkeys": secret', 'it is not valid JSON'],
+    ['change.json', 'null', 'its content has the wrong form'],
+    ['change.json', JSON.stringify({ ...least, advice: undefined }), 'advice is missing or wrong'],
+    ['versions.json', '{"ha.cf":["a', 'it is not valid JSON'],
+    ['versions.json', '{"ha.cf":7}', 'ha.cf is missing or wrong'],
+    ['former-scripts.json', '', 'it is not valid JSON'],
+    ['former-scripts.json', '{"id":"1","files":{"web":"secret"}}', 'files.web is missing or wrong'],
+  ] as const)('%s with %s is reported and copied, and stays secret', async (name, content, why) => {
+    const folder = folderWith(name, content)
+    const said: string[] = []
+    expect(await readers[name](folder, one => said.push(one))).toBeUndefined()
+    expect(said).toEqual([expect.stringContaining(`${name} cannot be read (${why})`)])
+    expect(said[0]).not.toContain('secret')
+    expect(copiesIn(folder).map(one => [text(folder, one), statSync(join(folder, one)).mode & 0o777])).toEqual([
+      [content, 0o600],
+    ])
   })
 })

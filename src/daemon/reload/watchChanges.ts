@@ -55,14 +55,21 @@ export function watchChanges({
   isTakenBack,
   say,
 }: Surroundings): ChangeWatch {
+  const said = new Set<string>()
+  /** A damaged file is found again at each look. */
+  function sayOnce(text: string): void {
+    if (!said.has(text)) say('WARN', text)
+    said.add(text)
+  }
+
   let loaded: Versions = {}
   /** From when this node may catch up with the change of this id. Until then its command decides, and may still undo it. */
-  let due = { id: readChange(stateDir)?.id, atMs: 0 }
+  let due = { id: readChange(stateDir, sayOnce)?.id, atMs: 0 }
   /** The start of the node with the command, when this node first saw the change. */
   let driverBoot: string | undefined
 
   // A full disk is reported elsewhere. Without the versions, `tandem push` refuses rather than overwrites.
-  const noteVersions = (): void => void notePresentVersions(configDir, stateDir).catch(() => undefined)
+  const noteVersions = (): void => void notePresentVersions(configDir, stateDir, sayOnce).catch(() => undefined)
 
   function peersUp(): ReadonlyMap<string, Digests> {
     const peers = [...(state()?.members.peers.values() ?? [])]
@@ -85,7 +92,7 @@ export function watchChanges({
   }
 
   async function catchUp(): Promise<void> {
-    const change = readChange(stateDir)
+    const change = readChange(stateDir, sayOnce)
     if (change?.prepared === undefined || !isDueHere(change) || isTakenBack()) return
     const { files, from, digests } = change.prepared
     if (sameDigests({ ...settings(), nodeCount: settings().nodes.length }, digests)) return
@@ -120,7 +127,7 @@ export function watchChanges({
       noteVersions()
     },
     problems() {
-      const change = readChange(stateDir)
+      const change = readChange(stateDir, sayOnce)
       if (change === undefined) return []
       const read = Object.fromEntries(settingsFiles.map(name => [name, loaded[name] ?? 'missing']))
       const inUse = { ...versionsNow(Object.keys(change.wanted ?? {})), ...read }

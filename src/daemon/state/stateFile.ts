@@ -154,7 +154,7 @@ async function load(stateDir: string, file: string): Promise<Found> {
     // A later version has said that its new fields may be ignored. It finds them in the copy, if it is installed again.
     const isLater = version > format.version
     const faults = [...lost, ...(isLater ? [] : unknown.map(path => `${path}: unknown to this version of Tandem`))]
-    const copy = lost.length + unknown.length > 0 && (await keepBackup(file))
+    const copy = lost.length + unknown.length > 0 && keepBackup(file)
     if (faults.length === 0) return { kept, fresh: false }
     const trouble = `${file}: ${faults.join('; ')}; these values are reset, as on a new node, and all others are kept; ${copy}`
     return { kept, fresh: kept.generation === 0, trouble }
@@ -164,7 +164,7 @@ async function load(stateDir: string, file: string): Promise<Found> {
     return {
       kept: nothing,
       fresh: true,
-      trouble: `${file}: ${why}; this node starts as if it were new: it no longer knows which groups operators have stopped; ${await keepBackup(file)}`,
+      trouble: `${file}: ${why}; this node starts as if it were new: it no longer knows which groups operators have stopped; ${keepBackup(file)}`,
     }
   }
 }

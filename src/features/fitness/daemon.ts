@@ -15,7 +15,7 @@ import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
-import { readIfThere } from '../../system/optionalFiles.ts'
+import { readStoredNow } from '../../system/storedFile.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 
 const everyMs = 5_000
@@ -23,14 +23,14 @@ const everyMs = 5_000
 const leastLooks = 3
 const mostWarnings = 5
 
-const Served = v.pipe(v.string(), v.parseJson(), v.object({ version: v.literal(1), groups: v.array(v.string()) }))
+const Served = v.object({ version: v.literal(1), groups: v.array(v.string()) })
 
 const untried = (group: string): string => `untried ${group}`
 
 export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeature): Feature {
   const path = join(dirs.stateDir, 'served.json')
-  const stored = v.safeParse(Served, readIfThere(path))
-  const served = new Set(stored.success ? stored.output.groups : [])
+  const loss = 'this node no longer knows which groups it has run'
+  const served = new Set(readStoredNow(path, Served, loss, text => say('WARN', text))?.groups)
   let saving: Promise<unknown> = Promise.resolve()
   let tools: NodeTools | undefined
   let inventory: Inventory | undefined

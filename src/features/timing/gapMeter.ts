@@ -1,6 +1,5 @@
 /** Measures the gaps between heartbeats and the delays of this node, and keeps them in STATE_DIR/gaps.json. No decision uses them. */
 
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import type { NodeId, Timing } from '../../common/types.ts'
@@ -10,7 +9,7 @@ import type { GapCurves } from '../../protocol/overview.ts'
 import type { LinkStatus } from '../../protocol/status.ts'
 import { keptDays } from '../../protocol/timing.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
-import { reportUnread } from '../../system/storedFile.ts'
+import { readStoredNow } from '../../system/storedFile.ts'
 import { type Delays, newDelays } from './delays.ts'
 import { newGapSamples } from './gapCurves.ts'
 import { type Day, DaySchema, dayAt, dayMs, lastDays, type PeerGaps, rounded } from './gaps.ts'
@@ -42,7 +41,7 @@ export function openGapMeter(
   const last = new Map<NodeId, Pick<Heard, 'boot' | 'atMs'>>()
   const samples = newGapSamples(linksEveryMs / 1000)
   const delays = newDelays(nowMs, wallMs, say)
-  let all = readDays(path, say)
+  let all: Day[] = readStoredNow(path, v.array(DaySchema), 'the measurements of "tandem timing" begin anew', say) ?? []
   let [savedMs, linksMs] = [beganMs, beganMs]
   let saving: Promise<void> | undefined
 
@@ -115,15 +114,5 @@ export function openGapMeter(
     curves: samples.curves,
     delays: delays.status,
     save,
-  }
-}
-
-/** A missing or damaged file counts as empty. */
-function readDays(path: string, say: (text: string) => void): Day[] {
-  try {
-    return v.parse(v.array(DaySchema), JSON.parse(readFileSync(path, 'utf8')))
-  } catch (error) {
-    void reportUnread(path, error, 'the measurements of "tandem timing" begin anew', say)
-    return []
   }
 }

@@ -35,6 +35,8 @@ export interface Snapshot {
   readonly files: FileSet
   readonly past: PastVersions
   readonly change: Change | undefined
+  /** A sentence for each of these two records that is damaged. Releases up to 0.3.0 do not send it. */
+  readonly unread?: readonly string[]
   /** Undefined if tandemd does not run. */
   readonly status: Status | undefined
   /** False if the files were edited since the last reload, or that reload was taken back. */
@@ -88,12 +90,14 @@ export const requests = {
     const shown = await thisHost().run(['ip', '-j', 'addr', 'show'])
     if (shown.code !== 0) throw new Error(`the addresses cannot be listed: ${failureOf(shown)}`)
     const interfaces = readInterfaces(shown.stdout)
+    const unread: string[] = []
     return {
       hostName: hostFacts(configDir, () => undefined).nodeName.toLowerCase(),
       version: about.version,
       files: readShared(configDir, more),
-      past: readPastVersions(stateDir),
-      change: readChange(stateDir),
+      past: readPastVersions(stateDir, text => unread.push(text)),
+      change: readChange(stateDir, text => unread.push(text)),
+      unread,
       status: read.ok ? read.status : undefined,
       isLoaded,
       addresses: Object.fromEntries(
@@ -156,7 +160,7 @@ export const requests = {
     { id, files, from }: { id: string; files: FileSet; from: Versions },
   ): Promise<TrialResult | null> {
     const { configDir, stateDir, runDir } = folders
-    if (readChange(stateDir)?.id !== id) throw new Error('another command has begun to change the files')
+    if (readChange(stateDir, fail)?.id !== id) throw new Error('another command has begun to change the files')
     const edited = editedSince(configDir, from, files)
     if (edited !== undefined) throw new Error(`${edited} was edited while this command ran`)
     const present = readShared(configDir, Object.keys(files))
@@ -225,8 +229,8 @@ export const requests = {
 
   /** @param equal the versions that all nodes have now. */
   async end({ stateDir }: Folders, { id, equal }: { id: string; equal: Versions }): Promise<void> {
-    if (readChange(stateDir)?.id !== id) return
-    await noteEqualVersions(stateDir, equal)
+    if (readChange(stateDir, fail)?.id !== id) return
+    await noteEqualVersions(stateDir, equal, () => undefined) // `read` has reported any damage
     removeChange(stateDir)
   },
 }
@@ -263,6 +267,10 @@ async function checkIn(folder: string, shownAs: string, isLenient = false) {
       groupsDigest: settings.groupsDigest,
     },
   }
+}
+
+function fail(why: string): never {
+  throw new Error(why)
 }
 
 class TakenBack extends Error {}

@@ -55,9 +55,14 @@ export async function openSession(
   const more = [...named, ...passwordFiles(settings, configDir)]
   const ask = askHere(settings.self, folders)
   const here = { ...(await ask('read', { more })), name: settings.self, ask }
+  warnOfDamage(here.name, here.unread)
   const missing = named.find(name => !here.files[name])
   if (missing !== undefined) throw new Failure(`there is no file ${configDir}/${missing}`, exit.usage)
   const remotes: Remote[] = []
+
+  function warnOfDamage(name: string, unread: readonly string[] = []): void {
+    for (const text of unread) terminal.err(`warning: on ${name}, ${text}\n`)
+  }
 
   async function logIn(name: string, host?: string): Promise<Remote | string> {
     const remote = await connect(name, { ...flags, host, terminal })
@@ -100,6 +105,7 @@ export async function openSession(
     const ask = askThere(remote, instance)
     const snapshot = await ask('read', { more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
+    warnOfDamage(name, snapshot.unread)
     return { ...snapshot, name, ask, instance }
   }
 

@@ -39,6 +39,8 @@ export interface KeepalivedReport {
   readonly service: Service
   /** A change has begun here, and the way back has not been completed. */
   readonly hasRecord: boolean
+  /** A sentence, if that record is damaged. */
+  readonly unread?: readonly string[]
   /** Undefined unless keepalived runs VRRP. */
   readonly dump?: readonly Dumped[] | undefined
   /** Undefined unless tandemd runs. */
@@ -62,7 +64,9 @@ const keyOf = (...question: readonly unknown[]): string => JSON.stringify(questi
 const factsHere = () => hostFacts(configDir, scriptFinder(configDir))
 
 async function report(): Promise<KeepalivedReport> {
-  const [service, running, status] = [await serviceHere(), vrrpHere(), await statusHere(10_000)]
+  const unread: string[] = []
+  const service = await serviceHere(text => unread.push(text))
+  const [running, status] = [vrrpHere(), await statusHere(10_000)]
   const { file, argv } = service
   const dump = running && (await dumpOf(running))
   const { settings } = readSettings(readFiles(configDir), factsHere())
@@ -90,6 +94,7 @@ async function report(): Promise<KeepalivedReport> {
     hasNft: findProgram('nft') !== undefined,
     service,
     hasRecord: hasRecord(),
+    unread,
     dump,
     status,
     files: settings && {

@@ -119,10 +119,11 @@ function planOf(imported: Imported, reports: Reports, isBack: boolean, warnings:
       ),
     },
   })
+  const damage = reports.flatMap(({ name, unread = [] }) => unread.map(text => `on ${name}, ${text}`))
   return {
     order: imported.groups.every(group => holderOf(group) === 0) ? [on(1), on(0)] : [on(0), on(1)],
     groups: imported.groups.map(group => ({ on: reports[holderOf(group)].name, words: group.addresses })),
-    warnings: [...new Set(warnings)],
+    warnings: [...damage, ...new Set(warnings)],
   }
 }
 

@@ -1,10 +1,12 @@
 /** Starts keepalived on this host as it was started before, under systemd or without, and with or without VRRP. */
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import * as v from 'valibot'
 import { usualFolders } from '../../common/folders.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere, readText } from '../../system/optionalFiles.ts'
 import { findProgram } from '../../system/program.ts'
+import { readStoredNow, type Say } from '../../system/storedFile.ts'
 import { hasSystemd, must, startsAtBoot, succeeds, systemctl } from './initSystem.ts'
 import { allKeepalived, defaultFileOf, type Keepalived, type Launch, vrrpHere } from './keepalivedProcesses.ts'
 
@@ -28,18 +30,18 @@ export async function saveRecord(service: Service): Promise<void> {
   await must('sync', '-f', recordFile)
 }
 
-function readRecord(): Service | undefined {
-  try {
-    const service = JSON.parse(readText(recordFile)) as Service
-    return Array.isArray(service.argv) ? service : undefined
-  } catch {
-    return undefined
-  }
-}
+const Stored = v.object({
+  ...v.entriesFromList(['name', 'folder', 'file'], v.string()),
+  argv: v.array(v.string()),
+  tmp: v.optional(v.string()),
+  isUnit: v.boolean(),
+  startsAtBoot: v.boolean(),
+})
 
 /** How keepalived runs here, or ran before the change. After a change by hand, it is taken to run as its package has it. */
-export async function serviceHere(): Promise<Service> {
-  const [running, recorded] = [vrrpHere(), readRecord()]
+export async function serviceHere(say: Say): Promise<Service> {
+  const loss = 'this node no longer knows how keepalived was started before the change'
+  const [running, recorded] = [vrrpHere(), readStoredNow(recordFile, Stored, loss, say)]
   if (running === undefined) {
     const argv = [findProgram('keepalived') ?? '/usr/sbin/keepalived']
     const canBoot = hasSystemd() || existsSync('/etc/init.d/keepalived')
