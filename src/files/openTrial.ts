@@ -2,23 +2,20 @@
 import * as v from 'valibot'
 import type { GroupName } from '../common/types.ts'
 import { readIfThere } from '../system/optionalFiles.ts'
+import { parseJson } from '../system/storedFile.ts'
 
 const Name = v.pipe(
   v.string(),
   v.transform(name => name as GroupName),
 )
 
-const Stored = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({
-    version: v.literal(1),
-    /** The texts of the files to which a failure returns. */
-    former: v.object({ haCf: v.string(), haResources: v.string(), agentsIni: v.optional(v.string()) }),
-    /** See `NewLine`. */
-    lines: v.array(v.object({ group: Name, starts: v.pipe(v.array(v.string()), v.readonly()), isOwn: v.boolean() })),
-  }),
-)
+const Stored = v.object({
+  version: v.literal(1),
+  /** The texts of the files to which a failure returns. */
+  former: v.object({ haCf: v.string(), haResources: v.string(), agentsIni: v.optional(v.string()) }),
+  /** See `NewLine`. */
+  lines: v.array(v.object({ group: Name, starts: v.pipe(v.array(v.string()), v.readonly()), isOwn: v.boolean() })),
+})
 
 export type OpenTrial = v.InferOutput<typeof Stored>
 
@@ -29,7 +26,4 @@ export const stillHeld = (trial: OpenTrial, held: readonly string[]): OpenTrial 
 })
 
 /** Without a readable file, a new line that fails is like any other failure. */
-export function readOpenTrial(path: string): OpenTrial | undefined {
-  const found = v.safeParse(Stored, readIfThere(path))
-  return found.success ? found.output : undefined
-}
+export const readOpenTrial = (path: string): OpenTrial | undefined => parseJson(Stored, readIfThere(path))

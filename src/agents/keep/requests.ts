@@ -1,6 +1,7 @@
 /** The requests that the daemon answers about a kept folder, and their answers. Each is one line of JSON. */
 import * as v from 'valibot'
 import type { NodeId } from '../../common/types.ts'
+import { parseJson } from '../../system/storedFile.ts'
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(2 ** 50))
 const Node = v.pipe(
@@ -41,15 +42,9 @@ const KeepAnswerSchema = v.object({
 })
 export type KeepAnswer = v.InferOutput<typeof KeepAnswerSchema>
 
-/** Undefined if the text is no JSON of that schema. */
-export function parseLine<Schema extends v.GenericSchema>(schema: Schema, text: string | undefined) {
-  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), text)
-  return read.success ? (read.output as v.InferOutput<Schema>) : undefined
-}
-
 /** Finds the answer in the output of a program, which may also contain messages of ssh and rsync. */
 export const answerIn = (output: string): KeepAnswer | undefined =>
-  parseLine(
+  parseJson(
     KeepAnswerSchema,
     output.split('\n').findLast(line => line.startsWith('{')),
   )

@@ -2,9 +2,10 @@
 import { rmSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { signalGroup } from '../../system/processes.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import { type Kept, socketName } from './folder.ts'
 import type { Transfer } from './receiver.ts'
-import { type KeepAnswer, NodeRequest, OperatorRequest, parseLine } from './requests.ts'
+import { type KeepAnswer, NodeRequest, OperatorRequest } from './requests.ts'
 
 /** Returns undefined if it has begun the transfer, which then uses the connection. */
 export type Respond = (request: NodeRequest | OperatorRequest, transfer: Transfer) => Promise<KeepAnswer | undefined>
@@ -36,7 +37,7 @@ export function serveRequests(kept: Kept, respond: Respond): () => void {
 
 async function answer(line: string, socket: Socket, respond: Respond): Promise<KeepAnswer | undefined> {
   const [, origin, pid, json] = /^(peer|operator) (\d+) (.*)\n$/.exec(line) ?? []
-  const request = origin === 'operator' ? parseLine(OperatorRequest, json) : parseLine(NodeRequest, json)
+  const request = origin === 'operator' ? parseJson(OperatorRequest, json) : parseJson(NodeRequest, json)
   if (request === undefined) return { why: 'unknown request; this key can only deliver copies of kept folders' }
   return respond(request, transferOn(socket, Number(pid))).catch((error: Error) => ({ why: error.message }))
 }

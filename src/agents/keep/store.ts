@@ -8,8 +8,9 @@ import * as v from 'valibot'
 import { type Holding, nextStamp, type Stamp } from '../../resources/keptCopy.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { oneAtATime } from '../../system/oneAtATime.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import { type Folder, type Kept, whyUnusable } from './folder.ts'
-import { parseLine, StampSchema } from './requests.ts'
+import { StampSchema } from './requests.ts'
 import { ifGone, scan } from './scan.ts'
 
 const RecordSchema = v.object({
@@ -54,7 +55,7 @@ export async function openStore(folder: Folder): Promise<void> {
 
 /** Undefined if there is no record, or if it is damaged. */
 export async function readRecord({ store }: Folder): Promise<CopyRecord | undefined> {
-  return parseLine(RecordSchema, await readFile(join(store, 'record.json'), 'utf8').catch(ifGone))
+  return parseJson(RecordSchema, await readFile(join(store, 'record.json'), 'utf8').catch(ifGone))
 }
 
 const writeRecord = ({ store }: Folder, record: CopyRecord): Promise<void> =>

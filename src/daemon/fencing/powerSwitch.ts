@@ -9,7 +9,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { FenceDevice, FenceWay } from '../../config/settings.ts'
 import type { Clock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
-import { readStored } from '../../system/storedFile.ts'
+import { parseJson, readStored } from '../../system/storedFile.ts'
 import { type CallDevice, type Called, sayDevice } from './fenceProgram.ts'
 
 export type Power = 'on' | 'off' | 'unknown'
@@ -217,7 +217,7 @@ export const provenPath = (stateDir: string): string => join(stateDir, 'fencing.
 /** The proofs by `proofKey`, for a command that must change nothing. A file that it cannot read has none. */
 export const readProofs = (stateDir: string): Promise<Readonly<Record<string, Proof>>> =>
   readFile(provenPath(stateDir), 'utf8')
-    .then(text => v.parse(Stored, JSON.parse(text)).proofs)
+    .then(text => parseJson(Stored, text)?.proofs ?? {})
     .catch(() => ({}))
 
 /** A missing or damaged file means that no power switch has ever said "on". */

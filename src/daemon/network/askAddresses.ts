@@ -11,6 +11,7 @@ import { holds } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { TryConnect } from '../../system/probe.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import type { AskedAddress, Finding } from '../../views/addresses.ts'
 import {
   type Case,
@@ -114,7 +115,7 @@ export function askAddresses(options: AskOptions): AddressClient {
   const groups = options.groups.filter(group => serviceAddresses(group).length > 0)
   const services = new Map(groups.map(group => [group.name, serviceAddresses(group)]))
   const isService = serviceTest(groups)
-  const memories = readMemories(notes.read(page))
+  const memories = new Map<string, Memory>(parseJson(savedMemories, notes.read(page)))
   const acknowledged = new Set(options.lasting.read(acknowledgedPage)?.split('\n').filter(Boolean))
   const targets = new Map<GroupName, readonly Target[]>()
   /** All addresses of the group that were last asked, also while it runs here. */
@@ -431,11 +432,3 @@ const savedMemories = v.array(
     v.object({ link: v.exactOptional(v.picklist(['yes', 'filtered'])), pingsOn: v.array(v.string()) }),
   ]),
 )
-
-function readMemories(written: string | undefined): Map<string, Memory> {
-  try {
-    return new Map(v.parse(savedMemories, JSON.parse(written ?? '')))
-  } catch {
-    return new Map()
-  }
-}

@@ -9,11 +9,14 @@
  * In doubt, an answer counts as an answer of the peer. So if no MAC address of the peer has been learnt on an interface since the
  * peer last started, every answer on that interface counts.
  */
+
+import * as v from 'valibot'
 import { type HostNetwork, interfaceOf, isMine } from '../../common/hostNetwork.ts'
 import type { Claim, Group, NodeId } from '../../common/types.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import { serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
 import type { Prober } from './prober.ts'
 import { wayTo } from './questions.ts'
@@ -81,7 +84,7 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
   let closed = false
 
   function knownOf({ node, boot }: Pick<Peer, 'node' | 'boot'>): Known {
-    const before = known.get(node) ?? readKnown(notes.read(pageOf(node)))
+    const before = known.get(node) ?? parseJson(savedKnown, notes.read(pageOf(node)))
     // Forget the hardware addresses if the peer has a new boot ID. Keep them while that ID is unknown (no heartbeat yet).
     const now = before !== undefined && (boot === '' || boot === before.boot) ? before : { boot, devices: {} }
     known.set(node, now)
@@ -212,13 +215,4 @@ interface Asked {
 
 const pageOf = (node: NodeId): string => `${node}.json`
 
-function readKnown(text: string | undefined): Known | undefined {
-  try {
-    const { boot, devices } = JSON.parse(text ?? '') as Partial<Known>
-    const isList = (value: unknown): boolean => Array.isArray(value) && value.every(one => typeof one === 'string')
-    const isKnown = typeof boot === 'string' && typeof devices === 'object' && Object.values(devices).every(isList)
-    return isKnown ? { boot, devices } : undefined
-  } catch {
-    return undefined
-  }
-}
+const savedKnown = v.object({ boot: v.string(), devices: v.record(v.string(), v.array(v.string())) })

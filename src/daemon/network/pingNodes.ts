@@ -10,6 +10,7 @@ import type { Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import { graceMs, nextProbe, noAnswers, type PingAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
 import { isPoor, noGaps, type PingGaps, usualGapMs, withGap } from './pingGaps.ts'
 import { openPings, type PingEvent, type PingsOptions } from './pings.ts'
@@ -294,10 +295,4 @@ const note = v.object({
   ),
 })
 
-function readNote(text: string | undefined): Note {
-  try {
-    return v.parse(note, JSON.parse(text ?? ''))
-  } catch {
-    return { skipping: {} }
-  }
-}
+const readNote = (text: string | undefined): Note => parseJson(note, text) ?? { skipping: {} }

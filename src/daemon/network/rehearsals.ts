@@ -5,6 +5,7 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import type { Rehearsal, Verdict } from './rehearse.ts'
 import { type Knowledge, nothingKnown } from './silentPeer.ts'
 
@@ -58,7 +59,7 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
   const { peer: node, rehearse, mustBeSeen, notes, say, onVerdict, clock = monotonicClock } = options
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
-  const saved = readRehearsal(notes.read(page))
+  const saved = parseJson(savedRehearsal, notes.read(page))
   let knowledge: Knowledge = saved?.knowledge ?? nothingKnown
   let verdict = saved?.verdict
   // A restarted manager has a result already. Its addresses must not wait while it starts the programs of the next rehearsal.
@@ -202,11 +203,3 @@ const savedRehearsal = v.object({
   seen: texts,
   verdict: v.object({ noTakeover: text, takesOnlyAddresses: text, missesPeer: text }),
 })
-
-function readRehearsal(written: string | undefined): v.InferOutput<typeof savedRehearsal> | undefined {
-  try {
-    return v.parse(savedRehearsal, JSON.parse(written ?? ''))
-  } catch {
-    return undefined
-  }
-}

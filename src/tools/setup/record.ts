@@ -6,6 +6,7 @@ import * as v from 'valibot'
 import { setupRecordPath } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { Remote } from '../../remote/remote.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { shell } from './shell.ts'
 import { type Problem, patient, readTexts, runSteps, type Step, script, writeFiles } from './steps.ts'
@@ -59,11 +60,10 @@ export async function readRecord(here: Remote): Promise<SetupRecord | undefined 
   const texts = await readTexts(here, [setupRecordPath])
   if (typeof texts === 'string') return texts
   if (texts[0] === undefined) return undefined
-  try {
-    return v.parse(SetupRecord, JSON.parse(texts[0]))
-  } catch {
-    return `${setupRecordPath} is the record of a setup that is not finished, but it is damaged or from a later release\nFinish or undo that setup with its own release or by hand, then remove the file.`
-  }
+  return (
+    parseJson(SetupRecord, texts[0]) ??
+    `${setupRecordPath} is the record of a setup that is not finished, but it is damaged or from a later release\nFinish or undo that setup with its own release or by hand, then remove the file.`
+  )
 }
 
 export const saveRecord = (here: Remote, record: SetupRecord): Promise<Problem> =>

@@ -3,20 +3,17 @@
  * no client was told. The node of the former primary cannot know that, because an operator may have given up confirmed commits.
  */
 import * as v from 'valibot'
+import { parseJson } from '../../../system/storedFile.ts'
 import type { DatabaseState, LogPosition } from '../server/databaseState.ts'
 import type { Pair } from './pair.ts'
 
-const Inherited = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({
-    version: v.literal(1),
-    file: v.pipe(v.string(), v.nonEmpty()),
-    offset: v.pipe(v.number(), v.safeInteger()),
-    /** Of the server that has taken over. After a restart it may have other data. */
-    startedAtS: v.number(),
-  }),
-)
+const Inherited = v.object({
+  version: v.literal(1),
+  file: v.pipe(v.string(), v.nonEmpty()),
+  offset: v.pipe(v.number(), v.safeInteger()),
+  /** Of the server that has taken over. After a restart it may have other data. */
+  startedAtS: v.number(),
+})
 
 const fileOf = ({ settings }: Pair): string => `mysqlrole-${settings.name}.inherited.json`
 
@@ -42,6 +39,6 @@ export function unconfirmedFrom(
   [node, primary]: readonly [string, DatabaseState],
 ): LogPosition | undefined {
   if (host.cluster?.recordOf?.(resource)?.standing() !== 'partner') return undefined
-  const { success, output } = v.safeParse(Inherited, host.cluster.notices?.of(node, resource))
-  return success && output.startedAtS === primary.startedAtS ? output : undefined
+  const told = parseJson(Inherited, host.cluster.notices?.of(node, resource))
+  return told?.startedAtS === primary.startedAtS ? told : undefined
 }

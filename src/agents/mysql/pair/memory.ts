@@ -2,8 +2,11 @@
  * What a node records in files about the roles of the databases and the last state of the primary. After a crash, the database
  * servers cannot supply these facts.
  */
+
+import * as v from 'valibot'
 import { jsonText } from '../../../common/jsonText.ts'
 import type { TextFiles } from '../../../system/durableFiles.ts'
+import { parseJson } from '../../../system/storedFile.ts'
 import type { Host } from '../../base/host.ts'
 import { areRisks, type Risk, type RiskFiles, riskFiles } from './missingRows.ts'
 
@@ -242,13 +245,9 @@ function read<T extends Fields>(
 ): T | 'damaged' | undefined {
   const text = files.read(file)
   if (text === undefined) return undefined
-  try {
-    const found: unknown = JSON.parse(text)
-    if (found === null) return undefined // the first release wrote null where this one removes the file
-    return isObject(found) && isValid(found) ? found : 'damaged'
-  } catch {
-    return 'damaged'
-  }
+  const found = parseJson(v.unknown(), text)
+  if (found === null) return undefined // the first release wrote null where this one removes the file
+  return isObject(found) && isValid(found) ? found : 'damaged'
 }
 
 /**

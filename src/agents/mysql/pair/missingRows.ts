@@ -4,6 +4,7 @@
  */
 import * as v from 'valibot'
 import type { TextFiles } from '../../../system/durableFiles.ts'
+import { parseJson } from '../../../system/storedFile.ts'
 import { usualForm } from '../sql/riskySettings.ts'
 
 const riskFields = {
@@ -88,7 +89,7 @@ export function riskFiles(
   const readInherited = (): Inherited => {
     const text = inheritedFile.read()
     if (text === undefined && hasOlderRecords()) return { filters: [], seen: [] }
-    return parse(inherited, text) ?? { filters: [] }
+    return parseJson(inherited, text) ?? { filters: [] }
   }
   const damaged = (node: string): Gap => ({
     node,
@@ -99,14 +100,14 @@ export function riskFiles(
   })
   return {
     records: nodes => ({
-      gaps: parse(gaps, gapFile.read() ?? '[]') ?? nodes.map(damaged),
+      gaps: parseJson(gaps, gapFile.read() ?? '[]') ?? nodes.map(damaged),
       path: gapFile.path(),
       inherited: readInherited(),
     }),
     saveGaps: async next => (next.length === 0 ? gapFile.remove() : gapFile.write(next)),
     saveInherited: inheritedFile.write,
     open: () => inheritedFile.write(readInherited()),
-    progress: () => parse(progress, sinceBoot.read(progressFile)) ?? {},
+    progress: () => parseJson(progress, sinceBoot.read(progressFile)) ?? {},
     async saveProgress(next) {
       const text = `${JSON.stringify(next)}\n`
       if (text !== sinceBoot.read(progressFile)) await sinceBoot.write(progressFile, text)
@@ -137,13 +138,5 @@ function sturdyFile(lasting: TextFiles, sinceBoot: TextFiles, name: string) {
         await sinceBoot.write(copy, '[]\n')
       }
     },
-  }
-}
-
-export function parse<T>(schema: v.GenericSchema<T>, text: string | undefined): T | undefined {
-  try {
-    return v.parse(schema, JSON.parse(text ?? ''))
-  } catch {
-    return undefined
   }
 }

@@ -3,7 +3,7 @@
  * MySQL 8.0 cannot read an event. But a server counts its START and STOP statements.
  */
 import * as v from 'valibot'
-import { parse } from '../pair/missingRows.ts'
+import { parseJson } from '../../../system/storedFile.ts'
 import { type Pair, readFully } from '../pair/pair.ts'
 import type { DatabaseState, Replica } from '../server/databaseState.ts'
 import { ifAllowed } from '../server/readInDepth.ts'
@@ -40,7 +40,7 @@ export async function readWithAbort(pair: Pair, session: Session, node: string):
     if (text !== undefined) sinceBoot.remove(file)
     return state
   }
-  const found = parse(seenShape, text)
+  const found = parseJson(seenShape, text)
   const before = found?.startedAtS === startedAtS ? found : undefined
   let isSettled = areSame(orders, before)
   // A statement is counted when it begins, and the state may be older than its effect.

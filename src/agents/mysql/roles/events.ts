@@ -2,8 +2,11 @@
  * Scheduled events belong to the role of the primary. A replica gets each of them as disabled, whether or not it is enabled on the
  * primary. So each node records what the primary runs, and a new primary goes on with that.
  */
+
+import * as v from 'valibot'
 import { advise } from '../../../common/advice.ts'
 import { jsonText } from '../../../common/jsonText.ts'
+import { parseJson } from '../../../system/storedFile.ts'
 import type { DataProblem } from '../../base/agent.ts'
 import { type Pair, whyNotRecorded, withOwn } from '../pair/pair.ts'
 import { toRun } from '../server/adviceCommands.ts'
@@ -53,26 +56,20 @@ export async function readSchedule(session: Session): Promise<Schedule | undefin
 }
 
 /** What the primary ran when this node last saw it. */
-interface Known {
-  readonly version: 1
-  readonly node: string
+const Known = v.object({
+  version: v.literal(1),
+  node: v.string(),
   /** When its server had started. */
-  readonly startedAtS: number | undefined
-  readonly hasScheduler: boolean
-  readonly events: Readonly<Record<string, Switch>>
-}
+  startedAtS: v.nullish(v.number()),
+  hasScheduler: v.boolean(),
+  events: v.record(v.string(), v.picklist(['on', 'off', 'idle'])),
+})
+type Known = v.InferOutput<typeof Known>
 
 const fileOf = ({ settings }: Pair): string => `mysqlrole-${settings.name}.events.json`
 
 /** Without the record, idle events stay so, and `status` names them. */
-function readKnown(pair: Pair): Known | undefined {
-  try {
-    const found = JSON.parse(pair.host.lasting.read(fileOf(pair)) ?? 'null') as Known | null
-    return found?.version === 1 && typeof found.events === 'object' && found.events !== null ? found : undefined
-  } catch {
-    return undefined
-  }
-}
+const readKnown = (pair: Pair): Known | undefined => parseJson(Known, pair.host.lasting.read(fileOf(pair)))
 
 async function record(pair: Pair, node: string, { startedAtS }: DatabaseState, schedule: Schedule): Promise<void> {
   const known = readKnown(pair)
