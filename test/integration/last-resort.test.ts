@@ -183,6 +183,20 @@ describe('the last-resort stop', () => {
     expect(killed).toEqual([kill('control'), kill('main')])
   })
 
+  test.each([
+    ['still runs', 1, []],
+    ['has ended', 0, ['{"type":"left"}\n']],
+  ])('asks the socket of a daemon that %s if systemd does not answer', async (_, code, expected) => {
+    program('systemctl', 'exit 1')
+    const told = await heartbeats()
+    const daemon = createServer()
+    if (code === 1) await new Promise<void>(done => daemon.listen(join(folder, 'control.sock'), done))
+    onTestFinished(() => void daemon.close())
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
+    expect(await run()).toMatchObject({ code })
+    expect({ log: log(), told }).toEqual({ log: ['web stop a b%'], told: expected })
+  })
+
   test('does nothing if the daemon comes back at the last moment', async () => {
     state('activating')
     hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
