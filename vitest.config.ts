@@ -102,6 +102,7 @@ const projects = [
   suite('witness', 'lab/witness'),
   suite('deb', 'install', { env: {} }),
   suite('rpm', 'install'),
+  suite('arm', 'arm', { globalSetup: 'test/recipes/package.ts' }),
   suite('firsthour', 'install'),
   suite('bundles', 'nodes'),
   suite('debians', 'install'),

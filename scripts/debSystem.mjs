@@ -21,10 +21,10 @@ export function must(holds, why) {
   if (!holds) throw new Error(why)
 }
 
-const cached = name => join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), name)
+export const cached = name => join(process.env.TANDEM_DEB_CACHE ?? tmpdir(), name)
 
 /** Makes `path` if it does not exist. `make` gets another path to fill, so that nothing half made is ever found. */
-function once(path, make) {
+export function once(path, make) {
   if (existsSync(path)) return path
   const part = `${path}.${process.pid}`
   try {

@@ -36,7 +36,7 @@ export const forAll = {
     ...forChange.installed,
     ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools mon openssh-server sudo
       dbus-daemon dnsmasq-base postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
-      keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common`),
+      keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common qemu-system-arm cpio`),
   ],
   unpacked: [
     ...forChange.unpacked,

@@ -238,6 +238,7 @@ export const suites = {
       ...keep,
     },
   },
+  arm: { about: 'the Debian package on arm64 and armhf, in an emulator', skipsBuild: true },
   firsthour: {
     about: 'docs/getting-started/new-pair.md on fresh virtual machines',
     skipsBuild: true,

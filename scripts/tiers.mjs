@@ -84,6 +84,7 @@ export const everything = {
   recipes: { short },
   deb: {},
   rpm: {},
+  arm: {},
   firsthour: { short: ['--only', 'readme'] },
   lab: { short: ['--iterations', '1'] },
   witness: { long: ['--seeds', '75'] },

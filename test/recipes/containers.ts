@@ -47,6 +47,8 @@ export interface Extras {
   readonly more?: (host: Host) => readonly string[]
   /** Folders whose files lie on top of the tree. */
   readonly layers?: Partial<Record<Host, string>>
+  /** A host has booted when this unit is active. The default is `ssh`. */
+  readonly lastUnit?: string
 }
 
 /** @param tree the files of both hosts; it is not changed. */
@@ -101,10 +103,14 @@ export async function openContainers(
         more: extras.more?.(host),
       })
       running.set(host, container)
-      await until(`sshd on ${host}`, limitMs, () => {
+      const { lastUnit = 'ssh' } = extras
+      await until(`${lastUnit} on ${host}`, limitMs, () => {
         const { exitCode } = container.nspawn
         if (exitCode !== null) throw new Error(`systemd-nspawn has ended with ${exitCode}`)
-        return initOf(host) !== undefined && containers.sh(host, 'systemctl is-active ssh').then(Boolean, () => false)
+        return (
+          initOf(host) !== undefined &&
+          containers.sh(host, `systemctl is-active ${lastUnit}`).then(Boolean, () => false)
+        )
       })
     },
     isOff: host => initOf(host) === undefined,
