@@ -92,7 +92,11 @@ async function expectFiles(home: string): Promise<void> {
   const wanted = lists.join('\n').match(/^[^\s*]+(?=\s)/gm)!
   expect(wanted).toContain('dist/page.html')
   expect(wanted.filter(file => !existsSync(join(home, file)))).toEqual([])
-  expect(await run(home, 'find', 'bin', '-type', 'f', '!', '-perm', '-555')).toBe('')
+  const lacking = async (mode: string): Promise<string[]> =>
+    (await run(home, 'find', 'bin', '-type', 'f', '!', '-perm', mode)).split('\n').filter(Boolean)
+  expect(await lacking('-444')).toEqual([])
+  // The modules of Perl and the shell of the setup are only read.
+  expect((await lacking('-555')).filter(file => !/^bin\/(modules|setup)\//.test(file))).toEqual([])
   const all = (await run(home, 'find', '.', '-name', 'node_modules', '-prune', '-o', '-print')).split('\n')
   expect(all).toEqual(expect.arrayContaining(['./docs/tasks/install.md', './LICENSE', './dist/pages/copyright']))
   const isCode = (file: string): boolean => /^\.\/(test|src|bench|scripts)\/.*\.(?!md$)|\.(ts|map)$/.test(file)
