@@ -49,8 +49,8 @@ export interface Site {
 export const hasEnded = (child: ChildProcess | undefined): boolean =>
   child === undefined || child.exitCode !== null || child.signalCode !== null
 
-export const isUp = ({ node, server }: Member): boolean =>
-  node.host.power !== undefined && !server.hasEnded() && !hasEnded(node.daemon)
+export const isUp = ({ node, server, isStarting }: Machine): boolean =>
+  !isStarting && node.host.power !== undefined && !server.hasEnded() && !hasEnded(node.daemon)
 
 export async function openSite(hasWitness: boolean): Promise<Site> {
   const lab = await openNodes(['db1', 'db2', ...(hasWitness ? ['third'] : [])])
