@@ -7,17 +7,21 @@ export type Daemon = 'tandemd' | 'tandem-beat' | 'tandem-lease'
 interface Node {
   readonly host: Host
   readonly runDir: string
+  /** By default, these three are those of the host. */
+  readonly name?: string
+  readonly configDir?: string
+  readonly stateDir?: string
 }
 
-export const folderOptions = ({ host, runDir }: Node): string[] => [
-  ...['--config-dir', `${host.dir}/ha.d`],
-  ...['--state-dir', `${host.dir}/state`],
+export const folderOptions = ({ host, configDir, stateDir, runDir }: Node): string[] => [
+  ...['--config-dir', configDir ?? `${host.dir}/ha.d`],
+  ...['--state-dir', stateDir ?? `${host.dir}/state`],
   ...['--run-dir', runDir],
 ]
 
 /** @param command the launcher, with the programs through which it starts, and with any further options */
 export const startTandemd = (node: Node, command: readonly string[]): ChildProcess =>
-  spawnIn(node.host, [...command, ...folderOptions(node), '--node', node.host.name], 'tandemd.log')
+  spawnIn(node.host, [...command, ...folderOptions(node), '--node', node.name ?? node.host.name], 'tandemd.log')
 
 /** True if the process has the name of the daemon or is its bundle in node. A shell or chrt that will start it does not count. */
 function isDaemon({ command }: Process, name: Daemon): boolean {
