@@ -10,6 +10,11 @@ export const bundling = (root, entry, logLevel = 'warning') => ({
   logLevel,
 })
 
+/** The banner for a bundle with a library that calls `require`. */
+export const withRequire = {
+  js: "import { createRequire as needs } from 'node:module'; const require = needs(import.meta.url);",
+}
+
 /** For workers that run the simulator: with the default, a fifth of their time is spent on garbage collection. */
 export const resourceLimits = { maxYoungGenerationSizeMb: 48 }
 

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { build } from 'esbuild'
 import { describe, expect, inject, test } from 'vitest'
-import { bundling } from '../../scripts/bundling.mjs'
+import { bundling, withRequire } from '../../scripts/bundling.mjs'
 import { needs } from '../needs.ts'
 import { forRecipes } from '../recipes/debian.ts'
 import { root } from '../suite.ts'
@@ -12,9 +12,6 @@ import { architectures, emulate } from './emulator.mjs'
 /** dpkg does not know the packages that were only unpacked. */
 const script = 'dpkg --force-depends -i tandem.deb 2>dpkg.log || { cat dpkg.log; exit 1; }; node scenes.mjs'
 
-/** A library of execa calls `require`. */
-const banner = { js: "const require = (await import('node:module')).createRequire(import.meta.url)" }
-
 describe.for(Object.keys(architectures))('%s', needs(...forRecipes, 'qemu-system-arm', 'cpio'), architecture => {
   test('a pair under systemd takes over with the exact lease, and never has two holders', async () => {
     const work = join(dirname(inject('deb')), architecture)
@@ -22,7 +19,7 @@ describe.for(Object.keys(architectures))('%s', needs(...forRecipes, 'qemu-system
     mkdirSync(files, { recursive: true })
     cpSync(inject('deb'), join(files, 'tandem.deb'))
     for (const name of ['holders.pl', 'monotonic.pl']) cpSync(join(root, 'test/hosts', name), join(files, name))
-    await build({ ...bundling(root, '/test/arm/scenes.ts'), banner, outfile: join(files, 'scenes.mjs') })
+    await build({ ...bundling(root, '/test/arm/scenes.ts'), banner: withRequire, outfile: join(files, 'scenes.mjs') })
     const lines = await emulate(architecture, work, script)
     expect(lines).toContain('exit code 0')
     expect(lines).toContainEqual(expect.stringMatching(/^two holders in 0 of \d{4,} rounds/))

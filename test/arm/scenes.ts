@@ -78,7 +78,8 @@ async function play(): Promise<void> {
   await untilWellOn('n1')
   await takeOver('a power loss', 'n2', () => lab.crash('n1'))
 
-  const rounds = await holders.since(beganMs)
+  // Only these can show two holders, and a slow emulator might have none of them.
+  const rounds = (await holders.since(beganMs)).filter(round => round.isAtOnce)
   console.log(`two holders in ${withTwoHolders(rounds).length} of ${rounds.length} rounds`)
 }
 

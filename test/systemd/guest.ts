@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { build } from 'esbuild'
 import { execa } from 'execa'
+import { withRequire } from '../../scripts/bundling.mjs'
 import { labFolder } from '../machines/folder.mjs'
 import type { Request } from './driver.ts'
 
@@ -29,7 +30,7 @@ export async function bootGuest(): Promise<Guest> {
     format: 'esm',
     external: ['*.node', 'cpu-features'],
     define: { __dirname: JSON.stringify(`/lab/host${import.meta.dirname}`) }, // the source finds the programs of bin/ by it
-    banner: { js: "import { createRequire as needs } from 'node:module'; const require = needs(import.meta.url);" },
+    banner: withRequire,
   })
   const args = ['exec', 'n1', `/lab/host${process.execPath}`, '/lab/share/driver.mjs']
   const driver = spawn(join(labFolder, 'lab'), args, { env, stdio: ['pipe', 'pipe', 'inherit'] })
