@@ -14,6 +14,7 @@ import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
+import { parseJson } from '../../system/storedFile.ts'
 import { type Notices, NoticesNote, openNotices } from './notices.ts'
 import { FactsNote, openFactsExchange, type SharedFacts } from './sharedFacts.ts'
 
@@ -262,11 +263,7 @@ const allRead = ({ members }: Cluster): boolean =>
 function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const peer = members.peers.get(node)
   if (peer?.report?.aside === undefined || peer.health === 'dead') return undefined
-  try {
-    return v.parse(PeerRequest, JSON.parse(peer.report.aside))
-  } catch {
-    return undefined // a later version may use peer requests for something else
-  }
+  return parseJson(PeerRequest, peer.report.aside) // a later version may use peer requests for something else
 }
 
 /** Returns a function that runs the work that it is given, one piece after the other. */
