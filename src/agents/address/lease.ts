@@ -99,6 +99,8 @@ const brokenAfterMs = 3_000
 const settleLimitMs = 3_000
 /** A node without addresses has no renewals that would show a renewer that hangs. */
 const lookEveryMs = 5_000
+/** After a question without an answer: the first pauses, and the later ones. A renewer that is dying may still accept a connection. */
+const askAgainMs = { first: 20, later: 1_000 }
 /** The kernel removes an address within this time after its lifetime. */
 const expiryMs = 3_000
 
@@ -140,6 +142,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
   let waitingRenewal: Promise<unknown> | undefined
   let askedAtMs = clock.nowMs()
   let cancelLook = clock.after(lookEveryMs, lookNowAndThen)
+  let cancelAgain = (): void => {}
   const renewer = openRenewer(why => {
     if (last !== undefined && failing.renewer === undefined) note(`tandem-lease ${why}; Tandem starts it again`)
     if (failing.renewer === undefined) void renew()
@@ -148,6 +151,14 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
   function lookNowAndThen(): void {
     if (clock.nowMs() - askedAtMs >= lookEveryMs / 2) void renew()
     cancelLook = clock.after(lookEveryMs, lookNowAndThen)
+  }
+
+  /** The next renewal of the core may come only after the timers of the kernel have run out. */
+  function askAgainSoon(): void {
+    cancelAgain()
+    if (kept.size === 0 || isClosed) return
+    const isEarly = (failing.renewer?.count ?? 0) < attempts
+    cancelAgain = clock.after(isEarly ? askAgainMs.first : askAgainMs.later, () => failing.renewer && void renew())
   }
 
   function count(what: keyof typeof failing, failure: NoAnswer | undefined): NoAnswer | undefined {
@@ -206,6 +217,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     if ('noAnswer' in state) {
       mayLackLines ||= hasLines
       isOrderChanged = true
+      askAgainSoon()
       return state
     }
     if (!state.hasOrder || mayLackLines) {
@@ -372,6 +384,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
     close() {
       isClosed = true
       cancelLook()
+      cancelAgain()
       gate.close()
       renewer.close()
     },

@@ -124,6 +124,19 @@ describe('the lease', () => {
     expect([fake.kernel.has(nine.address), fake.renewer.kept.size]).toEqual([false, 0])
   })
 
+  test.each([
+    [0, 100],
+    [2_000, 1_000],
+  ])('a renewer that has failed for %i ms gets its order within %i ms, without a renewal', async (downMs, withinMs) => {
+    await fake.soon(fake.keeper.add([nine], fake.inMs(600_000)), 0)
+    fake.renewer.isDown = true
+    await fake.soon(fake.keeper.renew(fake.inMs(600_000)), downMs)
+    fake.renewer.restart()
+    fake.renewer.isDown = false
+    await fake.soon(Promise.resolve(), withinMs)
+    expect(fake.renewer.hasOrder).toBe(true)
+  })
+
   test('without a renewer no address is started, but a stop works', async () => {
     await fake.soon(fake.keeper.add([nine], fake.inMs(600_000)), 0)
     fake.renewer.isDown = true
