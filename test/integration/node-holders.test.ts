@@ -109,7 +109,7 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
       [beta, 'drill move --yes'],
     ] as const)
       await expectRefusal(text, node, words.split(' '))
-    expect(log(beta)).toContain(`refused: takeover all: ${text}`)
+    expect(log(beta)).toContain(`refused: takeover all, by the user root: ${text}`)
     expect((await type(beta, 'move', 'db', '--to', 'beta', '--dry-run', '--accept-outage', '--reason', 'x')).code).toBe(
       0,
     )
