@@ -98,8 +98,9 @@ async function untilEnd(
   began: (pid: number) => () => void,
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
-  const keepsNice = request.keepsNice === true
-  const [program, args] = withDefaultLimits(...asUser(request.user, file, request.args), isCheck || keepsNice)
+  const keepsNice = request.keeps !== undefined
+  const plain = asUser(request.user, file, request.args)
+  const [program, args] = request.keeps === 'all limits' ? plain : withDefaultLimits(...plain, isCheck || keepsNice)
   // A node with only addresses never needs it, and its restart costs clients time.
   const { execa } = await import('execa')
   const child = execa(program, args, {
@@ -278,8 +279,11 @@ export interface RunRequest {
   readonly timeoutMs: number
   /** That time is counted all the same, because the program would do harm if it ran on. */
   readonly isDeadline?: boolean | undefined
-  /** It runs with the priority of the manager. Only for a program that leaves no service behind. */
-  readonly keepsNice?: boolean | undefined
+  /**
+   * What it inherits from the manager. Clients wait for each process that resets something. `priority` is only for a program that
+   * leaves no service behind. `all limits`, with the priority and the umask, is for one that also makes no file and needs little memory.
+   */
+  readonly keeps?: 'priority' | 'all limits' | undefined
   /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
   readonly graceMs?: number
   /** Refuse to run the program if another user than root can change or replace its file. */

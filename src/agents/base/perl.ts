@@ -4,7 +4,7 @@ import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from './host.ts'
 
 /** The start, stop or check for which `runPerl` runs a program. */
-export interface PerlRequest extends Pick<RunRequest, 'cancel'> {
+export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps'> {
   /** The resource as written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor' | 'ready'

@@ -37,7 +37,8 @@ export function runCommand(
 ): Promise<Ran> {
   const timeoutMs = Math.max(500, Math.min(atMostMs, untilMs - ownMs(host.clock)))
   const from = file.startsWith('drbd') ? drbdPackage : undefined
-  return host.run({ resource, action, file, from, args, timeoutMs, graceMs: 500 })
+  const keeps = file === 'drbdsetup' ? 'all limits' : 'priority'
+  return host.run({ resource, action, file, from, args, timeoutMs, graceMs: 500, keeps })
 }
 
 export const exitCodeOf = ({ end }: Ran): number | undefined => (end.by === 'exit' ? end.code : undefined)

@@ -168,16 +168,18 @@ const isType = ({ fstype }: Mount, wanted: string): boolean => {
 /**
  * A Perl program that prints the type and real path of each argument: the source (a path, TAG=value or empty), the mount point, and
  * further devices. It finds a label or UUID through the links of udev. findfs is only the fallback, because it reads every disk.
+ * A take-over waits for each module that it loads, also for those behind `glob` and `%!`.
  */
 const pathProgram = String.raw`
-use strict; use Cwd (); use Errno ();
+use strict; use Cwd ();
+my ($ENOENT, $ENOTDIR) = (2, 20);
 my ($source, $directory, @devices) = @ARGV;
 sub escaped { my ($text) = @_; $text =~ s/([\x00-\x20\x5c\x7f])/sprintf '\\%03o', ord $1/ge; $text }
 sub number { my ($rdev) = @_; (($rdev >> 8) & 0xfff | ($rdev >> 32) & ~0xfff) . ':' . ($rdev & 0xff | ($rdev >> 12) & ~0xff & 0xffffffff) }
 sub look {
   my ($path) = @_;
   my @stat = stat $path;
-  return ($!{ENOENT} || $!{ENOTDIR} ? 'missing' : 'other', escaped(unlinked($path)), '-', '-', '-') unless @stat;
+  return ($! == $ENOENT || $! == $ENOTDIR ? 'missing' : 'other', escaped(unlinked($path)), '-', '-', '-') unless @stat;
   my $kind = -b _ ? 'block' : -d _ ? 'directory' : 'other';
   my $filled = '-';
   if ($kind eq 'directory' && opendir my $entries, $path) {
@@ -200,7 +202,11 @@ sub unlinked {
   $path;
 }
 sub blockName { (readlink("/sys/dev/block/$_[0]") // '') =~ m{([^/]+)$} ? $1 : '-' }
-sub btrfsOf { my $name = blockName($_[0]); (grep { -e "$_/devices/$name" } glob '/sys/fs/btrfs/*')[0] // '' }
+sub btrfsOf {
+  my $name = blockName($_[0]);
+  opendir my $all, '/sys/fs/btrfs' or return '';
+  (grep { !/^\./ && -e "/sys/fs/btrfs/$_/devices/$name" } readdir $all)[0] // '';
+}
 sub inUse { my $name = blockName($_[0]); -e "/sys/fs/ext4/$name" || -e "/sys/fs/xfs/$name" || btrfsOf($_[0]) }
 sub tagged {
   my ($tag, $value) = @_;

@@ -2,11 +2,13 @@
  * Mounts a file system, unless that could damage data or hide other mounts. A block device must not be in use, and ext2, ext3 and
  * ext4 are checked with fsck first.
  */
+import { constants } from 'node:fs'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { ownMs, pause } from '../../system/clock.ts'
 import { toInstall } from '../../system/installAdvice.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
+import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { done, failed, failedWith, type Seen } from '../base/results.ts'
@@ -34,7 +36,7 @@ export async function startFilesystem(
   check: (mount: Mount) => Promise<Seen>,
 ): Promise<Outcome> {
   const { host, resource, spec } = operation
-  const state = await readMountState(host, { resource, action: 'start' }, spec)
+  const state = await readMountState(host, { resource, action: 'start', keeps: 'all limits' }, spec)
   if ('unknown' in state) return failed(state.unknown)
   const plan = planStart(spec, state)
   if (plan.type === 'running') {
@@ -169,13 +171,12 @@ export type DeviceAccess =
 
 /** Opens the device exclusively. The kernel refuses this while the device is mounted, in any mount namespace. */
 const openProgram = String.raw`
-use strict; use Fcntl;
-sysopen(my $device, $ARGV[0], O_RDONLY | O_EXCL) ? print "free\n" : print 'error ', $! + 0, " $!\n";
+sysopen(my $device, $ARGV[0], ${constants.O_RDONLY | constants.O_EXCL}) ? print "free\n" : print 'error ', $! + 0, " $!\n";
 `
 
 export async function openExclusively(host: Host, request: PerlRequest, device: string): Promise<DeviceAccess> {
   for (const untilMs = ownMs(host.clock) + againWithinMs; ; ) {
-    const ran = await runPerl(host, request, openProgram, [device])
+    const ran = await runPerl(host, { ...request, keeps: 'all limits' }, openProgram, [device])
     const access = readAccess({ ...ran, command: `opening ${device}` })
     if (access.is !== 'closed' || !access.again || ownMs(host.clock) >= untilMs) return access
     await pause(host.clock, againEveryMs)
@@ -237,7 +238,7 @@ async function contentOf(
   operation: FilesystemOperation,
   device: string,
 ): Promise<{ readonly type: string; readonly usage: string } | { readonly hangs: string }> {
-  const ran = await runForStart(operation, 'blkid', ['-p', '-o', 'export', device])
+  const ran = await runForStart(operation, 'blkid', ['-p', '-o', 'export', device], 'all limits')
   if (ran.end.by === 'timeout') return { hangs: `${explain(ran)}; ${device} does not answer` }
   const value = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(ran.output)?.[1] ?? ''
   return { type: value('TYPE'), usage: value('USAGE') }
@@ -247,11 +248,12 @@ async function runForStart(
   { host, resource, untilMs, hung }: FilesystemOperation,
   file: string,
   args: readonly string[],
+  keeps?: RunRequest['keeps'],
 ): Promise<Ran> {
   const timeoutMs = Math.max(1_000, untilMs - ownMs(host.clock))
   // fsck needs time to leave the disk in order after SIGTERM.
   const graceMs = file.startsWith('fsck') ? 5_000 : 1_000
-  const ran = await host.run({ resource, action: 'start', file, args, timeoutMs, graceMs })
+  const ran = await host.run({ resource, action: 'start', file, args, timeoutMs, graceMs, keeps })
   if (ran.end.by === 'timeout') hung()
   return ran
 }

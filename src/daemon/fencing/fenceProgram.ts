@@ -48,7 +48,8 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       const input = inputFor(parameters, action)
       const limits = { timeoutMs, isDeadline, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
       // On a busy host, the usual priority would let the turn end before the program has answered.
-      const ran = await run({ ...request, file: device.program, args: [], input, keepsNice: isDeadline, ...limits })
+      const keeps = isDeadline ? 'priority' : undefined
+      const ran = await run({ ...request, file: device.program, args: [], input, keeps, ...limits })
       rmSync(join(logDir, logName(request.resource, request.action)), { force: true }) // it may contain the password
       const output = withoutNoise(withoutSecrets(ran.output, device, parameters))
       return { code: codeOf(ran), text: explain({ ...ran, command, output }) }

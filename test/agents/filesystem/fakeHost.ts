@@ -73,7 +73,7 @@ export function fakeHost(): FakeHost {
 }
 
 function purposeOf(program: string): string {
-  if (program.includes('O_EXCL')) return 'claim'
+  if (program.includes('sysopen(my $device')) return 'claim'
   if (program.includes('kill $signal')) return 'kill'
   if (program.includes('opendir my $proc')) return 'users'
   return program.includes('readdir $entries; closedir') ? 'reader' : 'look'
