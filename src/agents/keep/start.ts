@@ -61,6 +61,18 @@ export function blindProblem(kept: Kept, states: readonly PeerState[]): Partial<
   }
 }
 
+/** If the very first start has failed, an empty folder must not become the copy of the cluster: the real files could never follow it. */
+function refuseEmptyStart(kept: Kept, states: readonly PeerState[]): void {
+  const { host, path, self, group } = kept
+  const first = states.find(({ holding }) => holding?.isForeign)?.peer
+  if (first === undefined || !host.cluster?.ownEpoch(group)?.counter) return
+  const advice = advise(
+    toType('to start with them', `tandem clear ${shellWord(group)}`, first),
+    toType('or, to start without them', restoreCurrent(kept), self),
+  )
+  throw new Error(withFix({ text: `only ${first} has files in ${path}, and they have never been copied`, ...advice }))
+}
+
 /**
  * Gets the newest copy, stamps the folder with the epoch of the group, and marks the resource as running. Rejects if a living node
  * has a newer copy that does not arrive, or if this node has no copy and cannot ask those that may have run the group. Returns
@@ -83,6 +95,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
     const blind = isBlind(kept, own.stamp, states)
     if (blind && own.stamp === undefined && host.cluster?.mayHaveRunElsewhere(kept.group))
       throw new Error(withFix(blindProblem(kept, states)))
+    if (own.stamp === undefined && !own.isForeign) refuseEmptyStart(kept, states)
     await mkdir(path, { recursive: true, mode: 0o755 })
     // Only this first start refuses unsuitable content. If later starts did, a folder that has grown would start on no node.
     if (own.isForeign) await saveCopy(kept, 'original')

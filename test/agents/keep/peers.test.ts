@@ -1,12 +1,12 @@
 /** A kept folder on alpha beside a living node beta, whose ssh and rsync the test plays. The clock moves only when a test says so. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import type { Kept } from '../../../src/agents/keep/folder.ts'
 import { newReceiver } from '../../../src/agents/keep/receiver.ts'
 import type { KeepAnswer, NodeRequest } from '../../../src/agents/keep/requests.ts'
 import { startSender } from '../../../src/agents/keep/sender.ts'
-import { restore } from '../../../src/agents/keep/start.ts'
+import { restore, takeFolder } from '../../../src/agents/keep/start.ts'
 import { openStore, readRecord } from '../../../src/agents/keep/store.ts'
 import { type ClaimState, claimStates, type NodeId } from '../../../src/common/types.ts'
 import type { Cluster } from '../../../src/core/state.ts'
@@ -63,6 +63,25 @@ test.each([
 ] as const)('a copy is restored if the other node %s', async (_, ran, state, health) =>
   expect((await restoreOn(besideBeta(() => ran, state, health))).lines?.[0]).toContain('is now the newest copy'),
 )
+
+/** Alpha has no files, and gets the group by that move. Beta has files with which the group has never started. */
+function besideFirstFiles(counter: number): Kept {
+  const kept = besideBeta(() => answers({ holding: { ...idle, isForeign: true } }), 'stopped')
+  rmSync(kept.path, { recursive: true })
+  const cluster = { ...kept.host.cluster!, ownEpoch: () => ({ counter, minter: beta }) }
+  return { ...kept, host: { ...kept.host, cluster } }
+}
+
+test('after a failed first start, another node starts without the files only by an order', async () => {
+  const kept = besideFirstFiles(1)
+  await expect(takeFolder(kept, 1_000)).rejects.toThrow(/only beta has files.*on beta: tandem clear app.*keep restore/)
+  expect(await readRecord(kept)).toBeUndefined()
+  await restoreOn(kept)
+  expect(await takeFolder(kept, 1_000)).toEqual([])
+})
+
+test('the home may begin with an empty folder, whatever lies on another node', async () =>
+  expect(await takeFolder(besideFirstFiles(0), 1_000)).toEqual([]))
 
 test('each change leaves the node a second after the copy before it, and not sooner', async () => {
   let nowMs = 0
