@@ -13,6 +13,7 @@ import {
   isClient,
   isConnected,
   isDisklessPeer,
+  isEstablished,
   isFrozen,
   isGood,
   isLinked,
@@ -184,12 +185,17 @@ function connectionProblem(name: string, state: DrbdState, isPrimary: boolean): 
   return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lostOf(state)) }
 }
 
+/** DRBD 9.3.3 can leave a copy Inconsistent after its resync, if that copy was made primary just as the two connected. */
+const awaitsResync = (one: Connection): boolean =>
+  [...one.volumes.values()].some(({ replication }) => replication === 'WFBitMapS') ||
+  (peerDiskOf(one) === 'Inconsistent' && isEstablished(one))
+
 function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progress: string): DrbdProblem | undefined {
   const behind = copiesOf(state).filter(one => isLinked(one) && !isGood(one))
   if (isPrimary && behind.length > 0) {
     const peers = behind.map(one => `${peerDiskOf(one)} on ${one.peer}`)
     const effect = hasGoodPeer(state) ? `${namesOf(behind)} cannot take over` : 'only this node has all data'
-    const waits = behind.some(({ volumes }) => [...volumes.values()].some(one => one.replication === 'WFBitMapS'))
+    const waits = behind.some(awaitsResync)
     const command = `drbdadm disconnect ${name}; drbdadm connect ${name}`
     return {
       level: 'warning',
@@ -200,10 +206,14 @@ function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progres
   }
   const disk = diskOf(state)
   if (disk === 'UpToDate') return undefined
+  // This primary reads through the connection, so it must not be told to disconnect.
+  const isStuck = isPrimary && hasGoodPeer(state) && copiesOf(state).every(isEstablished)
   return {
     level: 'warning',
     code: 'DRBD',
     text: `${name} is ${disk} on this node${progress}: this node cannot take over until ${name} is UpToDate`,
+    ...(isStuck &&
+      advise('if no resync begins within a minute, move the group to the other node, and follow its status')),
   }
 }
 

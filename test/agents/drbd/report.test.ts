@@ -67,6 +67,14 @@ describe('the reported problem', () => {
     expect(source('SyncSource')?.fix).toBeUndefined()
   })
 
+  test('a copy that is still Inconsistent after its resync gets that advice, but only from the good primary', () => {
+    const fixOf = (state: Parameters<typeof problem>[0]) => problem({ replication: 'Established', ...state })?.fix
+    expect(fixOf({ role: 'Primary', peerDisk: 'Inconsistent' })).toContain('drbdadm disconnect r0; drbdadm connect r0')
+    expect(fixOf({ role: 'Primary', peerDisk: 'Diskless' })).toBeUndefined()
+    expect(fixOf({ role: 'Primary', disk: 'Inconsistent' })).toContain('move the group to the other node')
+    expect(fixOf({ role: 'Primary', disk: 'Inconsistent', replication: 'SyncTarget' })).toBeUndefined()
+  })
+
   test('a resync and its progress, on both sides', () => {
     const proc = (cs: string): string =>
       ` 0: cs:${cs} ro:x\n    ns:0\n\t[=>...] sync'ed: 33.4% (17848/20504)K\n\tfinish: 0:00:26 speed: 4,540\n`
