@@ -28,6 +28,7 @@ const expected: Readonly<Record<string, Groups>> = {
   ],
   'etc-examples': [['alpha', 'beta', '10.0.0.100', 'web']],
   'etc-examples/address-only': [['alpha', 'beta', '10.0.0.100']],
+  'etc-examples/containers': [['alpha', 'beta', 'web', 'shop', 'wiki', '10.0.0.100']],
   'etc-examples/demo': [['alpha', 'beta', '10.77.0.100', 'demo-web']],
   'etc-examples/four-nodes/application': [['app1', 'app2', 'apache2', '10.0.0.60']],
   'etc-examples/four-nodes/database': [['db1', 'db2', 'mariadb', '10.0.0.50']],
