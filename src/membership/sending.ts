@@ -31,7 +31,10 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const known = config.wire ?? wire
   const hasRecords = state.report.records !== undefined
   const version = versionToSend(known, state.peers, hasRecords && state.hasHeardKeeper)
-  const report = hasRecords && version < versionWithRecords ? { ...state.report, records: undefined } : state.report
+  const whole = hasRecords && version < versionWithRecords ? { ...state.report, records: undefined } : state.report
+  // A peer that has just started may have gone back to a release that cannot read peer requests.
+  const mayNotRead = answerTo !== undefined && version < versionWithRecords
+  const report = mayNotRead && whole.aside !== undefined ? { ...whole, aside: undefined } : whole
   const datagram: Datagram = {
     version,
     reads: known.newest,

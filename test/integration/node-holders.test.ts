@@ -196,7 +196,9 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
         limitMs,
       )
     expect((await type(alpha, 'start', 'db')).code).toBe(0)
-    for (const node of [beta, alpha]) await untilStatus(node, 'all well', well, limitMs)
+    await untilStatus(alpha, 'all well', well, limitMs)
+    // Until alpha had heard the older release, it could not know what that reads.
+    const { refused } = (await untilStatus(beta, 'all well', well, limitMs)).beat
     const pid = await sleeper('unshare -m --propagation private')
     await expectRefusal(`sleep (${pid})`)
     await end(pid)
@@ -206,6 +208,6 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
     )
     await moveTo(alpha, alpha)
     const { beat } = await untilStatus(beta, 'all well', well, limitMs)
-    expect(beat.refused).not.toHaveProperty('malformed')
+    expect(beat.refused.malformed).toBe(refused.malformed)
   })
 })

@@ -92,14 +92,13 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
-    // The facts are always there. So a node that has not been heard yet, or that returns with an earlier release, would never get a
-    // heartbeat that it can read.
+    // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
     const peers = [...state().members.peers.values()]
     const isKnown = peers.every(peer => peer.report?.readsAsides)
     const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsAsides)
     const isFree = question === undefined && ready.length === 0
     const request = isFree
-      ? { facts: isKnown && isHeard ? facts.note() : undefined, notices: isHeard ? notices.note() : undefined }
+      ? { facts: isKnown ? facts.note() : undefined, notices: isHeard ? notices.note() : undefined }
       : { question, answers: ready }
     if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
