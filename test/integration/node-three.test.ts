@@ -167,8 +167,10 @@ test('the last of three nodes stops its groups, as it has no majority, and they 
   await powerLoss(lab, second!)
   await until('the release of all addresses', patienceMs, async () => !(await held(holder)).includes(true))
   expect(log(holder)).toContain('isolated: most of the other nodes do not hear this node')
-  const { groups } = (await status(holder))!
-  expect(groups[0]!.why).toContain('most of the other nodes do not hear this node')
+  const { groups } = await untilStatus(holder, 'both dead', seen =>
+    seen.nodes.every(({ here, state }) => here || state === 'dead'),
+  )
+  expect(groups[0]!.why).toContain(`lacks a majority (2 of 3 nodes), because ${first!.name} and ${second!.name} are`)
 
   await powerOn(first!)
   await lab.heal(first!.name)
