@@ -192,7 +192,8 @@ const awaitsResync = (one: Connection): boolean =>
 
 function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progress: string): DrbdProblem | undefined {
   const behind = copiesOf(state).filter(one => isLinked(one) && !isGood(one))
-  if (isPrimary && behind.length > 0) {
+  const disk = diskOf(state)
+  if (isPrimary && disk === 'UpToDate' && behind.length > 0) {
     const peers = behind.map(one => `${peerDiskOf(one)} on ${one.peer}`)
     const effect = hasGoodPeer(state) ? `${namesOf(behind)} cannot take over` : 'only this node has all data'
     const waits = behind.some(awaitsResync)
@@ -204,7 +205,6 @@ function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progres
       ...(waits && advise({ text: 'if no resync begins within a minute, type on this node', command })),
     }
   }
-  const disk = diskOf(state)
   if (disk === 'UpToDate') return undefined
   // This primary reads through the connection, so it must not be told to disconnect.
   const isStuck = isPrimary && hasGoodPeer(state) && copiesOf(state).every(isEstablished)

@@ -75,6 +75,14 @@ describe('the reported problem', () => {
     expect(fixOf({ role: 'Primary', disk: 'Inconsistent', replication: 'SyncTarget' })).toBeUndefined()
   })
 
+  test('a primary that reads from a third disk is not told to disconnect', () => {
+    const found = problem({ role: 'Primary', disk: 'Inconsistent', peerDisk: 'Inconsistent' }, [
+      'exists connection name:r0 peer-node-id:2 conn-name:gamma connection:Connected role:Secondary',
+      'exists peer-device name:r0 peer-node-id:2 conn-name:gamma volume:0 replication:Established peer-disk:UpToDate',
+    ])
+    expect(found?.fix).toContain('move the group')
+  })
+
   test('a resync and its progress, on both sides', () => {
     const proc = (cs: string): string =>
       ` 0: cs:${cs} ro:x\n    ns:0\n\t[=>...] sync'ed: 33.4% (17848/20504)K\n\tfinish: 0:00:26 speed: 4,540\n`
