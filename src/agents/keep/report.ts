@@ -10,7 +10,7 @@ import { foreignProblem } from './receiver.ts'
 import { scan } from './scan.ts'
 import { isAlive, type PeerCopy, type Sender } from './sender.ts'
 import { whyNoSsh } from './ssh.ts'
-import { askPeers, blindProblem, isBlind } from './start.ts'
+import { askPeers, blindProblem, isBlind, withFirstFiles } from './start.ts'
 import { isEmptyFolder, readHolding } from './store.ts'
 
 /** A failure counts as a problem after this time. Shorter ones are normal while a node starts or dies. */
@@ -84,7 +84,10 @@ export async function findHindrances(kept: Kept): Promise<readonly Hindrance[]> 
   if (noSsh !== undefined) return [might(`${kept.path} cannot be copied to other nodes: ${noSsh}`)]
   if (own.isForeign && states.some(({ holding }) => holding?.stamp)) return [cannotWith(...foreign(kept, kept.self))]
   // A start could fetch the folder now, but not after the death of that node.
-  const holder = own.stamp === undefined ? states.find(({ holding }) => holding?.stamp) : undefined
+  const holder =
+    own.stamp === undefined
+      ? (states.find(({ holding }) => holding?.stamp) ?? withFirstFiles(kept, own, states))
+      : undefined
   if (holder !== undefined && holder.undelivered === undefined)
     return [cannot(`${kept.self} has not got its first copy of ${kept.path} from ${holder.peer} yet`)]
   return states.flatMap(({ peer, why, holding, undelivered }) => {

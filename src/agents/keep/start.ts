@@ -5,6 +5,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import {
+  type Holding,
   isNewer,
   isProvisional,
   newest,
@@ -61,11 +62,23 @@ export function blindProblem(kept: Kept, states: readonly PeerState[]): Partial<
   }
 }
 
-/** If the very first start has failed, an empty folder must not become the copy of the cluster: the real files could never follow it. */
-function refuseEmptyStart(kept: Kept, states: readonly PeerState[]): void {
-  const { host, path, self, group } = kept
-  const first = states.find(({ holding }) => holding?.isForeign)?.peer
-  if (first === undefined || !host.cluster?.ownEpoch(group)?.counter) return
+/**
+ * The node whose files this empty node must wait for. Only the very first start may make an empty folder the copy of the cluster,
+ * because the real files could never follow it.
+ */
+export function withFirstFiles(
+  { host, group }: Kept,
+  own: Holding,
+  states: readonly PeerState[],
+): PeerState | undefined {
+  if (own.stamp || own.isForeign || !host.cluster || host.cluster.ownEpoch(group)?.counter === 0) return undefined
+  return states.find(({ holding }) => holding?.isForeign)
+}
+
+function refuseEmptyStart(kept: Kept, own: Holding, states: readonly PeerState[]): void {
+  const { path, self, group } = kept
+  const first = withFirstFiles(kept, own, states)?.peer
+  if (first === undefined) return
   const advice = advise(
     toType('to start with them', `tandem clear ${shellWord(group)}`, first),
     toType('or, to start without them', restoreCurrent(kept), self),
@@ -95,7 +108,7 @@ export async function takeFolder(kept: Kept, limitMs: number): Promise<readonly 
     const blind = isBlind(kept, own.stamp, states)
     if (blind && own.stamp === undefined && host.cluster?.mayHaveRunElsewhere(kept.group))
       throw new Error(withFix(blindProblem(kept, states)))
-    if (own.stamp === undefined && !own.isForeign) refuseEmptyStart(kept, states)
+    refuseEmptyStart(kept, own, states)
     await mkdir(path, { recursive: true, mode: 0o755 })
     // Only this first start refuses unsuitable content. If later starts did, a folder that has grown would start on no node.
     if (own.isForeign) await saveCopy(kept, 'original')

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { Host } from '../../../src/agents/base/host.ts'
 import type { Kept } from '../../../src/agents/keep/folder.ts'
 import { newReceiver } from '../../../src/agents/keep/receiver.ts'
+import { findHindrances } from '../../../src/agents/keep/report.ts'
 import type { KeepAnswer, NodeRequest } from '../../../src/agents/keep/requests.ts'
 import { startSender } from '../../../src/agents/keep/sender.ts'
 import { restore, takeFolder } from '../../../src/agents/keep/start.ts'
@@ -64,11 +65,14 @@ test.each([
   expect((await restoreOn(besideBeta(() => ran, state, health))).lines?.[0]).toContain('is now the newest copy'),
 )
 
-/** Alpha has no files, and gets the group by that move. Beta has files with which the group has never started. */
-function besideFirstFiles(counter: number): Kept {
+/** Alpha has no files, and gets the group by that move, if any. Beta has files with which the group has never started. */
+function besideFirstFiles(counter: number | undefined): Kept {
   const kept = besideBeta(() => answers({ holding: { ...idle, isForeign: true } }), 'stopped')
   rmSync(kept.path, { recursive: true })
-  const cluster = { ...kept.host.cluster!, ownEpoch: () => ({ counter, minter: beta }) }
+  const cluster = {
+    ...kept.host.cluster!,
+    ownEpoch: () => (counter === undefined ? undefined : { counter, minter: beta }),
+  }
   return { ...kept, host: { ...kept.host, cluster } }
 }
 
@@ -82,6 +86,14 @@ test('after a failed first start, another node starts without the files only by 
 
 test('the home may begin with an empty folder, whatever lies on another node', async () =>
   expect(await takeFolder(besideFirstFiles(0), 1_000)).toEqual([]))
+
+test('a node is ready beside such files only if it would start', async () => {
+  for (const counter of [undefined, 1])
+    expect(await findHindrances(besideFirstFiles(counter))).toMatchObject([
+      { level: 'error', text: expect.stringMatching(/first copy .* from beta/) },
+    ])
+  expect(await findHindrances(besideFirstFiles(0))).toEqual([])
+})
 
 test('each change leaves the node a second after the copy before it, and not sooner', async () => {
   let nowMs = 0
