@@ -100,7 +100,9 @@ function checkPerlModules(rpm) {
   const lines = run('grep', ['-rhoE', '(\\b(use|require) [A-Za-z:]+(;| qw)|perl -M[A-Za-z:]+)', 'bin', 'src'])
   const used = new Set(lines.match(/(?<=(use|require) |-M)([A-Z][\w:]*|strict|warnings)/g))
   const required = run('rpm', ['-qpR', rpm]).split('\n')
-  const lacking = [...used].filter(name => !required.includes(`perl(${name})`))
+  const files = run('rpm', ['-qpl', rpm]).split('\n')
+  const isOwn = name => files.some(path => path.endsWith(`/${name.replaceAll('::', '/')}.pm`))
+  const lacking = [...used].filter(name => !isOwn(name) && !required.includes(`perl(${name})`))
   must(used.has('Socket') && lacking.length === 0, `add to rpm/tandem.spec: ${lacking.map(name => `perl(${name})`)}`)
 }
 
