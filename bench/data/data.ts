@@ -51,8 +51,8 @@ function phasesOf({ faultAtMs, confirmedAtMs, marks }: Round): Phases {
 async function checkPlan(plan: DataPlan): Promise<void> {
   const hasPacemaker = plan.players.some(player => !('tree' in player))
   const hasBoards = plan.protections.some(name => protections[name].hasBoards)
-  if ((hasPacemaker || hasBoards) && !plan.pairs.every(pair => pair in onGuests))
-    throw new Error(`Pacemaker and boards need virtual machines: write --pairs ${Object.keys(onGuests)}`)
+  if (hasBoards && !plan.pairs.every(pair => pair in onGuests))
+    throw new Error(`boards need virtual machines: write --pairs ${Object.keys(onGuests)}`)
   const missing = await toInstall({
     ...(hasPacemaker && pacemakerPackages),
     ...(hasBoards && { fence_redfish: 'fence-agents' }),

@@ -1,18 +1,22 @@
 /** MariaDB or MySQL on hosts made of namespaces. Each round has a new pair. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { processesOf } from '../../test/hosts/host.ts'
+import { processesOf, runIn } from '../../test/hosts/host.ts'
 import { sleep } from '../../test/hosts/shell.ts'
 import { freeze, powerLoss } from '../../test/integration/nodeLab.ts'
+import { newMember } from '../../test/mysql/member.ts'
 import { getProduct, useProduct } from '../../test/mysql/products.ts'
 import { lostRows, serviceAddress, untilServed, type WholePair } from '../../test/mysql/wholePair.ts'
 import { onPairWithWitness } from '../../test/mysql/witness.ts'
-import { type DataFault, type DataPair, marksInHistory, type Round } from './pair.ts'
+import { prepareHost } from '../products/pacemaker.ts'
+import { underPacemaker } from './databasePacemaker.ts'
+import { marksInLog, showNotices, watchdogS } from './pacemaker.ts'
+import { type DataFault, type DataPair, marksInHistory, type Player, type Round } from './pair.ts'
 
 /** A confirmation that was on its way at the fault has arrived by then. */
 const underWayMs = 500
 
-async function measure(pair: WholePair, fault: DataFault): Promise<Round> {
+async function measure(pair: WholePair, player: Player, fault: DataFault): Promise<Round> {
   const { lab, primary, replica, confirmed } = pair
   const [victim, survivor] = fault === 'partner' ? [replica, primary] : [primary, replica]
   await sleep(1_000 + 2_000 * Math.random())
@@ -21,9 +25,16 @@ async function measure(pair: WholePair, fault: DataFault): Promise<Round> {
   else await powerLoss(lab, victim.node)
   await sleep(underWayMs)
   const before = confirmed.length
+  const isTandem = 'tree' in player
+  if (fault === 'freeze' && !isTandem) {
+    await sleep(watchdogS * 1_000 - underWayMs) // these hosts have no watchdog that sbd could use
+    await powerLoss(lab, victim.node)
+  }
   await untilServed(pair, 50)
   assert.deepEqual(await lostRows({ ...pair, primary: survivor }), [], 'confirmed rows are lost')
-  const marks = marksInHistory(readFileSync(`${survivor.node.stateDir}/records.jsonl`, 'utf8'))
+  const marks = isTandem
+    ? marksInHistory(readFileSync(`${survivor.node.stateDir}/records.jsonl`, 'utf8'))
+    : marksInLog(await runIn(survivor.node.host, ['sh', '-c', showNotices]))
   return { faultAtMs, confirmedAtMs: confirmed[before]!.atMs, marks }
 }
 
@@ -33,7 +44,17 @@ export function openDatabases(name: string): DataPair {
   useProduct(product)
   return {
     handTo: async player => fault =>
-      onPairWithWitness(pair => measure(pair, fault), { ...player, address: serviceAddress }),
+      onPairWithWitness(pair => measure(pair, player, fault), {
+        ...('tree' in player
+          ? player
+          : { manage: (lab, primary, replica) => underPacemaker(lab, primary, replica, player) }),
+        async member(lab, node, id) {
+          if (!('tree' in player)) await prepareHost(node.host, lab.dir)
+          // The tests shorten this time, and the recipe does not.
+          return newMember(lab, node, id, server => server.configure(text => text.replace(/.*_net_timeout=.*/, '')))
+        },
+        address: serviceAddress,
+      }),
     close() {},
   }
 }

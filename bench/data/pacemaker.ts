@@ -17,17 +17,27 @@ export const pacemakerPackages = {
 }
 
 const log = '/var/log/pacemaker/pacemaker.log'
+export const showNotices = `grep -a 'pacemaker-controld.*notice' ${log} | tail -n 200`
+
+/** The default of sbd. Pacemaker must wait twice as long. */
+export const watchdogS = 5
+export const waitForSbd = { 'stonith-watchdog-timeout': 2 * watchdogS }
+
+export function qnetd(server: string, folder: string): string[] {
+  const ownFiles = `lock_file=${folder}/qnetd.pid,local_socket_file=${folder}/qnetd.sock`
+  return ['corosync-qnetd', '-f', '-s', 'off', '-l', server, '-S', ownFiles]
+}
 
 /**
  * sbd does not start if `sync_timeout` (30 s) is above the time of its watchdog (5 s). To shorten the times of qdevice is the quicker
  * of the two ways out.
  */
-const qdevice = (isShort: boolean): string => `device {
+export const qdevice = (server: string, isShort: boolean): string => `device {
     model: net
     votes: 1
     ${isShort ? 'timeout: 2000\n    sync_timeout: 5000' : ''}
     net {
-      host: ${addressOf('w')}
+      host: ${server}
       algorithm: ffsplit
       tls: off
     }
@@ -42,11 +52,11 @@ const board = (guest: GuestName): string =>
   )
 
 /**
- * The time limits of DRBD are those that its agent advises. sbd needs twice its watchdog's time, which is 5 s. A board only switches off,
+ * The time limits of DRBD are those that its agent advises. A board only switches off,
  * as with Tandem, because a guest that boots slows the other one down.
  */
 const configuration = ({ hasBoards }: Guards): string => `<configuration>
-<crm_config>${keys('cluster_property_set', 'options', hasBoards ? { 'stonith-action': 'off' } : { 'stonith-watchdog-timeout': 10 })}</crm_config>
+<crm_config>${keys('cluster_property_set', 'options', hasBoards ? { 'stonith-action': 'off' } : waitForSbd)}</crm_config>
 <resources>
   ${hasBoards ? guests.map(board).join('\n') : ''}
   <clone id="copies">
@@ -79,7 +89,7 @@ const handlers = (isNine: boolean): string =>
     ? 'fence-peer "/usr/lib/drbd/crm-fence-peer.9.sh"; unfence-peer "/usr/lib/drbd/crm-unfence-peer.9.sh";'
     : 'fence-peer "/usr/lib/drbd/crm-fence-peer.sh"; after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";'
 
-function marksInLog(text: string): Mark[] {
+export function marksInLog(text: string): Mark[] {
   return text.split('\n').flatMap(line => {
     const [, started] = /Result of (?:start|promote) operation for (\w+) on \w+: ok/.exec(line) ?? []
     const phase = /state is now lost/.test(line) ? 'silence' : /was terminated/.test(line) ? 'fencing' : started
@@ -95,7 +105,7 @@ export async function startPacemaker(lab: Laboratory, { tokenMs }: PacemakerPlay
   const files = {
     '/etc/corosync/corosync.conf': corosyncConf(
       nodes,
-      hasWitness ? qdevice(!hasBoards || tokenMs !== undefined) : undefined,
+      hasWitness ? qdevice(addressOf('w'), !hasBoards || tokenMs !== undefined) : undefined,
       tokenMs,
     ),
     '/etc/drbd.d/r0.res': drbdOfSetup(isNine).replace(/fence-peer .*/, handlers(isNine)),
@@ -109,9 +119,9 @@ modprobe softdog
 SYSTEMCTL_SKIP_SYSV=1 systemctl enable -q ${units} ${hasBoards ? '' : 'sbd'}
 sync
 systemctl start ${units}`
-  const ownFiles = `lock_file=${lab.dir}/qnetd.pid,local_socket_file=${lab.dir}/qnetd.sock`
-  const qnetd = ['corosync-qnetd', '-f', '-s', 'off', '-l', addressOf('w'), '-S', ownFiles]
-  const endWitness = hasWitness ? lab.runOnNetwork(['sh', '-c', 'exec "$@" 2>&1', 'sh', ...qnetd], () => {}) : undefined
+  const endWitness = hasWitness
+    ? lab.runOnNetwork(['sh', '-c', 'exec "$@" 2>&1', 'sh', ...qnetd(addressOf('w'), lab.dir)], () => {})
+    : undefined
   await Promise.all(
     guests.map(async guest => {
       for (const [path, text] of Object.entries(files)) await lab.write(guest, path, text)
@@ -134,7 +144,7 @@ systemctl start ${units}`
         /S_IDLE.*UpToDate\/UpToDate/s.test(rest) && xml.match(/"master-drbd" value="10000"/g)?.length === 2
       return isReady ? (/role="Promoted"[^>]*>\s*<node name="(\w+)"/.exec(xml)?.[1] as GuestName) : undefined
     },
-    marks: async guest => marksInLog(await lab.sh(guest, `grep -a 'pacemaker-controld.*notice' ${log} | tail -n 200`)),
+    marks: async guest => marksInLog(await lab.sh(guest, showNotices)),
     diagnosis: `crm_mon -1 -A -L; grep -aE 'notice|warning|error' ${log} | tail -n 40`,
     endWitness,
   }

@@ -56,16 +56,25 @@ const group = (hasService: boolean): string => `<group id="web">
 
 const ownFolders = ['/etc/corosync', '/etc/init.d', '/var/lib/corosync', '/var/lib/pacemaker', '/var/log']
 
-/** What the packages and systemd-tmpfiles would have made. $1 is the init script. */
+/** What the packages and systemd-tmpfiles would have made. */
 const makeFolders = `
   install -d -o hacluster -g haclient /var/log/pacemaker /var/lib/pacemaker
   cd /var/lib/pacemaker
   install -d -o hacluster -g haclient blackbox cib cores pengine
-  install -d -m 1755 /run/resource-agents
-  install "$1" /etc/init.d/demo-web`
+  install -d -m 1755 /run/resource-agents`
 
-/** As their units do: Pacemaker starts when corosync is ready. */
-const afterCorosync = 'until corosync-cmapctl -g totem.version >/dev/null 2>&1; do sleep 0.1; done; exec pacemakerd'
+export async function prepareHost(host: Host, shared?: string): Promise<void> {
+  await seal(host, ownFolders, shared)
+  await runIn(host, ['sh', '-ec', makeFolders])
+}
+
+/** As their units do: the other daemons start when corosync is ready. */
+export async function startDaemons(host: Host, conf: string, commands: readonly string[]): Promise<void> {
+  const wait = 'until corosync-cmapctl -g totem.version >/dev/null 2>&1; do sleep 0.1; done'
+  await putFile(host, '/etc/corosync/corosync.conf', conf)
+  spawnConfined(host, ['corosync', '-f'], log)
+  for (const command of commands) spawnConfined(host, ['sh', '-c', `${wait}; ${command}`], log)
+}
 
 /** Reads the XML of crm_mon. `coordinator`: the node that decides, which Pacemaker calls DC. */
 export function readCrmMon(xml: string): { coordinator: string | undefined; online: number; started: number } {
@@ -79,7 +88,7 @@ export function readCrmMon(xml: string): { coordinator: string | undefined; onli
 /** The output of a tool of Pacemaker. They all fail while the daemons start. */
 const ask = (host: Host, argv: readonly string[]): Promise<string> => runIn(host, argv).catch(() => '')
 
-async function pending(all: readonly Host[], resources: number): Promise<string | undefined> {
+export async function pending(all: readonly Host[], resources: number): Promise<string | undefined> {
   for (const host of all) {
     const { coordinator, online, started } = readCrmMon(await ask(host, ['crm_mon', '--output-as=xml']))
     if (coordinator === undefined) return `${host.name} knows no coordinator with quorum`
@@ -99,12 +108,10 @@ export const pacemaker = (root: string, hasService = true): Contender => ({
     return `${versions}; two_node: 1 and stonith-enabled=false, without which a pair without power switches takes nothing over`
   },
   async start(host, all) {
-    await seal(host, ownFolders)
-    await runIn(host, ['sh', '-ec', makeFolders, 'sh', webServer(root)])
-    await putFile(host, '/etc/corosync/corosync.conf', corosyncConf(all))
+    await prepareHost(host)
+    await runIn(host, ['install', webServer(root), '/etc/init.d/demo-web'])
     if (!hasService) await startWebServer(root, host)
-    spawnConfined(host, ['corosync', '-f'], log)
-    spawnConfined(host, ['sh', '-c', afterCorosync], log)
+    await startDaemons(host, corosyncConf(all), ['exec pacemakerd'])
   },
   async configure(all) {
     await until('a cluster of Pacemaker', 120_000, async () => (await pending(all, 0)) === undefined, 1000)

@@ -45,6 +45,10 @@ interface Choices {
   readonly tree?: string
   /** Where the client writes. Default: at the own address of db1, the first primary. */
   readonly address?: string
+  /** Starts the server of a node. */
+  readonly member?: typeof newMember
+  /** Makes the first server the primary of the second. Default: by Tandem. */
+  readonly manage?: typeof underTandem
 }
 
 /** Starts Tandem on both members and on the host `third`, without power switches. */
@@ -60,20 +64,24 @@ export async function startWithWitness(lab: NodeLab, members: readonly Member[],
   for (const one of members) startTandem(lab, one, 'mysql-pair', '', withWitness)
 }
 
+async function underTandem(lab: NodeLab, primary: Member, replica: Member, pace: Pace): Promise<void> {
+  await startWithWitness(lab, [primary, replica], pace)
+  await untilReplicated(primary, replica)
+}
+
 /** Runs a scene while a client writes. */
 export async function onPairWithWitness<T>(
   scene: (pair: WholePair) => Promise<T>,
-  { pace = 'witnessed', tree, address }: Choices = {},
+  { pace = 'witnessed', tree, address, member = newMember, manage = underTandem }: Choices = {},
 ): Promise<T> {
   const lab = { ...(await openNodes(['db1', 'db2', 'third'])), ...(tree && { dist: join(tree, 'dist') }) }
   let client: ChildProcess | undefined
   try {
     await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
     await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
-    const members = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)]
+    const members = [await member(lab, lab.node('db1'), 1), await member(lab, lab.node('db2'), 2)]
     const [primary, replica] = [members[0]!, members[1]!]
-    await startWithWitness(lab, members, pace)
-    await untilReplicated(primary, replica)
+    await manage(lab, primary, replica, pace)
     await primary.server.run('CREATE DATABASE app', 'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60))')
     const words = [process.execPath, join(import.meta.dirname, 'client.mjs'), address ?? primary.server.host, '1']
     const [file, ...args] = inNetwork(lab.lan, words)
