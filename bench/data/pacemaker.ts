@@ -1,6 +1,6 @@
 /** Pacemaker on the guests, with LINBIT's agent and handlers for DRBD. qdevice is its witness; without boards, sbd fences. */
 import { address, mountPoint } from '../../test/lab/files.ts'
-import { type GuestName, guests, hasNine, type Laboratory } from '../../test/lab/laboratory.ts'
+import { type GuestName, guests, hasNine, type Laboratory, other } from '../../test/lab/laboratory.ts'
 import { until } from '../../test/lab/pair.ts'
 import { boardOf } from '../../test/lab/protection.ts'
 import { addressOf, drbdOfSetup, type Guards } from '../../test/lab/setupFiles.ts'
@@ -140,9 +140,12 @@ systemctl start ${units}`
       const isWhole = online === 2 && started === (hasBoards ? 5 : 3) && xml.includes('role="Unpromoted"')
       if (!isWhole || coordinator === undefined || xml.includes('<ban ')) return undefined
       const rest = await ask('n1', `crmadmin --status ${coordinator}; drbdadm dstate r0`)
-      const isReady =
-        /S_IDLE.*UpToDate\/UpToDate/s.test(rest) && xml.match(/"master-drbd" value="10000"/g)?.length === 2
-      return isReady ? (/role="Promoted"[^>]*>\s*<node name="(\w+)"/.exec(xml)?.[1] as GuestName) : undefined
+      const active = /role="Promoted"[^>]*>\s*<node name="(\w+)"/.exec(xml)?.[1] as GuestName | undefined
+      if (active === undefined || !/S_IDLE.*UpToDate\/UpToDate/s.test(rest)) return undefined
+      if (xml.match(/"master-drbd" value="10000"/g)?.length === 2) return active
+      // The agent would give the copy this score only at its next check, up to 20 s after the resync.
+      await ask(other(active), 'attrd_updater --name master-drbd --update 10000')
+      return undefined
     },
     marks: async guest => marksInLog(await lab.sh(guest, showNotices)),
     diagnosis: `crm_mon -1 -A -L; grep -aE 'notice|warning|error' ${log} | tail -n 40`,
