@@ -27,7 +27,7 @@ const dropIn = (log: string): string =>
 function installScript(root: string, { tandem, contender }: Player, host: Host, all: readonly Host[]): string {
   if (tandem) {
     writeSetupFiles(root, host, all, tandem.choices)
-    return `[ -e /usr/bin/tandem ] || dpkg -i /share/${basename(tandem.tree)}/tandem_*.deb
+    return `[ -e /usr/sbin/tandem ] || dpkg -i /share/${basename(tandem.tree)}/tandem_*.deb
       cp -a /host/ha.d /etc
       ${hasService(tandem.choices) ? '' : startWebServer}`
   }

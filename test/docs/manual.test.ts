@@ -24,6 +24,16 @@ test('each page that a program, unit or example names is there', () => {
   expect(named.filter(path => !path.startsWith('examples/') && !existsSync(`docs/${path}`))).toEqual([])
 })
 
+test('each path of a program of Tandem that a page or an example names is one of the package', () => {
+  const installed = read('debian/tandem.links').match(/\S+$/gm)!
+  const wrong = ['README.md', ...filesIn('docs', 'etc-examples', 'src')].flatMap(file =>
+    (read(file).match(/usr\/s?bin\/tandem[\w-]*/g) ?? []).flatMap(path =>
+      installed.includes(path) ? [] : `${file}: /${path}`,
+    ),
+  )
+  expect(wrong).toEqual([])
+})
+
 test('the index leads to each page', () => {
   const inFolders = pages.flatMap(path => /^docs\/(?!runbook)(.*\/.*)/.exec(path)?.[1] ?? [])
   expect(inFolders.filter(path => !read('docs/README.md').includes(`](${path})`))).toEqual([])

@@ -30,7 +30,7 @@ export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
     mount --bind "$3" /run/own/node
     ip addr add 10.0.0.$4/24 brd + dev eth0`
   await shell(node, script, lab.dir, node.runDir, process.execPath, node.host.address.split('.')[3]!, node.configDir)
-  await put(node, '/usr/bin/tandem', `#!/bin/sh\nexec /run/own/node ${lab.dist}/tandem.cjs "$@"\n`, '755')
+  await put(node, '/usr/sbin/tandem', `#!/bin/sh\nexec /run/own/node ${lab.dist}/tandem.cjs "$@"\n`, '755')
 }
 
 /** Starts Debian's sshd with its usual configuration and a new host key. Call `ownSystem` first. */

@@ -54,7 +54,7 @@ node alpha beta
 ping 10.77.0.254
 ${layout === 'legacy' ? '' : 'respawn hacluster /usr/libexec/heartbeat/ipfail\n'}`
 
-export const installTandem = `rm /usr/bin/tandem
+export const installTandem = `rm /usr/sbin/tandem
 mkdir -p /usr/lib/tandem/dist
 cp -r ${resolve('bin')} /usr/lib/tandem
 cp ${resolve('dist')}/*.cjs /usr/lib/tandem/dist
