@@ -38,7 +38,8 @@ export function drbdOfSetup(isNine: boolean): string {
 export async function installTandem(lab: Laboratory, tree: string, haCf: string, service: string): Promise<void> {
   const haResources = `n1 name=web drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 ${service} ${group}\n`
   const script = `${installPackage(tree)}
-ln -sf ${installed}/bin/tandem ${installed}/bin/tandem-drbd-fence /usr/bin
+ln -sf ${installed}/bin/tandem /usr/sbin
+ln -sf ${installed}/bin/tandem-drbd-fence /usr/bin
 systemctl enable -q --no-reload tandemd
 sync`
   await Promise.all(
