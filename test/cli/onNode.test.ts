@@ -11,7 +11,7 @@ afterEach(() => vi.unstubAllEnvs())
 /** A program `ssh` that runs the command here, in a shell, as the other node would. */
 beforeAll(() => {
   const tandem = `#!/bin/sh\nfor word; do echo "[$word]"; done\nexit 4\n`
-  const ssh = `#!/bin/sh\n[ "$2" = gone ] && { echo "no route" >&2; exit 255; }\necho "$2" >${folder}/node\nPATH=${folder}:$PATH exec sh -c "$3"\n`
+  const ssh = `#!/bin/sh\n[ "$2" = gone ] && { echo "no route" >&2; exit 255; }\n[ "$2" = bare ] && PATH=${folder}/empty exec /bin/sh -c "$3"\necho "$2" >${folder}/node\nPATH=${folder}:$PATH exec sh -c "$3"\n`
   writeFileSync(join(folder, 'tandem'), tandem, { mode: 0o755 })
   writeFileSync(join(folder, 'ssh'), ssh, { mode: 0o755 })
 })
@@ -45,6 +45,14 @@ describe('--on NODE', () => {
     })
   })
 
+  // The PATH that Debian's sshd gives an ordinary user lacks /usr/sbin, where the packages put the command.
+  test('says what to do if the login does not find tandem', async () => {
+    const { code, err } = await typed('status', '--on', 'bare')
+    expect(code).toBe(127)
+    expect(err).toContain('your login on bare does not find the command tandem')
+    expect(err).toContain('ln -s /usr/sbin/tandem /usr/local/bin\n')
+  })
+
   test('quotes the arguments that need it', async () => {
     const { err } = await typed('stop', 'web', '--on', 'gone', '--reason', 'new schema')
     expect(err).toContain("type there: tandem stop web --reason 'new schema'\n")
@@ -52,6 +60,7 @@ describe('--on NODE', () => {
 
   test('is UNKNOWN for a plugin if there is no answer', async () => {
     expect((await typed('status', '--plugin', '--on', 'gone')).code).toBe(3)
+    expect((await typed('status', '--plugin', '--on', 'bare')).code).toBe(3)
     expect((await typed('status', '--plugin', '--on', 'a b')).code).toBe(3)
   })
 

@@ -20,6 +20,9 @@ export function takeNode(
   return node === undefined ? undefined : { node, rest: args.toSpliced(at, count) }
 }
 
+/** The exit code of the shell. On Debian, only root has /usr/sbin in its PATH. */
+const commandNotFound = 127
+
 const isHere = (node: string): boolean => [hostname(), hostname().split('.')[0]].includes(node.toLowerCase())
 
 /** Runs the command on `node` and returns its exit code. @param run runs the command here; used if `node` is this host. */
@@ -37,6 +40,11 @@ export async function runOn(
   const { showBySsh } = await import('../../remote/plainSsh.ts')
   const { notFinished } = await import('../../remote/remote.ts')
   const code = await showBySsh(node, ['tandem', ...words], terminal)
+  if (code === commandNotFound) {
+    terminal.err(`tandem: your login on ${node} does not find the command tandem. Is Tandem installed there?\n`)
+    terminal.err(`To let all users find it, type as root on ${node}: ln -s /usr/sbin/tandem /usr/local/bin\n`)
+    return failureCode(words, code)
+  }
   if (code !== notFinished.lost) return code
   const command = ['tandem', ...words].map(shellWord).join(' ')
   terminal.err(`tandem: ssh cannot run the command on ${node}; type there: ${command}\n`)
