@@ -10,9 +10,11 @@ import { debianWith } from './debian.ts'
 
 export const hostnames = { n1: 'alpha', n2: 'beta' }
 
-const prepare = `set -e
-sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 alpha\\n10.77.0.2 beta\\n10.77.0.3 gamma\\n' >>/etc/hosts
-sed -i 's/^n1,n2/alpha,beta,gamma/' /root/.ssh/known_hosts
+/** /etc/hosts names only the hosts that exist, because `tandem migrate` finds the other node there. */
+const prepare = (names: readonly string[]): string => `set -e
+sed -i '/^127.0.1.1/d' /etc/hosts
+${names.map((name, at) => `echo 10.77.0.${at + 1} ${name} >>/etc/hosts`).join('\n')}
+sed -i 's/^n1,n2/${names.join()}/' /root/.ssh/known_hosts
 ip route add default via 10.77.0.254`
 
 /** They know each other and have a router. The package of Tandem lies in /share, and is not installed. */
@@ -26,7 +28,7 @@ export async function openServers(
   const lab = await openContainers(debianWith(packages, cached), names, extras)
   try {
     copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
-    for (const host of Object.keys(names)) await lab.sh(host as Host, prepare)
+    for (const host of Object.keys(names)) await lab.sh(host as Host, prepare(Object.values(names)))
     return lab
   } catch (error) {
     await lab.close()
