@@ -7,21 +7,29 @@ import { mutation } from './mutate.mjs'
 /** The version of the state on disk, in this version of Tandem and in the imaginary one. */
 export const stateFormat = { now: 4, next: 5 }
 
+/** Likewise, the newest version of the heartbeats. */
+export const wireFormat = { now: 2, next: 3 }
+
 const changes = [
   {
     file: 'src/membership/datagram.ts',
-    replacements: [['wire: Wire = { oldest: 1, newest: 2 }', 'wire: Wire = { oldest: 2, newest: 3 }']],
+    replacements: [
+      [
+        `wire: Wire = { oldest: 1, newest: ${wireFormat.now} }`,
+        `wire: Wire = { oldest: ${wireFormat.now}, newest: ${wireFormat.next} }`,
+      ],
+    ],
   },
   {
     file: 'src/membership/packet.ts',
     replacements: [
       [
         '  writeUint(to, 1, book.nodes.length)\n',
-        '  if (datagram.version > 2) writeUint(to, 1, 77)\n  writeUint(to, 1, book.nodes.length)\n',
+        `  if (datagram.version > ${wireFormat.now}) writeUint(to, 1, 77)\n  writeUint(to, 1, book.nodes.length)\n`,
       ],
       [
         '  const nodes = readNodeList(from, book)\n',
-        "  if (version > 2 && readByte(from) !== 77) from.fault ??= 'malformed'\n  const nodes = readNodeList(from, book)\n",
+        `  if (version > ${wireFormat.now} && readByte(from) !== 77) from.fault ??= 'malformed'\n  const nodes = readNodeList(from, book)\n`,
       ],
     ],
   },

@@ -45,19 +45,20 @@ export async function protection(guests, scene) {
   )
   await check('systemd monitors and protects both services, with times that fit the deadtime', async () => {
     const deadtimeS = Number(await sh('alpha', 'awk \'$1 == "deadtime" {print $2}\' /etc/ha.d/ha.cf'))
-    const [ofDaemon, ofBeat] = deadtimeS === 10 ? ['11s', '3s'] : ['19s', '7.5s']
+    const [daemonLimit, beatLimit] = deadtimeS === 10 ? ['11s', '2.7s'] : ['19s', '7.2s']
+    const ofDaemon = { WatchdogUSec: daemonLimit, WatchdogSignal: '9', TimeoutAbortUSec: '1s' }
+    // SIGTERM comes 0.3 s before the kill, so that a process that was only paused can prolong the lease.
+    const ofBeat = { WatchdogUSec: beatLimit, WatchdogSignal: '15', TimeoutAbortUSec: '300ms' }
     const wanted = {
-      WatchdogSignal: '9',
-      TimeoutAbortUSec: '1s',
       RestartUSec: '100ms',
       OnFailure: 'tandem-last-resort.service',
       MemoryMin: String(64 * 1024 * 1024),
     }
     for (const [unit, more] of [
-      ['tandemd', { WatchdogUSec: ofDaemon, KillMode: 'process', OOMScoreAdjust: '-900' }],
-      ['tandem-beat', { WatchdogUSec: ofBeat, OOMScoreAdjust: '-1000', LimitRTTIME: '10000000', LimitCORE: '0' }],
+      ['tandemd', { ...ofDaemon, KillMode: 'process', OOMScoreAdjust: '-900' }],
+      ['tandem-beat', { ...ofBeat, OOMScoreAdjust: '-1000', LimitRTTIME: '10000000', LimitCORE: '0' }],
     ]) {
-      // Debian 12 prints 7.500000s.
+      // Debian 12 prints 7.200000s.
       const shown = (await sh('alpha', `systemctl show ${unit}`))
         .split('\n')
         .map(line => line.replace(/(\.\d+?)0+s$/, '$1s'))

@@ -1,5 +1,5 @@
 /** Upgrades one node after the other to the next version, and tries to go back. The client must not lose answers. */
-import { stateFormat } from '../nextVersion.mjs'
+import { stateFormat, wireFormat } from '../nextVersion.mjs'
 
 /** Prints the protocol versions in the heartbeats of both nodes during three seconds. */
 const listener = `use Socket; socket(S, AF_INET, SOCK_DGRAM, 0); bind(S, sockaddr_in(694, INADDR_ANY)) or die "$!"; my %last;
@@ -11,9 +11,10 @@ export async function upgrading(guests, scene) {
   const { sh, pid, until, status, bothUp, uninterrupted, run, program, must } = guests
   const { check, deb, former, next } = scene
   const protocol = async () => run(program, ['net', 'perl', '-e', listener]).trim()
+  const { now: older, next: newer } = wireFormat
   for (const [node, spoken] of [
-    ['beta', '10.77.0.1 reads 1 writes 1, 10.77.0.2 reads 2 writes 1'],
-    ['alpha', '10.77.0.1 reads 2 writes 2, 10.77.0.2 reads 2 writes 2'],
+    ['beta', `10.77.0.1 reads ${older} writes ${older}, 10.77.0.2 reads ${newer} writes ${older}`],
+    ['alpha', `10.77.0.1 reads ${newer} writes ${newer}, 10.77.0.2 reads ${newer} writes ${newer}`],
   ])
     await check(`upgrade of ${node} does not interrupt the service`, () =>
       uninterrupted('alpha', async () => {
