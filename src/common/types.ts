@@ -450,6 +450,8 @@ export type Outcome =
       readonly commands?: readonly Step[]
       /** Since its boot, this node has neither started the resource nor seen it run. A start that the agent has refused is none. */
       readonly isUnstarted?: true
+      /** A start was given up because tandemd is being stopped. The resource has not failed, but a part of it may run. */
+      readonly isWithdrawn?: true
     }
 
 /** What an agent adds to its reason if a start was ended at its time limit, and the reason does not say so yet. */

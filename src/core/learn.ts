@@ -276,7 +276,7 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   const isIdle =
     job.op === 'stop' && !outcome.ok && outcome.isUnstarted && state.run.had === 0 && runsElsewhere(c, name)
   const after = finish(state.run, group, isIdle ? { ok: true } : outcome)
-  const run = job.op === 'start' && !outcome.ok ? withReturn(c, group, after) : after
+  const run = job.op === 'start' && !outcome.ok && !outcome.isWithdrawn ? withReturn(c, group, after) : after
   const resources = namesOf(
     job,
     group.resources.map(resource => resource.name),

@@ -200,6 +200,7 @@ export function finish(run: Run, group: Group, outcome: Outcome): Run {
     case 'start': {
       const up = job.last + 1
       if (outcome.ok) return withStorage({ ...idle, up, had: Math.max(run.had, up), stopTries: 0 }, group)
+      if (outcome.isWithdrawn) return idle
       if (run.trial?.losesAddress || (run.trial && group.resources.slice(job.first, up).some(one => isTried(run, one))))
         return { ...idle, trial: { ...run.trial, failed: { at: job.first, why: outcome.why } } }
       const retry = { attempts: run.retry.attempts, startOf: name, killed: wasKilled(outcome.why) }

@@ -21,6 +21,7 @@ const noLease = { holdUntilMs: undefined }
 function slowSystemd(units: Record<string, Properties>, operations: Partial<BindContext['operations']> = {}) {
   const clock = fakeClock()
   const cutOff = new AbortController()
+  const jobs = { listed: '', cancelled: [] as string[][] }
   const shown = (name: string): string =>
     Object.entries({ Id: name, LoadState: 'loaded', ActiveState: 'inactive', Result: 'success', ...units[name] })
       .map(([key, value]) => `${key}=${value}\n`)
@@ -29,6 +30,11 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     const [, verb, , , ...names] = request.args
     const ended = (end: Ran['end'], output = ''): Ran => ({ command: 'systemctl', ok: end.by === 'exit', end, output })
     if (verb === 'show') return Promise.resolve(ended({ by: 'exit', code: 0 }, names.map(shown).join('\n')))
+    if (verb === 'list-jobs') return Promise.resolve(ended({ by: 'exit', code: 0 }, jobs.listed))
+    if (verb === 'cancel') {
+      jobs.cancelled.push(request.args.slice(2))
+      return Promise.resolve(ended({ by: 'exit', code: 0 }))
+    }
     return new Promise(resolve => {
       clock.after(request.timeoutMs, () => resolve(ended({ by: 'timeout', afterMs: request.timeoutMs })))
       request.cancel?.addEventListener('abort', () => resolve(ended({ by: 'refused', why: 'cancelled' })))
@@ -44,7 +50,7 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     })
     return () => outcome
   }
-  return { bound, host, clock, cutOff, start: () => begin(bound.start(host, noLease)) }
+  return { bound, host, clock, cutOff, jobs, start: () => begin(bound.start(host, noLease)) }
 }
 
 describe('time limits', () => {
@@ -95,6 +101,24 @@ describe('time limits', () => {
     cutOff.abort()
     await clock.advance(1_000)
     expect(outcome()).toEqual({ ok: false, why: 'db.service was still starting when this node was cut off' })
+  })
+
+  test.each([
+    ['7 tandemd.service stop running\n 8 db.service start waiting\n9 other.service start waiting', [['8']]],
+    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start waiting', [['8', '9']]],
+    ['7 tandemd.service stop running\n8 db.service stop waiting', []],
+    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start running', undefined],
+    ['7 tandemd.service stop running', undefined],
+    ['7 tandemd.service restart running\n8 db.service start waiting', undefined],
+    ['8 db.service start waiting', undefined],
+  ])('a start is withdrawn only if it waits for the stop of tandemd: %j', async (listed, cancelled) => {
+    const { clock, jobs, start } = slowSystemd({ 'db.service': { ConsistsOf: 'db@1.service' } })
+    const outcome = start()
+    await clock.advance(minuteMs / 2)
+    jobs.listed = listed
+    await clock.advance(minuteMs / 2)
+    expect(outcome()).toEqual(cancelled && expect.objectContaining({ ok: false, isWithdrawn: true }))
+    expect(jobs.cancelled).toEqual(cancelled ?? [])
   })
 
   test('the last resort gets the parts, and their limits', async () => {

@@ -8,6 +8,7 @@ import type { Host } from '../base/host.ts'
 import { done, failed, failedWith } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
 import { endsAtOnce, type Family, judgeUnit, lacking } from './family.ts'
+import { watchForHeldStart } from './heldStart.ts'
 import { journalLine } from './journal.ts'
 import { unitTimeouts } from './limits.ts'
 import { typeOf } from './lookup.ts'
@@ -17,28 +18,43 @@ import { settle, triggersFile, type Work } from './work.ts'
 
 /** @param before undefined if systemd has not answered. */
 export async function startUnit(given: Work, before: Family | undefined): Promise<Outcome> {
-  const patience = untilCutOff(given.asker.host)
-  const work = { ...given, doer: { ...given.doer, cancel: patience.cancel } }
+  const patience = new AbortController()
+  const work = { ...given, doer: { ...given.doer, cancel: patience.signal } }
+  let heldJobs: readonly string[] | undefined
+  const watches = [
+    watchForCutOff(work.asker.host, () => patience.abort()),
+    watchForHeldStart(work, before, jobs => {
+      heldJobs = jobs
+      patience.abort()
+    }),
+  ]
   try {
     if (before !== undefined) await clearTheWay(work, before)
     const ran = await systemctl(work.doer, 'start', work.unit)
     const outcome = await outcomeOfStart(work, before, ran)
-    const isGivenUp = !outcome.ok && patience.cancel.aborted
+    if (heldJobs !== undefined) return await withdraw(work, heldJobs)
+    const isGivenUp = !outcome.ok && patience.signal.aborted
     return isGivenUp ? failed(`${work.unit} was still starting when this node was cut off`) : outcome
   } finally {
-    patience.end()
+    for (const end of watches) end()
   }
 }
 
+/** A job that stayed would start its unit after the end of tandemd, when the group runs elsewhere. */
+async function withdraw({ unit, asker }: Work, jobs: readonly string[]): Promise<Outcome> {
+  // Without a number, the command would cancel all jobs of the host.
+  if (jobs.length > 0) await systemctl(asker, 'cancel', ...jobs)
+  return { ok: false, why: `${unit} was not started, because tandemd is being stopped`, isWithdrawn: true }
+}
+
 /** A node that is cut off must stop its groups, and cannot while it waits for a start. So a long start ends then. */
-function untilCutOff(host: Host): { readonly cancel: AbortSignal; end(): void } {
-  const controller = new AbortController()
+function watchForCutOff(host: Host, onCutOff: () => void): () => void {
   function look(): void {
-    if (host.cutOff().aborted) controller.abort()
+    if (host.cutOff().aborted) onCutOff()
     else end = host.clock.after(1_000, look)
   }
   let end = host.clock.after(unitTimeouts.startMs, look)
-  return { cancel: controller.signal, end: () => end() }
+  return () => end()
 }
 
 /** If one of these commands fails, the start itself shows the consequence. */

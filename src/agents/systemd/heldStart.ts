@@ -1,0 +1,41 @@
+/**
+ * Finds a start that waits for the end of tandemd. The units of resources are ordered before tandemd (`src/daemon/host/service.ts`), and
+ * of two ordered jobs systemd always runs the stop first. But tandemd ends only after its starts, so each would wait for the other.
+ */
+import { type Family, outerTriggers, ownUnit } from './family.ts'
+import { systemctl } from './show.ts'
+import type { Work } from './work.ts'
+
+/** Most starts are over before the first look, and so are not slowed down by it. */
+const lookEveryMs = 5_000
+
+/**
+ * Calls `onHeld` with the numbers of the waiting start jobs. A job that runs may be a crash recovery, so it can finish first. Returns a
+ * function that ends the watch.
+ */
+export function watchForHeldStart(
+  { unit, asker }: Work,
+  family: Family | undefined,
+  onHeld: (jobs: readonly string[]) => void,
+): () => void {
+  const names = family === undefined ? [unit] : [...family.all.map(({ id }) => id), ...outerTriggers(family)]
+  let isOver = false
+  async function look(): Promise<void> {
+    const { ok, output } = await systemctl(asker, 'list-jobs', '--no-legend', '--full')
+    if (isOver) return
+    const jobs = (ok ? output.split('\n') : []).map(line => {
+      const [id = '', name = '', type, state] = line.trim().split(/\s+/)
+      return { id, name, type, runs: state === 'running' }
+    })
+    const isLeaving = jobs.some(({ name, type, runs }) => name === ownUnit && type === 'stop' && runs)
+    const ours = jobs.filter(({ name }) => names.includes(name))
+    if (isLeaving && ours.length > 0 && !ours.some(({ runs }) => runs))
+      onHeld(ours.filter(({ type }) => type === 'start').map(({ id }) => id))
+    else cancel = asker.host.clock.after(lookEveryMs, look)
+  }
+  let cancel = asker.host.clock.after(lookEveryMs, look)
+  return () => {
+    isOver = true
+    cancel()
+  }
+}

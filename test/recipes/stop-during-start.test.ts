@@ -1,0 +1,71 @@
+/**
+ * tandemd is stopped or restarted while it starts a unit. systemd lets the start of that unit wait until tandemd has ended, so tandemd
+ * must not wait for it in turn.
+ */
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { type GuestName, other } from '../lab/laboratory.ts'
+import { needs } from '../needs.ts'
+import { forRecipes } from './debian.ts'
+import { patienceMs } from './site.ts'
+import { asked, openSite, type Site } from './year/site.ts'
+
+/** Far below the time limit of the start, which would also end the wait. */
+const soon = { timeout: 30_000, interval: 200 }
+
+/** The unit `slow` starts before `shop`, and takes until /run/go exists. */
+const addSlowUnit = (line: string) => `set -e; cd /etc/systemd/system; mkdir -p shop.service.d
+printf '[Unit]\\nWants=slow.service\\nAfter=slow.service\\n' >shop.service.d/slow.conf
+cat >slow.service <<END
+[Unit]
+${line}
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh -c 'until [ -e /run/go ]; do sleep 0.1; done; touch /run/finished'
+END
+systemctl daemon-reload`
+
+describe('during the start of a unit', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
+  let site: Site
+  beforeEach(async () => {
+    site = await openSite()
+  }, 3 * patienceMs)
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail') await site?.printLogs()
+    await site?.close()
+  })
+
+  const stateOf = (host: GuestName, unit: string) => site.lab.sh(host, `systemctl show --value -p ActiveState ${unit}`)
+
+  /** Returns the node whose start has met the order. */
+  async function orderDuringStart(verb: string, line: string): Promise<GuestName> {
+    const heir = other(await site.begin(4))
+    await site.lab.sh(heir, `${addSlowUnit(line)}; systemd-run --quiet tandem takeover`)
+    await expect.poll(() => stateOf(heir, 'slow'), soon).toBe('activating')
+    await site.lab.sh(heir, `systemctl --no-block ${verb} tandemd; sleep 3; touch /run/go`)
+    return heir
+  }
+
+  test.each([
+    ['another unit', ''],
+    ['a part of it, as PostgreSQL does', 'PartOf=shop.service'],
+  ])('a stop of tandemd hands the group over, if the unit waits for %s', async (_, line) => {
+    const leaver = await orderDuringStart('stop', line)
+    await expect.poll(() => stateOf(leaver, 'tandemd'), soon).toBe('inactive')
+    await expect.poll(() => stateOf(other(leaver), 'shop'), soon).toBe('active')
+    await site.holders.untilOnly(other(leaver), asked)
+    // The slow start was not interrupted, and no job is left that would start the service a second time.
+    await expect
+      .poll(() => site.lab.sh(leaver, 'ls /run/finished; systemctl list-jobs --no-legend'), soon)
+      .toBe('/run/finished')
+    expect(await site.lab.sh(leaver, 'systemctl show --value -p ActiveEnterTimestampMonotonic shop')).toBe('0')
+    await site.lab.sh(leaver, 'systemctl start tandemd')
+    await expect.poll(() => site.lab.sh(leaver, 'tandem status || :'), soon).toContain('all well')
+  })
+
+  test('a restart of tandemd lets the start go on', async () => {
+    const heir = await orderDuringStart('restart', '')
+    await expect.poll(() => stateOf(heir, 'shop'), soon).toBe('active')
+    expect(await site.untilWell()).toBe(heir)
+  })
+})
