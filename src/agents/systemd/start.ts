@@ -8,7 +8,7 @@ import type { Host } from '../base/host.ts'
 import { done, failed, failedWith } from '../base/results.ts'
 import { outcomeOf } from '../scripts/scripts.ts'
 import { endsAtOnce, type Family, judgeUnit, lacking } from './family.ts'
-import { watchForHeldStart } from './heldStart.ts'
+import { watchForHeldJobs } from './heldJobs.ts'
 import { journalLine } from './journal.ts'
 import { unitTimeouts } from './limits.ts'
 import { typeOf } from './lookup.ts'
@@ -23,7 +23,7 @@ export async function startUnit(given: Work, before: Family | undefined): Promis
   let heldJobs: readonly string[] | undefined
   const watches = [
     watchForCutOff(work.asker.host, () => patience.abort()),
-    watchForHeldStart(work, before, jobs => {
+    watchForHeldJobs(work, before, jobs => {
       heldJobs = jobs
       patience.abort()
     }),

@@ -15,6 +15,7 @@ import {
   outerTriggers,
   ownUnit,
 } from './family.ts'
+import { watchForHeldJobs } from './heldJobs.ts'
 import { hasJob, isChanging, isDown, isUnknown, listed, show, systemctl, type Unit, unitsIn } from './show.ts'
 import { settle, triggersFile, type Work } from './work.ts'
 
@@ -27,6 +28,14 @@ const leftoverMs = 5_000
 
 /** @param before undefined if systemd has not answered. */
 export async function stopUnit(work: Work, before: Family | undefined): Promise<Outcome> {
+  const held = new AbortController()
+  const endWatch = watchForHeldJobs(work, before, () => held.abort())
+  const outcome = await stopFamily({ ...work, doer: { ...work.doer, cancel: held.signal } }, before).finally(endWatch)
+  // The stop of tandemd has begun meanwhile, and needs other commands: see `stopCommands`.
+  return held.signal.aborted && !outcome.ok ? stopFamily(work, before) : outcome
+}
+
+async function stopFamily(work: Work, before: Family | undefined): Promise<Outcome> {
   const { unit, asker, doer, limit } = work
   const shown = await systemctl(asker, 'show', '-p', ['ActiveState', ...dependents].join(','), unit, ownUnit)
   const mode = isShutdown(shown.output) ? [atOnce] : []

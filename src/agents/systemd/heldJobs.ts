@@ -1,19 +1,19 @@
 /**
- * Finds a start that waits for the end of tandemd. The units of resources are ordered before tandemd (`src/daemon/host/service.ts`), and
- * of two ordered jobs systemd always runs the stop first. But tandemd ends only after its starts, so each would wait for the other.
+ * Finds a start or stop that waits for the end of tandemd. The units of resources are ordered before tandemd (`src/daemon/host/service.ts`),
+ * so systemd holds their jobs back while it stops tandemd. But tandemd ends only after these jobs, so each would wait for the other.
  */
 import { type Family, outerTriggers, ownUnit } from './family.ts'
 import { systemctl } from './show.ts'
 import type { Work } from './work.ts'
 
-/** Most starts are over before the first look, and so are not slowed down by it. */
+/** Most jobs are over before the first look, and so are not slowed down by it. */
 const lookEveryMs = 5_000
 
 /**
  * Calls `onHeld` with the numbers of the waiting start jobs. A job that runs may be a crash recovery, so it can finish first. Returns a
  * function that ends the watch.
  */
-export function watchForHeldStart(
+export function watchForHeldJobs(
   { unit, asker }: Work,
   family: Family | undefined,
   onHeld: (jobs: readonly string[]) => void,

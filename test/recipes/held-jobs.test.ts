@@ -1,5 +1,5 @@
 /**
- * tandemd is stopped or restarted while it starts a unit. systemd lets the start of that unit wait until tandemd has ended, so tandemd
+ * tandemd is stopped or restarted while it starts or stops a unit. systemd lets the job of that unit wait until tandemd has ended, so tandemd
  * must not wait for it in turn.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -25,7 +25,11 @@ ExecStart=/bin/sh -c 'until [ -e /run/go ]; do sleep 0.1; done; touch /run/finis
 END
 systemctl daemon-reload`
 
-describe('during the start of a unit', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
+/** The unit `client` stops before `shop`, and takes until /run/go exists. It notes whether `shop` still ran then. */
+const startSlowClient = `systemd-run --quiet --unit=client -p Requires=shop.service -p After=shop.service \\
+  -p "ExecStop=/bin/sh -c 'until [ -e /run/go ]; do sleep 0.1; done; systemctl is-active shop >/run/seen'" sleep infinity`
+
+describe('while a unit has a job', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
   let site: Site
   beforeEach(async () => {
     site = await openSite()
@@ -61,6 +65,18 @@ describe('during the start of a unit', { ...needs(...forRecipes, 'systemd-contai
     expect(await site.lab.sh(leaver, 'systemctl show --value -p ActiveEnterTimestampMonotonic shop')).toBe('0')
     await site.lab.sh(leaver, 'systemctl start tandemd')
     await expect.poll(() => site.lab.sh(leaver, 'tandem status || :'), soon).toContain('all well')
+  })
+
+  test('a stop of tandemd lets the stop of the unit go on, in the usual order', async () => {
+    const leaver = await site.begin(4)
+    await site.lab.sh(leaver, startSlowClient)
+    await site.lab.sh(other(leaver), 'systemd-run --quiet tandem takeover')
+    await expect.poll(() => stateOf(leaver, 'client'), soon).toBe('deactivating')
+    // Long enough for Tandem to look at the jobs while `client` still stops.
+    await site.lab.sh(leaver, 'systemctl --no-block stop tandemd; sleep 7; touch /run/go')
+    await expect.poll(() => stateOf(other(leaver), 'shop'), soon).toBe('active')
+    expect([await stateOf(leaver, 'shop'), await site.lab.sh(leaver, 'cat /run/seen')]).toEqual(['inactive', 'active'])
+    await expect.poll(() => stateOf(leaver, 'tandemd'), soon).toBe('inactive')
   })
 
   test('a restart of tandemd lets the start go on', async () => {
