@@ -21,7 +21,7 @@ const noLease = { holdUntilMs: undefined }
 function slowSystemd(units: Record<string, Properties>, operations: Partial<BindContext['operations']> = {}) {
   const clock = fakeClock()
   const cutOff = new AbortController()
-  const jobs = { listed: '', cancelled: [] as string[][] }
+  const jobs = { listed: '', stops: [] as string[][], stopEnds: false }
   const shown = (name: string): string =>
     Object.entries({ Id: name, LoadState: 'loaded', ActiveState: 'inactive', Result: 'success', ...units[name] })
       .map(([key, value]) => `${key}=${value}\n`)
@@ -31,10 +31,8 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     const ended = (end: Ran['end'], output = ''): Ran => ({ command: 'systemctl', ok: end.by === 'exit', end, output })
     if (verb === 'show') return Promise.resolve(ended({ by: 'exit', code: 0 }, names.map(shown).join('\n')))
     if (verb === 'list-jobs') return Promise.resolve(ended({ by: 'exit', code: 0 }, jobs.listed))
-    if (verb === 'cancel') {
-      jobs.cancelled.push(request.args.slice(2))
-      return Promise.resolve(ended({ by: 'exit', code: 0 }))
-    }
+    if (verb === 'stop') jobs.stops.push(request.args.slice(2))
+    if (verb === 'stop' && jobs.stopEnds) return Promise.resolve(ended({ by: 'exit', code: 0 }))
     return new Promise(resolve => {
       clock.after(request.timeoutMs, () => resolve(ended({ by: 'timeout', afterMs: request.timeoutMs })))
       request.cancel?.addEventListener('abort', () => resolve(ended({ by: 'refused', why: 'cancelled' })))
@@ -50,7 +48,15 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     })
     return () => outcome
   }
-  return { bound, host, clock, cutOff, jobs, start: () => begin(bound.start(host, noLease)) }
+  return {
+    bound,
+    host,
+    clock,
+    cutOff,
+    jobs,
+    start: () => begin(bound.start(host, noLease)),
+    stop: () => begin(bound.stop(host)),
+  }
 }
 
 describe('time limits', () => {
@@ -104,21 +110,43 @@ describe('time limits', () => {
   })
 
   test.each([
-    ['7 tandemd.service stop running\n 8 db.service start waiting\n9 other.service start waiting', [['8']]],
-    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start waiting', [['8', '9']]],
-    ['7 tandemd.service stop running\n8 db.service stop waiting', []],
-    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start running', undefined],
-    ['7 tandemd.service stop running', undefined],
-    ['7 tandemd.service restart running\n8 db.service start waiting', undefined],
-    ['8 db.service start waiting', undefined],
-  ])('a start is withdrawn only if it waits for the stop of tandemd: %j', async (listed, cancelled) => {
+    ['7 tandemd.service stop running\n 8 db.service start waiting\n9 other.service start waiting', true],
+    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start waiting', true],
+    ['7 tandemd.service stop running\n8 db.service stop waiting', true],
+    ['7 tandemd.service stop running\n8 db.service start waiting\n9 db@1.service start running', false],
+    ['7 tandemd.service stop running', false],
+    ['7 tandemd.service restart running\n8 db.service start waiting', false],
+    ['8 db.service start waiting', false],
+  ])('a start is withdrawn only if it waits for the stop of tandemd: %j', async (listed, isWithdrawn) => {
     const { clock, jobs, start } = slowSystemd({ 'db.service': { ConsistsOf: 'db@1.service' } })
     const outcome = start()
     await clock.advance(minuteMs / 2)
     jobs.listed = listed
     await clock.advance(minuteMs / 2)
-    expect(outcome()).toEqual(cancelled && expect.objectContaining({ ok: false, isWithdrawn: true }))
-    expect(jobs.cancelled).toEqual(cancelled ?? [])
+    expect(outcome()).toEqual(isWithdrawn ? expect.objectContaining({ ok: false, isWithdrawn }) : undefined)
+  })
+
+  test('a stop that waits for the stop of tandemd is ordered again, without that wait', async () => {
+    const units: Record<string, Properties> = {}
+    const { clock, jobs, stop } = slowSystemd(units)
+    const outcome = stop()
+    await clock.advance(10_000)
+    units['tandemd.service'] = { ActiveState: 'deactivating' }
+    Object.assign(jobs, { listed: '7 tandemd.service stop running\n8 db.service stop waiting', stopEnds: true })
+    await clock.advance(10_000)
+    expect(jobs.stops).toEqual([['db.service'], ['--job-mode=ignore-dependencies', 'db.service']])
+    expect(outcome()).toEqual({ ok: true })
+  })
+
+  test('a stop fails if a part keeps its job', async () => {
+    const { clock, jobs, stop } = slowSystemd({
+      'db.service': { ConsistsOf: 'db@1.service' },
+      'db@1.service': { Job: '9' },
+    })
+    jobs.stopEnds = true
+    const outcome = stop()
+    await clock.advance(10 * minuteMs)
+    expect(outcome()).toEqual({ ok: false, why: 'after the stop, systemd still has a job for db@1.service' })
   })
 
   test('the last resort gets the parts, and their limits', async () => {

@@ -51,6 +51,14 @@ test('a stop gets a second try, also if an earlier one failed once and was no lo
   expect(failOnce(failOnce(run)).blocked).toBe('busy')
 })
 
+test('a start that was given up is no failure, but its resource is stopped before a hand-over', () => {
+  const before = { ...running, up: 3, live: 3 }
+  const job = { ...nextJob(before, groupOf(), 'run')!, id: 0, group: groupOf().name, holdUntilMs: undefined }
+  const run = finish(begin(before, job), groupOf(), { ok: false, why: 'tandemd is being stopped', isWithdrawn: true })
+  expect(runJobs(run, groupOf(), 'stop').jobs).toEqual(['stop 3-3', 'stop 2-2', 'stop 0-1'])
+  expect(runJobs(run, groupOf(), 'run').jobs).toEqual(['start 3-3', 'start 4-4'])
+})
+
 describe('a resource that fails while it runs', () => {
   test('is stopped together with the resources after it, and all are started again', () => {
     const { run, jobs } = runJobs(afterFailure(running, groupOf(), 3, 'gone', 0), groupOf(), 'run')

@@ -46,6 +46,13 @@ const units: Readonly<Record<string, string>> = {
   'job.service': service('Type=oneshot', sleeps),
   'flop.timer': '[Timer]\nOnActiveSec=1ms\nAccuracySec=1ms',
   'flop.service': service('Type=oneshot', 'ExecStart=/bin/false'),
+  'gate.service': service('Type=oneshot', sleeps),
+  'queued.timer': withUnit('DefaultDependencies=no\nAfter=gate.service', '[Timer]\nOnActiveSec=1ms\nAccuracySec=1ms'),
+  'queued.service': service(sleeps),
+  'prompt.timer': '[Timer]\nOnActiveSec=1d',
+  'prompt.service': withUnit('After=gate.service'),
+  'held.socket': withUnit('Before=tandemd.service', socket('held')),
+  'held.service': withUnit('Before=tandemd.service', service(sleeps, 'TimeoutStartSec=infinity')),
   'inbox.path': '[Path]\nPathExists=/etc/passwd',
   'inbox.service': service(sleeps),
   'left.service': stubborn,
@@ -311,6 +318,32 @@ describe('with real systemd', needs(...forMachines, ...inGuest), () => {
       await connect('sock')
       expect([await stateOf('sock.socket'), await stateOf('sock')]).toEqual(['inactive', 'inactive'])
       expect([await start('sock'), await stateOf('sock.socket'), await stop('sock')]).toEqual([ok, 'active', ok])
+    })
+    test.each([
+      ['queued.service', 'queued.timer'],
+      ['prompt.timer', 'prompt.service'],
+    ])('the stop of %s leaves no waiting start of %s', async (resource, waiter) => {
+      const jobs = () => sh(`systemctl list-jobs --no-legend ${waiter}`)
+      await sh(`systemctl start ${resource}; systemctl start --no-block gate; systemctl start --no-block ${waiter}`)
+      try {
+        expect(await jobs()).toMatch(/start +waiting/)
+        expect([await stop(resource), await jobs()]).toEqual([ok, ''])
+      } finally {
+        await sh('systemctl stop gate; systemctl reset-failed')
+      }
+      expect([await stateOf(resource), await stateOf(waiter)]).toEqual(['inactive', 'inactive'])
+    })
+    test('a socket whose waiting start was given up comes back with the next start', async () => {
+      await sh('systemctl start held.socket held tandemd')
+      expect(await stop('held')).toEqual(ok)
+      await sh('systemctl stop --no-block tandemd')
+      try {
+        expect([await start('held'), await stop('held')]).toMatchObject([{ isWithdrawn: true }, ok])
+        expect(await sh(`systemctl list-jobs --no-legend 'held.*'`)).toBe('')
+      } finally {
+        await sh('systemctl kill -s KILL tandemd; systemctl stop tandemd; systemctl reset-failed')
+      }
+      expect([await start('held'), await stateOf('held.socket'), await stop('held')]).toEqual([ok, 'active', ok])
     })
     test('a failed job of a timer is a warning', async () => {
       expect(await start('flop.timer')).toEqual(ok)

@@ -15,6 +15,7 @@ import {
   listed,
   readUnit,
   show,
+  staysDown,
   type Unit,
   type Unknown,
   unitsIn,
@@ -202,7 +203,7 @@ export function outerTriggers({ all }: Family): readonly string[] {
 
 /** The parts that would start a member again while it is being stopped. */
 export const innerTriggers = ({ main, all }: Family): readonly string[] =>
-  all.flatMap(unit => (unit !== main && isTrigger(unit.id) && !isDown(unit) ? unit.id : []))
+  all.flatMap(unit => (unit !== main && isTrigger(unit.id) && !staysDown(unit) ? unit.id : []))
 
 /** What must be stopped with the unit, as far as it lasts: the instance for a connection may be gone at any time. */
 export function companions(family: Family): readonly string[] {

@@ -4,33 +4,28 @@
  */
 import { type Family, outerTriggers, ownUnit } from './family.ts'
 import { systemctl } from './show.ts'
-import type { Work } from './work.ts'
+import { stoppedTriggers, type Work } from './work.ts'
 
 /** Most jobs are over before the first look, and so are not slowed down by it. */
 const lookEveryMs = 5_000
 
-/**
- * Calls `onHeld` with the numbers of the waiting start jobs. A job that runs may be a crash recovery, so it can finish first. Returns a
- * function that ends the watch.
- */
-export function watchForHeldJobs(
-  { unit, asker }: Work,
-  family: Family | undefined,
-  onHeld: (jobs: readonly string[]) => void,
-): () => void {
+/** A job that runs may be a crash recovery, so it can finish first. Returns a function that ends the watch. */
+export function watchForHeldJobs(work: Work, family: Family | undefined, onHeld: () => void): () => void {
+  const { unit, asker } = work
   const names = family === undefined ? [unit] : [...family.all.map(({ id }) => id), ...outerTriggers(family)]
   let isOver = false
   async function look(): Promise<void> {
     const { ok, output } = await systemctl(asker, 'list-jobs', '--no-legend', '--full')
     if (isOver) return
     const jobs = (ok ? output.split('\n') : []).map(line => {
-      const [id = '', name = '', type, state] = line.trim().split(/\s+/)
-      return { id, name, type, runs: state === 'running' }
+      const [, name = '', type, state] = line.trim().split(/\s+/)
+      return { name, type, runs: state === 'running' }
     })
     const isLeaving = jobs.some(({ name, type, runs }) => name === ownUnit && type === 'stop' && runs)
-    const ours = jobs.filter(({ name }) => names.includes(name))
-    if (isLeaving && ours.length > 0 && !ours.some(({ runs }) => runs))
-      onHeld(ours.filter(({ type }) => type === 'start').map(({ id }) => id))
+    // systemd unloads a stopped trigger, so the family may lack it.
+    const triggers = stoppedTriggers(work)
+    const ours = jobs.filter(({ name }) => names.includes(name) || triggers.includes(name))
+    if (isLeaving && ours.length > 0 && !ours.some(({ runs }) => runs)) onHeld()
     else cancel = asker.host.clock.after(lookEveryMs, look)
   }
   let cancel = asker.host.clock.after(lookEveryMs, look)

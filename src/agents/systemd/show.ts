@@ -115,6 +115,8 @@ export const awaitsRestart = ({ sub }: Unit): boolean => sub.includes('auto-rest
 /** systemd is starting or stopping the unit, under the time limits of that unit. */
 export const isChanging = (unit: Unit): boolean => !isUp(unit) && !isDown(unit) && !awaitsRestart(unit)
 export const hasJob = ({ has }: Unit): boolean => /^[1-9]/.test(has['Job'] ?? '')
+/** A unit whose start waits for another unit is still inactive, but would run later. Needs the property `Job`. */
+export const staysDown = (unit: Unit): boolean => isDown(unit) && !hasJob(unit)
 
 /** Whether a `Condition` or `Assert` setting was false at the last start. Before any start, systemd also shows the result `no`. */
 export const wasUnmet = ({ has }: Unit, kind: 'Condition' | 'Assert'): boolean =>

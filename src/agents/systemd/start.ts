@@ -14,17 +14,17 @@ import { unitTimeouts } from './limits.ts'
 import { typeOf } from './lookup.ts'
 import { unmetSetting } from './obstacles.ts'
 import { hasJob, isChanging, isDown, isUnknown, isUp, listed, show, systemctl, type Unit, wasUnmet } from './show.ts'
-import { settle, triggersFile, type Work } from './work.ts'
+import { settle, stoppedTriggers, triggersFile, type Work } from './work.ts'
 
 /** @param before undefined if systemd has not answered. */
 export async function startUnit(given: Work, before: Family | undefined): Promise<Outcome> {
   const patience = new AbortController()
   const work = { ...given, doer: { ...given.doer, cancel: patience.signal } }
-  let heldJobs: readonly string[] | undefined
+  let isHeld = false
   const watches = [
     watchForCutOff(work.asker.host, () => patience.abort()),
-    watchForHeldJobs(work, before, jobs => {
-      heldJobs = jobs
+    watchForHeldJobs(work, before, () => {
+      isHeld = true
       patience.abort()
     }),
   ]
@@ -32,19 +32,14 @@ export async function startUnit(given: Work, before: Family | undefined): Promis
     if (before !== undefined) await clearTheWay(work, before)
     const ran = await systemctl(work.doer, 'start', work.unit)
     const outcome = await outcomeOfStart(work, before, ran)
-    if (heldJobs !== undefined) return await withdraw(work, heldJobs)
+    // The stop of the unit, which comes before any hand-over, replaces the waiting jobs.
+    if (isHeld)
+      return { ok: false, why: `${work.unit} was not started, because tandemd is being stopped`, isWithdrawn: true }
     const isGivenUp = !outcome.ok && patience.signal.aborted
     return isGivenUp ? failed(`${work.unit} was still starting when this node was cut off`) : outcome
   } finally {
     for (const end of watches) end()
   }
-}
-
-/** A job that stayed would start its unit after the end of tandemd, when the group runs elsewhere. */
-async function withdraw({ unit, asker }: Work, jobs: readonly string[]): Promise<Outcome> {
-  // Without a number, the command would cancel all jobs of the host.
-  if (jobs.length > 0) await systemctl(asker, 'cancel', ...jobs)
-  return { ok: false, why: `${unit} was not started, because tandemd is being stopped`, isWithdrawn: true }
 }
 
 /** A node that is cut off must stop its groups, and cannot while it waits for a start. So a long start ends then. */
@@ -58,7 +53,8 @@ function watchForCutOff(host: Host, onCutOff: () => void): () => void {
 }
 
 /** If one of these commands fails, the start itself shows the consequence. */
-async function clearTheWay({ unit, doer }: Work, { main, all }: Family): Promise<void> {
+async function clearTheWay(work: Work, { main, all }: Family): Promise<void> {
+  const { unit, doer } = work
   const run = async (verb: string, units: readonly string[]): Promise<unknown> =>
     units.length > 0 && systemctl(doer, verb, ...units)
   const ids = (units: readonly Unit[]): readonly string[] => units.map(({ id }) => id)
@@ -67,10 +63,9 @@ async function clearTheWay({ unit, doer }: Work, { main, all }: Family): Promise
   // systemd refuses a socket whose service is active.
   const isClosed = typeOf(main.id) === 'socket' && !isUp(main) && main.has['Accept'] !== 'yes'
   if (isClosed) await run('stop', ids(all.filter(one => listed(main, 'Triggers').includes(one.id) && !isDown(one))))
-  const files = main.has['TriggeredBy'] === undefined ? undefined : doer.host.sinceBoot
-  const triggers = files?.read(triggersFile(unit))?.split('\n').filter(Boolean) ?? []
+  const triggers = main.has['TriggeredBy'] === undefined ? [] : stoppedTriggers(work)
   await run('start', triggers)
-  if (triggers.length > 0) await files?.write(triggersFile(unit), '')
+  if (triggers.length > 0) await doer.host.sinceBoot?.write(triggersFile(unit), '')
 }
 
 async function outcomeOfStart(work: Work, before: Family | undefined, ran: Ran): Promise<Outcome> {

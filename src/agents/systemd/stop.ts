@@ -16,7 +16,18 @@ import {
   ownUnit,
 } from './family.ts'
 import { watchForHeldJobs } from './heldJobs.ts'
-import { hasJob, isChanging, isDown, isUnknown, listed, show, systemctl, type Unit, unitsIn } from './show.ts'
+import {
+  hasJob,
+  isChanging,
+  isDown,
+  isUnknown,
+  listed,
+  show,
+  staysDown,
+  systemctl,
+  type Unit,
+  unitsIn,
+} from './show.ts'
 import { settle, triggersFile, type Work } from './work.ts'
 
 /** The properties that name the units which `systemctl stop` stops together with a unit. */
@@ -54,8 +65,8 @@ async function stopFamily(work: Work, before: Family | undefined): Promise<Outco
 /** The next start brings these triggers back: a service may need its socket, and the socket may be a resource too. */
 async function activeTriggers({ unit, asker }: Work, family: Family): Promise<readonly string[]> {
   const names = outerTriggers(family)
-  const found = await show(asker, [], names)
-  const active = isUnknown(found) ? names : found.flatMap(one => (isDown(one) ? [] : one.id))
+  const found = await show(asker, ['Job'], names)
+  const active = isUnknown(found) ? names : found.flatMap(one => (staysDown(one) ? [] : one.id))
   if (active.length > 0) await asker.host.sinceBoot?.write(triggersFile(unit), active.join('\n'))
   return active
 }
@@ -63,7 +74,7 @@ async function activeTriggers({ unit, asker }: Work, family: Family): Promise<re
 async function stopTheRest(work: Work, mode: readonly string[]): Promise<Outcome> {
   const { asker, doer } = work
   const { host } = asker
-  const running = ({ all }: Family): readonly Unit[] => all.filter(unit => !isDown(unit))
+  const running = ({ all }: Family): readonly Unit[] => all.filter(unit => !staysDown(unit))
   let now = await settle(work, () => [])
   let refusal = ''
   if (!isUnknown(now) && running(now.family).length > 0) {
@@ -81,7 +92,9 @@ async function stopTheRest(work: Work, mode: readonly string[]): Promise<Outcome
   }
   if (isUnknown(now)) return failed(now.unknown)
   const left = notGone(now.family, host)
-  return left.length === 0 ? done : failed(`after the stop, ${leftText(left)}${refusal}`)
+  if (left.length > 0) return failed(`after the stop, ${leftText(left)}${refusal}`)
+  const waiting = now.family.all.find(hasJob)
+  return waiting === undefined ? done : failed(`after the stop, systemd still has a job for ${waiting.id}${refusal}`)
 }
 
 /** A process that waits for its disk, or has much memory, takes a while to die. */

@@ -47,3 +47,6 @@ export async function settle(work: Work, busy: (family: Family) => readonly Unit
 
 /** The name of the file that lists the triggers which the last stop of the unit has stopped with it. */
 export const triggersFile = (unit: string): string => `${fileName(unit)}.triggers`
+
+export const stoppedTriggers = ({ unit, asker }: Work): readonly string[] =>
+  asker.host.sinceBoot?.read(triggersFile(unit))?.split('\n').filter(Boolean) ?? []
