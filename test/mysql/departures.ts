@@ -121,7 +121,7 @@ async function shortenInitdead(pair: WholePair): Promise<void> {
 /** The primary has died: the replica must leave the group alone and say what to type, until the primary is back. */
 async function waitsForPrimary(pair: WholePair): Promise<string> {
   const { primary, replica } = pair
-  const advice = /tandem mysql promote|--accept-stale-disk/
+  const advice = /tandem mysql promote|--accept-lost-nodes/
   const isWaiting = (now: Status): boolean => {
     assert.ok(!runs(name, replica.node.name)(now), 'the replica has taken over')
     return advice.test(group(now, name).why ?? '')

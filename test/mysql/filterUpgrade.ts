@@ -25,7 +25,7 @@ export async function filterUpgrade(): Promise<void> {
   const untilPromised = async (): Promise<void> => {
     for (const one of members) {
       assert.equal((await untilProblem(one, /database scratch.*before its upgrade/)).level, 'warning')
-      const promise = / starts on db2 .*may lack the rows of the database scratch$/
+      const promise = / starts on db2 .*may lack the rows of the database scratch \(not tried on db2\)$/
       await untilStatus(one.node, 'the promise', seen => promise.test(group(seen, name).ifDies), 90_000)
     }
   }
