@@ -43,11 +43,20 @@ test('docs/tasks/rehearse.md shows the real output; RETELL=1 writes it', async (
   onTestFinished(() => rmSync(likeEtc))
   let written = page
   for (const [block, words] of blocks) {
-    const shown = (await simulate(words!, likeEtc)).out.replace(likeEtc, '/etc/ha.d')
+    const whole = (await simulate(words!, likeEtc)).out.replace(likeEtc, '/etc/ha.d')
+    // A block may leave out the last paragraph, which is much the same in each.
+    const shown = block.endsWith('    ...\n') ? whole.replace(/^The settings are those in .*/ms, '...\n') : whole
     written = written.replace(block, () => `$ tandem simulate ${words}\n${shown}`.replace(/^(?=.)/gm, '    '))
   }
   if (process.env['RETELL']) writeFileSync('docs/tasks/rehearse.md', written)
   else expect(page).toBe(written)
+})
+
+test('the output says what it assumes about a resource that fails', async () => {
+  const ofCheck = '- A check finds a failed resource after half its monitor_interval, the average.'
+  const { out } = await simulate('--matrix')
+  expect(out).toContain(`${ofCheck}\n  - A start or stop that fails takes as long as one that succeeds.`)
+  expect((await simulate('--fail nginx')).out).toContain(ofCheck)
 })
 
 const examples = readdirSync('etc-examples', { recursive: true, encoding: 'utf8' })
