@@ -13,13 +13,14 @@ export interface PairStatus {
     readonly fix?: string
     readonly commands?: readonly Step[]
   }[]
-  readonly nodes: readonly { readonly name: string; readonly fenceTestedS?: number }[]
+  readonly nodes: readonly { readonly name: string; readonly state: string; readonly fenceTestedS?: number }[]
   readonly groups: readonly {
     readonly name: string
     readonly state: string
     readonly on: readonly string[]
     readonly why?: string
     readonly failedOn: readonly string[]
+    readonly allDataOn?: readonly string[]
     readonly commands?: readonly Step[]
     readonly ifDies: string
     readonly takeover?: { readonly promised: boolean }

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { group, secondGroup } from './files.ts'
 import { freezeUserSpace, hang, hostFaults } from './hostFaults.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
-import { ensure, sleep, tandem, until, untilWell } from './pair.ts'
+import { ensure, groupIn, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import { editHaCf, installed } from './protection.ts'
 import { type FencingScenario, place, type Scene } from './rounds.ts'
 
@@ -25,11 +25,18 @@ const scenarios: readonly Omit<FencingScenario, 'protection'>[] = [
     repair: healAll,
   },
   {
-    name: 'all links between the nodes are cut, and the witness hears both: writes go on, and the other copy is outdated',
+    name: 'all links between the nodes are cut, and the witness hears both: writes go on, and the other copy is barred',
     async fail({ pair, active }) {
+      const spare = other(active)
       pair.lab.separate(true)
-      const isOutdated = async () => (await pair.lab.sh(other(active), 'drbdadm dstate r0')).startsWith('Outdated')
-      await until('the other copy is outdated', 60_000, isOutdated, 2_000)
+      await until(`${spare} calls ${active} dead, and knows that only ${active} has all data`, 60_000, async () => {
+        const status = await statusOf(pair, spare)
+        const isDead = status?.nodes.some(({ name, state }) => name === active && state === 'dead')
+        return isDead && groupIn(status)?.allDataOn?.join() === active
+      })
+      // The record bars the copy, which DRBD itself still calls UpToDate.
+      const { code, stderr } = await pair.lab.exec(spare, ['drbdadm', 'primary', 'r0'])
+      ensure(code !== 0 && /Refusing to be Primary/.test(stderr), `drbdadm primary on ${spare}: ${code}, ${stderr}`)
       return undefined
     },
     repair: async ({ pair }) => pair.lab.separate(false),
