@@ -45,6 +45,7 @@ export const diskScenarios: readonly Scenario[] = [
       const { lab } = pair
       const active = await untilWell(pair)
       const spare = other(active)
+      await lab.sh(active, `date >${mountPoint}/before && sync`)
       await failDisk(pair, spare)
       await until('the failed disk of the other node in status', 20_000, async () => {
         const status = await statusOf(pair, active)
@@ -67,11 +68,17 @@ export const diskScenarios: readonly Scenario[] = [
       await lab.sh(active, 'drbdadm attach r0')
       await repairDisk(pair, spare)
       for (const guest of guests) await tandem(pair, guest, `clear ${group}`)
+      // The group has failed on its node, so it moves if the other copy is ready before the order to clear.
+      const holder = await until('the group runs again', 60_000, async () => {
+        const { on = [], state = '' } = groupIn(await statusOf(pair, active)) ?? {}
+        return /^(running|alone)$/.test(state) && guests.find(guest => guest === on[0])
+      })
+      const waiting = other(holder)
       // If nothing was written between the two failures, DRBD 9 makes no resync, but may still count blocks as different.
-      await followAdvice(pair, spare, /drbdadm invalidate /, async () =>
-        / disk:UpToDate .* out-of-sync:0\b/s.test(await lab.sh(spare, 'drbdsetup events2 --now --statistics r0')),
+      await followAdvice(pair, waiting, /drbdadm invalidate /, async () =>
+        / disk:UpToDate .* out-of-sync:0\b/s.test(await lab.sh(waiting, 'drbdsetup events2 --now --statistics r0')),
       )
-      await untilWell(pair)
+      await lab.sh(await untilWell(pair), `test -s ${mountPoint}/before`)
     },
   },
   {
