@@ -255,7 +255,9 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   async 'commits go on when the replica dies'(pair) {
     await powerLoss(pair.lab, pair.replica.node)
     await untilServed(pair, 5, 30_000)
-    assert.match(log(pair.primary.node), /commits no longer wait for db2/)
+    // Tandem logs when its statement returns. MySQL lets the commits go up to a second before that.
+    const isLogged = async (): Promise<boolean> => log(pair.primary.node).includes('commits no longer wait for db2')
+    await until('the reason in the log', isLogged, 30_000)
   },
 
   async 'commits go on while the replica hangs, and it takes over with all rows when it has caught up'(pair) {
