@@ -308,19 +308,13 @@ describe('the last-resort stop', () => {
     expect(log()).toEqual(['web stop a b%'])
   })
 
-  /** Opens the socket of tandem-lease, which gives this answer to `left`. A time in it runs down from the first question. */
-  async function lease(answer: string | (() => string)): Promise<void> {
-    let firstMs: number | undefined
-    function less(ms: string): string {
-      firstMs ??= performance.now()
-      return `${Math.max(0, Math.round(Number(ms) + firstMs - performance.now()))}`
-    }
-    const next = () => (typeof answer === 'string' ? answer.replace(/^\d+/, less) : answer())
-    const server = createServer(socket =>
-      socket.on('error', () => {}).on('data', text => `${text}` === 'left\n' && socket.write(next())),
-    )
-    await new Promise<void>(done => server.listen(join(folder, 'lease.sock'), done))
-    onTestFinished(() => void server.close())
+  /** Starts a stand-in for tandem-lease with these answers. Like the real one, it must get the processor on a busy host. */
+  async function lease(...answers: string[]): Promise<void> {
+    const standIn = [process.execPath, resolve('test', 'integration', 'leaseAnswers.mjs'), join(folder, 'lease.sock')]
+    const [file = '', ...args] = [...asUnit, ...standIn, ...answers]
+    const child = spawn(file, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+    onTestFinished(() => void child.stdin.end())
+    await once(child.stdout, 'data')
   }
 
   test('waits longer than a deadtime for the heartbeat process if the lease runs longer, but not until its end', async () => {
@@ -333,9 +327,7 @@ describe('the last-resort stop', () => {
   })
 
   test('asks the lease again: it may have had no answer at first', async () => {
-    const answers = ['', '0\n']
-    const endMs = performance.now() + 12_000
-    await lease(() => answers.shift() ?? `${Math.round(endMs - performance.now())}\n`)
+    await lease('', '0\n', '12000\n')
     const groups = { a: [stopOf(noting('web'), 'stop')] }
     hold({ ...holding(groups, 999_999_999), ...timesOf(4_000) })
     later(3_000, { state: 'active', held: holding(groups, process.pid) })
