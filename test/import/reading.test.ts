@@ -3,7 +3,7 @@ import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { renderFindings } from '../../src/tools/import/report.ts'
 import { runs } from '../size.ts'
-import { found, imported, instance, script, textsOf, track } from './pair.ts'
+import { directives, found, imported, instance, script, textsOf, track } from './pair.ts'
 
 const plain = script('interval 2\nfall 3') + instance(track)
 
@@ -134,6 +134,14 @@ test.each([
   expect(result.texts).toBeUndefined()
 })
 
+test.each(['@alpha priority 7', '$NAME=value', '~SEQ(i, 1, 2) debug 1'])(
+  '%s is refused also after a password on the same line',
+  async rest => {
+    const result = await imported(instance(`authentication {\nauth_pass x } ${rest}`))
+    expect(found(result, 'refusal')).toContain('template a:3 (hidden)')
+  },
+)
+
 describe('include', () => {
   const second = instance('', { name: 'VI_2', id: 52, address: '10.0.0.102' })
 
@@ -148,6 +156,15 @@ describe('include', () => {
     const result = await imported('include d/[0-9.]*.{conf,cfg}\n', undefined, { files })
     expect(result.nodes[0].files).toEqual(['a', 'd/10.conf', 'd/20.conf', 'd/more/track'])
     expect(textsOf(result).haResources).toBe('alpha name=VI_1 10.0.0.100/32/eth0 healthy::chk\n')
+  })
+
+  test('is refused after a password on the same line, and works on the next one', async () => {
+    const parted = (blank: string) =>
+      imported(instance(`authentication { auth_pass x }${blank}include more`), undefined, {
+        files: { more: 'nopreempt' },
+      })
+    expect(found(await parted(' '), 'refusal')).toContain('include a:2 (hidden)')
+    expect(directives(await parted('\n'))).toContain('auto_failback off')
   })
 
   test('a finding names the included file', async () => {
@@ -273,6 +290,9 @@ test.each([
   'authentication {\nauth_pass=Geheim\n}',
   'authentication {\nauth_pass x}Geheim\n}',
   'authentication {\nauth_pass x{Geheim\n}',
+  'authentication {\nauth_pass x}@Geheim\n}',
+  'authentication {\nauth_pass x}$Geheim=1\n}',
+  'authentication {\nauth_pass x}include Geheim\n}',
   'authentication { auth_type PASS auth_pass x}Geheim }',
   'authentication {\nauth_pass "Geheim\u00a0\n}',
   'authentication {\nGeheim\n}',

@@ -71,8 +71,9 @@ export async function readStatements(
       let isSecret = false
       for (let rest = codeIn(line); rest !== ''; ) {
         const [, include, pattern = ''] = /^(include[rmwba]?)[ \t]+(.*)$/s.exec(rest) ?? []
-        if (include !== undefined && !isSecret) {
-          await follow(pattern, place(include), [...above, file])
+        if (include !== undefined) {
+          if (isSecret) findings.refusal('include', place(hiddenKeyword), ...includeAfterPassword)
+          else await follow(pattern, place(include), [...above, file])
           break
         }
         const [written, more] = firstStatement(rest)
@@ -80,9 +81,10 @@ export async function readStatements(
         const text = withoutComment(written)
         const words = plainWords(text)
         // A password may stand alone on the line after its keyword.
-        isSecret ||= password.test(text) || /^auth_pass$/.test(statements.at(-1)?.text ?? '')
+        const isPassword = password.test(text) || /^auth_pass$/.test(statements.at(-1)?.text ?? '')
+        isSecret ||= isPassword
         const at = place(isSecret && !/^[{}]$/.test(text) ? hiddenKeyword : (words[0] ?? '"'))
-        if (!isSecret) refuseTemplate(rest, at, findings)
+        if (!isPassword) refuseTemplate(rest, at, findings)
         if (text !== written) findings.fault('backslash', at, ...escapedComment)
         else if (more === '' && endsInBackslash(text)) findings.task('backslash', at, ...lastBackslash)
         if (text !== '' && statements.push({ at, text, written, words, isSecret }) > mostStatements)
@@ -177,6 +179,11 @@ export async function readStatements(
   return { statements, files, privateFiles }
 }
 
+/** The pattern may be the rest of the password, and findings would show it. */
+const includeAfterPassword = [
+  'the import does not follow an include after a password on the same line',
+  'write the include on a line of its own',
+] as const
 const escapedComment = [
   'keepalived begins a comment at # or ! in spite of the backslash, as the import does',
   'write the text in double quotes',
