@@ -43,6 +43,15 @@ const lastAnswer = ({ lab }: Pair) => lab.observer.answers.findLast(({ index }) 
 /** The host that has given the last answer. */
 export const activeOf = (pair: Pair): Host => hostNamed(pair.lab, lastAnswer(pair)?.host)
 
+/**
+ * Renews the service address in the ARP cache of the client. If the client gave that entry up while the host is silent, it would ask
+ * again only once a second. The fixed addresses would not show that gap, because their entries are permanent.
+ */
+export async function confirmHolder({ lab }: Pair, host: Host): Promise<void> {
+  const line = `neigh replace ${address} lladdr ${host.mac} dev eth0 nud reachable\n`
+  await run(inNetwork(lab.client, ['ip', '-batch', '-']), line)
+}
+
 export const daemonsOn = ({ contender }: Pair, host: Host) => contender.daemons!(processesOf(host))
 
 /** Waits until one host answers steadily, and the managers on all hosts that have power have nothing left to do. */

@@ -5,7 +5,7 @@ import { signal, sleep, wake } from '../../test/hosts/shell.ts'
 import type { Order } from '../products/contender.ts'
 import { backup, hangingDisk, memoryPressure, quota } from './loads.ts'
 import type { Machine } from './machine.ts'
-import { activeOf, daemonsOn, order, type Pair, type Scene } from './pair.ts'
+import { activeOf, confirmHolder, daemonsOn, order, type Pair, type Scene } from './pair.ts'
 
 /** What the pairs of this tree must show. report.ts has the rules. */
 export type Limit = 'noGap' | 'noDrop' | 'asKeepalived' | 'takeover' | 'none'
@@ -43,6 +43,7 @@ async function standStill(pair: Pair): Promise<void> {
   const { lab, deadtimeMs } = pair
   const host = activeOf(pair)
   const stopped = new Set<number>()
+  await confirmHolder(pair, host)
   const stopAll = (): void => {
     for (const { pid } of processesOf(host)) {
       signal(pid, 'SIGSTOP')
