@@ -19,7 +19,7 @@ const playersOf: Partial<Record<FaultName, readonly Column[]>> = {
   restarted: ['Tandem'],
 }
 
-/** The most that Tandem's median of `figure` may be, divided by that of another cell. Each leaves room above docs/reference/comparison.md. */
+/** The most that Tandem's median of `figure` may be, divided by that of another cell. docs/reference/comparison.md has the figures. */
 const limits: readonly (readonly [FaultName, figure: 'ms' | 'afterMs', most: number, FaultName, Column])[] = [
   ['crash', 'ms', 0.4, 'crash', 'keepalived'],
   ['cable', 'ms', 0.3, 'crash', 'keepalived'],
