@@ -28,11 +28,15 @@ const limitMs = 90_000
 /** After a trouble. All other pairs wait meanwhile. */
 const recoveryMs = 15_000
 
+/** Writes into the ARP cache of the client that the host has this address. */
+export async function setArpEntry(lab: Lab, ip: string, host: Host, state: 'permanent' | 'reachable'): Promise<void> {
+  await run(inNetwork(lab.client, ['ip', 'neigh', 'replace', ip, 'lladdr', host.mac, 'dev', 'eth0', 'nud', state]))
+}
+
 export async function startPair(pair: Pair): Promise<void> {
   const { lab, contender } = pair
   // Otherwise the probes to a host that is off wait in the socket of the client, and fill it.
-  const known = lab.hosts.map(host => `neigh replace ${host.address} lladdr ${host.mac} dev eth0 nud permanent\n`)
-  await run(inNetwork(lab.client, ['ip', '-batch', '-']), known.join(''))
+  for (const host of lab.hosts) await setArpEntry(lab, host.address, host, 'permanent')
   lab.observer.probe(everyMs, [address, ...lab.hosts.map(host => host.address)].join())
   for (const host of lab.hosts) await contender.start(host, lab.hosts)
   await untilReady(pair)
@@ -42,15 +46,6 @@ const lastAnswer = ({ lab }: Pair) => lab.observer.answers.findLast(({ index }) 
 
 /** The host that has given the last answer. */
 export const activeOf = (pair: Pair): Host => hostNamed(pair.lab, lastAnswer(pair)?.host)
-
-/**
- * Renews the service address in the ARP cache of the client. If the client gave that entry up while the host is silent, it would ask
- * again only once a second. The fixed addresses would not show that gap, because their entries are permanent.
- */
-export async function confirmHolder({ lab }: Pair, host: Host): Promise<void> {
-  const line = `neigh replace ${address} lladdr ${host.mac} dev eth0 nud reachable\n`
-  await run(inNetwork(lab.client, ['ip', '-batch', '-']), line)
-}
 
 export const daemonsOn = ({ contender }: Pair, host: Host) => contender.daemons!(processesOf(host))
 

@@ -2,10 +2,10 @@
 import { processesOf } from '../../test/hosts/host.ts'
 import { cut, cutHeartbeatLink, heal, healHeartbeatLink } from '../../test/hosts/lab.ts'
 import { signal, sleep, wake } from '../../test/hosts/shell.ts'
-import type { Order } from '../products/contender.ts'
+import { address, type Order } from '../products/contender.ts'
 import { backup, hangingDisk, memoryPressure, quota } from './loads.ts'
 import type { Machine } from './machine.ts'
-import { activeOf, confirmHolder, daemonsOn, order, type Pair, type Scene } from './pair.ts'
+import { activeOf, daemonsOn, order, type Pair, type Scene, setArpEntry } from './pair.ts'
 
 /** What the pairs of this tree must show. report.ts has the rules. */
 export type Limit = 'noGap' | 'noDrop' | 'asKeepalived' | 'takeover' | 'none'
@@ -43,7 +43,8 @@ async function standStill(pair: Pair): Promise<void> {
   const { lab, deadtimeMs } = pair
   const host = activeOf(pair)
   const stopped = new Set<number>()
-  await confirmHolder(pair, host)
+  // A client that gives the entry up meanwhile asks again only once a second. That gap would count as lost.
+  await setArpEntry(lab, address, host, 'reachable')
   const stopAll = (): void => {
     for (const { pid } of processesOf(host)) {
       signal(pid, 'SIGSTOP')
