@@ -28,6 +28,7 @@ import { promote } from './roles/promote.ts'
 import { clientMissing, passwordEnvironment } from './server/clientPrograms.ts'
 import { adviceFor, readState } from './server/databaseState.ts'
 import { newWatch } from './server/holdUps.ts'
+import { includesAll } from './sql/gtids.ts'
 import { DatabaseError } from './sql/session.ts'
 import { statementsFor, unsupported } from './sql/statements.ts'
 import { newGuard } from './upkeep/guard.ts'
@@ -224,8 +225,9 @@ function checkWithoutPrimary(situation: Situation): Hindrance[] {
 }
 
 function checkPromotion(situation: Situation, primary: string): Hindrance[] {
-  const { memory, node } = situation
-  if (memory.errant !== undefined)
+  const { memory, node, own, others } = situation
+  // The record can be out of date: crash recovery rolls back a transaction that a full disk has cut off in the binary log.
+  if (memory.errant !== undefined && !includesAll(others.get(primary)!.gtids, own.gtids))
     return [
       cannot(
         `the database of ${node} has transactions that ${primary} does not have; to replace its data by a copy of the primary, type on ${node}: tandem mysql reseed`,

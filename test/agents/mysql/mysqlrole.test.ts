@@ -345,13 +345,27 @@ describe('readiness', () => {
     expect(await ready(newHost())).toContain(expected)
   })
 
-  test('errant transactions are reported with the command that repairs them', async () => {
+  /** alpha was the primary, and its record says that beta lacks 0-1-7. Its binary log now ends at `position`. */
+  async function withErrantRecord(position: string): Promise<Host> {
+    alpha.replica = undefined
+    Object.assign(alpha.variables, { gtid_binlog_pos: position, gtid_binlog_state: position })
+    Object.assign(beta.variables, { gtid_binlog_pos: '0-2-9', gtid_binlog_state: '0-1-6,0-2-9' })
     const host = newHost()
     await host.lasting.write(
       'mysqlrole-main.json',
       JSON.stringify({ role: 'replica', errant: { gtids: '0-1-7', file: '/x.sql' } }),
     )
-    expect(await ready(host)).toContain(
+    return host
+  }
+
+  test('no new copy is advised for an errant transaction that crash recovery has rolled back', async () => {
+    const found = await ready(await withErrantRecord('0-1-6'))
+    expect(found).not.toMatch(/has transactions|reseed/)
+    expect(found).toContain('error: the database of alpha would not be promoted: it is not a replica of beta')
+  })
+
+  test('errant transactions are reported with the command that repairs them', async () => {
+    expect(await ready(await withErrantRecord('0-1-7'))).toContain(
       'error: the database of alpha has transactions that beta does not have; to replace its data by a copy of the primary, type on alpha: tandem mysql reseed',
     )
   })
