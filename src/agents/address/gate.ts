@@ -36,6 +36,8 @@ interface Transaction {
   atMs?: number
   /** That of the first renewal after it. */
   generation?: number
+  /** No renewal has followed at once, so `generation` may include transactions of other programs. */
+  wasAhead?: boolean
   isSuspect?: boolean
 }
 
@@ -77,6 +79,7 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
     write,
     prepare(classes, undo) {
       const written = write(classes, true)
+      if (latest !== undefined) latest.wasAhead = true
       cancelUndo = clock.after(preparedForMs, undo)
       return written
     },
@@ -86,8 +89,9 @@ export function openGate({ clock, timing, nft, note }: GateOptions): Gate {
       if (gateTrouble === 'missing' && latest.generation !== undefined)
         note('another program has removed the nftables tables of the exact lease; Tandem makes them again')
       if (gateTrouble === '') latest.generation ??= generation
-      const isOld = gateTrouble !== '' || clock.nowMs() - latest.atMs >= repairEveryMs
-      latest.isSuspect = gateTrouble === 'missing' || (generation !== latest.generation && isOld)
+      const isChanged = generation !== latest.generation
+      const isDue = (isChanged || latest.wasAhead === true) && clock.nowMs() - latest.atMs >= repairEveryMs
+      latest.isSuspect = gateTrouble === 'missing' || (isChanged && gateTrouble !== '') || isDue
     },
     isSuspect: () => latest?.isSuspect === true,
     close() {

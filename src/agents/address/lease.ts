@@ -276,6 +276,7 @@ export function openLease({ clock, timing, realtime, gate, openRenewer, note }: 
           const next = await ask()
           if ('noAnswer' in next) return next
           state = next
+          gate.suspect(state) // a later renewal would take the transaction of another program for this one
         }
       }
       if (!isWanted || state.gateTrouble === '') return count('gate', undefined)

@@ -99,6 +99,16 @@ describe('the tables', () => {
     expect(nft.asked).toHaveLength(1)
   })
 
+  test('a transaction of another program is noticed even before the first regular renewal', async () => {
+    const { rounds, nft, renewer, lease, allow } = idle()
+    await lease.resume([])
+    allow()
+    await lease.keep([nine])
+    renewer.says = { ...renewer.says, generation: 99 }
+    await rounds(200)
+    expect(nft.asked).toHaveLength(2)
+  })
+
   test('renewals that are always too late count as broken, and need no transaction', async () => {
     const { rounds, nft, renewer, lease } = await serving()
     renewer.says = { ...renewer.says, gateTrouble: 'its renewals reach the kernel too late' }
@@ -159,6 +169,18 @@ describe('the tables that are written ahead of a planned move', () => {
     renewer.says = { ...renewer.says, gateTrouble: 'missing' }
     lease.allow(clock.nowMs() + 800)
     expect([await lease.keep([nine]), notes]).toEqual([undefined, []])
+  })
+
+  test('are written once more after the move, because no renewal has watched them until then', async () => {
+    const { rounds, nft, lease, allow } = idle()
+    await lease.resume([])
+    await lease.prepare([nine.key])
+    allow()
+    await lease.keep([nine])
+    await rounds(10)
+    expect(nft.asked).toHaveLength(1)
+    await rounds(190)
+    expect(nft.asked).toHaveLength(2)
   })
 
   test('are replaced if another address comes', async () => {
