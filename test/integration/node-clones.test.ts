@@ -4,7 +4,7 @@ import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { history, latestRelease, withRelease } from '../released/releases.ts'
+import { beforeRecords, history, withRelease } from '../released/releases.ts'
 import {
   configure,
   log,
@@ -37,8 +37,8 @@ test('both nodes say so, and the command that they name ends it', async () => {
   for (const node of [alpha, beta]) await untilStatus(node, 'the end of the error', now => !clash(now), patienceMs)
 })
 
-test('the last release reads the heartbeats that name hardware addresses', needs(history(latestRelease)), async () => {
-  const old = withRelease(lab, latestRelease)
+test('0.3.0 reads the heartbeats that name hardware addresses', needs(history(beforeRecords)), async () => {
+  const old = withRelease(lab, beforeRecords)
   for (const node of [alpha, beta]) configure(node, files)
   startDaemon(lab, alpha)
   startDaemon(old, beta)

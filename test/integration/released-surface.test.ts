@@ -1,7 +1,7 @@
 /** What test/released/surface.slow.test.ts cannot see without the history and without daemons. */
 import { spawnSync } from 'node:child_process'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
@@ -64,7 +64,8 @@ async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string
   ])
     note('alone', `tandem ${call}`)
   note('alone', 'cl_status nodestatus alpha')
-  return [...new Set(lines)]
+  // Chance decides on these: a move that is heard of just after the first heartbeat, and an address that is not probed yet.
+  return [...new Set(lines)].filter(line => !/\.(move\.earlier|addresses\[]\.why)$/.test(line))
 }
 
 let present: Promise<string[]> | undefined
@@ -75,7 +76,10 @@ describe.each(releases)('%s', release => {
   /** `RETELL=COMMIT` writes the list of a new release. */
   test('has exactly what its list says', options, async () => {
     const text = `${(await surfaceOf(builtRelease(release))).join('\n')}\n`
-    if (process.env['RETELL'] === release) writeFileSync(listOf(release), text)
+    if (process.env['RETELL'] === release) {
+      mkdirSync(dirname(listOf(release)), { recursive: true })
+      writeFileSync(listOf(release), text)
+    }
     expect(readFileSync(listOf(release), 'utf8')).toBe(text)
   })
 

@@ -16,11 +16,14 @@ import { join } from 'node:path'
 import { type Need, ofHost } from '../needs.ts'
 
 /** Oldest first. */
-export const releases = ['3e9415d7', 'd90248b0', 'ae836c3c', 'b628d2e5', 'a8ccc9b9'] as const
+export const releases = ['3e9415d7', 'd90248b0', 'ae836c3c', 'b628d2e5', 'a8ccc9b9', '11387bad'] as const
 export type Release = (typeof releases)[number]
 
 /** The neighbour of the present code. */
 export const latestRelease: Release = releases.at(-1)!
+
+/** 0.3.0. It has version 1 of the heartbeats and no records, and the present code still has rules for such a neighbour. */
+export const beforeRecords: Release = 'a8ccc9b9'
 
 /** Tests and scripts run in the root of the repository. */
 const root = process.cwd()

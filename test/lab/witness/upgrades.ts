@@ -1,6 +1,6 @@
-/** A cluster of the latest release and the product: upgrades in place and the ways back, with two complete copies and with one. */
+/** A cluster of a release and the product: upgrades in place and the ways back, with two complete copies and with one. */
 import type { Status } from '../../../src/protocol/status.ts'
-import { builtRelease, latestRelease } from '../../released/releases.ts'
+import { beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
 import { type GuestName, guests } from '../laboratory.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { witnessPromises } from '../protection.ts'
@@ -10,7 +10,7 @@ import { statusOfWitness } from './packages.ts'
 import { hosts, type Site } from './site.ts'
 
 type Role = 'active' | 'spare' | 'witness'
-type Release = 'old' | 'new'
+type Programs = Release | 'new'
 
 const limitMs = 90_000
 /** In deadtimes: the old copy would have started by then. New daemons on its node first wait for `initdead`. */
@@ -18,29 +18,35 @@ const temptationAfter = (role: Role): number => (role === 'spare' ? 6 : 3)
 
 const hostIn = (stage: Stage, role: Role): HostName => (role === 'witness' ? 'w' : stage[role])
 
-const releaseOn = ({ packages }: Site, host: HostName): Release =>
-  packages.treeOn(host) === packages.product ? 'new' : 'old'
+const treeOf = ({ packages }: Site, programs: Programs): string =>
+  programs === 'new' ? packages.product : builtRelease(programs)
+
+const has = (site: Site, host: HostName, programs: Programs): boolean =>
+  site.packages.treeOn(host) === treeOf(site, programs)
 
 const statusOn = async ({ pair }: Site, host: HostName): Promise<Status | undefined> =>
   host === 'w' ? statusOfWitness(pair.lab) : ((await statusOf(pair, host)) as Status | undefined)
 
-async function change(site: Site, host: HostName, to: Release): Promise<void> {
-  if (releaseOn(site, host) === to) return
-  console.log(`  ${new Date().toISOString().slice(11, 21)} ${host} ${to === 'new' ? 'is upgraded' : 'goes back'}`)
-  await site.packages.change(host, to === 'new' ? site.packages.product : builtRelease(latestRelease))
+async function change(site: Site, host: HostName, to: Programs): Promise<void> {
+  if (has(site, host, to)) return
+  console.log(
+    `  ${new Date().toISOString().slice(11, 21)} ${host} ${to === 'new' ? 'is upgraded' : `goes back to ${to}`}`,
+  )
+  await site.packages.change(host, treeOf(site, to))
 }
 
 /**
- * Waits until the upgraded hosts of a mixed cluster warn, and only a fully upgraded cluster has a record. No host may have an error.
+ * Waits until the cluster has a record or, beside a host that knows none, until the other hosts warn. No host may have an error.
  * Other warnings do not count: a busy machine causes some that last for an hour.
  */
 async function untilCalm(site: Site): Promise<void> {
-  const isFinished = hosts.every(host => releaseOn(site, host) === 'new')
+  const knowsRecords = (host: HostName): boolean => !has(site, host, beforeRecords)
+  const hasRecords = hosts.every(knowsRecords)
   for (const host of hosts) {
     const wanted = JSON.stringify({
       up: hosts.length,
-      problems: releaseOn(site, host) === 'new' && !isFinished ? ['warning UPGRADE'] : [],
-      allDataOn: isFinished && host !== 'w' ? guests : undefined,
+      problems: knowsRecords(host) && !hasRecords ? ['warning UPGRADE'] : [],
+      allDataOn: hasRecords && host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
     async function isCalm(): Promise<boolean> {
@@ -61,7 +67,7 @@ async function untilCalm(site: Site): Promise<void> {
   }
 }
 
-async function changeInTurn(stage: Stage, order: readonly Role[], to: Release): Promise<void> {
+async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs): Promise<void> {
   for (const role of order) {
     await change(stage.site, hostIn(stage, role), to)
     await untilCalm(stage.site)
@@ -99,12 +105,12 @@ const orders: readonly (readonly Role[])[] = usualOrder.flatMap(first => {
   return [rest, rest.toReversed()].map(others => [first, ...others])
 })
 
-const inPlace = (order: readonly Role[]): Scene => ({
-  name: `upgrade and back: ${order.join(', ')}`,
+const inPlace = (release: Release, order: readonly Role[]): Scene => ({
+  name: `upgrade from ${release} and back: ${order.join(', ')}`,
   run: stage =>
     withoutMove(stage, async () => {
-      await changeInTurn(stage, order, 'old')
-      for (const to of ['new', 'old'] as const)
+      await changeInTurn(stage, order, release)
+      for (const to of ['new', release] as const)
         for (const role of order) {
           await changeInTurn(stage, [role], to)
           await stage.untilConfirms(stage.active)
@@ -117,11 +123,11 @@ const inPlace = (order: readonly Role[]): Scene => ({
  * The spare node misses confirmed writes, the active one ends, and the two other hosts change their release one after the other.
  * The judge then brings the active node back, with the release that it had.
  */
-const withOldCopy = (to: Release, end: 'switchOff' | 'shutDown', order: readonly Role[]): Scene => ({
-  name: `lone writer: it ${end === 'shutDown' ? 'is shut down' : 'loses its power'}, and ${order.join(' and ')} ${to === 'new' ? 'are upgraded' : 'go back'}`,
+const withOldCopy = (from: Programs, to: Programs, end: 'switchOff' | 'shutDown', order: readonly Role[]): Scene => ({
+  name: `lone writer: it ${end === 'shutDown' ? 'is shut down' : 'loses its power'}, and ${order.join(' and ')} ${to === 'new' ? `are upgraded from ${from}` : `go back to ${to}`}`,
   async run(stage) {
     const { site, active, spare } = stage
-    await changeInTurn(stage, usualOrder, to === 'new' ? 'old' : 'new')
+    await changeInTurn(stage, usualOrder, from)
     const before = await roleChanges(site, spare)
     stage.cut(cutOff(spare))
     await stage.wait(0.25)
@@ -141,10 +147,15 @@ const withOldCopy = (to: Release, end: 'switchOff' | 'shutDown', order: readonly
 
 const others: readonly Role[] = ['witness', 'spare']
 
+const withOldCopies = (release: Release, order: readonly Role[]): readonly Scene[] => [
+  withOldCopy('new', release, 'shutDown', order),
+  withOldCopy(release, 'new', 'switchOff', order),
+]
+
 export const upgrades: readonly Scene[] = [
-  withOldCopy('old', 'shutDown', others),
-  withOldCopy('new', 'switchOff', others),
-  ...orders.map(inPlace),
-  withOldCopy('new', 'switchOff', others.toReversed()),
-  withOldCopy('old', 'shutDown', others.toReversed()),
+  ...withOldCopies(latestRelease, others),
+  ...orders.map(order => inPlace(latestRelease, order)),
+  ...withOldCopies(latestRelease, others.toReversed()),
+  ...withOldCopies(beforeRecords, others),
+  inPlace(beforeRecords, usualOrder),
 ]
