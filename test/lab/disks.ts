@@ -12,7 +12,6 @@ import { until } from './pair.ts'
 export async function makeDrbdDisk(lab: Laboratory, resource: string, fill?: string): Promise<void> {
   await Promise.all(
     guests.map(async guest => {
-      await lab.write(guest, '/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n')
       await lab.write(guest, '/etc/drbd.d/r0.res', resource.replace(/.*fencing .*/, '')) // the handler needs a manager
       // With room for one peer, as most disks have it.
       const create = 'drbdadm create-md --force r0 </dev/null'

@@ -1,13 +1,11 @@
 /** Fencing by DRBD with the handler of Tandem: its answer must be correct, and writes must continue after it. */
-import { fencingEdit, mountPoint } from './files.ts'
+import { mountPoint } from './files.ts'
 import { type GuestName, guests, hasNine, other } from './laboratory.ts'
 import { ensure, groupIn, type Pair, statusOf, until, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
+import { quickDrbd, resourceFile } from './settings.ts'
 
-const config = '/etc/drbd.d/r0.res'
-/** Not in /tmp, which a guest loses at a crash. */
-const saved = '/etc/r0.before'
-/** DRBD notices the loss of its peer within 4.5 s, Tandem within 5 s. The rest is for outdating the copy of a peer that is cut off. */
+/** DRBD notices the loss of its peer within 5 s, Tandem within 6 s. The rest is for outdating the copy of a peer that is cut off. */
 const answerLimitMs = 15_000
 const drop = 'INPUT -p tcp -m multiport --ports 7788 -j DROP'
 
@@ -75,13 +73,15 @@ async function untilAnswered(pair: Pair, guest: GuestName, what: string, code: n
 }
 
 /** Configures fencing and the handler in DRBD during `work`, and restores the old configuration afterwards. */
-async function withFencing({ lab, root }: Pair, work: () => Promise<void>): Promise<void> {
-  const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
-  const edits = [
-    `-e 's|^  protocol C;|&\\n  handlers { fence-peer "${root}/bin/tandem-drbd-fence"; }|'`,
-    `-e '${fencingEdit(await hasNine(lab))}'`,
-  ]
-  await onBoth(`cp ${config} ${saved} && sed -i ${edits.join(' ')} ${config} && sync && drbdadm adjust r0`)
+async function withFencing({ lab }: Pair, work: () => Promise<void>): Promise<void> {
+  const isNine = await hasNine(lab)
+  async function configure(hasHandler: boolean): Promise<void> {
+    for (const guest of guests) {
+      await lab.write(guest, '/etc/drbd.d/r0.res', resourceFile({ isNine, hasHandler }, quickDrbd))
+      await lab.sh(guest, 'drbdadm adjust r0')
+    }
+  }
+  await configure(true)
   await work()
-  await onBoth(`cp ${saved} ${config} && sync && drbdadm adjust r0`)
+  await configure(false)
 }

@@ -1,5 +1,7 @@
 /** The files that make two guests an Opsview cluster in the style of Heartbeat: service address, DRBD, ext4, monitoring, web server. */
-import type { GuestName, Laboratory } from './laboratory.ts'
+import { timesOf } from '../../src/tools/setup/times.ts'
+import { type GuestName, hasNine, type Laboratory } from './laboratory.ts'
+import { haCfFile, quickDrbd, resourceFile } from './settings.ts'
 
 export const address = '10.77.0.100'
 export const port = 80
@@ -7,40 +9,13 @@ export const mountPoint = '/mnt/shared'
 export const journal = `${mountPoint}/journal`
 
 /** The deadtime of Tandem. */
-export const deadtimeMs = 5_000
-
-const haCf = `logfile /var/log/ha-log
-keepalive 500ms
-warntime 2
-deadtime ${deadtimeMs / 1_000}
-initdead 15
-udpport 694
-bcast eth0
-auto_failback off
-split_policy take
-node n1
-node n2
-`
+export const { deadtimeMs } = timesOf.steady
 
 /** The group is named after its first resource. The scripts of the last two resources are below. */
 export const group = `IPaddr2::${address}/24/eth0`
 const haResources = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview opsview-web\n`
 
 export const authkeys = `auth 1\n1 sha256 ${'5a'.repeat(32)}\n`
-
-const drbd = `resource r0 {
-  protocol C;
-  device /dev/drbd0; disk /dev/ubdb; meta-disk internal;
-  net { ping-int 2; connect-int 1; timeout 20; ping-timeout 5; }
-  disk { c-max-rate 400M; c-min-rate 0; resync-rate 200M; }
-  on n1 { address 10.77.0.1:7788; }
-  on n2 { address 10.77.0.2:7788; }
-}
-`
-
-/** A script for sed that switches fencing on in that file. The modules want it in different sections. */
-export const fencingEdit = (isNine: boolean): string =>
-  `/${isNine ? 'net { ping-int' : 'disk { c-max-rate'}/ s/{ /{ fencing resource-and-stonith; /`
 
 /** Ordered after network and file systems, so that at shutdown Tandem stops its resources before the network and the disk of DRBD are gone. */
 const unit = (root: string): string => `[Unit]
@@ -201,11 +176,10 @@ const haResourcesFor = (missing: readonly string[]): string =>
 export async function installFiles(lab: Laboratory, guest: GuestName, root: string): Promise<readonly string[]> {
   const missing = await missingPrograms(lab, guest, programs)
   const files: readonly (readonly [string, string, string?])[] = [
-    ['/etc/ha.d/ha.cf', haCf],
+    ['/etc/ha.d/ha.cf', haCfFile({ pace: 'steady' }, { initdead: 15 })],
     ['/etc/ha.d/haresources', haResourcesFor(missing)],
     ['/etc/ha.d/authkeys', authkeys, '600'],
-    ['/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n'],
-    ['/etc/drbd.d/r0.res', drbd],
+    ['/etc/drbd.d/r0.res', resourceFile({ isNine: await hasNine(lab), hasHandler: false }, quickDrbd)],
     ['/etc/systemd/system/tandemd.service', unit(root)],
     ['/etc/nagios-lab/nagios.cfg', nagiosCfg(`${mountPoint}/nagios`, '/run/nagios-lab')],
     ['/etc/nagios-lab/objects.cfg', nagiosObjects],
@@ -215,6 +189,7 @@ export async function installFiles(lab: Laboratory, guest: GuestName, root: stri
     ['/etc/apache-lab/web.conf', apacheConf('web', port, 'ProxyPass / http://127.0.0.1:8081/ retry=0\n')],
   ]
   for (const [path, text, mode] of files) await lab.write(guest, path, text, mode)
+  await lab.sh(guest, `ln -sf ${root}/bin/tandem-drbd-fence /usr/bin`)
   await lab.sh(guest, 'systemctl daemon-reload && systemctl enable -q tandemd && sync')
   return missing
 }

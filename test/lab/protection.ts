@@ -5,29 +5,15 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Need, ofHost, program } from '../needs.ts'
-import { authkeys, fencingEdit, group, mountPoint, secondGroup } from './files.ts'
+import { authkeys, group, mountPoint, secondGroup } from './files.ts'
 import { type GuestName, guests, hasNine, type Laboratory } from './laboratory.ts'
+import { haCfFile, haCfOfWitness, resourceFile } from './settings.ts'
 
 /** `board`: management boards and Debian's `fence_redfish`. `watchdog`: `softdog` in each guest, and a witness on this machine. */
 export type Protection = 'board' | 'watchdog'
 
 /** Where the package has its programs. */
 export const installed = '/usr/lib/tandem'
-
-/** The times of the pair in the README. */
-const common = `keepalive 1
-warntime 3
-deadtime 10
-initdead 30
-udpport 694
-auto_failback off
-node n1 n2
-`
-const ofGuests = `${common}logfile /var/log/ha-log
-ucast eth0 10.77.0.1
-ucast eth0 10.77.0.2
-bcast eth1
-`
 
 /** The options of `fence_redfish`, without the password. */
 export const boardOf = (guest: GuestName) => ({
@@ -44,24 +30,17 @@ export const fenceDevice = (guest: GuestName): string =>
     'password=@/etc/ha.d/fence.key',
   ].join(' ')
 
-const fenceLines = guests.map(guest => `fence ${guest} ${fenceDevice(guest)}\n`)
-const haCf: Readonly<Record<Protection, string>> = {
-  board: `${ofGuests}ping 10.77.0.254\n${fenceLines.join('')}`,
-  watchdog: `${ofGuests}ucast eth0 10.77.0.254\nwitness w\nwatchdog /dev/watchdog\n`,
-}
-const ofWitness = `${common}ucast br0 10.77.0.1\nucast br0 10.77.0.2\nwitness w\n`
+const guards = {
+  board: { judge: 'ping', fences: guests.map(fenceDevice) },
+  watchdog: { judge: 'witness', watchdog: '/dev/watchdog' },
+} as const
+
+const haCfWith = (protection: Protection): string =>
+  haCfFile({ pace: 'usual', networks: 2, ...guards[protection] }, { initdead: 30 })
 
 const haResources = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview-web
 n1 ${secondGroup}
 `
-
-const drbdEdits = (isNine: boolean): readonly string[] => [
-  `-e 's|^  protocol C;$|& handlers { fence-peer "${installed}/bin/tandem-drbd-fence"; }|'`,
-  `-e '${fencingEdit(isNine)}'`,
-  "-e 's|address 10.77.0|address 10.77.1|'",
-  // On a busy machine, the default of 0.5 s is too short.
-  "-e 's|ping-timeout 5|ping-timeout 20|'",
-]
 
 /** Each round has a boot, and these units would take half of its time. */
 const unneeded =
@@ -87,13 +66,13 @@ cp debian/tandem.slice /etc/systemd/system
 for unit in debian/tandem.*.service; do cp $unit /etc/systemd/system/\${unit#debian/tandem.}; done
 ${maskUnneeded}`
 
-const installScript = (checkout: string, isNine: boolean): string => `${installPackage(checkout)}
+const installScript = (checkout: string): string => `${installPackage(checkout)}
 rm -rf /etc/ha.d/agents.ini /var/lib/tandem
 echo options softdog nowayout=0 >/etc/modprobe.d/softdog.conf
 echo blacklist softdog >>/etc/modprobe.d/softdog.conf # as on Ubuntu: after a reboot, Tandem must load it
 echo softdog >/etc/modules-load.d/softdog.conf
 modprobe softdog
-sed -i ${drbdEdits(isNine).join(' ')} /etc/drbd.d/r0.res
+ln -sf ${installed}/bin/tandem-drbd-fence /usr/bin
 drbdadm adjust r0
 sync`
 
@@ -109,16 +88,18 @@ export async function protect(
   protection: Protection,
   onLine: (line: string) => void,
 ): Promise<Need> {
-  if (protection === 'watchdog') startWitness(lab, checkout, ofWitness, onLine)
+  if (protection === 'watchdog') startWitness(lab, checkout, haCfOfWitness(haCfWith(protection)), onLine)
   else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
     return program(false, 'fence-agents')
   else if (!(await lab.startBoards(onLine))) return ofHost(false, 'management boards')
   await Promise.all(
     guests.map(async guest => {
-      await lab.write(guest, '/etc/ha.d/ha.cf', haCf[protection])
+      await lab.write(guest, '/etc/ha.d/ha.cf', haCfWith(protection))
       await lab.write(guest, '/etc/ha.d/haresources', haResources)
       await lab.write(guest, '/etc/ha.d/fence.key', 'secret\n', '600')
-      await lab.sh(guest, installScript(checkout, await hasNine(lab)))
+      const resource = resourceFile({ isNine: await hasNine(lab), hasHandler: true, network: 1 })
+      await lab.write(guest, '/etc/drbd.d/r0.res', resource)
+      await lab.sh(guest, installScript(checkout))
     }),
   )
   return undefined

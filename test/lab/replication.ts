@@ -7,6 +7,7 @@ import { group, installFiles, mountPoint } from './files.ts'
 import { type GuestName, guests, hasNine, type Machine, openLaboratory, other } from './laboratory.ts'
 import { checkJournal, ensure, groupIn, type Pair, statusOf, until, untilWell } from './pair.ts'
 import { maskUnneeded, startWitness } from './protection.ts'
+import { haCfFile, haCfOfWitness, quickDrbd, resourceFile } from './settings.ts'
 import { ensureOnce, startWatch } from './watch.ts'
 
 export interface Layout {
@@ -46,31 +47,20 @@ export interface Testbed {
 /** DRBD has the network 1 for itself. Heartbeats and clients use the network 0. */
 export const drbdNetwork = 1
 
-const times = 'keepalive 500ms\nwarntime 3\ndeadtime 6\ninitdead 15\nudpport 694\nauto_failback off\nnode n1 n2\n'
-const unicast = (device: string, ...hosts: readonly number[]): string =>
-  hosts.map(host => `ucast ${device} 10.77.0.${host}\n`).join('')
 const haCf = ({ hasWitness }: Layout): string =>
-  `${times}logfile /var/log/ha-log\n${unicast('eth0', 1, 2)}${hasWitness ? `${unicast('eth0', 254)}witness w` : 'split_policy take'}\n`
+  haCfFile({ pace: 'steady', judge: hasWitness && 'witness' }, { initdead: 15 })
 
-function resourceFile({ onNoQuorum, hasHandler }: Layout, isNine: boolean, root: string): string {
-  const fencing = hasHandler ? 'fencing resource-and-stonith;' : ''
-  const volume = (number: number, disk: string): string =>
-    `volume ${number} { device minor ${number}; disk ${disk}; meta-disk internal; }`
-  const host = (nth: number, more = ''): string =>
-    `on n${nth} { ${isNine ? `node-id ${nth - 1}; ` : ''}address 10.77.${drbdNetwork}.${nth}:7788; ${more} }`
-  const lines = [
-    volume(0, '/dev/ubdb'),
-    onNoQuorum ? '' : volume(1, '/dev/ubdc'), // drbdadm for 8.4 ignores a volume after the hosts
-    `net { protocol C; ping-int 2; connect-int 1; timeout 20; ping-timeout 10; verify-alg crc32c; ${isNine ? fencing : ''} }`,
-    `disk { c-max-rate 400M; c-min-rate 0; resync-rate 200M; ${isNine ? '' : fencing} }`,
-    hasHandler ? `handlers { fence-peer "${root}/bin/tandem-drbd-fence"; }` : '',
-    isNine ? `options { auto-promote no; ${onNoQuorum ? `quorum majority; on-no-quorum ${onNoQuorum};` : ''} }` : '',
-    host(1),
-    host(2),
-    onNoQuorum ? `${host(3, 'volume 0 { disk none; }')} connection-mesh { hosts n1 n2 n3; }` : '',
-  ]
-  return `resource r0 {\n${lines.join('\n')}\n}\n`
-}
+/** The resource r0 of that layout. */
+export const resourceOf = ({ onNoQuorum, hasHandler }: Layout, isNine: boolean): string =>
+  resourceFile(
+    { isNine, hasHandler: hasHandler === true, network: drbdNetwork },
+    {
+      ...quickDrbd,
+      ...(onNoQuorum
+        ? { 'connection-mesh': 'n3', quorum: 'majority', 'on-no-quorum': onNoQuorum }
+        : { volume: '/dev/ubdc' }),
+    },
+  )
 
 /** @param checkout the folder of the checkout on this machine */
 export async function openTestbed(checkout: string, hasThird: boolean): Promise<Testbed> {
@@ -104,17 +94,13 @@ export async function openTestbed(checkout: string, hasThird: boolean): Promise<
     }
     endWitness()
     const hosts = layout.onNoQuorum ? machines : guests
-    for (const host of hosts) {
-      await lab.write(host, '/etc/drbd.d/global_common.conf', 'global { usage-count no; }\n')
-      await lab.write(host, '/etc/drbd.d/r0.res', resourceFile(layout, isNine, pair.root))
-    }
+    for (const host of hosts) await lab.write(host, '/etc/drbd.d/r0.res', resourceOf(layout, isNine))
     for (const guest of guests) {
       await lab.write(guest, '/etc/ha.d/ha.cf', haCf(layout))
       const line = `n1 ${group} drbddisk::r0 Filesystem::/dev/drbd0::${mountPoint}::ext4 opsview-web\n`
       await lab.write(guest, '/etc/ha.d/haresources', line)
     }
-    if (layout.hasWitness)
-      endWitness = startWitness(lab, checkout, `${times}${unicast('br0', 1, 2)}witness w\n`, () => {})
+    if (layout.hasWitness) endWitness = startWitness(lab, checkout, haCfOfWitness(haCf(layout)), () => {})
     await onEach(hosts, 'modprobe drbd')
     await onEach(
       guests,

@@ -7,7 +7,7 @@ import { type Confirmation, nowMs, startWriter } from '../client.ts'
 import { type GuestName, guests, other } from '../laboratory.ts'
 import { checkJournal, ensure, type PairStatus, sleep, statusOf, until } from '../pair.ts'
 import { areCopiesEqual, typeSteps } from '../replication.ts'
-import { addressOf, type HostName } from '../setupFiles.ts'
+import { addressOf, type HostName } from '../settings.ts'
 import { type Cut, hosts, type Site } from './site.ts'
 
 /** What a scene may do. Each wait ends with an error as soon as a client has been told something wrong. */

@@ -6,7 +6,7 @@ import type { Status } from '../../../src/protocol/status.ts'
 import type { Laboratory } from '../laboratory.ts'
 import { until } from '../pair.ts'
 import { installed } from '../protection.ts'
-import type { HostName } from '../setupFiles.ts'
+import type { HostName } from '../settings.ts'
 
 export interface Packages {
   /** The built source tree that the site was opened with. */

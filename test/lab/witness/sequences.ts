@@ -1,7 +1,7 @@
 /** Random sequences of faults and repairs of all three hosts. A seed determines the steps and the pauses between them. */
 import { between, chance, pick, randomFor, whole } from '../../../src/forecast/hosts/random.ts'
 import { guests, other } from '../laboratory.ts'
-import type { HostName } from '../setupFiles.ts'
+import type { HostName } from '../settings.ts'
 import { bothWays, cutOff, type Scene, type Stage } from './judge.ts'
 import { type Cut, hosts } from './site.ts'
 

@@ -8,7 +8,8 @@ import { journalServer, opsviewWeb } from '../files.ts'
 import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
 import { type Pair, sleep } from '../pair.ts'
 import { bootWitness, installed, startWitness } from '../protection.ts'
-import { drbdOfSetup, type HostName, haCfOfSetup, haCfOfWitness, installTandem } from '../setupFiles.ts'
+import { type HostName, haCfFile, haCfOfWitness, quickDrbd, resourceFile } from '../settings.ts'
+import { drbdOfSetup, haCfOfSetup, installTandem } from '../setupFiles.ts'
 import { openPackages, type Packages } from './packages.ts'
 
 export const hosts: readonly HostName[] = [...guests, 'w']
@@ -42,15 +43,7 @@ export interface Site {
 }
 
 /** Below this, the addresses would have no lease. */
-const shortDeadtimeMs = 5_000
-
-const shortened = (text: string): string =>
-  text
-    .replace(/^keepalive .*/m, 'keepalive 500ms')
-    .replace(/^warntime .*/m, 'warntime 2')
-    .replace(/^deadtime .*/m, `deadtime ${shortDeadtimeMs / 1_000}`)
-    .replace(/^initdead .*/m, 'initdead 20')
-    .replace(/ping-int .*/, 'ping-int 1; ping-timeout 15; timeout 25; connect-int 1;')
+const shortDeadtimeS = 5
 
 export interface SiteOptions {
   /** A built source tree on this machine. */
@@ -65,9 +58,11 @@ export interface SiteOptions {
 }
 
 function filesOf(isNine: boolean, pace: Pace | undefined) {
-  const timed = (text: string): string => (pace ? text : shortened(text))
-  const haCf = haCfOfSetup(pace ?? 'usual', { hasWitness: true, hasBoards: false })
-  return { haCf: timed(haCf), drbd: timed(drbdOfSetup(isNine)) }
+  if (pace) return { haCf: haCfOfSetup(pace, { hasWitness: true, hasBoards: false }), drbd: drbdOfSetup(isNine) }
+  return {
+    haCf: haCfFile({ pace: 'steady', judge: 'witness' }, { deadtime: shortDeadtimeS, initdead: 20 }),
+    drbd: resourceFile({ isNine, hasHandler: true }, quickDrbd),
+  }
 }
 
 async function install(

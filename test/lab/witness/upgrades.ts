@@ -4,7 +4,7 @@ import { beforeRecords, builtRelease, latestRelease, type Release } from '../../
 import { type GuestName, guests } from '../laboratory.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { witnessPromises } from '../protection.ts'
-import type { HostName } from '../setupFiles.ts'
+import type { HostName } from '../settings.ts'
 import { cutOff, type Scene, type Stage } from './judge.ts'
 import { statusOfWitness } from './packages.ts'
 import { hosts, type Site } from './site.ts'
