@@ -10,6 +10,8 @@ resource r0 {
     c-min-rate 20M;
   }
   net {
+    # For "drbdadm verify", which compares the copies.
+    verify-alg crc32c;
     # After a split brain DRBD discards no changes by itself: an administrator decides.
     after-sb-0pri discard-zero-changes;
     after-sb-1pri disconnect;

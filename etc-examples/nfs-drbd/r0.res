@@ -16,6 +16,8 @@ resource r0 {
     fence-peer "/usr/bin/tandem-drbd-fence";
   }
   net {
+    # For "drbdadm verify", which compares the copies.
+    verify-alg crc32c;
     # Notice a dead node soon, but allow a busy one 3 s for its answer. The second number is in tenths of a second.
     ping-int 3;
     ping-timeout 30;

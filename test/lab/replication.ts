@@ -17,6 +17,9 @@ export interface Layout {
   readonly hasWitness?: true
 }
 
+export const plain: Layout = {}
+export const withWitness: Layout = { hasHandler: true, hasWitness: true }
+
 export interface Stage {
   readonly pair: Pair
   readonly isNine: boolean
@@ -160,10 +163,11 @@ function untilNewRecord(writer: Writer): Promise<number> {
   return until('a confirmed record', 60_000, async () => writer.firstAfter(sinceMs))
 }
 
+/** A manager that has just started may not know yet where the group runs, so both must agree. */
 const holder = (pair: Pair): Promise<GuestName> =>
   until('the group on one node', 60_000, async () => {
-    const on = groupIn(await statusOf(pair, 'n1'))?.on ?? []
-    return on.length === 1 && (on[0] as GuestName)
+    const [one, two] = await Promise.all(guests.map(async guest => groupIn(await statusOf(pair, guest))?.on.join()))
+    return one === two && guests.find(guest => guest === one)
   })
 
 /**

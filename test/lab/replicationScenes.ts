@@ -2,18 +2,20 @@
 import { group } from './files.ts'
 import { type GuestName, guests } from './laboratory.ts'
 import { ensure, groupIn, type Pair, type PairStatus, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
+import { refusalScenarios } from './refusalScenes.ts'
 import {
   areCopiesEqual,
   drbdNetwork,
   followAdvice,
   type Layout,
+  plain,
   type ReplicationScenario,
   type Stage,
+  withWitness,
 } from './replication.ts'
 import { splitBrain } from './splitBrain.ts'
+import { verifyScenarios } from './verifyScenes.ts'
 
-const plain: Layout = {}
-const withWitness: Layout = { hasHandler: true, hasWitness: true }
 const failing: Layout = { onNoQuorum: 'io-error' }
 const freezing: Layout = { onNoQuorum: 'suspend-io' }
 const withHandler: Layout = { onNoQuorum: 'io-error', hasHandler: true }
@@ -186,31 +188,6 @@ const ofTwo: readonly ReplicationScenario[] = [
     },
   },
   {
-    name: 'a verify finds blocks that differ: DRBD 9 bars the copy, and the repair of the manual makes them equal',
-    layout: plain,
-    async run({ pair, isNine, active, spare }) {
-      await pair.lab.sh(spare, 'dd if=/dev/urandom of=/dev/ubdb bs=4k seek=7000 count=3 oflag=direct')
-      // Slow enough for Tandem to see it, as the verify of a real disk is.
-      await pair.lab.sh(
-        spare,
-        `drbdadm ${isNine ? 'peer-device' : 'disk'}-options --c-max-rate=4M --resync-rate=4M r0/0`,
-      )
-      await pair.lab.sh(
-        active,
-        `drbdadm ${isNine ? 'peer-device' : 'disk'}-options --c-max-rate=4M --resync-rate=4M r0/0`,
-      )
-      await pair.lab.sh(
-        active,
-        'drbdadm verify r0/0; while drbdadm status r0 | grep -q Verify; do sleep 1; done',
-        120_000,
-      )
-      for (const guest of guests) await pair.lab.sh(guest, 'drbdadm adjust r0')
-      if (!isNine) return pair.lab.sh(active, 'drbdadm disconnect r0; drbdadm connect r0; drbdadm wait-connect r0')
-      await untilNoPromise(pair)
-      return followAdvice(pair, spare, /drbdadm invalidate /)
-    },
-  },
-  {
     name: 'both copies are outdated: the advice starts the group, and DRBD replicates',
     layout: plain,
     async run({ pair, isNine, active }) {
@@ -367,5 +344,7 @@ const ofThree: readonly ReplicationScenario[] = [
 
 export const replicationScenarios: readonly ReplicationScenario[] = [
   ...ofTwo.map(one => ({ ...one, name: `replication of two hosts: ${one.name}` })),
+  ...refusalScenarios.map(one => ({ ...one, name: `refused connection: ${one.name}` })),
+  ...verifyScenarios.map(one => ({ ...one, name: `verify: ${one.name}` })),
   ...ofThree.map(one => ({ ...one, name: `replication of three hosts: ${one.name}` })),
 ]

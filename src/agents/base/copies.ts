@@ -46,6 +46,8 @@ export interface CopiesInCluster {
   replacedBy(group: GroupName): NodeId | undefined
   /** Another node that would get the group if it failed here, and has reported after this time that its copy could take over. */
   heirAfter(group: GroupName, afterMs: number): NodeId | undefined
+  /** The node whose copy must win if the copies cannot be joined; undefined: that is not certain. All nodes of the group agree. */
+  keeperOf?(group: GroupName): NodeId | undefined
   /** Only in a pair with a witness. */
   readonly records?: RecordAccess | undefined
   /** Tells the manager, and through it the other nodes, what this node knows about the copies. */

@@ -25,8 +25,19 @@ import {
 
 type Files = Pick<Host, 'lasting' | 'sinceBoot'>
 
+/** The same on both nodes. It names no direction: the disk of the primary may be the damaged one. */
+export const mismatchOf = (name: string): Advised & { readonly text: string } => ({
+  text: `a verify has found blocks in which the copies of ${name} differ`,
+  ...adviseIn`a busy disk can cause a false alarm, which ends if the next verify finds nothing: ${typed(`drbdadm -- --start=0 verify ${name}`)}. Otherwise find out which disk is the bad one, before the nodes reconnect; dmesg has the sectors. To overwrite all its data by the other copy, stop the group if it runs there, and type there: ${typed(`drbdadm invalidate ${name}`, 'the node with the bad disk')}`,
+})
+
 /** Why a copy lacks data; the first that applies is shown. Each is the end of the name of a file. */
 const causes = {
+  mismatch: {
+    isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state, /^StartingSync[ST]$/),
+    says: (name: string) => mismatchOf(name).text,
+    cure: (name: string) => mismatchOf(name),
+  },
   differs: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
     says: (name: string, why: string) => `${name} on this node lacks data although DRBD calls it UpToDate (${why})`,
@@ -163,6 +174,8 @@ export async function noteReconnect(
   if (wasApart || isSyncTarget(state)) await rememberBehind(host, name, 'reconnected', primary.peer)
 }
 
+export const hasMismatch = (host: Files, name: string): boolean => detailsOf(host, name, 'mismatch') !== undefined
+
 /** The name of the primary to which this copy has connected since its last check. */
 export const reconnectedTo = (host: Files, name: string): string | undefined => detailsOf(host, name, 'reconnected')
 
@@ -185,10 +198,8 @@ const isStale = ({ volumes }: DrbdState): boolean =>
   volumes.size > 0 && [...volumes.values()].every(({ disk }) => disk === 'Outdated' || disk === 'Inconsistent')
 
 /** The usual resync copies only the blocks that DRBD has counted, and those are not all. */
-const beginsFullResync = (state: DrbdState): boolean =>
-  copiesOf(state).some(({ volumes }) =>
-    [...volumes.values()].some(({ replication }) => replication === 'StartingSyncT'),
-  )
+const beginsFullResync = (state: DrbdState, word = /^StartingSyncT$/): boolean =>
+  copiesOf(state).some(({ volumes }) => [...volumes.values()].some(({ replication }) => word.test(replication)))
 
 /** Just after a connect, both disks can still be `UpToDate` although a resync is due. */
 export const isInStep = (one: Connection): boolean => isGood(one) && isEstablished(one)

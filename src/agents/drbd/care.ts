@@ -23,6 +23,7 @@ import {
   primaryPeer,
   reachesAllCopies,
 } from './state.ts'
+import { isVerifying } from './verify.ts'
 
 export interface CopyCareOptions extends CopyWatcher {
   /** Groups that use DRBD. */
@@ -40,6 +41,8 @@ export interface CopyCareOptions extends CopyWatcher {
   checkCopy(group: GroupName, name: string): Promise<Outcome>
   /** Whether the copy has connected to a primary since its last check. */
   isUnchecked(name: string): boolean
+  /** Whether a verify has begun whose result is not known yet. */
+  awaitsVerify?(name: string): boolean
   /** Whether Tandem refuses to make the copy primary, although DRBD may allow it. */
   isBarred(name: string, state: DrbdState | undefined): boolean
   /** Like `outdate`, but it does not wait for a running action. */
@@ -86,8 +89,8 @@ const checkAfterMs = 2_000
  * 3. DRBD has frozen writes, and another node has the group or is the only one that can go on. A frozen file system cannot be
  * unmounted, so this node lets the writes fail. No client has been told that they were done.
  *
- * 4. DRBD 9 says that a copy follows the primary again, as after a reconnect or a verify. This node checks whether they are equal.
- * If the primary goes away before that check, this node asks then.
+ * 4. DRBD says that a copy follows the primary again, as after a reconnect. This node checks whether they are equal. If the primary
+ * goes away before that check, this node asks then. It also asks during and after a verify.
  *
  * 5. A copy that Tandem has barred loses its peers. This node marks it as outdated. DRBD copies from an UpToDate disk to a primary
  * that has crashed, so it would otherwise overwrite the only good data when that node returns.
@@ -108,6 +111,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
   /** For each copy that needs a check: the reason, the earliest time, and whether a check has got an answer since. */
   const checks = new Map<string, { readonly occasion: string; readonly atMs: number; readonly isDone: boolean }>()
+  /** For each copy with an open verify: when it was last checked. */
+  const verified = new Map<string, number>()
   /** For each group: when to ask the kernel again whether the copies are in step. */
   const nextReads = new Map<GroupName, number>()
   /** For each barred copy: when to try again to mark it as outdated. */
@@ -132,6 +137,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
         await judge(group, name, state)
         await resume(one, name, state)
         await giveWay(group, name, state)
+        await followVerify(group, name, state)
         await check(group, name, state)
         await outdateBarred(name, state) // after the check, which needs an UpToDate copy
       }
@@ -244,8 +250,16 @@ export function watchCopies(options: CopyCareOptions): () => void {
     else if (why !== last?.why) options.say(`DRBD keeps ${name} frozen, so ${group} cannot stop on this node: ${why}`)
   }
 
+  async function followVerify(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
+    if (state === undefined || !options.awaitsVerify?.(name)) return void verified.delete(name)
+    const everyMs = isVerifying(state) ? retryMs : checkAfterMs
+    if (clock.nowMs() < (verified.get(name) ?? Number.NEGATIVE_INFINITY) + everyMs) return
+    verified.set(name, clock.nowMs())
+    await options.checkCopy(group, name)
+  }
+
   async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
-    if (state === undefined || !isNine(state)) return void checks.delete(name)
+    if (state === undefined) return void checks.delete(name)
     const isUnchecked = options.isUnchecked(name)
     const follows = followsPrimary(state)
     if (!follows && (!isUnchecked || primaryPeer(state))) return void checks.delete(name)

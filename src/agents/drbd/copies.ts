@@ -2,7 +2,7 @@
 
 import type { Group, GroupName, Outcome } from '../../common/types.ts'
 import type { Bound } from '../base/agent.ts'
-import type { Copies } from '../base/copies.ts'
+import type { Copies, CopiesInCluster } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { activityLogProblem } from './activityLog.ts'
@@ -11,11 +11,13 @@ import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure, outOfTurn, readState } from './commands.ts'
 import type { Options } from './config.ts'
 import { watchDeadPeers } from './deadPeer.ts'
+import { disputeOf, tellDispute } from './disputes.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
 import { outdate } from './start.ts'
 import { type DrbdNames, type DrbdState, describe, isFrozen, isNine, isUp } from './state.ts'
+import { awaitsVerify, noteVerify } from './verify.ts'
 
 /** A resource of the agent `drbddisk`. */
 export interface DrbdBound extends Bound {
@@ -45,6 +47,7 @@ export function drbdCopies(
   /** For each frozen primary that should have given way: why it could not. */
   const stuck = new Map<string, string>()
   const { optionsOf, lastOptionsOf } = configuredOptions(host)
+  let cluster: CopiesInCluster | undefined
   /** For each DRBD resource, its state at the last event. */
   const last = new Map<string, DrbdState | undefined>()
   // Subscribe to the events of all DRBD resources, because `status` shows DRBD even if no agent has subscribed.
@@ -57,22 +60,47 @@ export function drbdCopies(
       forgetBehind(host, name, currentState(events, name))
       void noteLostDisk(host, name, () => currentState(events, name))
       void noteReconnect(host, name, last.get(name), currentState(events, name))
+      noteVerify(host, name, last.get(name), currentState(events, name)).catch(() => undefined) // the check after its end remains
       last.set(name, events.states().get(name))
+      tellDispute(host, name)
     })
 
-  const behindOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] =>
-    namesOf(some, known).flatMap(name => {
-      const behind = whyBehind(host, name, currentState(events, name))
-      return behind === undefined ? [] : { code: 'DRBD', ...behind }
-    })
+  const behindOf = (some: readonly DrbdBound[], isShown = (_: string) => true): readonly DrbdProblem[] =>
+    namesOf(some, known)
+      .filter(isShown)
+      .flatMap(name => {
+        const behind = whyBehind(host, name, currentState(events, name))
+        return behind === undefined ? [] : { code: 'DRBD', ...behind }
+      })
 
-  const problemsOf = (some: readonly DrbdBound[]): readonly DrbdProblem[] => [
-    ...behindOf(some),
-    ...upOf(some, host).flatMap(([name, state]) => {
-      const why = isFrozen(state) ? stuck.get(name) : undefined
-      return why === undefined ? (problemOf(name, state, procDrbd()) ?? []) : stuckProblem(name, why)
-    }),
-  ]
+  function dispute(name: string, state: DrbdState): DrbdProblem | undefined {
+    const group = groups.find(one => namesOf(under(one.name), [name]).includes(name))
+    return disputeOf(
+      host,
+      name,
+      state,
+      group && cluster && { ...group, self: cluster.self, keeper: cluster.keeperOf?.(group.name) },
+    )
+  }
+
+  /** A refusal by a third host forbids no move. */
+  const mismatchThere = (name: string, state: DrbdState): string | undefined =>
+    state.refusals.length === 0 ? dispute(name, state)?.text : undefined
+
+  function problemsOf(some: readonly DrbdBound[]): readonly DrbdProblem[] {
+    const up = upOf(some, host)
+    const disputes = new Map(up.map(([name, state]) => [name, dispute(name, state)]))
+    return [
+      // Their advice would not work before the dispute has ended.
+      ...behindOf(some, name => disputes.get(name) === undefined),
+      ...up.flatMap(([name, state]) => {
+        const why = isFrozen(state) ? stuck.get(name) : undefined
+        return why === undefined
+          ? (disputes.get(name) ?? problemOf(name, state, procDrbd()) ?? [])
+          : stuckProblem(name, why)
+      }),
+    ]
+  }
 
   const firstReason = (group: GroupName, why: (name: string, state: DrbdState) => string | undefined) =>
     upOf(under(group), host)
@@ -93,7 +121,11 @@ export function drbdCopies(
     async (group: GroupName, name: string): Promise<Outcome> => {
       const bound = under(group).find(({ drbd }) => drbd === 'all' || drbd.includes(name))
       if (bound === undefined) return failed(`${group} has no ${name}`)
-      return host.alone(bound.resource, () => bound[work](host, name)).catch((error: Error) => failed(error.message))
+      const outcome = await host
+        .alone(bound.resource, () => bound[work](host, name))
+        .catch((error: Error) => failed(error.message))
+      tellDispute(host, name)
+      return outcome
     }
 
   /** Not with `host.alone`, which waits for a running stop: that stop may hang until the copy is no longer frozen. */
@@ -159,11 +191,13 @@ export function drbdCopies(
     lacking: group => lacking(group),
     whyNoMove: (group, to) =>
       copies(group).length > 0
-        ? (firstReason(group, (name, state) => whyNoMove(name, state, [to])) ?? behindOf(under(group)).at(0)?.text)
+        ? (firstReason(group, (name, state) => whyNoMove(name, state, [to]) ?? mismatchThere(name, state)) ??
+          behindOf(under(group)).at(0)?.text)
         : undefined,
     watch(watcher) {
       const replicated = groups.filter(({ name }) => under(name).length > 0)
       if (replicated.length === 0) return () => {}
+      cluster = watcher.cluster
       const endPeers = watchDeadPeers(host, watcher.cluster, () =>
         replicated.flatMap(({ name: group }) => copies(group).map(([name]) => [group, name] as const)),
       )
@@ -175,6 +209,7 @@ export function drbdCopies(
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
         isUnchecked: name => reconnectedTo(host, name) !== undefined,
+        awaitsVerify: name => awaitsVerify(host, name),
         isBarred: (name, state) => whyBehind(host, name, state) !== undefined,
         outdateNow,
         readNow,

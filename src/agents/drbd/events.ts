@@ -2,7 +2,16 @@
 import type { Clock } from '../../system/clock.ts'
 import { longLived, type SpawnChild } from '../../system/longLived.ts'
 import type { Tool } from '../base/host.ts'
-import { absorbLine, type DrbdState, type DrbdStates, isSnapshotEnd, reachesAllCopies, withSplits } from './state.ts'
+import { refusalsInLog } from './refusals.ts'
+import {
+  absorbLine,
+  type DrbdState,
+  type DrbdStates,
+  isApart,
+  isSnapshotEnd,
+  reachesAllCopies,
+  withRefusals,
+} from './state.ts'
 
 export interface DrbdFollower {
   /** The states after the most recent event. A resource that is missing is down, or was not reported yet. */
@@ -26,12 +35,14 @@ export interface FollowerOptions {
   readonly spawnChild: SpawnChild
   /** Whether the kernel module of DRBD is loaded. Without the module, `drbdsetup events2` ends at once. */
   readonly isLoaded: () => boolean
-  /** Returns the kernel log. A split brain from before the start of `drbdsetup events2` is recorded only there. */
+  /** Returns the kernel log. Only that says why DRBD has refused a connection. */
   readonly readLog: () => Promise<string>
 }
 
 /** Delay before `drbdsetup` is started again, or before the next check whether the kernel module is loaded. */
 const retryMs = 2_000
+/** The log is read this long after a connection has changed. So DRBD has finished its handshake, and a take-over is not held up. */
+const logAfterMs = 2_000
 
 /** For `Host.use`: the one follower of a host. */
 export const drbdEvents: Tool<DrbdFollower> = ({ clock, spawnChild, exists, run }) =>
@@ -52,6 +63,7 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
   let closed = false
   let begun = false
   let cancel = (): void => {}
+  let cancelLog: (() => void) | undefined
   const followers = new Map<string, Set<(name: string) => void>>()
 
   const child = longLived({
@@ -84,25 +96,30 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
       const [next, name] = absorbLine(states, line)
       states = next
       if (name !== undefined) notify([name])
+      if (/^\w+ connection | helper:split-brain/.test(line)) cancelLog ??= clock.after(logAfterMs, findRefusals)
       return
     }
     snapshot = absorbLine(snapshot ?? new Map(), line)[0]
     if (!isSnapshotEnd(line)) return
     const before = states
-    states = keepSplits(before, snapshot)
+    states = keepRefusals(before, snapshot)
     snapshot = undefined
     following = true
     notify(new Set([...before.keys(), ...states.keys()]))
-    if ([...states.values()].some(state => !reachesAllCopies(state))) void findOldSplits()
+    void findRefusals()
   }
 
-  /** Looks in the kernel log for older split brains: `drbdsetup events2` reports only those that happen while it runs. */
-  async function findOldSplits(): Promise<void> {
+  async function findRefusals(): Promise<void> {
+    cancelLog?.()
+    cancelLog = undefined
+    const earlier = [...states.values()].flatMap(({ refusals }) => refusals)
+    if (earlier.length === 0 && [...states.values()].every(reachesAllCopies)) return
     const log = await readLog()
     for (const [name, state] of states) {
-      const found = splitsInLog(log, name, state).filter(id => !state.splitFrom.includes(id))
-      if (closed || found.length === 0) continue
-      states = new Map(states).set(name, withSplits(state, [...state.splitFrom, ...found]))
+      const read = state.refusals.map(one => (earlier.includes(one) ? { id: one.id, cause: one.cause } : one))
+      const next = withRefusals(state, [...read, ...refusalsInLog(log, name, state)])
+      if (closed || JSON.stringify(next.refusals) === JSON.stringify(state.refusals)) continue
+      states = new Map(states).set(name, next)
       notify([name])
     }
   }
@@ -128,46 +145,15 @@ export function drbdFollower({ clock, spawnChild, isLoaded, readLog }: FollowerO
     close() {
       closed = true
       cancel()
+      cancelLog?.()
       child.close()
     },
   }
 }
 
-/** A restarted `drbdsetup events2` does not report earlier split brains. So keep those with peers that are not connected. */
-function keepSplits(before: DrbdStates, now: DrbdStates): DrbdStates {
-  const kept = (name: string, state: DrbdState): readonly string[] =>
-    (before.get(name)?.splitFrom ?? []).filter(id => isApart(state, id))
-  return new Map([...now].map(([name, state]) => [name, withSplits(state, kept(name, state))]))
+/** The kernel log may have lost its older lines. So keep the refusals of the peers that are not connected. */
+function keepRefusals(before: DrbdStates, now: DrbdStates): DrbdStates {
+  const kept = (name: string, state: DrbdState) =>
+    (before.get(name)?.refusals ?? []).filter(({ id }) => isApart(state, id))
+  return new Map([...now].map(([name, state]) => [name, withRefusals(state, kept(name, state))]))
 }
-
-export const isApart = ({ connections }: DrbdState, id: string): boolean => connections.get(id)?.state !== 'Connected'
-
-/** The node ids of the peers that are not connected, and with which the kernel log shows an unresolved split brain. */
-export function splitsInLog(log: string, name: string, state: DrbdState): readonly string[] {
-  const ids = state.connections.size === 0 ? ['0'] : [...state.connections.keys()]
-  return ids.filter(id => isApart(state, id) && logSaysSplit(log, name, state, state.connections.get(id)?.peer))
-}
-
-/**
- * Whether the kernel log shows a split brain of the DRBD resource `name`, and no later line says that it was resolved or that the
- * nodes have connected. DRBD 8.4 logs `block drbd0: Split-Brain detected but unresolved, dropping connection!`. DRBD 9 logs the
- * same text after a prefix such as `drbd r0/0 drbd0 beta:`.
- * @param peer lines about other peers than this one do not count.
- */
-export function logSaysSplit(
-  log: string,
-  name: string,
-  { volumes }: Pick<DrbdState, 'volumes'>,
-  peer = 'peer',
-): boolean {
-  const minors = [...volumes.values()].flatMap(({ minor }) => minor ?? [])
-  const own = new RegExp(`\\b(drbd ${escaped(name)}[/ :]|drbd(${minors.join('|') || '-'})[: ])`)
-  const isOfPeer = (line: string): boolean => peer === 'peer' || (/ drbd\d+ (\S+): /.exec(line)?.[1] ?? peer) === peer
-  const solved =
-    /Split-Brain detected, (manually|automatically) solved|-> (WFBitMap[ST]|Established|SyncSource|SyncTarget)\b/
-  const lines = log.split('\n').filter(line => own.test(line) && isOfPeer(line))
-  const split = lines.findLastIndex(line => /Split-Brain detected (during attach )?but unresolved/i.test(line))
-  return split >= 0 && !lines.slice(split).some(line => solved.test(line))
-}
-
-const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)

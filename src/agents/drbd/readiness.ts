@@ -11,6 +11,7 @@ import { type DrbdOperation, explainFailure, readState, resourceNames, runComman
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
 import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'
+import { conflictIn, standingRefusal } from './refusals.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import {
   type Connection,
@@ -41,12 +42,12 @@ type Promotable =
  * Whether the copy on this node may be made primary. A start follows this rule. While the group does not run on this node, regular
  * checks use the same rule to warn that a start would fail.
  *
- * @param split there is an unresolved split brain.
  * @param progress of a resync, as `sayProgress` writes it.
  */
-export function mayPromote(name: string, state: DrbdState, split: boolean, progress = ''): Promotable {
+export function mayPromote(name: string, state: DrbdState, progress = ''): Promotable {
   const disk = diskOf(state)
-  if (split) return refused(`${name} has a split brain: both nodes have changed it. `, splitBrainAdvice(name))
+  const conflict = conflictIn(name, state)
+  if (conflict !== undefined) return refused(`${conflict.text}. `, conflict)
   if (isClient(state))
     return {
       is: 'no',
@@ -93,7 +94,9 @@ function allow(name: string, state: DrbdState): Promotable {
 
 function staleAdvice(name: string, state: DrbdState): Advised {
   const disk = diskOf(state)
-  const connect = adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`
+  const connect = standingRefusal(state)
+    ? adviseIn`DRBD refuses to connect the nodes; to see why, type: ${typed('tandem status')}`
+    : adviseIn`connect the nodes (type on both: ${typed(`drbdadm adjust ${name}`, 'both nodes')})`
   const force = `drbdadm primary --force ${name}`
   const isEqual = (one: Connection): boolean => peerDiskOf(one) === 'Outdated' && isEstablished(one)
   // If DRBD 9.3.3 is connected during that promotion, it replicates nothing afterwards.
@@ -103,16 +106,6 @@ function staleAdvice(name: string, state: DrbdState): Advised {
     return adviseIn`the peer has newer data; ${connect}. Only if the peer is lost for good, and you accept the loss of its newest data, type on this node: ${typed(force)}`
   return adviseIn`its data are incomplete, or were never in sync with the peer; ${connect}. Only if both disks are new and empty, type on one of the nodes: ${typed(force, 'one of the nodes')}`
 }
-
-const splitBrainAdvice = (name: string): Advised =>
-  advise(
-    {
-      text: 'Choose the node that loses its changes and type there',
-      command: `drbdadm secondary ${name}; drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`,
-      on: 'the node that loses its changes',
-    },
-    { text: 'then on the other node', command: `drbdadm adjust ${name}`, on: 'the node that keeps its changes' },
-  )
 
 /** Finds reasons why the DRBD resources could not start on this node. Takes their state from DRBD's events, if available. */
 export async function drbdReadiness(operation: DrbdOperation, wanted: DrbdNames): Promise<readonly Hindrance[]> {
@@ -153,7 +146,7 @@ async function readinessOf(operation: DrbdOperation, name: string): Promise<read
 
 function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): readonly Hindrance[] {
   const progress = sayProgress(progressOf(state, host.read('/proc/drbd')))
-  const promotable = mayPromote(name, state, state.splitBrain, progress)
+  const promotable = mayPromote(name, state, progress)
   if (promotable.is === 'no')
     return [{ ...cannot(promotable.why), ...(promotable.commands && { commands: promotable.commands }) }]
   const behind = whyBehind(host, name, state)

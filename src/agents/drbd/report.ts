@@ -49,17 +49,10 @@ export interface DrbdProblem extends StatusProblem {
   readonly code: 'SPLIT-BRAIN' | 'DRBD'
 }
 
-/** Returns the worst problem of a DRBD resource, if any. Its other problems usually follow from that one. */
+/** Returns the worst problem of a DRBD resource that is not about a refused connection. Its other problems usually follow from that one. */
 export function problemOf(name: string, state: DrbdState, procDrbd: string | undefined): DrbdProblem | undefined {
   const isPrimary = state.role === 'Primary'
   const disk = diskOf(state)
-  if (state.splitBrain)
-    return {
-      level: 'error',
-      code: 'SPLIT-BRAIN',
-      text: `${name} has a split brain: both nodes have changed it, and DRBD copies nothing between them`,
-      ...splitBrainAdvice(name, isPrimary),
-    }
   if (lacksQuorum(state) || state.suspended?.includes('quorum')) return quorumProblem(name, state, isPrimary)
   if (isFrozen(state))
     return {
@@ -117,10 +110,7 @@ const placeOf = ({ peer }: Connection): string => (peer === 'peer' ? otherNode :
 /** `drbdadm adjust` does only what is missing. `connect` and `up` fail if a part of the resource is there already. */
 function reconnect(name: string, lost: readonly Connection[]): Advised {
   if (lost.length === 0 || lost.some(one => one.state === 'StandAlone'))
-    return advise({
-      text: `an operator or an error has disconnected ${name}; when the cause is gone, type on this node`,
-      command: `drbdadm adjust ${name}`,
-    })
+    return adviseIn`an operator or an error has disconnected ${name}; when the cause is gone, type on this node: ${typed(`drbdadm adjust ${name}`)}; if DRBD disconnects again, dmesg on both nodes says why`
   const places = lost.map(placeOf)
   // Tandem brings DRBD up only on the nodes that may run the group.
   const diskless = lost.filter(isDisklessPeer).map(placeOf)
@@ -144,17 +134,6 @@ function lostPeersProblem(name: string, state: DrbdState): DrbdProblem | undefin
       : 'if another node fails, the quorum of DRBD may be lost'
   const text = `${name} is not connected to ${peers}: ${effect}`
   return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lost) }
-}
-
-/** The commands that solve a split brain and keep the changes of the primary. The text is short, as terminals cut long lines. */
-function splitBrainAdvice(name: string, isPrimary: boolean): Advised {
-  const [loser, keeper] = isPrimary ? [otherNode, 'this node'] : ['this node', otherNode]
-  const on = (place: string) => place === otherNode && { on: place }
-  const discard = `drbdadm disconnect ${name}; drbdadm connect --discard-my-data ${name}`
-  return advise(
-    { text: `to discard the changes of ${loser}, type on ${loser}`, command: discard, ...on(loser) },
-    { text: `then on ${keeper}`, command: `drbdadm adjust ${name}`, ...on(keeper) },
-  )
 }
 
 function diskProblem(name: string, state: DrbdState, disk: string): DrbdProblem {

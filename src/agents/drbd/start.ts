@@ -27,14 +27,16 @@ import {
   waitForChange,
 } from './commands.ts'
 import { freezes, willReconnect } from './deadPeer.ts'
-import { currentState, drbdEvents, isApart, splitsInLog } from './events.ts'
+import { currentState, drbdEvents } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
+import { conflictIn, refusalsInLog } from './refusals.ts'
 import { progressOf, quorumAdvice, sayProgress } from './report.ts'
 import {
   connectionsOf,
   type DrbdState,
   diskOf,
   hasLostDisk,
+  isApart,
   isClient,
   isConnected,
   isLinked,
@@ -45,7 +47,9 @@ import {
   peerDiskOf,
   primaryPeer,
   reachesAllCopies,
+  withRefusals,
 } from './state.ts'
+import { awaitsVerify, judgeVerify } from './verify.ts'
 
 export interface StartWaits {
   /** How long a start waits for the connection to the peers, and for the quorum. */
@@ -87,12 +91,13 @@ async function makePrimary(operation: DrbdOperation, name: string, up: Up, waits
   let patienceMs: number | undefined
   for (let last = up.state, fresh = up.fresh; ; fresh = false) {
     const ready = await waitUntilPromotable(operation, name, last, fresh, waits)
-    const forced = waits.arePeersLost() ? await forceLastCopy(operation, name) : undefined
+    const forced = waits.arePeersLost() ? await forceLastCopy(operation, name, 'failed' in ready) : undefined
     if (forced !== undefined) return forced
     if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
     const { state, note } = ready
     const isPeerStopping = primaryPeer(state) !== undefined && waits.isPeerStopping?.() === true
-    if (reconnectedTo(host, name) !== undefined && !primaryPeer(state)) await checkCopy(operation, name)
+    const isUnchecked = reconnectedTo(host, name) !== undefined || awaitsVerify(host, name)
+    if (isUnchecked && !primaryPeer(state)) await checkCopy(operation, name)
     const behind = isPeerStopping ? undefined : whyBehind(host, name, state)
     if (behind !== undefined) return failedWith(behind.text, behind)
     if (note && waitingSinceMs === undefined && !willReconnect(host, name)) host.note(`${operation.resource}: ${note}`)
@@ -127,13 +132,13 @@ function mayPass(host: Host, name: string, before: DrbdState, refusal: Ran): boo
  * Makes the last copy primary, which is refused if a peer may have newer data, or without the quorum. DRBD would force even an
  * Inconsistent copy, so this function must not. Undefined: the usual rules apply.
  */
-async function forceLastCopy(operation: DrbdOperation, name: string): Promise<Outcome | undefined> {
+async function forceLastCopy(operation: DrbdOperation, name: string, isRefused: boolean): Promise<Outcome | undefined> {
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
   if (state === undefined || isConnected(state)) return undefined
   const disks = [...state.volumes.values()].map(({ disk }) => disk)
   if (!disks.every(disk => /^(UpToDate|Consistent|Outdated)$/.test(disk))) return undefined
-  const isBarred = lacksQuorum(state) || whyBehind(operation.host, name, state) !== undefined
+  const isBarred = isRefused || lacksQuorum(state) || whyBehind(operation.host, name, state) !== undefined
   if (disks.every(disk => disk === 'UpToDate') && !isBarred) return undefined
   const ran = await runCommand(operation, 'drbdadm', ['primary', '--force', name], Number.POSITIVE_INFINITY)
   if (!ran.ok) return failed(reasonOf(ran, name))
@@ -163,14 +168,14 @@ async function waitUntilPromotable(
   for (let state = first; ; ) {
     if (state.role === 'Primary') return { state }
     const waitedMs = ownMs(clock) - beganMs
-    const split = await isSplit(operation, name, state)
+    const refused = await withKnownRefusals(operation, name, state)
     const progress = sayProgress(progressOf(state, operation.host.read('/proc/drbd')))
-    const promotable = mayPromote(name, state, split, progress)
+    const promotable = mayPromote(name, refused, progress)
     // The peer may have newer data. DRBD learns that only when the two nodes are connected.
     const mayConnect = fresh
       ? !reachesAllCopies(state)
       : seeksPeers(state) && arePeersAlive() && !(await isPeerFrozen(operation, name, waits))
-    const awaitsPeer = (mayConnect || lacksQuorum(state)) && !split && waitedMs < connectWaitMs
+    const awaitsPeer = (mayConnect || lacksQuorum(state)) && !conflictIn(name, refused) && waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
     if ((!awaitsPeer && !awaitsSync) || ownMs(clock) >= operation.untilMs)
       return promotable.is === 'yes' ? { state, note: promotable.note } : { ...promotable, failed: promotable.why }
@@ -195,20 +200,14 @@ async function isPeerFrozen(operation: DrbdOperation, name: string, waits: Start
   return freezes((await runCommand(operation, 'drbdsetup', ['show', name])).output)
 }
 
-/** Whether there is an unresolved split brain. Also searches the kernel log, as DRBD's events do not show older split brains. */
-async function isSplit(operation: DrbdOperation, name: string, state: DrbdState): Promise<boolean> {
-  if (reachesAllCopies(state)) return false
-  if (
-    operation.host
-      .use(drbdEvents)
-      .states()
-      .get(name)
-      ?.splitFrom.some(id => isApart(state, id))
-  )
-    return true
-  if (willReconnect(operation.host, name)) return false // it was connected a moment ago
-  const ran = await runCommand(operation, 'dmesg', [])
-  return ran.ok && splitsInLog(ran.output, name, state).length > 0
+/** A state that was read from the kernel has no refusals. The follower of the events may not have read the latest ones yet. */
+async function withKnownRefusals(operation: DrbdOperation, name: string, state: DrbdState): Promise<DrbdState> {
+  if (reachesAllCopies(state)) return state
+  const { host } = operation
+  const heard = (host.use(drbdEvents).states().get(name)?.refusals ?? []).filter(({ id }) => isApart(state, id))
+  const wasJustConnected = willReconnect(host, name)
+  const ran = wasJustConnected ? undefined : await runCommand(operation, 'dmesg', [])
+  return withRefusals(state, [...heard, ...(ran?.ok ? refusalsInLog(ran.output, name, state) : [])])
 }
 
 /** Reasons for which DRBD refuses a change of state (`enum drbd_state_rv` in its source). Most have the same exit code, 11. */
@@ -273,7 +272,7 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
   if (state === undefined) return failed(why)
   if (error === stateErrors.noQuorum) return failedWith(why, adviseIn`to get the quorum, ${quorumAdvice(name, state)}`)
   // Exit code 17 means "Need access to UpToDate data".
-  const promotable = mayPromote(name, state, false)
+  const promotable = mayPromote(name, state)
   if (promotable.is !== 'yes') return failedBy({ ...promotable, text: promotable.why })
   if (diskOf(state) !== 'Consistent') return failed(why)
   return failedWith(
@@ -363,23 +362,25 @@ export async function outdate(operation: DrbdOperation, name: string): Promise<O
 
 /**
  * DRBD 9.3.3 can confirm the writes that were waiting when a frozen primary connects again, without sending them. It then calls both
- * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system. A verify and a
- * forced promotion can leave such a count too.
+ * copies UpToDate, and only its count of differing blocks tells. A take-over would find a damaged file system. A forced
+ * promotion can leave such a count too. That of a verify, in either version, does not show which copy is the bad one.
  */
 export async function checkCopy(operation: DrbdOperation, name: string): Promise<Outcome> {
   const seen = await readState(operation, name, '--statistics')
   const { host } = operation
   if ('unknown' in seen) {
-    await rememberBehind(host, name, 'unchecked', seen.unknown)
+    if (mayMissWrites(host) || awaitsVerify(host, name)) await rememberBehind(host, name, 'unchecked', seen.unknown)
     return failed(seen.unknown)
   }
   const { state } = seen
-  if (state === undefined || state.role === 'Primary' || diskOf(state) !== 'UpToDate') return done
+  if (state === undefined) return done
+  const isOfVerify = await judgeVerify(operation, name, state)
+  if (state.role === 'Primary' || diskOf(state) !== 'UpToDate') return done
   // The count outlasts the connection, but not the next resync.
   const former = connectionsOf(state).find(({ peer }) => peer === reconnectedTo(host, name))
   const primary = followsPrimary(state) ? primaryPeer(state) : former
   if (primary === undefined || (isLinked(primary) && !isInStep(primary))) return done
-  if ([...primary.volumes.values()].some(({ differs }) => differs)) {
+  if (!isOfVerify && [...primary.volumes.values()].some(({ differsKib }) => differsKib)) {
     const why = `DRBD has counted blocks that differ from those of ${primary.peer}, and does not copy them`
     if (await rememberBehind(host, name, 'differs', why))
       host.note(
@@ -389,6 +390,8 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
   if (isLinked(primary)) for (const cause of ['unchecked', 'reconnected'] as const) forgetCause(host, name, cause)
   return done
 }
+
+const mayMissWrites = (host: Host): boolean => !/^version: 8/m.test(host.read('/proc/drbd') ?? '')
 
 /** The commands exit with 0 even if they change nothing (the resource is connected or primary), so this checks the state afterwards. */
 async function markOutdated(operation: DrbdOperation, name: string): Promise<Outcome> {

@@ -34,8 +34,8 @@ export interface PeerVolume {
   readonly isClient?: boolean
   /** Percent of the device that is in sync. Missing with DRBD 8.4, which shows it only in /proc/drbd. */
   readonly done?: number
-  /** DRBD counts blocks in which the copies differ. It tells that only with `--statistics`. */
-  readonly differs?: boolean
+  /** The blocks in which the copies differ by DRBD's count; missing: none. It tells that only with `--statistics`. */
+  readonly differsKib?: number
 }
 
 export interface Connection {
@@ -48,6 +48,15 @@ export interface Connection {
   readonly volumes: ReadonlyMap<string, PeerVolume>
 }
 
+export interface Refusal {
+  /** DRBD's node id of the peer. */
+  readonly id: string
+  /** A row of the table in refusals.ts. */
+  readonly cause: string
+  /** Only an event has told of it. The kernel log may still show that it needs another cure. */
+  readonly isUnread?: true
+}
+
 export interface DrbdState {
   readonly role: string
   /** Why I/O is frozen: `fencing`, `quorum`, `user`, ..., several with commas; undefined: I/O is not frozen. */
@@ -58,8 +67,8 @@ export interface DrbdState {
   readonly connections: ReadonlyMap<string, Connection>
   /** DRBD has reported a split brain that it could not resolve automatically, and has not connected to that peer since. */
   readonly splitBrain: boolean
-  /** The node ids of the peers with which there is a split brain. */
-  readonly splitFrom: readonly string[]
+  /** Why DRBD has refused to connect to peers since their last connection, the latest last. */
+  readonly refusals: readonly Refusal[]
 }
 
 /** The state of each DRBD resource, by its name. A resource without an entry is down. */
@@ -71,7 +80,7 @@ const blank: DrbdState = {
   volumes: new Map(),
   connections: new Map(),
   splitBrain: false,
-  splitFrom: [],
+  refusals: [],
 }
 
 /** The names of resources as in drbd.conf; `all`: every one that is configured. */
@@ -105,7 +114,9 @@ type Fields = ReadonlyMap<string, string>
 function changed(before: DrbdState | undefined, event: string, object: string, fields: Fields): DrbdState | undefined {
   if (event === 'call' && object === 'helper') {
     const isSplit = fields.get('helper') === 'split-brain'
-    return isSplit && before !== undefined ? withSplits(before, [...before.splitFrom, idOf(fields)]) : before
+    return isSplit && before !== undefined
+      ? withRefusals(before, [...before.refusals, { id: idOf(fields), cause: 'split', isUnread: true }])
+      : before
   }
   if (!/^(exists|create|change|destroy)$/.test(event)) return before
   const gone = event === 'destroy'
@@ -145,12 +156,14 @@ const volume =
     }
   }
 
-/** The state with a split brain between this node and exactly these peers. */
-export const withSplits = (state: DrbdState, ids: readonly string[]): DrbdState => ({
+/** The state with exactly these refusals. Of equal ones, the last stays. */
+export const withRefusals = (state: DrbdState, all: readonly Refusal[]): DrbdState => ({
   ...state,
-  splitBrain: ids.length > 0,
-  splitFrom: [...new Set(ids)],
+  splitBrain: all.some(({ cause }) => cause === 'split'),
+  refusals: all.filter((one, at) => at === all.findLastIndex(({ id, cause }) => id === one.id && cause === one.cause)),
 })
+
+export const isApart = ({ connections }: DrbdState, id: string): boolean => connections.get(id)?.state !== 'Connected'
 
 function withConnection(state: DrbdState, fields: Fields, gone: boolean): DrbdState {
   const connections = edited(state.connections, idOf(fields), gone, before => ({
@@ -159,12 +172,12 @@ function withConnection(state: DrbdState, fields: Fields, gone: boolean): DrbdSt
     role: fields.get('role') ?? before?.role ?? 'Unknown',
     volumes: before?.volumes ?? new Map(),
   }))
-  // A connection proves that the split brain with this peer is resolved: DRBD refuses to connect before that. DRBD 9 destroys a
+  // A connection ends the refusals of this peer; DRBD 8.4 refuses after this event, if it does so again. DRBD 9 destroys a
   // connection if the peer is removed from the resource, but 8.4 at each disconnect.
   const isOver = fields.get('connection') === 'Connected' || (gone && isNine(state))
-  return withSplits(
+  return withRefusals(
     { ...state, connections },
-    state.splitFrom.filter(id => !isOver || id !== idOf(fields)),
+    state.refusals.filter(({ id }) => !isOver || id !== idOf(fields)),
   )
 }
 
@@ -183,7 +196,7 @@ function withPeerVolume(state: DrbdState, fields: Fields, gone: boolean): DrbdSt
       disk: fields.get('peer-disk') ?? before?.disk ?? 'DUnknown',
       ...(isClient !== undefined && { isClient }),
       ...(done !== undefined && { done }),
-      ...(Number(fields.get('out-of-sync')) > 0 && { differs: true }),
+      ...(Number(fields.get('out-of-sync')) > 0 && { differsKib: Number(fields.get('out-of-sync')) }),
     }
   })
   return { ...state, connections: edited(state.connections, id, false, () => ({ ...connection, volumes })) }

@@ -60,6 +60,7 @@ export const copiesInCluster = (
   silenceOfPartner: group => silenceOfPartner(state(), group),
   replacedBy: group => replacedBy(state(), group),
   heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),
+  keeperOf: group => keeperOf(state(), groupOf(state(), group)),
   records: state().records && recordAccess(state, post, nowMs),
   report(group, type, is) {
     if (state()[type].has(group) !== is) post({ type, group, is })
@@ -124,6 +125,15 @@ function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {
   const owner = c.members.peers.get(c.groups.get(group)!.assignment.owner)
   const runs = owner?.health === 'up' && owner.report?.claims.get(group)?.state === 'running'
   return runs ? owner.node : undefined
+}
+
+/** The one node that serves the group, or that the record names alone. A node that is not heard might know better. */
+function keeperOf(c: Cluster, group: Group): NodeId | undefined {
+  if (group.homes.some(node => node !== c.config.self && !clusterView(() => c).isAlive(node))) return undefined
+  const serves = (node: NodeId): boolean =>
+    claimOf(c, group, node)?.state === 'running' && !claimOf(c, group, node)?.frozen
+  const named = group.homes.filter(node => serves(node) || recordOf(c, group)?.only === node)
+  return named.length === 1 ? named[0] : undefined
 }
 
 function heirAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undefined {

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest'
-import { drbdFollower, everything, logSaysSplit } from '../../../src/agents/drbd/events.ts'
+import { expect, test } from 'vitest'
+import { drbdFollower, everything } from '../../../src/agents/drbd/events.ts'
+import { standingRefusal } from '../../../src/agents/drbd/refusals.ts'
 import { type FakeChildren, fakeChildren, fakeClock, settled } from '../fakes.ts'
 
 const snapshot = `exists resource name:r0 role:Primary suspended:no
@@ -96,20 +97,31 @@ test('a split brain that is older than the child is found in the kernel log', as
   expect(late.calls).toEqual(['r0', 'r0'])
 })
 
-describe('a split brain in the kernel log', () => {
-  const split = '[1.0] block drbd0: Split-Brain detected but unresolved, dropping connection!'
-  const splitNine = '[1.0] drbd r0/0 drbd1000 beta: Split-Brain detected but unresolved, dropping connection!'
-  const withMinors = (minors: readonly number[]) => ({
-    volumes: new Map(minors.map(minor => [`${minor}`, { minor, disk: 'UpToDate' }])),
-  })
-  test.each([
-    [split, [0], true],
-    [splitNine, [1000], true],
-    [split, [1], false],
-    [`${split}\n[2.0] block drbd0: conn( WFReportParams -> WFBitMapS )`, [0], false],
-    [`${split}\n[2.0] block drbd1: conn( WFReportParams -> WFBitMapS )`, [0], true],
-    [`[0.5] block drbd0: Split-Brain detected, manually solved. Sync from this node\n${split}`, [0], true],
-    ['[1.0] block drbd0: Split-Brain detected, 1 primaries, automatically solved.', [0], false],
-  ])('%s of minor %j: %s', (log, minors, is) => expect(logSaysSplit(log, 'r0', withMinors(minors))).toBe(is))
-  test('of another resource does not count', () => expect(logSaysSplit(splitNine, 'r', withMinors([]))).toBe(false))
+test.each([
+  ['block drbd0: uuid_compare()=-100 by rule 100', 'distant'],
+  ['', 'split'],
+])('a split brain bars the copy at once, but gets its advice only from the log: "%s"', async (log, cause) => {
+  const { around, clock, follower, printLines } = setUp()
+  follower.follow('r0', () => {})
+  printLines(snapshot)
+  around.log = log && `${log}\nblock drbd0: Split-Brain detected but unresolved, dropping connection!`
+  printLines('call helper name:r0 peer-node-id:0 conn-name:peer helper:split-brain')
+  printLines('change connection name:r0 peer-node-id:0 connection:StandAlone role:Unknown')
+  const state = () => follower.states().get('r0')!
+  expect([state().splitBrain, standingRefusal(state())]).toEqual([true, undefined])
+  await clock.advance(2_000)
+  expect(standingRefusal(state())?.cause).toBe(cause)
+})
+
+test('a refusal is read from the kernel log after the connection has changed, and ends with the next connection', async () => {
+  const { around, clock, follower, printLines } = setUp()
+  follower.follow('r0', () => {})
+  printLines(snapshot)
+  around.log = '[1.0] block drbd0: Unrelated data, aborting!'
+  printLines('change connection name:r0 peer-node-id:0 connection:StandAlone role:Unknown')
+  await clock.advance(2_000)
+  expect(follower.states().get('r0')?.refusals).toEqual([{ id: '0', cause: 'unrelated' }])
+  printLines('change connection name:r0 peer-node-id:0 connection:Connected role:Secondary')
+  await clock.advance(2_000)
+  expect(follower.states().get('r0')?.refusals).toEqual([])
 })

@@ -88,7 +88,7 @@ describe('the changes that DRBD prints', () => {
     expect(stateIn('two-booted-alone', textOf('changes-split-brain'))).toEqual({
       ...stateIn('two-split-brain'),
       splitBrain: true,
-      splitFrom: ['1'],
+      refusals: [{ id: '1', cause: 'split', isUnread: true }],
     }))
 
   test('during a resync, and a detach after it', () => {

@@ -18,22 +18,6 @@ describe('the reported problem', () => {
     expect(problem({ role: 'Primary' })).toBeUndefined()
   })
 
-  test('a split brain, with commands that keep the changes of the primary', () => {
-    expect(problem({ connection: 'StandAlone' }, splits)).toEqual({
-      level: 'error',
-      code: 'SPLIT-BRAIN',
-      text: 'r0 has a split brain: both nodes have changed it, and DRBD copies nothing between them',
-      fix: 'to discard the changes of this node, type on this node: drbdadm disconnect r0; drbdadm connect --discard-my-data r0; then on the other node: drbdadm adjust r0',
-      commands: [
-        { text: expect.any(String), command: 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0' },
-        { text: expect.any(String), command: 'drbdadm adjust r0', on: 'the other node' },
-      ],
-    })
-    expect(problem({ connection: 'StandAlone', role: 'Primary' }, splits)?.fix).toContain(
-      'to discard the changes of the other node, type on the other node: drbdadm disconnect',
-    )
-  })
-
   test('frozen I/O', () => {
     const frozen = problem({ role: 'Primary', connection: 'Connecting' }, ['change resource name:r0 suspended:fencing'])
     expect(frozen).toMatchObject({ level: 'error', text: expect.stringContaining('I/O on r0 is frozen (fencing)') })
