@@ -74,5 +74,16 @@ export const packageListing: Readonly<Record<Installer, readonly string[]>> = {
 export const versionsIn = (listing: string): Map<string, string> =>
   new Map([...listing.matchAll(/^installed (\S+) (\S+)$/gm)].map(([, name = '', version = '']) => [name, version]))
 
+/** Debian's unit `postgresql` starts each cluster that has `auto` in this file. */
+export const isStartConf = (path: string): boolean => path.endsWith('/start.conf')
+
+/** What a file of settings says about the data that its database serves; undefined: nothing. */
+export function choiceIn(path: string, text: string): string | undefined {
+  if (isStartConf(path))
+    return /^\s*auto\b/m.test(text) ? 'auto' : /^\s*(manual|disabled)\b/m.test(text) ? 'manual' : undefined
+  const [, key, folder] = [...text.matchAll(/^[ \t]*(data_directory|datadir)[ \t=]+['"]?([^'"#\n]*)/gm)].at(-1) ?? []
+  return key && `${key} = ${folder!.replace(/[\s/]+$/, '')}`
+}
+
 /** Debian keeps a password of each database server in this file. */
 export const fileOfEachHost = 'debian.cnf'

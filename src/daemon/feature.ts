@@ -79,7 +79,7 @@ export interface RunningNode extends OrderTarget {
 export interface NodeTools extends Required<OperatorFencingOptions> {
   readonly settings: Settings
   readonly heartbeat: Pick<HeartbeatClient, 'links' | 'refresh'>
-  readonly host: Pick<Host, 'run'>
+  readonly host: Pick<Host, 'run' | 'use'>
   /** One feature may use them. */
   readonly facts: SharedFacts
   readonly notices: Notices

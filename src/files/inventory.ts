@@ -12,7 +12,9 @@ import { isWithin, mountOf } from '../agents/filesystem/line.ts'
 import { type Advised, advise, toType } from '../common/advice.ts'
 import type { Installer } from '../common/packages.ts'
 import {
+  choiceIn,
   fileOfEachHost,
+  isStartConf,
   packageListing,
   packagesOf,
   settingsOf,
@@ -26,7 +28,7 @@ import type { Settings } from '../config/settings.ts'
 import { hasData, isStorage } from '../resources/safetyClass.ts'
 import { ownInstaller } from '../system/installAdvice.ts'
 
-/** Has `file PATH` with a hash, `package NAME` with a version, and `key` with a hash of the key. */
+/** Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, and `choice PATH` with `choiceIn`. */
 export type Inventory = ReadonlyMap<string, string>
 
 type Compared = Pick<Settings, 'groups' | 'operations' | 'keys' | 'self'>
@@ -75,6 +77,7 @@ function scopeOf(settings: Compared, installer: Installer) {
       ...words.flatMap(word => (word.startsWith('!') ? word.slice(1) : [])),
       ...resources.flatMap(resource => mountOf(resource)?.directory ?? []),
     ],
+    startsAllClusters: units.includes('postgresql'),
     replicates: resources.some(({ agent }) => unitsOfAgent.has(agent)),
     patterns: [...new Set(packagesOf(units, installer).map(([pattern]) => pattern))],
   }
@@ -103,17 +106,23 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
       ({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`,
       () => undefined,
     )
-  const known = new Map<string, { readonly stamp: string | undefined; readonly hash: string }>()
+  const known = new Map<
+    string,
+    { readonly stamp: string | undefined; readonly hash: string; readonly choice: string | undefined }
+  >()
   let packages = { stamp: '', versions: new Map<string, string>() }
 
-  async function hashOfFile(path: string, facts: Stats): Promise<string> {
+  async function readOne(path: string, facts: Stats) {
     const stamp = await stampOf(path)
     const before = known.get(path)
-    if (before && before.stamp === stamp) return before.hash
+    if (before && before.stamp === stamp) return before
     const lines = facts.size > mostBytes ? [`${facts.size}`] : (await readFile(path, 'latin1')).split('\n')
     const now = hash(`${path} ${await accessTo(facts)}\n${lines.filter(line => !meaningless.test(line)).join('\n')}`)
-    known.set(path, { stamp, hash: now })
-    return now
+    const choice = choiceIn(path, Buffer.from(lines.join('\n'), 'latin1').toString())
+    const isFit = choice !== undefined && choice.length <= longestPath && isPrintable(choice)
+    const found = { stamp, hash: now, choice: isFit ? choice : undefined }
+    known.set(path, found)
+    return found
   }
 
   /** It follows a link only within /etc, as to a renewed certificate. Another one could lead to a disk that hangs. */
@@ -128,8 +137,11 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
         into.set(`file ${path}`, hash(`link ${to}`))
         const target = resolve(dirname(path), to)
         if (/^\/etc\/(?!alternatives\/)/.test(target)) await walk(target, into)
-      } else if (facts.isFile()) into.set(`file ${path}`, await hashOfFile(path, facts))
-      else if (facts.isDirectory()) {
+      } else if (facts.isFile()) {
+        const found = await readOne(path, facts)
+        into.set(`file ${path}`, found.hash)
+        if (found.choice !== undefined) into.set(`choice ${path}`, found.choice)
+      } else if (facts.isDirectory()) {
         if (!paths.includes(path)) into.set(`file ${path}`, 'folder')
         for (const name of (await readdir(path)).sort()) await walk(`${path}/${name}`, into)
       }
@@ -153,6 +165,20 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
     for (const [name, version] of await versions()) inventory.set(`package ${name}`, version)
     return inventory
   }
+}
+
+/** The choices of a node that apply to a group with a disk, by path. The servers of a database pair each have their own data. */
+export function choicesIn(inventory: Inventory, settings: Compared, group: Group): ReadonlyMap<string, string> {
+  const { paths, replicates, startsAllClusters } = scopeOf({ ...settings, groups: [group] }, ownInstaller() ?? 'apt')
+  if (replicates || !group.resources.some(mountOf)) return new Map()
+  const applies = (path: string): boolean =>
+    paths.some(folder => isWithin(path, folder)) && (startsAllClusters || !isStartConf(path))
+  return new Map(
+    [...inventory].flatMap(([item, choice]) => {
+      const path = /^choice (.+)$/.exec(item)?.[1]
+      return path !== undefined && applies(path) && isPrintable(`${path}${choice}`) ? [[path, choice] as const] : []
+    }),
+  )
 }
 
 export interface NodeInventory {

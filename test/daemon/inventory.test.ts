@@ -95,3 +95,13 @@ test('the hashes depend on the key of the cluster, and those of two keys are not
   expect(one.inventory.get(item)).not.toBe(other.inventory.get(item))
   expect(differencesOf(one, other)).toEqual([])
 })
+
+test('a setting that chooses the data is in the inventory as it is, and no other one', async () => {
+  write('start.conf', '# manual: never\nauto\n')
+  write('postgresql.conf', "ssl_passphrase_command = 'echo secret'\ndata_directory = '/data/main' # here\n")
+  const { inventory } = await take('alpha')
+  expect([...inventory].filter(([item]) => item.startsWith(`choice ${dir}`)).map(([, choice]) => choice)).toEqual([
+    'data_directory = /data/main',
+    'auto',
+  ])
+})

@@ -12,6 +12,7 @@ import { hangScenarios } from './hangs.ts'
 import { guests, openLaboratory, other } from './laboratory.ts'
 import { networkScenarios } from './network.ts'
 import { type Pair, until, untilWell } from './pair.ts'
+import { upgradeCluster } from './postgresql.ts'
 import { powerScenarios } from './powerSwitches.ts'
 import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
@@ -35,7 +36,13 @@ const scenarios = [
   ...recipeScenarios(root),
 ]
 const withFencing = [...powerScenarios, ...shortTurnScenarios, ...watchdogScenarios(root)]
-const names = ['deaths', 'scenes', ...[...scenarios, ...withFencing, ...replicationScenarios].map(({ name }) => name)]
+const ofPostgresql = { name: 'after pg_upgradecluster on the active node, the other node serves no old data' }
+const names = [
+  'deaths',
+  'scenes',
+  ofPostgresql.name,
+  ...[...scenarios, ...withFencing, ...replicationScenarios].map(({ name }) => name),
+]
 for (const text of only ?? [])
   if (!names.some(name => name.includes(text))) throw new Error(`--only ${text}: no scenario has this in its name`)
 
@@ -123,6 +130,15 @@ describe('faults of the replication', needs(...forMachines), () => {
         console.log(`${scenario.name}: passed (${nth} of ${times}), ${records} records, none lost`)
       }
     })
+})
+
+test(ofPostgresql.name, needs(...forMachines, chosen(isChosen(ofPostgresql)), 'postgresql'), async context => {
+  const lab = await openLaboratory(labFolder, { disk: '256M' })
+  context.onTestFinished(() => lab.close())
+  await upgradeCluster(lab, root).catch(async error => {
+    await printDiagnosis({ lab, root: installed })
+    throw error
+  })
 })
 
 async function installAll(pair: Pair): Promise<void> {

@@ -6,7 +6,7 @@ import type { AddressKeeper } from '../../agents/base/addresses.ts'
 import type { Bound, DataReport, GroupPresence, Guard, LastStop, NoAgent } from '../../agents/base/agent.ts'
 import { type Copies, joinCopies } from '../../agents/base/copies.ts'
 import type { Host } from '../../agents/base/host.ts'
-import { failed, type Hindrance, isProblem, might, type Seen } from '../../agents/base/results.ts'
+import { failed, failedWith, type Hindrance, isProblem, might, type Seen } from '../../agents/base/results.ts'
 import { builtins } from '../../agents/builtins.ts'
 import { createHost, type HostOptions } from '../../agents/host.ts'
 import { performJob } from '../../agents/perform.ts'
@@ -23,6 +23,7 @@ import { stoppingEarlyServices } from './earlyServices.ts'
 import { keepAdvice } from './failureAdvice.ts'
 import { whyNoUmount } from './heldMounts.ts'
 import type { CopyEvidence } from './monitors.ts'
+import { otherData } from './otherData.ts'
 import { type Shortage, shortagesHere } from './readiness.ts'
 import { countRepairs, type Repairs } from './repairs.ts'
 
@@ -195,7 +196,9 @@ export function openLocalResources(
   async function perform(job: Job): Promise<Outcome> {
     foundStops.delete(job.group)
     const [group, own] = [settings.groups.find(({ name }) => name === job.group), bounds.get(job.group) ?? []]
-    const work = (): Promise<Outcome> => performJob(job, own, host)
+    const refusal = job.op === 'start' && job.first === 0 ? host.use(otherData).whyNoStart(job.group) : undefined
+    const work = async (): Promise<Outcome> =>
+      refusal ? failedWith(refusal.text, refusal) : performJob(job, own, host)
     const isIndependent = (at: number): boolean => isOnEachNode(own[at]!) || isShared(own[at]!)
     const outcome = await (group
       ? safely(() => stoppingEarlyServices(job, { group, bounds: own, isIndependent }, host, work), failed)
@@ -207,7 +210,10 @@ export function openLocalResources(
     return outcome
   }
 
-  const copies = joinCopies(builtins.flatMap(agent => agent.copies?.(bounds, host, settings.groups) ?? []))
+  const copies = joinCopies([
+    ...builtins.flatMap(agent => agent.copies?.(bounds, host, settings.groups) ?? []),
+    host.use(otherData).asCopies([...bounds.keys()]),
+  ])
   const mayRunHere = settings.groups.filter(isHome).flatMap(({ name }) => bounds.get(name)!)
   const ends = [prepareAll(mayRunHere, host), ...mayRunHere.flatMap(bound => bound.serve?.(host) ?? [])]
 

@@ -1,6 +1,6 @@
 /**
- * What speaks against a take-over of a group with data, although it would come: the other node has other settings or packages, or
- * has never served the group.
+ * What speaks against a take-over of a group with data: the other node has other settings or packages, or has never served the
+ * group. Only settings that choose other data prevent it (dataChoices.ts).
  */
 import { join } from 'node:path'
 import * as v from 'valibot'
@@ -8,6 +8,8 @@ import { advise, toType } from '../../common/advice.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { NodeId } from '../../common/types.ts'
 import { claimHere } from '../../core/claims.ts'
+import type { Cluster } from '../../core/state.ts'
+import { isInMaintenance } from '../../core/suspension.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { ending, repeat } from '../../daemon/resources/repeat.ts'
 import { type Difference, differencesOf, type Inventory, inventoryReader } from '../../files/inventory.ts'
@@ -17,10 +19,13 @@ import { monotonicClock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { readStoredNow } from '../../system/storedFile.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
+import { compareChoices } from './dataChoices.ts'
 
 const everyMs = 5_000
+/** Data are converted during a maintenance, and the other node should know of that before it ends. */
+const inMaintenanceMs = 1_000
 /** The nodes do not look at the same time, and a change reaches one after the other. */
-const leastLooks = 3
+const leastAgeMs = 2.5 * everyMs
 const mostWarnings = 5
 
 const Served = v.object({ version: v.literal(1), groups: v.array(v.string()) })
@@ -34,8 +39,8 @@ export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeat
   let saving: Promise<unknown> = Promise.resolve()
   let tools: NodeTools | undefined
   let inventory: Inventory | undefined
-  /** For each difference: at how many looks in a row it was there. */
-  let looks = new Map<string, number>()
+  /** For each difference: since when each look has found it. */
+  let since = new Map<string, number>()
   let end = (): void => {}
 
   const ownGroups = ({ settings: { groups, self } }: NodeTools) =>
@@ -88,7 +93,9 @@ export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeat
   }
 
   function problems(): readonly StatusProblem[] {
-    const found = differences().filter(({ text }) => (looks.get(text) ?? 0) >= leastLooks)
+    const found = differences().filter(
+      ({ text }) => monotonicClock.nowMs() - (since.get(text) ?? Number.NaN) >= leastAgeMs,
+    )
     const more = found.length - mostWarnings
     const rest = {
       text: `${more} more files or packages differ`,
@@ -112,17 +119,28 @@ export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeat
       const { ended, end: endLooks } = ending()
       end = endLooks
       const read = inventoryReader(next.settings, next.host)
+      const compare = (c: Cluster): void => {
+        for (const group of groups) if (inventory !== undefined) compareChoices(next, c, group, inventory)
+      }
+      const peers = [...new Set(groups.flatMap(({ homes }) => homes))]
+      let compared: readonly unknown[] = []
       repeat(monotonicClock, ended, 0, async () => {
         const found = await read()
         if (ended.aborted) return everyMs
         inventory = found
         for (const group of ranBefore) remember(group)
         share()
-        looks = new Map(differences().map(({ text }) => [text, (looks.get(text) ?? 0) + 1]))
-        return everyMs
+        const c = node().state()
+        compare(c)
+        const nowMs = monotonicClock.nowMs()
+        since = new Map(differences().map(({ text }) => [text, since.get(text) ?? nowMs]))
+        return groups.some(({ name }) => isInMaintenance(c, name)) ? inMaintenanceMs : everyMs
       })
       return {
         settled(c) {
+          const heard = peers.map(peer => next.facts.of(peer))
+          if (heard.some((facts, at) => facts !== compared[at])) compare(c)
+          compared = heard
           for (const group of groups)
             if (!served.has(group.name) && claimHere(c, group).state === 'running') remember(group.name)
         },

@@ -1,0 +1,92 @@
+/**
+ * A disk can hold old and new data side by side, as after `pg_upgradecluster`, and each node's own /etc chooses among them. A node that
+ * would choose otherwise than the node that has served last must not start the group. `features/fitness` finds that out.
+ */
+import * as v from 'valibot'
+import type { Copies } from '../../agents/base/copies.ts'
+import type { Host, Tool } from '../../agents/base/host.ts'
+import { type Advised, advise } from '../../common/advice.ts'
+import { jsonText } from '../../common/jsonText.ts'
+import { choiceIn } from '../../common/serviceFiles.ts'
+import type { GroupName } from '../../common/types.ts'
+import { fileName } from '../../system/logs.ts'
+import { parseJson } from '../../system/storedFile.ts'
+
+const Finding = v.object({
+  version: v.literal(1),
+  server: v.string(),
+  /** The node that would start other data. */
+  heir: v.string(),
+  /** What the server has chosen, by the path of each file in which the nodes differ. */
+  choices: v.record(v.string(), v.string()),
+})
+export type Finding = v.InferOutput<typeof Finding>
+
+export interface OtherData {
+  /** @param isHeir this node is the one that must not start. It then keeps that across a reboot. Never rejects. */
+  tell(group: GroupName, finding: Finding | undefined, isHeir: boolean): Promise<void>
+  /** Why this node must not start the group. */
+  whyNoStart(group: GroupName): (Advised & { readonly text: string }) | undefined
+  /** For the status and for orders, on both nodes. */
+  asCopies(groups: readonly GroupName[]): Copies
+}
+
+const fileOf = (group: GroupName): string => `other-data-${fileName(group)}.json`
+
+export const otherData: Tool<OtherData> = (host: Host) => {
+  const ofOthers = new Map<GroupName, Finding | undefined>()
+  const own = new Map<GroupName, Finding | undefined>()
+
+  function ownFinding(group: GroupName): Finding | undefined {
+    if (!own.has(group)) own.set(group, parseJson(Finding, host.lasting.read(fileOf(group))))
+    return own.get(group)
+  }
+
+  function explain(group: GroupName, { server, heir }: Finding, [path, choice]: readonly [string, string]) {
+    return {
+      text: `${heir} would start other data of ${group} than ${server} has served last, so it does not take over: ${path} says "${choice}" only on ${server}`,
+      ...advise(`give ${heir} the packages and settings of ${server}`),
+    }
+  }
+
+  function whyNoStart(group: GroupName): ReturnType<OtherData['whyNoStart']> {
+    const finding = ownFinding(group)
+    // The server may be off by now, so an operator can only correct the files of this node.
+    const differing = Object.entries(finding?.choices ?? {}).find(
+      ([path, choice]) => (choiceIn(path, host.read(path) ?? '') ?? choice) !== choice,
+    )
+    return differing && explain(group, finding!, differing)
+  }
+
+  function problemOf(group: GroupName): ReturnType<OtherData['whyNoStart']> {
+    const other = ofOthers.get(group)
+    return other ? explain(group, other, Object.entries(other.choices)[0]!) : whyNoStart(group)
+  }
+
+  return {
+    async tell(group, finding, isHeir) {
+      ofOthers.set(group, isHeir ? undefined : finding)
+      const kept = isHeir ? finding : undefined
+      if (jsonText(kept) === jsonText(ownFinding(group))) return
+      own.set(group, kept)
+      try {
+        if (kept === undefined) host.lasting.remove(fileOf(group))
+        else await host.lasting.write(fileOf(group), jsonText(kept))
+      } catch (error) {
+        host.note(`cannot save whether this node would start other data of ${group}: ${(error as Error).message}`)
+      }
+    },
+    whyNoStart,
+    asCopies: groups => ({
+      status: () => ({}),
+      problems: () =>
+        groups.flatMap(group => problemOf(group) ?? []).map(one => ({ ...one, level: 'error', code: 'OTHER-DATA' })),
+      isTold: () => false,
+      noteOf: () => undefined,
+      lacking: group => problemOf(group)?.text,
+      whyNoMove: (group, to) =>
+        to === (ofOthers.get(group) ?? ownFinding(group))?.heir ? problemOf(group)?.text : undefined,
+      watch: () => () => {},
+    }),
+  }
+}
