@@ -64,6 +64,34 @@ export const scenes: readonly Scene[] = [
       await stage.wait(temptation)
     },
   },
+  ...(['active', 'spare'] as const).map(
+    (role): Scene => ({
+      name: `without the partner: the ${role} node is disconnected by hand, and the primary loses its power after one record`,
+      async run(stage) {
+        const { site, active, untilConfirms, wait } = stage
+        await site.pair.lab.sh(stage[role], 'drbdadm disconnect r0')
+        await untilConfirms(active)
+        await site.switchOff(active)
+        await wait(temptation)
+      },
+    }),
+  ),
+  ...(['active', 'spare'] as const).map(
+    (role): Scene => ({
+      name: `without the partner: the disk of the ${role} node fails, both nodes lose their power, and that one boots first`,
+      async run(stage) {
+        const { site, active, spare, untilConfirms, bringBack, wait } = stage
+        // The group must stay where it is until the power fails.
+        await site.pair.lab.sh(active, 'tandem maintenance on web --for 20s')
+        await site.pair.lab.sh(stage[role], 'drbdadm detach --force r0')
+        await untilConfirms(active)
+        await wait(0.25)
+        await Promise.all([active, spare].map(site.switchOff))
+        await bringBack(stage[role])
+        await wait(2 * temptation + 1)
+      },
+    }),
+  ),
   {
     name: 'dead partner: tandemd is killed after it has disconnected DRBD',
     async run({ site, active, spare, switchOff }) {
