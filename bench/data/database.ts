@@ -50,8 +50,7 @@ export function openDatabases(name: string): DataPair {
           : { manage: (lab, primary, replica) => underPacemaker(lab, primary, replica, player) }),
         async member(lab, node, id) {
           if (!('tree' in player)) await prepareHost(node.host, lab.dir)
-          // The tests shorten this time, and the recipe does not.
-          return newMember(lab, node, id, server => server.configure(text => text.replace(/.*_net_timeout=.*/, '')))
+          return newMember(lab, node, id)
         },
         address: serviceAddress,
       }),

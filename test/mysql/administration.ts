@@ -17,8 +17,9 @@ import {
 } from '../integration/nodeLab.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer } from './member.ts'
+import { recipeBlock } from './optionFile.ts'
 import { isMysql } from './products.ts'
-import { newServer, recipeBlock } from './server.ts'
+import { newServer } from './server.ts'
 import { connectAsRoot } from './variations.ts'
 import {
   crash,
@@ -241,7 +242,12 @@ export const scenes: readonly Scene[] = [
         return spawn(program!, words, { stdio: 'ignore' })
       })
       try {
-        third.configure(text => text.replace(/^(rpl_semi_sync|skip_\w+_start).*\n/gm, ''))
+        third.configure(text =>
+          text.replace(
+            /^(rpl_semi_sync_slave_enabled|rpl_semi_sync_replica_enabled|skip_slave_start|skip_replica_start).*\n/gm,
+            '',
+          ),
+        )
         await third.start()
         const lines = recipeBlock(isMysql() ? 'CHANGE REPLICATION SOURCE' : 'CHANGE MASTER').join(' ')
         await third.run(

@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { said } from '../agents/mysql/said.ts'
 import { seeded } from '../seed.ts'
 import { ensureOk, swapRoles, type TestPair, untilInSync, untilWritten } from './course.ts'
-import { isMysql } from './products.ts'
 import { finalTally, spread, type Tally } from './tally.ts'
 import { closePair, killWhileSending, openLargeTransaction, type Setup, watchWriters } from './variations.ts'
 
@@ -56,7 +55,7 @@ export async function crashes(setup: Setup, print: (line: string) => void): Prom
       if (kind === 'restarted' && setup.dropsRelayLog) await refuseAndReturn(pair, counts)
       else {
         await takeOver(pair, kind, counts)
-        if (await rejoin(pair, i % 2 === 0)) errant += 1
+        if (await rejoin(pair)) errant += 1
       }
       if ((i + 1) % 5 === 0)
         print(`${i + 1} of ${setup.rounds} crashes, ${pair.writer!.acknowledged().length} rows acknowledged`)
@@ -131,10 +130,9 @@ async function countUnapplied({ writer, replica }: TestPair): Promise<number> {
 }
 
 /** Returns true if the old primary has transactions that the new one lacks. It is refused, its extra rows are saved, and it is rebuilt. */
-async function rejoin(pair: TestPair, startsAsReplica: boolean): Promise<boolean> {
+async function rejoin(pair: TestPair): Promise<boolean> {
   const { replica } = pair
-  // Started as a replica, MariaDB discards transactions that no replica has acknowledged. By default it keeps them, as MySQL does.
-  await replica.server.start(startsAsReplica && !isMysql() ? ['--init-rpl-role=SLAVE'] : [])
+  await replica.server.start()
   const problems = said(await replica.tend())
   const refused = problems.find(text => text.includes('transactions that the primary does not have'))
   if (refused !== undefined) {

@@ -5,7 +5,7 @@ import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } fr
 import type { LabNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import type { Server } from './server.ts'
-import { connectAsRoot } from './variations.ts'
+import { connectAsRoot, withLines } from './variations.ts'
 
 const quick = { wait_limit: 500, max_lag: 2_000, drain_timeout: 30_000 }
 
@@ -41,8 +41,7 @@ async function whileLocked(server: Server, statements: readonly string[], work: 
   }
 }
 
-const withInstruments = (server: Server): void =>
-  server.configure(text => `${text}performance_schema=ON\nperformance_schema_instrument=wait/lock/metadata/%=ON\n`)
+const withInstruments = withLines('performance_schema=ON', 'performance_schema_instrument=wait/lock/metadata/%=ON')
 
 const eventsOn = async ({ server }: LabNode): Promise<string> =>
   server.value("SELECT GROUP_CONCAT(EVENT_NAME ORDER BY 1) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'")

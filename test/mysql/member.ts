@@ -69,8 +69,7 @@ export async function writeHosts(lab: NodeLab, node: TestNode): Promise<void> {
 }
 
 /** Starts the server on all addresses, because clients use the service address. */
-export const startServer = ({ server }: Member, more: readonly string[] = []): Promise<void> =>
-  server.start(['--bind-address=0.0.0.0', ...more])
+export const startServer = ({ server }: Member): Promise<void> => server.start(['--bind-address=0.0.0.0'])
 
 /**
  * Writes the files of the recipe and starts Tandem.

@@ -79,7 +79,7 @@ async function runTest(cluster: TestCluster, times: number): Promise<Nodes> {
     record(await switchOver(cluster))
     await write(cluster, 20)
     outageMs.push(await failPrimary(cluster))
-    await rejoin(cluster, isMysql() ? [] : ['--init-rpl-role=SLAVE'])
+    await rejoin(cluster)
     await untilReplicated(cluster.primary, cluster.replica)
     record(`${i + 1} of ${times}: a switchover and a power loss; the next row was written after ${outageMs.at(-1)} ms`)
   }
@@ -173,11 +173,11 @@ async function failPrimary(cluster: TestCluster): Promise<number> {
   return Math.round(performance.now() - began)
 }
 
-async function rejoin({ lab, replica }: TestCluster, options: readonly string[]): Promise<void> {
+async function rejoin({ lab, replica }: TestCluster): Promise<void> {
   await powerOn(replica.node)
   await writeHosts(lab, replica.node)
   await lab.heal(replica.node.name)
-  await startServer(replica, options)
+  await startServer(replica)
   startDaemon(lab, replica.node)
 }
 
@@ -245,7 +245,7 @@ async function acceptLoss(cluster: TestCluster, page: Page): Promise<string[]> {
 /** The old primary has a row that the new one lacks: it must not replicate until it is rebuilt, and the row is saved in a file. */
 async function rebuild(cluster: TestCluster, page: Page): Promise<string[]> {
   const { replica } = cluster
-  await rejoin(cluster, [])
+  await rejoin(cluster)
   const status = await untilStatus(
     replica.node,
     'the warning about the extra row',

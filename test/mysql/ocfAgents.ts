@@ -46,7 +46,7 @@ function call({ server }: LabNode, type: string, action: string, meta: Readonly<
     client_binary: 'mariadb',
     config: `${server.dir}/my.cnf`,
     datadir: `${server.dir}/data`,
-    pid: `${server.dir}/pid`,
+    pid: `${server.dir}/mysqld.pid`,
     socket: server.socket,
     user: 'mysql',
     group: 'mysql',

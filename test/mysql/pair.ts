@@ -13,8 +13,9 @@ import type { Pair } from '../../src/agents/mysql/pair/pair.ts'
 import { type Rebuilt, type ReseedOptions, reseed } from '../../src/agents/mysql/reseed/reseed.ts'
 import type { GroupName, NodeId, Outcome } from '../../src/common/types.ts'
 import { type KeyValue, operationsWith } from '../../src/config/operations.ts'
-import { type Product, product, withProduct } from './products.ts'
-import { newServer, recipeBlock, type Server } from './server.ts'
+import { recipeBlock } from './optionFile.ts'
+import { isMysql, type Product, product, withProduct } from './products.ts'
+import { newServer, type Server } from './server.ts'
 
 /** Keys of agents.ini. */
 export type Values = Readonly<Record<string, KeyValue>>
@@ -50,7 +51,7 @@ export interface Lab {
 const slowMachine = { answer_within: 20_000, semi_sync_timeout: 60_000 }
 const resource = 'mysqlrole::main'
 
-/** Starts two empty, read-only servers with the accounts that the agent and the tests need. */
+/** Starts two empty servers with the option files of `tandem setup`, and the accounts that the agent and the tests need. */
 export async function openLab(
   values: Values = {},
   prepare?: (server: Server) => void,
@@ -61,8 +62,8 @@ export async function openLab(
   chmodSync(dir, 0o755)
   const port = 20_000 + (process.pid % 10_000)
   const servers = {
-    alpha: withProduct(ofAlpha, () => newServer(dir, 'alpha', 1, '127.0.77.1', port)),
-    beta: newServer(dir, 'beta', 2, '127.0.77.2', port),
+    alpha: withProduct(ofAlpha, () => newServer(dir, 'alpha', 1, '127.0.77.1', port, undefined, 'setup')),
+    beta: newServer(dir, 'beta', 2, '127.0.77.2', port, undefined, 'setup'),
   }
   const remove = async (): Promise<void> => {
     await Promise.all(Object.values(servers).map(server => server.kill()))
@@ -98,6 +99,10 @@ export const accounts = (): string[] => [
   ...recipeBlock('SET SESSION')
     .flatMap(line => line.split(';').filter(Boolean))
     .map(statement => statement.replace('OTHER SECRET', 'repl-secret').replace('SECRET', 'tandem-secret')),
+  // The packages make only root@localhost.
+  ...(isMysql()
+    ? []
+    : ["DELETE FROM mysql.global_priv WHERE User = 'root' AND Host <> 'localhost'", 'FLUSH PRIVILEGES']),
   "CREATE USER app@'%' IDENTIFIED BY 'app-secret'",
   "CREATE USER looker@'%' IDENTIFIED BY 'looker-secret'", // may only log in
   "GRANT SELECT, INSERT, CREATE, DELETE ON *.* TO app@'%'",

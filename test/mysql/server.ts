@@ -1,10 +1,11 @@
-/** A database server with its own folder and loopback address, and the settings of the recipe mysql-pair. */
+/** A database server with its own folder and loopback address, and the option file that users have. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { openDatabase, type Session } from '../../src/agents/mysql/sql/session.ts'
+import { ensureListed, linesOfPlace, linesOfProgram, linesOfUsers, type Origin } from './optionFile.ts'
 import { inDialect, isMysql, product, programOf } from './products.ts'
 
 export interface Server {
@@ -13,7 +14,10 @@ export interface Server {
   readonly port: number
   readonly socket: string
   readonly dir: string
+  /** Refuses a setting that optionFile.ts does not list. */
   start(more?: readonly string[]): Promise<void>
+  /** Only for the part `settings`, which tries each setting. */
+  startUnlisted(more: readonly string[]): Promise<void>
   /** Kills the server with SIGKILL, and returns when it has ended. */
   kill(): Promise<void>
   signal(name: NodeJS.Signals): void
@@ -32,51 +36,7 @@ export interface Server {
 const isRoot = process.getuid?.() === 0
 /** The user mysql could not read a server in the cache of root. */
 const serverUser = (): string => (product().home === undefined ? 'mysql' : 'root')
-const userOptions = (): string[] => (isRoot ? [`user=${serverUser()}`] : [])
-
-/** The indented block of the recipe that begins with `first`. */
-export function recipeBlock(first: string): string[] {
-  const blocks = readFileSync('etc-examples/mysql-pair/README.md', 'utf8').split('\n\n')
-  const block = blocks.find(text => text.startsWith(`        ${first}`))
-  if (block === undefined) throw new Error(`the recipe has no block that begins with ${first}`)
-  return block.split('\n').map(line => line.trim())
-}
-
-/** Small servers that do not spin start faster, and leave the processors to the others. */
-const small = (): string[] => [
-  ...(product().home === undefined ? [] : [`basedir=${product().home}`]),
-  'innodb_buffer_pool_size=128M',
-  'innodb_doublewrite=OFF',
-  'innodb_spin_wait_delay=0',
-  'performance_schema=OFF',
-  ...(isMysql()
-    ? [
-        'innodb_redo_log_capacity=64M',
-        'innodb_log_writer_threads=OFF',
-        'innodb_log_spin_cpu_pct_hwm=0',
-        'loose-mysqlx=OFF',
-      ]
-    : ['innodb_log_file_size=32M']),
-]
-
-const config = (dir: string, id: number, host: string, port: number): string =>
-  [
-    ...recipeBlock(isMysql() ? '[mysqld]' : '[mariadbd]'),
-    ...userOptions(),
-    ...small(),
-    `datadir=${dir}/data`,
-    `socket=${dir}/s.sock`,
-    `pid-file=${dir}/pid`,
-    `port=${port}`,
-    `bind-address=${host}`,
-    `tmpdir=${dir}/tmp`,
-    `server_id=${id}`,
-    'relay_log=relay-bin',
-    'skip_name_resolve=ON',
-    `log_error=${dir}/err.log`,
-    `${isMysql() ? 'replica' : 'slave'}_net_timeout=5`,
-    '',
-  ].join('\n')
+const ofProgram = (): string[] => linesOfProgram(product(), isRoot ? serverUser() : undefined)
 
 const empty = new Map<string, string>()
 
@@ -89,7 +49,7 @@ function emptyDataFolder(): string {
   chmodSync(folder, 0o755) // the servers run as another user
   if (isRoot) execFileSync('chown', [`${serverUser()}:`, folder])
   const data = join(folder, 'data')
-  const options = ['--no-defaults', `--datadir=${data}`, ...[...userOptions(), ...small()].map(option => `--${option}`)]
+  const options = ['--no-defaults', `--datadir=${data}`, ...ofProgram().map(option => `--${option}`)]
   if (isMysql()) execFileSync(product().daemon, [...options, '--initialize-insecure'], { stdio: 'pipe' })
   else {
     const more = ['--auth-root-authentication-method=normal', '--skip-test-db', '--force']
@@ -115,13 +75,15 @@ export function newServer(
   host: string,
   port: number,
   spawnServer: Spawn = spawnHere,
+  origin: Origin = 'recipe',
 ): Server {
   const { daemon } = product()
   const dir = join(base, name)
   const socket = join(dir, 's.sock')
   mkdirSync(join(dir, 'tmp'), { recursive: true })
   cpSync(emptyDataFolder(), join(dir, 'data'), { recursive: true, preserveTimestamps: true })
-  writeFileSync(join(dir, 'my.cnf'), config(dir, id, host, port))
+  const ofUsers = linesOfUsers(origin, product(), id)
+  writeFileSync(join(dir, 'my.cnf'), [...ofUsers, ...ofProgram(), ...linesOfPlace(dir, host, port), ''].join('\n'))
   if (isRoot) execFileSync('chown', ['-R', `${serverUser()}:`, dir])
   let child: ChildProcess | undefined
 
@@ -134,7 +96,7 @@ export function newServer(
     }
   }
 
-  async function start(more: readonly string[] = []): Promise<void> {
+  async function startUnlisted(more: readonly string[]): Promise<void> {
     const started = spawnServer(daemon, [`--defaults-file=${dir}/my.cnf`, ...more], join(dir, 'out.log'))
     child = started
     const untilMs = Date.now() + 180_000
@@ -161,7 +123,11 @@ export function newServer(
     port,
     socket,
     dir,
-    start,
+    async start(more = []) {
+      ensureListed(ofUsers, [...readFileSync(join(dir, 'my.cnf'), 'utf8').split('\n'), ...more])
+      await startUnlisted(more)
+    },
+    startUnlisted,
     root,
     async kill() {
       const ended = child

@@ -48,7 +48,7 @@ export async function restart(pair: TestPair, node: LabNode, options: readonly s
   // After a crash, only the binary log tells that the last transaction was committed. Without that log the server refuses to start.
   if (options.includes('--skip_log_bin')) await node.server.run('FLUSH LOCAL ENGINE LOGS')
   await node.server.kill()
-  await node.server.start(options)
+  await node.server.startUnlisted(options)
   // MariaDB then has no GTIDs, and seems to be behind its replica.
   if (options.includes('--skip_log_bin') && !isMysql()) await node.accept('a test')
   if (node === pair.primary) ensureOk(await node.start(), 'the start after a restart')

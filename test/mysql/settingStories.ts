@@ -65,7 +65,7 @@ async function withThird(pair: TestPair, work: (third: Server) => Promise<void>)
   const { host, port } = pair.primary.server
   const third = newServer(pair.lab.dir, 'third', 3, '127.0.77.3', port)
   try {
-    await third.start(['--replicate-wild-do-table=none.%', '--slave-skip-errors=all'])
+    await third.startUnlisted(['--replicate-wild-do-table=none.%', '--slave-skip-errors=all'])
     await third.force(...accounts())
     const { position } = await pair.primary.server.root(readState)
     const more = isMysql()
@@ -157,7 +157,7 @@ const skips: readonly Story[] = [
     { tries: ['RELAY_LOG_FILE', 'RELAY_LOG_POS'] },
     async ({ replica }) => {
       await replica.server.run('STOP SLAVE')
-      const base = await replica.server.value('SELECT @@relay_log_basename')
+      const base = join(replica.server.dir, 'data', (await stateOf(replica)).replica!.relayFile.replace(/\.\d+$/, ''))
       const file = readFileSync(`${base}.index`, 'utf8').trim().split('/').at(-1)!
       const offset = statSync(join(dirname(base), file)).size
       return [`CHANGE MASTER TO ${withoutGtids()}, RELAY_LOG_FILE='${file}', RELAY_LOG_POS=${offset}`]

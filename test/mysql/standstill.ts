@@ -61,7 +61,7 @@ const silent = /does not answer within 5 s/
 
 /** Uses the process id in the namespace of the host, as in the pid file. */
 const signal = ({ node, server }: Member, name: string): Promise<string> =>
-  runIn(node.host, ['sh', '-c', `kill -${name} $(cat ${server.dir}/pid)`])
+  runIn(node.host, ['sh', '-c', `kill -${name} $(cat ${server.dir}/mysqld.pid)`])
 
 /** Repeatedly requests the status of both nodes, and measures the requests and the time without heartbeats. */
 function watch(...members: readonly Member[]): { end(): Promise<{ statusMs: number; silenceMs: number }> } {

@@ -9,7 +9,7 @@ import { wordsOnDisk } from '../../../src/tools/setup/recipes.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { compareVersions } from '../../../src/tools/setup/versions.ts'
 import { judgeWrites } from '../../../src/tools/setup/writers.ts'
-import { recipeBlock } from '../../mysql/server.ts'
+import { recipeBlock } from '../../mysql/optionFile.ts'
 import { newTerminal } from '../fake.ts'
 
 /** Machines on which each command prints what `answer` gives. */
@@ -142,7 +142,7 @@ describe('the versions', () => {
 test.each([
   ['10.11.6-MariaDB', '[mariadbd]'],
   ['8.4.2', '[mysqld]'],
-])('a server %s gets each setting of the recipe, with which the agent is tested', (version, section) => {
+])('a server %s gets each setting of the recipe', (version, section) => {
   const { text } = settingsFile({ version, serverId: 1, lastFile: '/etc/my.cnf' }, 0)
   const wanted = recipeBlock(section).filter(line => !/^(\[|bind_address|skip_name_resolve)/.test(line))
   // These keep an application working: its logins as NAME@localhost over TCP, and its triggers and functions.

@@ -101,6 +101,8 @@ export interface Replica {
   readonly usesGtid: boolean
   /** How far the replica has read the binary log of its source. */
   readonly readTo: LogPosition
+  /** The file of the relay log that the applier has reached, without its folder. */
+  readonly relayFile: string
   /** GTIDs of completely received transactions. */
   readonly received: string
   /** True if the replica has applied all that it has received, judging by positions in the binary log of the source. */
@@ -319,6 +321,7 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
       file: text('Master_Log_File', 'Source_Log_File'),
       offset: number('Read_Master_Log_Pos', 'Read_Source_Log_Pos'),
     },
+    relayFile: text('Relay_Log_File'),
     received: text('Gtid_IO_Pos', 'Retrieved_Gtid_Set'),
     positionsEqual:
       text('Master_Log_File', 'Source_Log_File') === text('Relay_Master_Log_File', 'Relay_Source_Log_File') &&
