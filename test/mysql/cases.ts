@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statementsFor } from '../../src/agents/mysql/sql/statements.ts'
+import { findErrant } from '../../src/agents/mysql/upkeep/errant.ts'
 import { said } from '../agents/mysql/said.ts'
 import { ensureOk, openPair, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
 import { type LabNode, openLab, type Values } from './pair.ts'
@@ -42,7 +43,7 @@ export const problemsOf = async (node: LabNode): Promise<string> => said(await n
 const hindrancesOf = async ({ bound, host }: LabNode): Promise<string> =>
   (await bound.ready!(host)).map(({ level, text }) => `${level}: ${text}`).join('\n')
 
-async function refusalOf(node: LabNode): Promise<string> {
+export async function refusalOf(node: LabNode): Promise<string> {
   const outcome = await node.start()
   return outcome.ok ? 'PROMOTED' : outcome.why
 }
@@ -61,7 +62,7 @@ async function assertReseedRefused(pair: TestPair, why: RegExp): Promise<void> {
   assert.equal(await rowsOn(pair.replica), rows)
 }
 
-async function restart({ server }: LabNode, options: readonly string[] = []): Promise<void> {
+export async function restart({ server }: LabNode, options: readonly string[] = []): Promise<void> {
   await server.kill()
   await server.start(options)
 }
@@ -74,7 +75,7 @@ async function switchOver(pair: TestPair): Promise<void> {
 }
 
 /** The replica sees the primary, then receives 20 rows without applying them, and the primary dies. */
-async function dieWithBacklog({ primary, replica }: TestPair, seesRows: boolean): Promise<void> {
+export async function dieWithBacklog({ primary, replica }: TestPair, seesRows: boolean): Promise<void> {
   replica.stand = 'leave-alone'
   await replica.server.run('STOP SLAVE SQL_THREAD')
   await replica.tend()
@@ -325,6 +326,25 @@ export const cases: readonly Case[] = [
     }),
   },
   {
+    name: 'no name of a binary log is used again after a rebuild, or after transactions were forgotten',
+    run: onPair(async pair => {
+      const { replica } = pair
+      const logs = async (): Promise<string[]> =>
+        (await replica.server.root(session => session.query('SHOW BINARY LOGS'))).map(row => String(row['Log_name']))
+      await replica.server.run('FLUSH LOCAL BINARY LOGS')
+      const before = await logs()
+      await reseedOk(replica)
+      const rebuilt = await logs()
+      assert.ok(rebuilt[0]! > before.at(-1)!, `${before} and then ${rebuilt}`)
+      if (isMysql()) return // it forgets without a new binary log
+      await replica.server.run('FLUSH PRIVILEGES')
+      const errant = await findErrant(replica.pair)
+      await ('forget' in errant ? errant.forget() : assert.fail(errant.why))
+      assert.ok((await logs())[0]! > rebuilt.at(-1)!)
+      await untilInSync(pair)
+    }),
+  },
+  {
     name: 'a rebuild that cannot succeed deletes nothing',
     run: onPair(async pair => {
       const { primary, replica } = pair
@@ -382,6 +402,7 @@ export const cases: readonly Case[] = [
         'CREATE FUNCTION app.seven() RETURNS INT RETURN 7',
         'SET GLOBAL log_bin_trust_function_creators=OFF',
       )
+      await replica.server.run('SET GLOBAL log_bin_trust_function_creators=OFF') // setup may have switched it on
       await reseedOk(replica)
       assert.equal(await replica.server.value('SELECT app.seven() + @@log_bin_trust_function_creators'), '7')
     }),

@@ -20,6 +20,7 @@ import { nodes } from './nodes.ts'
 import { agentsVersion, hasAgents } from './ocfAgents.ts'
 import { getProduct, productNames, useProduct } from './products.ts'
 import { refusals, returns } from './refusals.ts'
+import { relayLogs } from './relayLogs.ts'
 import { reseeds } from './reseeds.ts'
 import { playRounds } from './rounds.ts'
 import { playSequences } from './sequences/play.ts'
@@ -91,7 +92,7 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
   // A block of its own, so that the shared pair ends with it, and frees its port for the next part.
   settings: server => describe('settings', () => settingTests(server, words)),
   cases(server) {
-    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits, ...takeBack])
+    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits, ...takeBack, ...relayLogs])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }

@@ -122,8 +122,10 @@ export const takeBack: readonly Case[] = [
       assert.notDeepEqual(crashed.tables, before.tables, statements)
       assert.deepEqual(after, before, statements)
     }
-    const kept = readdirSync(join(node.server.dir, 'data')).filter(name => /^tandem-.*-mysql-bin\.000001$/.test(name))
-    assert.equal(kept.length, all.length)
+    const kept = readdirSync(join(node.server.dir, 'data')).filter(name => /^tandem-.*-mysql-bin\.\d+$/.test(name))
+    const names = kept.map(name => name.replace(/.*-mysql/, 'mysql'))
+    assert.ok(names.length > all.length)
+    assert.equal(new Set(names).size, names.length, 'two binary logs have had the same name')
     assert.ok(kept.some(name => readFileSync(join(node.server.dir, 'data', name)).includes('CREATE DATABASE shop')))
   }),
   onShop(

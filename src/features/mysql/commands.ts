@@ -21,7 +21,8 @@ transactions of the old one. At the end the command checks that no transaction i
 const aboutPromote = `
 Tandem refuses to make a replica the primary if its replication is broken or lags, or if it
 might lack committed transactions. With this command the database of this node becomes the
-primary anyway. The transactions that it lacks are lost.
+primary anyway. The transactions that it lacks are lost; the command first says what is known
+of them. If the replica cannot apply all that it has received, its relay log is kept.
 
 Your acceptance of the loss is valid for 10 minutes. If the database has not become the
 primary by then, repeat the command. "tandem status" shows the text of --reason as long as
@@ -100,13 +101,14 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
       '--reason <text>',
       'required: your reason, which "tandem status" shows as long as this database is the primary',
     )
+    .option('--dry-run', 'print what would be given up, and change nothing', false)
     .addHelpText('after', aboutPromote)
-    .action(async (resource: string | undefined, flags: AcceptFlags, command: Command) => {
-      if (!flags.acceptDataLoss)
+    .action(async (resource: string | undefined, flags: AcceptFlags & { dryRun: boolean }, command: Command) => {
+      if (!flags.acceptDataLoss && !flags.dryRun)
         command.error(
           'error: this command can lose transactions, so it requires --accept-data-loss --reason TEXT; to move a group safely, type: tandem switchover GROUP',
         )
-      const reason = requireReason(flags, command)
+      const reason = flags.dryRun ? undefined : requireReason(flags, command)
       const { promoteCommand } = await import('./repair.ts')
       finish(await promoteCommand(resource, folders(flags), reason, terminal))
     })

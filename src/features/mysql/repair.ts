@@ -1,5 +1,6 @@
 /** `tandem mysql promote` and `tandem mysql reseed`: repair a pair of databases after a failure. */
 import { type Rebuilt, reseed } from '../../agents/mysql/reseed/reseed.ts'
+import { sayGivenUp } from '../../agents/mysql/roles/givenUp.ts'
 import { DatabaseError } from '../../agents/mysql/sql/session.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
@@ -14,11 +15,12 @@ import { type Folders, findPair } from './switchover.ts'
 /**
  * Makes the database of this node the primary, even if the agent mysqlrole would refuse because transactions might be lost. Exit
  * code 2: no such resource; 4: refused, nothing has changed. Otherwise returns the result of starting the group on this node.
+ * @param reason undefined: only say what would be given up.
  */
 export async function promoteCommand(
   resource: string | undefined,
   folders: Folders,
-  reason: string,
+  reason: string | undefined,
   terminal: Terminal,
 ): Promise<number> {
   const fail = failOn(terminal)
@@ -37,6 +39,8 @@ export async function promoteCommand(
       exit.refused,
       `${group.name} runs on ${status.on.join(' and ')}; to move it, type: tandem switchover ${shellWord(group.name)}`,
     )
+  terminal.out(`${await sayGivenUp(pair, status.allDataOn?.includes(pair.node) === false)}\n`)
+  if (reason === undefined) return exit.done
   await pair.memory.accept({ reason, at: new Date().toISOString() })
   terminal.out(
     `for the next 10 minutes, ${pair.resource} is allowed to become the primary on ${pair.node} even if transactions are lost; your reason: ${reason}\n`,

@@ -89,7 +89,7 @@ const openDatabase: OpenDatabase = async ({ socket, user }) => {
       const [, semiSync, value] = /^SET GLOBAL (rpl_semi_sync_\w+_enabled)=(ON|OFF)$/.exec(text) ?? []
       if (semiSync !== undefined) database.variables[semiSync] = value!
       if (text === 'RESET SLAVE ALL') database.replica = undefined
-      if (!text.startsWith('SHOW') && !text.startsWith('SELECT')) {
+      if (!/^(SHOW|SELECT)/.test(text)) {
         database.statements.push(text)
         database.onStatement(text)
       }
@@ -113,6 +113,7 @@ const newHost = (): Host =>
   ({
     clock: monotonicClock,
     use: () => openDatabase,
+    run: async () => ({ ok: true, output: '' }),
     livedUntilMs: () => undefined,
     cutOff: () => new AbortController().signal,
     lasting: memoryOnly(),
@@ -872,7 +873,11 @@ describe('a replica that leaves', () => {
 describe('a primary that is alone', () => {
   const tend = (host: Host) => bound.tending!.tend(host, () => 'held')
   const hostWith = (hasLeft: boolean): Host =>
-    ({ ...newHost(), clock: quickClock(), cluster: { isLost: () => false, hasLeft: () => hasLeft } }) as unknown as Host
+    ({
+      ...newHost(),
+      clock: quickClock(),
+      cluster: { isLost: () => false, hasLeft: () => hasLeft },
+    }) as unknown as Host
   const hasReceived = (position: string): void => {
     beta.replica = { ...healthyRow, Master_Host: 'a', Gtid_IO_Pos: position }
   }

@@ -18,7 +18,10 @@ writeFileSync(join(dir, 'ha.cf'), 'node alpha beta\nbcast eth0\nkeepalive 1\ndea
 writeFileSync(join(dir, 'authkeys'), `auth 1\n1 sha256 ${'00112233445566778899aabbccddeeff'.repeat(2)}\n`, {
   mode: 0o600,
 })
-writeFileSync(join(dir, 'agents.ini'), '[mysqlrole]\ndatabases = alpha=10.0.0.1 beta=10.0.0.2\n')
+writeFileSync(
+  join(dir, 'agents.ini'),
+  `[mysqlrole]\ndatabases = alpha=127.0.77.1:1 beta=127.0.77.2:1\nsocket = ${dir}/none\n`,
+)
 const haresources = (text: string): void => writeFileSync(join(dir, 'haresources'), text)
 
 const folders = { configDir: dir, stateDir: dir, runDir: dir }
@@ -79,6 +82,18 @@ test.each([
     await promoteCommand(undefined, { ...folders, runDir }, 'burnt', terminal)
     expect(asked.some(({ verb }) => verb !== 'status')).toBe(isTaken)
     expect(said.err.includes('to move it, type: tandem switchover')).toBe(!isTaken)
+  })
+})
+
+test('a dry run of a promotion says what it gives up, or that this is unknown, and orders nothing', async () => {
+  haresources('alpha mysqlrole::main\n')
+  const groups = [{ name: 'mysqlrole::main', state: 'failed', on: [], failedOn: ['alpha'] }]
+  const status = { schema: 'tandem/status/v1', node: 'alpha', nodes: [], problems: [], groups }
+  await withDaemon(says({ done: true, status }), async ({ runDir, asked }) => {
+    const words = ['--run-dir', runDir, 'mysql', 'promote', '--dry-run', '--config-dir', dir, '--state-dir', dir]
+    const { code, out } = await type(['tandem', ...words])
+    expect([code, asked.map(({ verb }) => verb)]).toEqual([0, ['status']])
+    expect(out).toMatch(/^Tandem cannot tell which transactions this order gives up: no database listens.*\n$/)
   })
 })
 

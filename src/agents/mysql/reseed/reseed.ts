@@ -14,14 +14,16 @@ import {
   withDatabaseOf,
   withOwn,
 } from '../pair/pair.ts'
-import { findPrimary } from '../pair/promotionRule.ts'
+import { findPrimary, needsRelayFiles } from '../pair/promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from '../pair/replicationAccount.ts'
 import { release } from '../roles/commitWaits.ts'
 import { readSchedule, stopEvents } from '../roles/events.ts'
-import { type DatabaseState, readState } from '../server/databaseState.ts'
-import { binlogState, formatGtids, hasReached, subtract } from '../sql/gtids.ts'
+import { type DatabaseState, readState, short } from '../server/databaseState.ts'
+import { keepRelayLog, withNextLogNumber } from '../server/logFiles.ts'
+import { binlogState, formatGtids, type Gtids, hasReached, parseGtids, subtract, union } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { quotedName, statementsFor, unsupported } from '../sql/statements.ts'
+import { saveErrant } from '../upkeep/errant.ts'
 import { forgetGaps } from '../upkeep/watchSettings.ts'
 import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
 import {
@@ -86,10 +88,12 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
     if ('why' in copy) return copy
     const obstacle = await findObstacle(pair, own, copy, options)
     if (obstacle !== undefined) return { why: `${obstacle}; nothing has changed` }
+    const givenUp = sayGivenUp(node, await listDatabases(session), own, source)
     if (dryRun)
       return {
-        plan: `nothing was changed; without --dry-run, this command deletes all databases of ${node} and copies those of ${from}`,
+        plan: `nothing was changed; without --dry-run, this command deletes all databases of ${node} and copies those of ${from}\n${givenUp}`,
       }
+    pair.host.note([givenUp, ...(await saveOwn(pair, session, own, source))].join('; '))
     // The trials may have taken a while.
     if (!(await readState(session)).readOnly)
       return { why: `the database of ${node} has become the primary; nothing has changed` }
@@ -140,12 +144,43 @@ async function whyDumpDiffers(
   return roundFloats ? undefined : whyFloatsAreRounded(node, select)
 }
 
-/** Finds the transactions that a rebuild would lose: neither the primary nor a saved file has them. */
-function lostTransactions({ memory }: Pair, own: DatabaseState, source: DatabaseState): string | undefined {
-  const only = formatGtids(own.flavour, subtract(own.gtids, source.gtids))
+/** The transactions that only this node has, applied or in its relay log. */
+const onlyHere = ({ flavour, gtids, replica }: DatabaseState, source: DatabaseState): Gtids =>
+  subtract(union(gtids, parseGtids(flavour, replica?.usesGtid ? replica.received : '')), source.gtids)
+
+/** The file that has these transactions; undefined if they are not saved. */
+function fileWith({ memory }: Pair, gtids: string): string | undefined {
   const { errant } = memory.memory()
-  const isSaved = errant !== undefined && 'file' in errant && errant.gtids === only
-  return only === '' || isSaved ? undefined : only
+  return errant !== undefined && 'file' in errant && errant.gtids === gtids ? errant.file : undefined
+}
+
+/** Finds the transactions that a rebuild would lose: neither the primary nor a saved file has them. */
+function lostTransactions(pair: Pair, own: DatabaseState, source: DatabaseState): string | undefined {
+  const only = formatGtids(own.flavour, onlyHere(own, source))
+  return only === '' || fileWith(pair, only) !== undefined ? undefined : only
+}
+
+function sayGivenUp(node: string, databases: readonly string[], own: DatabaseState, source: DatabaseState): string {
+  const only = formatGtids(own.flavour, onlyHere(own, source))
+  const rest = only === '' ? 'the primary has all its GTIDs' : `the primary lacks its transactions ${only}`
+  return `this order gives up the databases of ${node} (${short(databases.join(', ')) || 'none'}); ${rest}`
+}
+
+/** Saves what the primary lacks, as far as that is possible. Returns sentences about that. */
+async function saveOwn(pair: Pair, session: Session, own: DatabaseState, source: DatabaseState): Promise<string[]> {
+  const { flavour, gtids, replica } = own
+  const said: string[] = []
+  const applied = subtract(gtids, source.gtids)
+  if (applied.size > 0) {
+    const file = fileWith(pair, formatGtids(flavour, applied))
+    const saved = file === undefined ? await saveErrant(pair, session, own, applied) : { file }
+    said.push('file' in saved ? `they are saved in ${saved.file}` : `they are NOT saved (${saved.unsaved})`)
+  }
+  // A MariaDB that has restarted does not tell what it has received.
+  const mayHaveMore = replica !== undefined && needsRelayFiles(own, replica) && replica.received === ''
+  if (mayHaveMore || subtract(onlyHere(own, source), gtids).size > 0)
+    said.push(await keepRelayLog(pair, session, replica!))
+  return said
 }
 
 async function rebuild(
@@ -168,7 +203,7 @@ async function rebuild(
       tell({ doing: 'deleting the old data' })
       await executeSlowly(pair, session, statements.stopReplica)
       await releaseCommits(pair, session, own, copy.primary)
-      await executeSlowly(pair, session, ...statements.resetAll)
+      await withNextLogNumber(pair, session, () => executeSlowly(pair, session, ...statements.resetAll))
       await withoutTimeLimit(pair, copy, there => installExtensions(there, session, own.flavour))
       await dropAll(session)
       await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
@@ -188,7 +223,8 @@ async function rebuild(
     await forgetGaps(pair)
     tell({ doing: 'starting replication' })
     const after = await readState(session)
-    await execute(session, ...statements.setHistory(binlogState(state, after.applied)))
+    const history = statements.setHistory(binlogState(state, after.applied))
+    await withNextLogNumber(pair, session, () => execute(session, ...history))
     if (after.semiSync !== undefined) {
       const { sourceEnabled, replicaEnabled } = after.semiSync.names
       await execute(

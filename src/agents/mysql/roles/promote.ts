@@ -4,7 +4,6 @@ import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { NodeId, Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
-import { explain } from '../../../system/ran.ts'
 import { done, failed } from '../../base/results.ts'
 import { forgetInherited, rememberInherited } from '../pair/inherited.ts'
 import {
@@ -29,7 +28,6 @@ import {
   sourceNode,
   whatIsMissing,
 } from '../pair/promotionRule.ts'
-import { accountOptions, passwordEnvironment } from '../server/clientPrograms.ts'
 import {
   abortText,
   closedBy,
@@ -40,6 +38,7 @@ import {
   readState,
   replicationFailure,
 } from '../server/databaseState.ts'
+import { keepRelayLog } from '../server/logFiles.ts'
 import { hasReached, includesAll, isSamePosition } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor, unsupported } from '../sql/statements.ts'
@@ -47,6 +46,7 @@ import { hasAbortedSince } from './aborts.ts'
 import { semiSyncOfPrimary, standingOf, untilAlone } from './commitWaits.ts'
 import { untilWritesPass, whileEndingBlockers } from './endBlockers.ts'
 import { logFilteredTail } from './filteredTail.ts'
+import { applyFiles } from './relayFiles.ts'
 
 /** Promotes the database of this node, or returns why that is refused. Throws a DatabaseError if the database reports an error. */
 export function promote(pair: Pair): Promise<Outcome> {
@@ -188,18 +188,21 @@ async function promoteIfAccepted(
     return { ok: false, why: `the database of ${node} is not promoted: ${refusal}. ${fix}`, commands }
   }
   host.note(`${resource}: promoted although ${refusal}; an operator accepted this: ${accepted.reason}`)
-  if (!hasTriedToApply) await applyWhatIsPossible(pair, session, own)
+  const isApplied = own.replica === undefined || (!hasTriedToApply && (await appliesAll(pair, session, own.replica)))
+  const kept = isApplied ? undefined : await keepRelayLog(pair, session, own.replica!)
+  if (kept !== undefined) host.note(`${resource}: ${node} may not have applied all that it has received; ${kept}`)
   const outcome = await takeRole(pair, session, { mayMissData: true })
   if (!outcome.ok) return outcome
   memory.clearAcceptance()
-  await recorded(pair, memory.remember({ forced: { ...accepted, refusal } }))
+  await recorded(pair, memory.remember({ forced: { ...accepted, refusal: kept ? `${refusal}; ${kept}` : refusal } }))
   return outcome
 }
 
-async function applyWhatIsPossible(pair: Pair, session: Session, own: DatabaseState): Promise<void> {
-  if (own.replica === undefined || hasApplierFailed(own.replica)) return
+async function appliesAll(pair: Pair, session: Session, replica: Replica): Promise<boolean> {
+  if (hasApplierFailed(replica)) return false
   const failure = await applyRelayLog(pair, session, 'received')
   if (failure !== undefined) pair.host.note(`${pair.resource}: ${failure}`)
+  return failure === undefined
 }
 
 interface TakeOptions {
@@ -377,52 +380,4 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
 function explainTimeout({ settings }: Pair, { applied, replica }: DatabaseState, target: Target): string {
   const goal = target === 'received' ? replica!.received : target.to
   return `the replica needs longer than drain_timeout (${exactSeconds(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal}); no transaction is lost, and it goes on until the next attempt`
-}
-
-/**
- * Saves a copy of the relay log, and applies all its files in order with the client program. The server skips transactions that
- * it already has. mariadb-binlog ends with an error if a GTID domain has no transaction in the log, but its output is whole.
- */
-const script = `
-set -e
-base=$1 from=$2 keep=$3 binlog=$4 client=$5
-shift 5
-found=
-for file in "$base".[0-9]*; do [ -f "$file" ] && found=yes; done
-if [ -z "$found" ]; then echo "no relay log"; exit 0; fi
-mkdir -p "$keep"
-chmod 700 "$keep"
-cp -p "$base".[0-9]* "$keep/"
-sql=$(mktemp "$keep/salvage.XXXXXX")
-"$binlog" --no-defaults \${from:+--start-position="$from"} "$base".[0-9]* >"$sql" 2>"$sql.errors" ||
-  if grep -v "never reached expected GTID" "$sql.errors" >&2 || [ ! -s "$sql.errors" ]; then exit 1; fi
-"$client" "$@" --binary-mode <"$sql"
-rm -f "$sql" "$sql.errors"
-`
-
-async function applyFiles(pair: Pair, session: Session, state: DatabaseState): Promise<string | undefined> {
-  const { host, resource, settings } = pair
-  const [row] = await session.query('SELECT @@relay_log_basename AS base, @@gtid_current_pos AS pos')
-  const base = String(row?.['base'] ?? '')
-  if (base === '') return 'the relay log of the replica cannot be found: relay_log_basename is empty'
-  const keep = host.lasting.path(`mysqlrole-${settings.name}-relay`)
-  const { programs } = statementsFor(state.version)
-  const account = accountOptions(settings, state, { socket: settings.socket })
-  const args = [base, String(row?.['pos'] ?? ''), keep, programs.binlog[0]!, programs.client[0]!, ...account]
-  const ran = await host.run({
-    resource,
-    action: 'start',
-    file: '/bin/sh',
-    args: ['-c', script, 'sh', ...args],
-    env: passwordEnvironment(settings),
-    timeoutMs: settings.drainTimeoutMs,
-  })
-  if (!ran.ok)
-    return `the relay log files of the replica could not be applied (a copy is in ${keep}): ${explain({ ...ran, command: `${programs.binlog[0]} | ${programs.client[0]}` })}`
-  if (/^no relay log$/m.test(ran.output))
-    return hasAppliedAll(state, state.replica!)
-      ? undefined
-      : `the replica has not applied all received transactions, and its relay log files (${base}) are missing`
-  host.note(`${resource}: applied the relay log from its files; a copy is in ${keep}`)
-  return undefined
 }

@@ -8,6 +8,13 @@ export type Login = Partial<
   Pick<MysqlSettings, 'socket' | 'place' | 'user' | 'resource' | 'node' | 'addresses' | 'tls'>
 >
 
+/** MariaDB deletes it at each start after both threads were stopped. Tandem advises the start of the applier alone only while it receives. */
+const deletesRelayLog: Readonly<Record<Flavour, RegExp>> = {
+  MariaDB: /^START SLAVE$|; START SLAVE/,
+  MySQL: /STOP REPLICA; CHANGE/,
+}
+const onlyWithPrimary = ' (only while the primary runs, because this can delete the relay log with confirmed commits)'
+
 /** A step that runs statements in the database of `node`. It is typed on this node, because another one may have other paths. */
 export function toRun(purpose: string, login: Login, node: string, flavour: Flavour, ...sql: readonly string[]): Step {
   const { place, socket, user = 'tandem', node: self = node, addresses, tls } = login
@@ -19,7 +26,8 @@ export function toRun(purpose: string, login: Login, node: string, flavour: Flav
     ...(far ? ['-h', far.host, '-P', String(far.port), ...unchecked] : socket === undefined ? [] : ['-S', socket]),
     ...['-e', sql.join('; ')],
   ]
-  return toType(purpose, words.map(shellWord).join(' '), far ? self : node)
+  const caveat = deletesRelayLog[flavour].test(sql.join('; ')) ? onlyWithPrimary : ''
+  return toType(`${purpose}${caveat}`, words.map(shellWord).join(' '), far ? self : node)
 }
 
 /** `tandem mysql VERB`. The resource is named, because haresources may have several. */

@@ -8,6 +8,7 @@ import type { SavedTransactions } from '../pair/memory.ts'
 import { execute, executeSlowly, type Pair, readOthers, recorded, withDatabaseOf, withOwn } from '../pair/pair.ts'
 import { errantIn, findPrimary } from '../pair/promotionRule.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
+import { withNextLogNumber } from '../server/logFiles.ts'
 import { formatGtids, type Gtids, includesAll, parseGtids, subtract } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 import { type Flavour, statementsFor } from '../sql/statements.ts'
@@ -169,6 +170,8 @@ export async function rewriteHistory(pair: Pair, session: Session, errant: Gtids
   const kept = formatGtids('MariaDB', subtract((await readState(session)).gtids, errant)).split(',')
   const numberOf = (gtid: string): number => Number(gtid.split('-')[2])
   const history = kept.sort((a, b) => numberOf(a) - numberOf(b)).join(',') // the last one of a domain is its position
-  await executeSlowly(pair, session, ['RESET MASTER'], ...statements.setHistory(history))
+  await withNextLogNumber(pair, session, () =>
+    executeSlowly(pair, session, ['RESET MASTER'], ...statements.setHistory(history)),
+  )
   if (replica !== undefined) await execute(session, statements.startReplica)
 }

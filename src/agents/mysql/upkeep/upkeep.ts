@@ -37,7 +37,7 @@ import { confirmsFor, isReplicaBack } from '../roles/leaving.ts'
 import { toReseed } from '../server/adviceCommands.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from '../server/databaseState.ts'
 import { causeText, findFullFolder, stopsAllCommits, type Watch } from '../server/holdUps.ts'
-import { formatGtids, type Gtids, subtract } from '../sql/gtids.ts'
+import { formatGtids, type Gtids, hasReached, parseGtids, subtract } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { saveErrant } from './errant.ts'
@@ -160,8 +160,10 @@ const formatInterval = ({ flavour }: DatabaseState, name: string, [first, last]:
  * Updates the record of a primary that is no longer seen writable. If it does not answer, it may still accept writes. If it
  * answers with an error, it is alive now. If it is read-only or stopped, it may have accepted writes until now, but accepts no more.
  */
-function sightingOfLost({ sighting, others, notRunning, errors }: Situation, nowMs: number): Sighting | undefined {
-  if (sighting === undefined) return undefined
+function sightingOfLost(situation: Situation, nowMs: number): Sighting | undefined {
+  const { others, notRunning, errors } = situation
+  if (situation.sighting === undefined) return undefined
+  const sighting = withReceived(situation, situation.sighting)
   const { source, lostAtMs = nowMs } = sighting
   if (notRunning.has(source) || others.get(source)?.readOnly === true)
     return { ...sighting, lostAtMs: sighting.lost === 'silent' ? nowMs : lostAtMs, closedAtMs: nowMs, lost: 'closed' }
@@ -169,7 +171,18 @@ function sightingOfLost({ sighting, others, notRunning, errors }: Situation, now
     const { closedAtMs: _, ...open } = sighting
     return { ...open, lostAtMs: nowMs, lost: 'silent' }
   }
-  return sighting.lost === 'silent' ? undefined : { ...sighting, lostAtMs, lost: 'silent' }
+  return situation.sighting === sighting && sighting.lost === 'silent'
+    ? undefined
+    : { ...sighting, lostAtMs, lost: 'silent' }
+}
+
+/** The last commits came after the last check of the primary. If somebody deletes the relay log now, only this shows their loss. */
+function withReceived(situation: Situation, sighting: Sighting): Sighting {
+  const { flavour, replica } = situation.own
+  const needs = sighting.needs ?? sighting.has
+  const isOfSource = replica?.usesGtid && sourceNode(situation, replica) === sighting.source
+  if (!isOfSource || hasReached(flavour, needs, replica.received)) return sighting
+  return { ...sighting, needs: formatGtids(flavour, parseGtids(flavour, `${needs},${replica.received}`)) }
 }
 
 /**

@@ -96,22 +96,24 @@ describe('what is recorded about the primary', () => {
     ['this replica is not connected', { own: replica({ Slave_IO_Running: 'Connecting' }) }],
   ])('commits may be missing here: %s', (_, changes) => expect(see(changes)).toMatchObject({ inSync: false }))
 
+  const covered = { ...healthySighting, needs: '0-1-50' }
+
   test('only the first check that finds it silent is recorded', () => {
     const silent = new Map([['alpha', undefined]])
-    const { lostAtMs: _, lost: __, ...alive } = healthySighting
-    expect(see({ others: silent, sighting: alive })).toEqual({ ...healthySighting, lostAtMs: 9_000 })
-    expect(see({ others: silent, sighting: healthySighting })).toBeUndefined()
+    const { lostAtMs: _, lost: __, ...alive } = covered
+    expect(see({ others: silent, sighting: alive })).toEqual({ ...covered, lostAtMs: 9_000 })
+    expect(see({ others: silent, sighting: covered })).toBeUndefined()
   })
 
   test('a closed database has taken no writes since it was first found closed, unless it was silent in between', () => {
     const gone: Partial<Situation> = { others: new Map([['alpha', undefined]]), notRunning: new Set(['alpha']) }
-    const { lostAtMs: _, lost: __, ...alive } = healthySighting
+    const { lostAtMs: _, lost: __, ...alive } = covered
     const closed = { lost: 'closed', closedAtMs: 9_000 } as const
-    expect(see({ ...gone, sighting: alive })).toEqual({ ...healthySighting, ...closed, lostAtMs: 9_000 })
-    expect(see({ ...gone, sighting: { ...healthySighting, ...closed } })).toEqual({ ...healthySighting, ...closed })
-    expect(see({ ...gone, sighting: healthySighting })).toEqual({ ...healthySighting, ...closed, lostAtMs: 9_000 })
+    expect(see({ ...gone, sighting: alive })).toEqual({ ...covered, ...closed, lostAtMs: 9_000 })
+    expect(see({ ...gone, sighting: { ...covered, ...closed } })).toEqual({ ...covered, ...closed })
+    expect(see({ ...gone, sighting: covered })).toEqual({ ...covered, ...closed, lostAtMs: 9_000 })
     const closedToo = primary({ readOnly: true })
-    expect(see({ others: closedToo, sighting: alive })).toEqual({ ...healthySighting, ...closed, lostAtMs: 9_000 })
+    expect(see({ others: closedToo, sighting: alive })).toEqual({ ...covered, ...closed, lostAtMs: 9_000 })
   })
 
   test('the lag of a replica that is not connected grows with time', () => {
