@@ -1,8 +1,9 @@
 /** A host with a database server and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords, paths and one time differ. */
+import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
-import { runIn, spawnIn } from '../hosts/host.ts'
+import { processesOf, runIn, spawnIn } from '../hosts/host.ts'
 import {
   configure,
   group,
@@ -106,3 +107,10 @@ export async function untilReplicated(primary: Member, replica: Member): Promise
 }
 
 export const problemsOf = (status: Status): string => status.problems.map(({ text }) => text).join('\n')
+
+/** `Server.signal` would reach only the program that has entered the host. */
+export function pidOfServer({ node }: Member): number {
+  const found = processesOf(node.host).filter(({ command }) => /^\S*(mariadbd|mysqld) /.test(command))
+  assert.equal(found.length, 1)
+  return found[0]!.pid
+}

@@ -67,6 +67,7 @@ const refused: readonly (readonly [string, RegExp, string?])[] = [
   ["UPDATE types SET b = REPEAT('y', 600000)", /more than 1 MiB/],
   [`${insert}; ${insert}; ${insert}`, /have not waited/],
   [`${insert}; FLUSH BINARY LOGS`, /has run on/],
+  ['UPDATE watched SET n = n + 1', /triggers/, 'SET GLOBAL slave_run_triggers_for_rbr = ENFORCE'],
   [insert, /after the crash/, insert],
   ['DO 1', /after the crash/, insert],
 ]

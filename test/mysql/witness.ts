@@ -1,7 +1,7 @@
 /** A pair with a witness, on whole nodes. Its clients write at the own address of a server, where no lease protects them. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { rmSync } from 'node:fs'
+import { appendFileSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type Pace, timesOf } from '../../src/tools/setup/times.ts'
@@ -28,6 +28,7 @@ import {
   type Member,
   name,
   newMember,
+  pidOfServer,
   recipe,
   startServer,
   startTandem,
@@ -35,7 +36,17 @@ import {
   writeHosts,
 } from './member.ts'
 import { isMysql } from './products.ts'
-import { bootAgain, follow, lostRows, stepOf, typeOk, untilProblem, untilServed, type WholePair } from './wholePair.ts'
+import {
+  bootAgain,
+  follow,
+  lostRows,
+  problemIn,
+  stepOf,
+  typeOk,
+  untilProblem,
+  untilServed,
+  type WholePair,
+} from './wholePair.ts'
 
 const timeoutMs = 10_000
 
@@ -104,13 +115,6 @@ export async function onPairWithWitness<T>(
 
 const timeoutOf = async ({ server }: Member): Promise<number> =>
   Number(await server.value('SELECT @@rpl_semi_sync_master_timeout'))
-
-/** `Server.signal` would reach only the program that has entered the host. */
-function pidOfServer({ node }: Member): number {
-  const found = processesOf(node.host).filter(({ command }) => /^\S*(mariadbd|mysqld) /.test(command))
-  assert.equal(found.length, 1)
-  return found[0]!.pid
-}
 
 const untilEndless = (member: Member) => until('the endless timeout', async () => (await timeoutOf(member)) > timeoutMs)
 
@@ -221,7 +225,25 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
       await untilReplicated(replica, primary)
       await losesNothing(roles)
       assert.equal(await primary.server.value('SELECT COUNT(*) FROM app.t WHERE id < 0'), '0')
+      if (isMysql()) continue
+      const warning = await untilProblem(primary, /has undone/)
+      assert.match(readFileSync(/saved in (\S+\.sql)/.exec(warning.text)![1]!, 'utf8'), /waits/)
+      await follow(pair, primary, stepOf(warning, /^rm /))
+      await untilStatus(primary.node, 'the end of the warning', seen => !problemIn(seen, /has undone/))
     }
+  },
+
+  async 'with auto_rejoin off, a former primary keeps its last commits'(pair) {
+    const { primary, replica } = pair
+    await crashWithWaitingCommits(pair)
+    const file = join(primary.node.configDir, 'agents.ini')
+    appendFileSync(file, 'auto_rejoin = off\n')
+    await bootAgain(pair, primary)
+    await untilProblem(primary, /They are saved/)
+    await outlast(primary.node, 6_000)
+    assert.doesNotMatch(log(primary.node), /take back|taken them back/)
+    await reseedAsAdvised(pair, primary)
+    await untilReplicated(replica, primary)
   },
 
   async 'a former primary does not rejoin by itself with a commit that it has confirmed alone'(pair) {

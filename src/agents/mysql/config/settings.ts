@@ -120,6 +120,13 @@ export const keys: readonly AgentKey[] = [
       return { bad: { text: `"${found.wrong}" is not a filter that can be accepted`, why, fix } }
     },
   },
+  {
+    name: 'auto_rejoin',
+    kind: 'switch',
+    default: 'on',
+    summary:
+      'on: in a pair with a witness, a former primary of MariaDB undoes the commits that were waiting at its crash, and becomes a replica; off: it keeps them until an operator decides',
+  },
 ]
 
 export interface HostPort {
@@ -150,6 +157,7 @@ export interface MysqlSettings extends Credentials {
   readonly pauseLimitMs: number
   /** The key `accept_filters`, each as NAME=VALUE. */
   readonly acceptedFilters?: readonly string[]
+  readonly rejoinsByItself: boolean
 }
 
 /** Checks and returns the settings of a mysqlrole resource. @param node this node; the key `databases` must name it. */
@@ -194,6 +202,7 @@ export function readMysqlSettings(
     movesIfStuck: operations.own.get('move_if_stuck') === true,
     pauseLimitMs: ms('pause_limit'),
     acceptedFilters: 'wrong' in filters ? [] : filters,
+    rejoinsByItself: operations.own.get('auto_rejoin') !== false,
   }
 }
 

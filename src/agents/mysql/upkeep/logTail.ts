@@ -81,6 +81,11 @@ async function columnsOf(session: Session, name: string, changes: ReadonlySet<st
   if (parts.length !== 2) return 'has a dot in its name'
   const [table] = await session.query(`SELECT ENGINE, TABLE_TYPE FROM information_schema.TABLES ${where}`, parts)
   if (table?.['ENGINE'] !== 'InnoDB' || table['TABLE_TYPE'] !== 'BASE TABLE') return 'is no plain table of InnoDB'
+  const firing = await session.query(
+    "SELECT 1 FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ? AND @@slave_run_triggers_for_rbr <> 'NO'",
+    parts,
+  )
+  if (firing.length > 0) return 'has triggers, which slave_run_triggers_for_rbr would run again'
   // An insert is undone by a delete, which would also reach older rows that had no parent.
   const rules = await session.query(
     'SELECT UPDATE_RULE AS `Update`, DELETE_RULE AS `Delete`, DELETE_RULE AS `Write` FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA = ? AND REFERENCED_TABLE_NAME = ?',

@@ -3,27 +3,22 @@
  * copy. `init_rpl_role` would drop them too, but at the start of the server, before anybody knows whether they were confirmed.
  */
 import { dirname, join } from 'node:path'
-import { explain } from '../../../system/ran.ts'
+import { advise, toType } from '../../../common/advice.ts'
+import { shellWord } from '../../../common/shellWord.ts'
+import { listed } from '../../../common/words.ts'
+import type { DataProblem } from '../../base/agent.ts'
 import { unconfirmedFrom } from '../pair/inherited.ts'
 import type { Pair } from '../pair/pair.ts'
 import { findPrimary, type Situation } from '../pair/promotionRule.ts'
-import { accountOptions, passwordEnvironment } from '../server/clientPrograms.ts'
+import { accountOptions } from '../server/clientPrograms.ts'
 import { type DatabaseState, type LogPosition, readState } from '../server/databaseState.ts'
 import type { Watch } from '../server/holdUps.ts'
+import { keepLog, limitMs, runScript } from '../server/logFiles.ts'
 import { formatGtids, type Gtids, includesAll, isSamePosition, parseGtids, subtract } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
 import { rewriteHistory } from './errant.ts'
 import { hasWholeRows, readLogTail } from './logTail.ts'
-
-const limitMs = 120_000
-
-/** Hard links need neither time nor room. A folder would count as a database. */
-const keepLogs = `cd "$1"
-prefix=$2
-shift 2
-for log; do [ "$log" -ef "$prefix$log" ] || ln -- "$log" "$prefix$log"; done
-sync .`
 
 const writeUndo = '"$1" --no-defaults --flashback --verbose --start-position="$2" "$3" >"$4"'
 
@@ -39,7 +34,7 @@ export async function rejoinIfUnconfirmed(
   const [{ errant }, primary] = [pair.memory.memory(), findPrimary(others)]
   const isDue = errant !== undefined && 'file' in errant && errant.gtids !== watch.notTakenBack
   const from = isDue && primary && own.replica === undefined ? unconfirmedFrom(pair, primary) : undefined
-  if (from === undefined) return
+  if (from === undefined || !pair.settings.rejoinsByItself) return
   watch.notTakenBack = errant!.gtids
   const why = await takeBackUnconfirmed(pair, session, from, primary![1].gtids).catch(({ message }: Error) => message)
   if (why !== undefined)
@@ -80,21 +75,28 @@ export async function takeBackUnconfirmed(
 
   const { binlog, client } = statementsFor(own.version).programs
   const [folder, prefix] = [dirname(String(row['base'])), `tandem-${tail.gtids[0]}-`]
-  const logs = (await session.query('SHOW BINARY LOGS')).map(log => String(log['Log_name']))
   const undo = `mysqlrole-${settings.name}-undo.sql`
   try {
     const path = host.lasting.path(undo)
     const obstacle =
-      (await run(pair, binlog[0]!, writeUndo, [binlog[0]!, String(from.offset), join(folder, from.file), path])) ??
+      (await runScript(pair, binlog[0]!, writeUndo, [
+        binlog[0]!,
+        String(from.offset),
+        join(folder, from.file),
+        path,
+      ])) ??
       (hasWholeRows(host.lasting.read(undo) ?? '', tail)
         ? undefined
         : 'the binary log does not have exactly the columns of their rows') ??
-      (await run(pair, 'ln', keepLogs, [folder, prefix, ...logs]))
+      (await keepLog(pair, String(row['base']), prefix))
     if (obstacle !== undefined) return obstacle
     if (memory.memory().role === 'rebuilding') return 'a new copy has begun'
+    const { errant: saved } = memory.memory()
+    const file = saved && 'file' in saved ? saved.file : join(folder, `${prefix}${from.file}`)
+    await host.lasting.write(undoneFile(pair), `${host.lasting.read(undoneFile(pair)) ?? ''}${file}\n`)
     // From here on the rows and the GTIDs disagree. After an interruption, only a new copy helps.
     await memory.remember({ role: 'rebuilding' })
-    const failure = await run(pair, client[0]!, applyUndo, [
+    const failure = await runScript(pair, client[0]!, applyUndo, [
       path,
       client[0]!,
       ...accountOptions(settings, own, { socket: settings.socket }),
@@ -108,25 +110,25 @@ export async function takeBackUnconfirmed(
   await rewriteHistory(pair, session, errant)
   await memory.begin('replica')
   host.note(
-    `${resource}: by the record, the last commits of ${pair.node} (up to ${formatGtids('MariaDB', errant)}) were not confirmed, so Tandem has taken them back. The former binary log is kept as ${join(folder, prefix)}*; delete those files when no backup needs them`,
+    `${resource}: by the record, the last commits of ${pair.node} (up to ${formatGtids('MariaDB', errant)}) were waiting for the replica, so Tandem has taken them back. The former binary log is kept as ${join(folder, prefix)}*; delete those files when no backup needs them`,
   )
   return undefined
 }
 
-/** Returns why the script has failed, or undefined. */
-async function run(
-  { host, resource, settings }: Pair,
-  command: string,
-  script: string,
-  args: readonly string[],
-): Promise<string | undefined> {
-  const ran = await host.run({
-    resource,
-    action: 'keep-errant',
-    file: '/bin/sh',
-    args: ['-ec', `umask 077\n${script}`, 'sh', ...args],
-    env: passwordEnvironment(settings),
-    timeoutMs: limitMs,
-  })
-  return ran.ok ? undefined : explain({ ...ran, command })
+const undoneFile = ({ settings }: Pair): string => `mysqlrole-${settings.name}.undone`
+
+/** Nothing tells whether a KILL had confirmed one of those commits, so a person must look at them. */
+export function undoneWarning(pair: Pair): DataProblem[] {
+  const { host, node } = pair
+  const files = host.lasting.read(undoneFile(pair))?.split('\n').filter(Boolean) ?? []
+  if (files.length === 0) return []
+  const end = `rm -f ${shellWord(host.lasting.path(undoneFile(pair)))}`
+  return [
+    {
+      level: 'warning',
+      code: 'UNDONE',
+      text: `${node}: Tandem has undone the last commits before a crash, which the primary lacks. A client may have been told of one, as after its query timeout. They are saved in ${listed(files)}`,
+      ...advise('look at them, and enter on the primary what you need', toType('then', end, node)),
+    },
+  ]
 }

@@ -42,7 +42,7 @@ import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { saveErrant } from './errant.ts'
 import { type Look, newLook } from './look.ts'
-import { rejoinIfUnconfirmed } from './rejoin.ts'
+import { rejoinIfUnconfirmed, undoneWarning } from './rejoin.ts'
 import { notCopiedText, statusOf, statusWithoutAnswer } from './status.ts'
 import { recordRisks, setBack } from './watchSettings.ts'
 
@@ -235,7 +235,8 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
       const ofCopies = now === 'held' && !own.readOnly ? await missingCopies(pair, session, situation) : []
-      const problems = [...failures, ...told.problems, ...ofCopies, ...ofEvents, ...ofReturn]
+      const warnings = [...ofReturn, ...undoneWarning(pair)]
+      const problems = [...failures, ...told.problems, ...ofCopies, ...ofEvents, ...warnings]
       return look.addTo({ ...told, problems, ...(delaysMove && { delaysMove }) })
     })
   } catch (error) {
