@@ -32,6 +32,7 @@ import { setups } from './variations.ts'
 import { waitingCommits } from './waitingCommits.ts'
 import { lostRows, openWholePair, untilWell } from './wholePair.ts'
 import { onPairWithWitness, witnessScenes } from './witness.ts'
+import { writers } from './writers.ts'
 
 const { times = 100, sequences = times, first = 1, servers = ['mariadb'], case: words = [''] } = options
 const print = (line: string): void => console.log(`  ${line}`)
@@ -92,7 +93,15 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
   // A block of its own, so that the shared pair ends with it, and frees its port for the next part.
   settings: server => describe('settings', () => settingTests(server, words)),
   cases(server) {
-    for (const { name, only, run } of [...cases, ...duties, ...mishaps, ...waitingCommits, ...takeBack, ...relayLogs])
+    for (const { name, only, run } of [
+      ...cases,
+      ...duties,
+      ...mishaps,
+      ...waitingCommits,
+      ...takeBack,
+      ...relayLogs,
+      ...writers,
+    ])
       if (only?.test(server) !== false && words.some((word: string) => name.includes(word))) test(name, () => run())
   },
 }

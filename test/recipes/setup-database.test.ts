@@ -67,6 +67,7 @@ describe('tandem setup --database', {
       `CREATE DATABASE shop; USE shop; CREATE TABLE orders (id SERIAL); INSERT INTO orders SELECT seq FROM seq_1_to_${rows};
       CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
     )
+    await sql('n1', `GRANT ALL ON *.* TO boss@'%' IDENTIFIED BY 'secret'`)
     // As on a server that was installed long ago.
     await sql('n1', `GRANT ALL ON *.* TO 'debian-sys-maint'@localhost IDENTIFIED BY 'old'`)
     await lab.sh('n1', `printf '[client]\\nuser = debian-sys-maint\\npassword = old\\n' >/etc/mysql/debian.cnf`)
@@ -102,6 +103,7 @@ describe('tandem setup --database', {
   test('installs what the other machine lacks, and Ctrl-C undoes the rest', async () => {
     const { code, said } = await breaker(steps[0]!, 'Ctrl-C')
     expect(said).toMatch(/beta: install tandem .*mariadb-server.*All changes were undone/s)
+    expect(said).toContain('boss@% can write')
     expect(code).toBe(1)
     await expectToWrite()
   })
@@ -161,7 +163,23 @@ describe('tandem setup --database', {
     },
   )
 
-  test('the command finishes the pair, and its drill loses no write', async () => {
+  test('the command finishes the pair, but moves nothing while an account can write to a read-only server', async () => {
+    const write = `mariadb -h 127.0.0.1 -u boss -psecret -e 'INSERT INTO shop.sizes VALUES (1)'`
+    await lab.sh('n1', `systemd-run --unit boss sh -c "while sleep 0.2; do ${write} && echo >>/run/confirmed; done"`)
+    const { code, said } = await type(`${command} --round-floats --prove`)
+    await lab.sh('n1', 'systemctl stop boss')
+    report(said)
+    const stored = await lab.sh(
+      'n2',
+      `mariadb -NB -h 10.77.0.100 -u boss -psecret -e 'SELECT COUNT(*) - 1 FROM shop.sizes'`,
+    )
+    expect(Number(stored)).toBeGreaterThanOrEqual(Number(await lab.sh('n1', 'wc -l </run/confirmed')))
+    expect([code, said]).toEqual([1, expect.stringMatching(/was not moved: besides root, boss@% can write/)])
+    expect((await type('tandem status')).said).toContain('boss@%')
+    await lab.sh('n1', `mariadb <<'END'\n${/REVOKE .*;/.exec(said)![0]}\nEND`)
+  })
+
+  test('its drill loses no write', async () => {
     const { code, said } = await type(`${command} --round-floats --prove`)
     report(said)
     expect(code, said).toBe(0)

@@ -6,6 +6,13 @@ import {
   whyFloatsAreRounded,
   whyHistoryIsLost,
 } from '../../agents/mysql/reseed/dumpLimits.ts'
+import {
+  mostWriters,
+  toAcceptWriters,
+  writersIn,
+  writersQuery,
+  writersText,
+} from '../../agents/mysql/server/writers.ts'
 import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
   dumpAll,
@@ -151,6 +158,26 @@ const zoneOfEvents: Survey['alike'][number] = {
   isObstacle: true,
 }
 
+/** Names those whose writes a move can split, with the cure; undefined if there are none. */
+export async function sayWriters(
+  { remote, name }: Machine,
+  accepted: readonly string[] = [],
+  own: string = accounts.own,
+): Promise<Problem> {
+  const version = await query(remote, 'SELECT @@version')
+  const words =
+    typeof version === 'string' || flavourOf(version[0]!) === 'MySQL' ? [] : await query(remote, writersQuery)
+  if (typeof words === 'string') return `the privileges of the accounts on ${name} cannot be read: ${words}`
+  const writers = writersIn(words, own, accepted)
+  if (writers.length === 0) return undefined
+  return [
+    writersText(writers),
+    `To end that, type in the client of the database on ${name}:`,
+    ...writers.slice(0, mostWriters).map(({ cure }) => `  ${cure};`),
+    `Or, ${toAcceptWriters(writers, accepted)}`,
+  ].join('\n')
+}
+
 /** Returns the server, or the problem. */
 export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
   const running = (await whyServerIsUnfit(here)) ?? (await askServer(here, unit))
@@ -179,7 +206,9 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   if (typeof events === 'string') return events
   const serverId = Math.max(1, Number(setting('server_id')))
   const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
+  const writers = await sayWriters(here)
   const warnings = [
+    ...(writers === undefined ? [] : [writers]),
     ...(replicas.length === 0
       ? []
       : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]),

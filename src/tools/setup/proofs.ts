@@ -20,7 +20,7 @@ import { runRecorded, type SetupRecord } from './record.ts'
 import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
 import { carryOut, type Problem, readTexts, type Step, script, writeStep } from './steps.ts'
-import { forgetFailure, holderOf, runTrial, surveyForTrial, type Trial } from './trial.ts'
+import { forgetFailure, holderOf, runTrial, surveyForTrial, type Trial, toProve, whyMoveMaySplit } from './trial.ts'
 import { clientSteps, keepWriting, newPassword } from './writers.ts'
 
 export interface Offer {
@@ -51,6 +51,9 @@ export async function offerProofs(offer: Offer): Promise<Proven | string> {
     isWanted || (mayAsk && confirm(terminal, `\n${question}`, false, usual))
   if (!(await agrees(`Try the service on ${other}? It moves there and back, so clients are interrupted twice.`, true)))
     return { isTried: false, left: [] }
+  const writers = await whyMoveMaySplit(here, record.outline)
+  if (writers !== undefined)
+    return `The pair is set up, but the service was not moved: ${writers}\nThen type: ${toProve(record.hosts)}`
   await forgetFailure(pair, group)
   const untried = await whileWriting(offer, runTrial)
   if (untried !== undefined) return untried

@@ -1,6 +1,8 @@
 /** The trial of a pair with data: the service moves to the other node and back, and a client writes to it on both. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isProblem } from '../../agents/base/results.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
+import { readMysqlSettings } from '../../agents/mysql/config/settings.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -12,7 +14,7 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/verdicts.ts'
 import type { Run } from './carryOutPlan.ts'
-import { isDatabase, serverUnit, usualServer } from './database.ts'
+import { isDatabase, sayWriters, serverUnit, usualServer } from './database.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
@@ -80,6 +82,18 @@ export async function surveyForTrial(
   return joinSurveys([moved, ofFiles, server?.survey ?? {}])
 }
 
+/** An application may still use the own address of this host. If it is privileged, a move would split its data. */
+export async function whyMoveMaySplit(here: Machine, { group, database }: Outline): Promise<Problem> {
+  if (database === undefined) return undefined
+  const { configDir } = usualFolders
+  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  const resource = settings?.groups.find(({ name }) => name === group)?.resources.find(isDatabase)
+  const operations = resource && settings!.operations.get(resource.name)
+  const read = operations && readMysqlSettings(resource.args, resource.name, settings!.self, operations)
+  const known = read && !isProblem(read) ? read : undefined
+  return sayWriters(here, known?.acceptedWriters, known?.user)
+}
+
 /** The ports that the service has on all addresses. One that it has drawn by chance is another one after a move. */
 const publicPorts = ({ ports, listens }: Survey): number[] => [
   ...new Set([
@@ -110,7 +124,7 @@ async function move(here: Remote, group: string, to: string): Promise<Problem> {
 }
 
 /** Whatever has failed, the service must run here again. Returns a sentence on where it runs. */
-async function bringBack([here]: Pair, { group }: Outline, terminal: Terminal): Promise<string> {
+async function bringBack([here]: Pair, { group, database }: Outline, terminal: Terminal): Promise<string> {
   const { remote, name } = here
   terminal.out(`${name}: bring ${group} back\n`)
   let problem: Problem
@@ -119,9 +133,11 @@ async function bringBack([here]: Pair, { group }: Outline, terminal: Terminal): 
     problem = (await holderOf(remote, group)) === name ? undefined : await move(remote, group, name)
     if (problem === undefined) break
   }
+  // A privileged account may have written to the read-only server.
+  const data = database ? 'Each database may have rows that the other lacks.' : 'No data are lost.'
   return problem === undefined
     ? `The service runs on ${name} again, with all its data.`
-    : `The service has not returned to ${name}: ${problem}\nNo data are lost. To see what to do, type: tandem status`
+    : `The service has not returned to ${name}: ${problem}\n${data} To see what to do, type: tandem status`
 }
 
 export interface Trial {

@@ -89,7 +89,7 @@ const openDatabase: OpenDatabase = async ({ socket, user }) => {
       const [, semiSync, value] = /^SET GLOBAL (rpl_semi_sync_\w+_enabled)=(ON|OFF)$/.exec(text) ?? []
       if (semiSync !== undefined) database.variables[semiSync] = value!
       if (text === 'RESET SLAVE ALL') database.replica = undefined
-      if (!/^(SHOW|SELECT)/.test(text)) {
+      if (!/^(SHOW|SELECT|SET STATEMENT .* FOR WITH)/.test(text)) {
         database.statements.push(text)
         database.onStatement(text)
       }

@@ -42,6 +42,8 @@ export interface Watch {
   notAlone?: string | undefined
   /** The saved transactions that could not be taken back. */
   notTakenBack?: string
+  /** The last answer to `writersQuery`. */
+  writers?: { readonly atMs: number; readonly words: readonly string[] }
   /** When each wait was first seen, by node. */
   readonly since: Map<string, ReadonlyMap<string, number>>
   /** The replicas that are behind only because they are, or were, held up. */

@@ -45,6 +45,7 @@ import { type Look, newLook } from './look.ts'
 import { rejoinIfUnconfirmed, undoneWarning } from './rejoin.ts'
 import { notCopiedText, statusOf, statusWithoutAnswer } from './status.ts'
 import { recordRisks, setBack } from './watchSettings.ts'
+import { writerWarning } from './writerWarning.ts'
 
 export type Task =
   | { readonly do: 'nothing' }
@@ -235,7 +236,8 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const ofReturn = noReturn.map((why): DataProblem => ({ level: 'warning', text: `after a move, ${why}` }))
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
       const ofCopies = now === 'held' && !own.readOnly ? await missingCopies(pair, session, situation) : []
-      const warnings = [...ofReturn, ...undoneWarning(pair)]
+      const ofWriters = await writerWarning(pair, session, own, findPrimary(watch.states)?.[0], watch)
+      const warnings = [...ofReturn, ...undoneWarning(pair), ...ofWriters]
       const problems = [...failures, ...told.problems, ...ofCopies, ...ofEvents, ...warnings]
       return look.addTo({ ...told, problems, ...(delaysMove && { delaysMove }) })
     })
