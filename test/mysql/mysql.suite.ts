@@ -12,6 +12,7 @@ import { crashes } from './crashes.ts'
 import { demotes } from './demotes.ts'
 import { departures } from './departures.ts'
 import { duties } from './duties.ts'
+import { inEachPair, withWitness } from './endedWaits.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
 import { mishaps } from './mishaps.ts'
@@ -125,6 +126,20 @@ const parts: typeof usualParts = {
           await pair.close()
         }
       })
+    for (const [name, scene] of Object.entries(inEachPair))
+      if (words.some((word: string) => name.includes(word)))
+        test(`${name}, without a witness`, needs('root'), async () => {
+          // As in the recipe. The scenes are over before that time.
+          const pair = await openWholePair('', undefined, 30_000)
+          try {
+            await scene(pair)
+          } catch (error) {
+            for (const { node } of pair.members) print(log(node).split('\n').slice(-40).join('\n'))
+            throw error
+          } finally {
+            await pair.close()
+          }
+        })
   },
   departures() {
     for (const scene of departures.filter(({ name }) => words.some((word: string) => name.includes(word))))
@@ -142,7 +157,7 @@ const parts: typeof usualParts = {
       })
   },
   witness() {
-    for (const [name, scene] of Object.entries(witnessScenes))
+    for (const [name, scene] of Object.entries({ ...witnessScenes, ...inEachPair, ...withWitness }))
       if (words.some((word: string) => name.includes(word))) test(name, needs('root'), () => onPairWithWitness(scene))
   },
   rounds: () =>

@@ -5,6 +5,7 @@ import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { type Case, onPair, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilInSync } from './course.ts'
 import type { LabNode } from './pair.ts'
+import { isMysql, product } from './products.ts'
 import type { Server } from './server.ts'
 import { tallyOf } from './tally.ts'
 import { connectAsRoot } from './variations.ts'
@@ -13,7 +14,7 @@ import { connectAsRoot } from './variations.ts'
 const patient = { semi_sync_timeout: 600_000, drain_timeout: 15_000, answer_within: 5_000 }
 
 /** Eight clients at the own address of the server. Each writes until its connection ends. */
-async function startClients({ host, port }: Server, user = 'app') {
+async function startClients({ host, port }: Server, user = 'app', hasCommit = false) {
   const confirmed: number[] = []
   let next = 0
   const open = () => openDatabase({ host, port, user, password: 'app-secret' }, 600_000)
@@ -21,7 +22,9 @@ async function startClients({ host, port }: Server, user = 'app') {
   const ended = sessions.map(async session => {
     for (; ; await sleep(5)) {
       const id = ++next
-      const error = await session.query("INSERT INTO app.t VALUES (?, 'x')", [id]).then(
+      const write = () => session.query("INSERT INTO app.t VALUES (?, 'x')", [id])
+      const commit = () => session.query('COMMIT')
+      const error = await (hasCommit ? session.query('BEGIN').then(write).then(commit) : write()).then(
         () => void confirmed.push(id),
         (error: { kind: string }) => error,
       )
@@ -62,7 +65,43 @@ const takeOverAfter = (demote: (pair: TestPair) => Promise<unknown>, user?: stri
 
 const stop = async ({ primary }: TestPair): Promise<void> => ensureOk(await primary.stop(), 'the stop')
 
+const waitingSession = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'"
+const killWaiting = (what: string) => async (server: Server) =>
+  server.run(`KILL ${what} ${await server.value(waitingSession)}`)
+
+/** What may end a wait, as in the table of the manual, and the servers that then confirm commits. */
+const endsOfWait: readonly (readonly [string, RegExp, (server: Server) => Promise<void>])[] = [
+  ['KILL QUERY', /MariaDB/, killWaiting('QUERY')],
+  ['KILL CONNECTION', /MariaDB/, killWaiting('CONNECTION')],
+  ['a time limit for statements', /none/, () => sleep(4_000)],
+  [
+    'semi-sync that is switched off and on',
+    /./,
+    server => server.run(...['OFF', 'ON'].map(to => `SET GLOBAL rpl_semi_sync_master_enabled = ${to}`)),
+  ],
+]
+
+const countsConfirmed = ([way, confirms, end]: (typeof endsOfWait)[number]): Case => ({
+  name: `waiting commits: the server counts those that ${way} confirms, if any`,
+  run: onPair(async ({ primary: { server }, primary, replica }) => {
+    if (way.includes('time limit'))
+      await server.run(`SET GLOBAL ${isMysql() ? 'max_execution_time = 4000' : 'max_statement_time = 4'}`)
+    await replica.server.run('STOP SLAVE IO_THREAD')
+    // The time limit of a statement ends before its own commit, so it can reach only COMMIT.
+    const { confirmed } = await startClients(server, 'app', true)
+    const counted = () =>
+      server.root(async session => (await session.query("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%no_tx'"))[0]!['Value'])
+    const before = await counted()
+    // After the first end, one session waits for a whole group of commits.
+    for (const _ of [1, 2, 3]) await untilWaiting(primary).then(() => end(server))
+    await sleep(500)
+    const isConfirming = confirms.test(product().flavour)
+    assert.deepEqual([confirmed.length > 0, (await counted()) !== before], [isConfirming, isConfirming])
+  }, patient),
+})
+
 export const waitingCommits: readonly Case[] = [
+  ...endsOfWait.map(countsConfirmed),
   { name: 'waiting commits are not confirmed by a stop and a shutdown', run: takeOverAfter(stop) },
   { name: 'waiting commits of a privileged account are not confirmed by a stop', run: takeOverAfter(stop, 'boss') },
   {

@@ -33,7 +33,7 @@ export interface Typed {
 
 export type WholePair = Awaited<ReturnType<typeof openWholePair>>
 
-export async function openWholePair(keys = '', release?: Release) {
+export async function openWholePair(keys = '', release?: Release, semiSyncMs = 10_000) {
   const nodes = await openNodes(['db1', 'db2'])
   const lab = release === undefined ? nodes : withRelease(nodes, release)
   const mounts: string[] = []
@@ -50,7 +50,10 @@ export async function openWholePair(keys = '', release?: Release) {
     await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
     await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
     const members = [await memberWithSmallDisk(lab, 'db1', 1, mounts), await memberWithSmallDisk(lab, 'db2', 2, mounts)]
-    for (const one of members) startTandem(lab, one, 'mysql-pair', keys)
+    for (const one of members)
+      startTandem(lab, one, 'mysql-pair', keys, text =>
+        text.replace(/(?<=^semi_sync_timeout = ).*/m, `${semiSyncMs / 1_000}s`),
+      )
     const roles = { primary: members[0]!, replica: members[1]! }
     await untilReplicated(roles.primary, roles.replica)
     await roles.primary.server.run(

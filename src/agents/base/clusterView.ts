@@ -15,6 +15,10 @@ export interface ClusterView {
   hasLeft(node: NodeId): boolean
   /** False if the last heartbeat of the other node says that the group is stopped there, or does not name it. */
   mayRun(node: NodeId, group: GroupName): boolean
+  /** The last heartbeat of the node says that Tandem ends there, and that the group runs on in maintenance. */
+  hasLeftRunning?(node: NodeId, group: GroupName): boolean
+  /** The group is in maintenance, and runs on this node; or it runs nowhere, and this node owns it. */
+  isMaintainedHere?(group: GroupName): boolean
   /** Undefined unless this is a pair with a witness, and the record of its group belongs to that resource. */
   recordOf?(resource: string): OwnRecord | undefined
   readonly notices?: AgentNotices

@@ -2,6 +2,7 @@
 import { advise } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
+import { pause } from '../../system/clock.ts'
 import { findProgram, ownProgram } from '../../system/program.ts'
 import {
   type Agent,
@@ -27,7 +28,7 @@ import { leave, leaveRunning } from './roles/leaving.ts'
 import { promote } from './roles/promote.ts'
 import { clientMissing, passwordEnvironment } from './server/clientPrograms.ts'
 import { adviceFor, readState } from './server/databaseState.ts'
-import { newWatch } from './server/holdUps.ts'
+import { newWatch, type Watch } from './server/holdUps.ts'
 import { includesAll } from './sql/gtids.ts'
 import { DatabaseError } from './sql/session.ts'
 import { statementsFor, unsupported } from './sql/statements.ts'
@@ -89,11 +90,11 @@ export const mysqlrole: Agent = {
 }
 
 function bound(settings: MysqlSettings | undefined, context: BindContext): Bound {
-  const { resource, node } = context
+  const { resource, node, group } = context
   const watch = newWatch()
   const pairOn = (host: Host): Pair => {
     if (settings === undefined) throw new Error(`${resource} cannot run without its settings from agents.ini`)
-    return { host, resource, node, settings, memory: memoryFiles(host, settings.name) }
+    return { host, resource, group, node, settings, memory: memoryFiles(host, settings.name) }
   }
   return {
     resource,
@@ -104,7 +105,7 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
       watch.stuck = undefined
       return demote(pairOn(host)).catch(error => failureOf(pairOn(host), error))
     },
-    monitor: (host, purpose) => monitor(pairOn(host), purpose === 'probe', watch.stuck),
+    monitor: (host, purpose) => monitor(pairOn(host), purpose === 'probe', watch),
     ...(settings === undefined
       ? {}
       : {
@@ -146,8 +147,10 @@ function shortTimeout(
   return [{ level: 'warning', code: 'SEMI-SYNC', text, ...advise(fix) }]
 }
 
-/** @param stuck why the primary cannot commit, if a replica could take over. */
-async function monitor(pair: Pair, isProbe: boolean, stuck: string | undefined): Promise<Seen> {
+/** The guard must tell the other hosts that a server has ended with waiting commits, before the group moves because of that end. */
+const guardFirstMs = 2_000
+
+async function monitor(pair: Pair, isProbe: boolean, { stuck, wasHeldUp }: Watch): Promise<Seen> {
   try {
     const { readOnly, replica } = await withOwn(pair, readState)
     if (readOnly) return { status: 'stopped' }
@@ -163,6 +166,7 @@ async function monitor(pair: Pair, isProbe: boolean, stuck: string | undefined):
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
     if (error.kind === 'error') return { status: lastRole(pair), why: error.message, blind: true }
+    if (wasHeldUp && !isProbe) await pause(pair.host.clock, guardFirstMs)
     return { status: error.kind === 'not-running' ? 'stopped' : 'unknown', why: error.message }
   }
 }

@@ -2,6 +2,7 @@
 
 import type { ClusterView, OwnRecord, RecordStanding } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster, RecordAccess } from '../../agents/base/copies.ts'
+import { maintenanceOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Event } from '../../core/events.ts'
@@ -40,6 +41,21 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
   mayRun(node, group) {
     const report = state().members.peers.get(node)?.report
     return report === undefined || (report.claims.get(group)?.state ?? 'stopped') !== 'stopped'
+  },
+  hasLeftRunning(node, group) {
+    const { leaving, suspension, claims } = state().members.peers.get(node)?.report ?? {}
+    return (
+      leaving === true && claims?.get(group)?.state === 'running' && !!suspension && !!maintenanceOf(suspension, group)
+    )
+  },
+  isMaintainedHere(group) {
+    const c = state()
+    if (!isInMaintenance(c, group)) return false
+    const { assignment, run } = c.groups.get(group)!
+    const runsElsewhere = partners(c).some(
+      ({ report }) => (report?.claims.get(group)?.state ?? 'stopped') !== 'stopped',
+    )
+    return run.live > 0 || (assignment.owner === c.config.self && !runsElsewhere)
   },
 })
 

@@ -1,4 +1,5 @@
 /** Access to the databases of one mysqlrole resource: this node's own one and those of the other nodes. */
+import type { GroupName, NodeId } from '../../../common/types.ts'
 import { isInRecord } from '../../base/clusterView.ts'
 import type { Host } from '../../base/host.ts'
 import type { MysqlSettings } from '../config/settings.ts'
@@ -9,6 +10,7 @@ import { type Statement, systemSchemas } from '../sql/statements.ts'
 import { unlessDead } from './deadNode.ts'
 import { isAfterBoot, type MemoryFiles } from './memory.ts'
 import type { OthersSeen, Situation } from './promotionRule.ts'
+import { saysAlone } from './unacknowledged.ts'
 
 export type PairHost = Pick<
   Host,
@@ -21,6 +23,8 @@ export interface Pair {
   readonly host: PairHost
   /** The resource as written in haresources. */
   readonly resource: string
+  /** Only in the daemon. */
+  readonly group?: GroupName
   /** The name of this node. */
   readonly node: string
   readonly settings: MysqlSettings
@@ -86,24 +90,27 @@ export async function readOthers(
 }
 
 /** Collects the facts from which `decidePromotion` decides whether the database of this node can become the primary. */
-export const situationOf = (
-  { node, settings, memory, host, resource }: Pair,
-  own: DatabaseState,
-  seen: OthersSeen,
-): Situation => ({
-  ...seen,
-  node,
-  own,
-  settings,
-  memory: memory.memory(),
-  sighting: memory.sighting(),
-  damagedSighting: memory.damagedSighting(),
-  left: memory.left(),
-  records: memory.risks.records([...settings.addresses.keys()]),
-  nowMs: host.clock.nowMs(),
-  isAfterBoot: isAfterBoot(memory),
-  isInRecord: isInRecord(host.cluster, resource),
-})
+export function situationOf(pair: Pair, own: DatabaseState, seen: OthersSeen): Situation {
+  const { node, settings, memory, host, resource, group } = pair
+  const { cluster } = host
+  const others = [...seen.others.keys()] as NodeId[]
+  return {
+    ...seen,
+    node,
+    own,
+    settings,
+    memory: memory.memory(),
+    sighting: memory.sighting(),
+    damagedSighting: memory.damagedSighting(),
+    left: memory.left(),
+    records: memory.risks.records([...settings.addresses.keys()]),
+    nowMs: host.clock.nowMs(),
+    isAfterBoot: isAfterBoot(memory),
+    isInRecord: isInRecord(cluster, resource),
+    alone: others.filter(one => saysAlone(pair, one)),
+    unwatched: others.filter(one => group && cluster?.hasLeftRunning?.(one, group)),
+  }
+}
 
 /** All databases except the system schemas. */
 export async function listDatabases(session: Session): Promise<string[]> {

@@ -46,6 +46,10 @@ export interface Situation extends OthersSeen {
   readonly isAfterBoot?: boolean
   /** The record of who has the data says that this node has every confirmed write. */
   readonly isInRecord?: boolean
+  /** The nodes for which `saysAlone` holds. */
+  readonly alone?: readonly string[]
+  /** The nodes on which Tandem has ended and left the group running, as in maintenance. */
+  readonly unwatched?: readonly string[]
   /** What holds up each database, and the replicas that are behind only for that reason. */
   readonly holdUps?: readonly HoldUp[]
   readonly excused?: ReadonlySet<string>
@@ -285,7 +289,7 @@ export const errantIn = ({ flavour, gtids }: DatabaseState, sourceHas: Gtids, wr
  * is off: the operator has then accepted such a loss.
  */
 function whyCommitsMayBeMissing(
-  { settings, aliveUntilMs, node, isInRecord }: Situation,
+  { settings, aliveUntilMs, node, isInRecord, unwatched }: Situation,
   sighting: Sighting,
 ): string | undefined {
   const { source, inSync } = sighting
@@ -293,6 +297,8 @@ function whyCommitsMayBeMissing(
   if (!inSync)
     return `commits on ${source} did not wait for the replica on ${node} when ${node} last checked: the newest commits may be missing on ${node}`
   if (sighting.isEndless && isInRecord) return undefined
+  if (unwatched?.includes(source) && sighting.closedAtMs === undefined)
+    return `Tandem was stopped on ${source} while its database ran, and ${node} has not seen that database end, so the last commits may be missing on ${node}`
   const unseenMs = unseenWritableMs(sighting, aliveUntilMs.get(source))
   if (unseenMs > settings.semiSyncTimeoutMs)
     return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${exactSeconds(settings.semiSyncTimeoutMs)}) commits no longer wait for a replica, so the last commits may be missing on ${node}`

@@ -78,6 +78,8 @@ export interface SemiSync {
   /** The server does not end that wait by itself: see roles/commitWaits.ts. */
   readonly isEndless: boolean
   readonly clients: number
+  /** How many commits the server has let go without an acknowledgement, while semi-sync was enabled. */
+  readonly unacknowledged: number
   readonly replicaEnabled: boolean
   readonly replicaOn: boolean
 }
@@ -241,6 +243,7 @@ function semiSyncOf(
     sourceOn: isOn(status.get(names.sourceOn)) && isOn(variables.get(names.sourceEnabled)),
     isEndless: Number(variables.get(names.timeoutMs)) === endlessMs,
     clients: Number(status.get(names.clients) ?? 0),
+    unacknowledged: Number(status.get(names.unacknowledged) ?? 0),
     replicaEnabled: isOn(variables.get(names.replicaEnabled)),
     replicaOn: isOn(status.get(names.replicaOn)),
   }

@@ -40,6 +40,8 @@ export async function readActivity(session: Session, settings: MysqlSettings): P
 export interface Watch {
   /** Why the record does not let commits go on without a missing replica. */
   notAlone?: string | undefined
+  /** When the guard last reached the primary on this node, a commit had waited for the replica for a second or more. */
+  wasHeldUp?: boolean
   /** The saved transactions that could not be taken back. */
   notTakenBack?: string
   /** The last answer to `writersQuery`. */

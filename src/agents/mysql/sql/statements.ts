@@ -77,7 +77,7 @@ export interface Statements {
   }
 }
 
-/** The names of the server variables for semi-synchronous replication. The last three are status variables, the others settings. */
+/** The names of the server variables for semi-synchronous replication. The last four are status variables, the others settings. */
 export interface SemiSyncNames {
   readonly sourceEnabled: string
   readonly replicaEnabled: string
@@ -87,6 +87,7 @@ export interface SemiSyncNames {
   readonly sourceOn: string
   readonly clients: string
   readonly replicaOn: string
+  readonly unacknowledged: string
 }
 
 /**
@@ -106,6 +107,7 @@ export function semiSyncNames(isKnown: (variable: string) => boolean): SemiSyncN
     sourceOn: `${source}_status`,
     clients: `${source}_clients`,
     replicaOn: `${replica}_status`,
+    unacknowledged: `${source}_no_tx`,
   }
 }
 

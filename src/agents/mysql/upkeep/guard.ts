@@ -1,12 +1,14 @@
 /**
  * Keeps the record of who has the data true: lets commits go on without a missing replica, and reports its return. The regular check
  * is too slow for that, because it waits for a dead server. One step follows another, so no wait ends during a look at the replica.
+ * Without a record, it tells the node of the replica when commits may be missing there.
  */
 import { exactSeconds } from '../../../common/duration.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import type { GroupPresence, Guard } from '../../base/agent.ts'
-import { execute, openOwn, type Pair, readOthers } from '../pair/pair.ts'
+import { execute, openOwn, type Pair, readOthers, recorded } from '../pair/pair.ts'
 import { hasReceivedAll } from '../pair/promotionRule.ts'
+import { hasUnacknowledged, sayAlone, saysAlone, settleUnacknowledged } from '../pair/unacknowledged.ts'
 import {
   hasRecord,
   letCommitsGo,
@@ -28,9 +30,10 @@ const everyMs = 500
 const soonMs = 100
 /** The server counts the time of a statement in whole seconds. */
 const secondMs = 1_000
+const shutdownInProgress = 1053
 
 export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): Guard {
-  const { host, resource, settings, node } = pair
+  const { host, resource, settings, node, group, memory } = pair
   const partner = [...settings.addresses.keys()].find(one => one !== node)!
   /** Stays open, because clients whose commits wait may use up all connections. */
   let session: Session | undefined
@@ -43,6 +46,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   let askedSinceMs: number | undefined
   /** Commits that began before this time have the finite timeout. */
   let raisedAtMs = Number.NEGATIVE_INFINITY
+  let hasSaidAlone = false
   let asking: Promise<DatabaseState | undefined> | undefined
 
   function close(): void {
@@ -51,6 +55,23 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   }
 
   const open = async (): Promise<Session> => (session ??= await openOwn(pair))
+
+  const isMaintained = (): boolean => group !== undefined && host.cluster?.isMaintainedHere?.(group) === true
+
+  /** Whether a notice takes the place of the record. */
+  const usesNotice = (): boolean =>
+    !hasRecord(pair) && settings.semiSync && settings.addresses.size === 2 && host.cluster?.notices !== undefined
+
+  function tell(isAlone: boolean): void {
+    if (isAlone !== hasSaidAlone) sayAlone(pair, isAlone)
+    hasSaidAlone = isAlone
+  }
+
+  /** The server has confirmed commits that the replica may lack, or may do so without asking. */
+  function reportAlone(): void {
+    tell(usesNotice())
+    whyNotAlone(pair)
+  }
 
   /** Undefined unless it answers soon. While a question is open, no second one is asked. */
   async function readPartner(): Promise<DatabaseState | undefined> {
@@ -64,11 +85,17 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   /** Returns why commits may not go on without the replica, if they should. */
   async function look(): Promise<string | undefined> {
     const record = recordOf(pair)
+    // Work by hand can end the wait at any moment, also while tandemd is away.
+    if (isMaintained()) whyNotAlone(pair)
+    if (usesNotice()) await heedPartner()
+    else tell(false)
     if (standingOf(pair) === 'none') record?.withdraw()
     else mayBeEndless = true
-    if (!mayBeEndless) return void close()
+    if (stand() === 'not-held') watch.wasHeldUp = false
+    const tells = usesNotice() && (hasSaidAlone || stand() !== 'not-held')
+    if (!mayBeEndless && !tells) return void close()
     if (stand() === 'not-held' && standingOf(pair) !== 'none') return void (await lookWhileStopped())
-    const beganAtMs = host.clock.nowMs()
+    const [beganAtMs, wasHeld] = [host.clock.nowMs(), stand() === 'held']
     const waits = (await readWaits(await open(), settings)).filter(({ cause }) => cause === 'replica')
     const own = await readState(await open())
     if (isEnded) return undefined
@@ -79,7 +106,9 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     // A statement may have run for long before its commit.
     const waitedMs = Math.min(runsMs ?? 0, ownMs(host.clock) - (waitingSinceMs ?? 0))
     isHeldUp = waitedMs >= secondMs
+    watch.wasHeldUp = isHeldUp
     const isOverdue = waitedMs >= settings.semiSyncTimeoutMs
+    if (tells) await keepNoticeTrue(own)
     if (standingOf(pair) === 'none') {
       record?.withdraw()
       await restoreTimeout(pair, await open(), own)
@@ -92,6 +121,9 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     if (!semiSync?.sourceOn) return stand() === 'held' ? whileAlone(own) : whyNotAlone(pair)
     if (isOverdue) return endWait(semiSync, overdueText())
     if (record!.isPartnerGone()) return endWait(semiSync, 'its node is dead or has left')
+    const hasSlipped = hasUnacknowledged(pair, own)
+    if (hasSlipped && isHeldUp) return endWait(semiSync, 'the server has confirmed some without it, as after a KILL')
+    if (hasSlipped && record!.finding() !== 'alone') reportAlone()
     if (!semiSync.isEndless) {
       await execute(await open(), ...semiSyncOfPrimary(pair, semiSync.names, true))
       raisedAtMs = host.clock.nowMs()
@@ -104,8 +136,29 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     if (theirs.semiSync?.replicaEnabled === false && !theirs.semiSync.sourceEnabled)
       return endWait(semiSync, 'it has switched semi-sync off')
     const mayTimeOut = runsMs !== undefined && beganAtMs - runsMs - secondMs < raisedAtMs
-    if (!mayTimeOut && confirmsFor(pair, theirs) && (await hasReceived(theirs, own))) record!.foundInStep(beganAtMs)
+    if (mayTimeOut || !confirmsFor(pair, theirs) || !(await hasReceived(theirs, own))) return undefined
+    if (!wasHeld || stand() !== 'held') return undefined
+    record!.foundInStep(beganAtMs)
+    await settleUnacknowledged(pair, own)
     return undefined
+  }
+
+  async function keepNoticeTrue(own: DatabaseState): Promise<void> {
+    const { readOnly, replica, semiSync } = own
+    if (replica !== undefined) return tell(false)
+    const confirmsAlone = !readOnly && !semiSync?.sourceOn
+    if (confirmsAlone || hasUnacknowledged(pair, own)) tell(true)
+    if (!hasSaidAlone || confirmsAlone || !semiSync?.clients) return
+    const theirs = (await readOthers(pair, readState)).others.get(partner)
+    if (theirs === undefined || isEnded || !hasReceivedAll(theirs, own)) return
+    await settleUnacknowledged(pair, own)
+    tell(false)
+  }
+
+  /** The notice ends with the life of its node, and the regular check may come too late for it. */
+  async function heedPartner(): Promise<void> {
+    const sighting = saysAlone(pair, partner) ? memory.sighting() : undefined
+    if (sighting?.inSync) await recorded(pair, memory.saveSighting({ ...sighting, inSync: false }))
   }
 
   const overdueText = (): string =>
@@ -154,6 +207,9 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
       const why = await look().catch((error: unknown) => {
         if (!(error instanceof DatabaseError)) throw error
         if (error.kind === 'not-running') mayBeEndless = false
+        // A shutdown of the server can confirm waiting commits, and nobody can ask it afterwards.
+        const isGone = error.kind === 'not-running' || error.isCutOff || error.errno === shutdownInProgress
+        if (isGone && watch.wasHeldUp && !isEnded && (stand() === 'held' || isMaintained())) reportAlone()
         return void close() // the regular check reports that
       })
       if (isEnded) close()
@@ -164,6 +220,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     },
     end() {
       isEnded = true
+      tell(false)
       close()
     },
   }

@@ -313,7 +313,11 @@ function whyNotPromoted(
       writer: server,
       atMs: 0,
       receiving,
-      inSync: receiving && semiSync?.sourceOn === true && state.semiSync?.replicaOn === true,
+      inSync:
+        receiving &&
+        semiSync?.sourceOn === true &&
+        state.semiSync?.replicaOn === true &&
+        !situation.alone?.includes(primary),
       lagMs: excused?.has(name) ? 0 : name === node && sighting ? sighting.lagMs : (replica.behindS ?? 0) * 1_000,
       has: '',
       replicaStartedAtS: 0,

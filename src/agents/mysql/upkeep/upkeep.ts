@@ -134,7 +134,11 @@ export function sightingOf(situation: Situation, nowMs: number): Sighting | unde
     writer: state.server,
     atMs: nowMs,
     receiving,
-    inSync: receiving && state.semiSync?.sourceOn === true && own.semiSync?.replicaOn === true,
+    inSync:
+      receiving &&
+      state.semiSync?.sourceOn === true &&
+      own.semiSync?.replicaOn === true &&
+      !situation.alone?.includes(source),
     ...(state.semiSync?.isEndless && { isEndless: true }),
     lagMs: wasHeldUp ? 0 : lagOf(situation, state, nowMs),
     ...(wasHeldUp && { wasHeldUp }),

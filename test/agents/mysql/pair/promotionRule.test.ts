@@ -177,3 +177,15 @@ describe('all received transactions are applied', () => {
     expect(hasAppliedAll(state, state.replica!)).toBe(is)
   })
 })
+
+test.for([
+  [undefined, 'not-in-sync'],
+  [3_000, undefined],
+] as const)(
+  'a primary that Tandem has left running is replaced only if it was seen to end (at %s)',
+  ([closedAtMs, refused]) => {
+    const sighting = { ...healthySighting, ...(closedAtMs && { closedAtMs }) }
+    const decision = decidePromotion(situation({ sighting, unwatched: ['alpha'] }))
+    expect('refused' in decision ? decision.refused : undefined).toBe(refused)
+  },
+)

@@ -1,19 +1,20 @@
 /** The agent beside a record of who has the data, with fake databases. `npm run suite -- mysql --only witness` has real ones. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { Bound, GroupPresence } from '../../../../src/agents/base/agent.ts'
-import type { OwnRecord, RecordStanding } from '../../../../src/agents/base/clusterView.ts'
+import type { AgentNotices, OwnRecord, RecordStanding } from '../../../../src/agents/base/clusterView.ts'
 import type { Host } from '../../../../src/agents/base/host.ts'
 import { keys } from '../../../../src/agents/mysql/config/settings.ts'
 import { mysqlrole } from '../../../../src/agents/mysql/mysqlrole.ts'
+import { memoryFiles } from '../../../../src/agents/mysql/pair/memory.ts'
 import { endlessMs } from '../../../../src/agents/mysql/server/databaseState.ts'
-import type { OpenDatabase, Row } from '../../../../src/agents/mysql/sql/session.ts'
+import { DatabaseError, type OpenDatabase, type Row } from '../../../../src/agents/mysql/sql/session.ts'
 import type { GroupName, NodeId } from '../../../../src/common/types.ts'
 import { operationsWith } from '../../../../src/config/operations.ts'
 import { hostFacts } from '../../../../src/files/readFiles.ts'
 import { recordedResource } from '../../../../src/resources/safetyClass.ts'
 import { read } from '../../../config/reading.ts'
 import { installed } from '../../../madeUpHost/host.ts'
-import { goodVariables, healthyRow } from '../fixtures.ts'
+import { goodVariables, healthyRow, healthySighting } from '../fixtures.ts'
 
 installed({})
 
@@ -32,7 +33,13 @@ let world: {
   isAllowed: boolean
   isGone: boolean
   finding?: 'alone' | 'in-step' | undefined
+  isMaintained?: boolean
+  /** The commits that alpha has confirmed without an acknowledgement. */
+  slips?: number
+  isDown?: boolean
+  betaSaysAlone?: boolean
 }
+let stored: Map<string, string>
 /** Changes of alpha's server and of the finding, in order. */
 let events: string[]
 
@@ -42,6 +49,7 @@ beforeEach(() => {
   replica = { ...healthyRow, Master_Host: 'a' }
   world = { nowMs: 1_000_000, standing: 'both', stand: 'held', isAllowed: false, isGone: false, finding: 'in-step' }
   events = []
+  stored = new Map()
 })
 
 const rowsOf = (values: object) => Object.entries(values).map(([Variable_name, Value]) => ({ Variable_name, Value }))
@@ -50,11 +58,16 @@ const openDatabase: OpenDatabase = async ({ socket }) => ({
   close() {},
   async query(text, values = []) {
     const server = socket === undefined ? beta : alpha
+    if (world.isDown && server === alpha) throw new DatabaseError('not-running', 'no database listens')
     const clients = replica?.['Slave_IO_Running'] === 'Yes' ? 1 : 0
     if (text.startsWith('SHOW GLOBAL VARIABLES')) return rowsOf(server)
     if (text === 'SHOW ALL SLAVES STATUS') return server === beta && replica ? [replica] : []
     if (text.startsWith('SHOW GLOBAL STATUS'))
-      return rowsOf({ rpl_semi_sync_master_status: server[enabled], rpl_semi_sync_master_clients: clients })
+      return rowsOf({
+        rpl_semi_sync_master_status: server[enabled],
+        rpl_semi_sync_master_clients: clients,
+        rpl_semi_sync_master_no_tx: world.slips ?? 0,
+      })
     if (text.includes('TIME AS seconds') && world.waitsSinceMs !== undefined) {
       const seconds = Math.floor((world.nowMs - world.waitsSinceMs) / 1_000)
       return [{ id: 9, user: 'app', seconds, state: 'Waiting for semi-sync ACK from slave' }]
@@ -86,7 +99,17 @@ const record: OwnRecord = {
   mayRunOnPartner: () => false,
 }
 
-function agent() {
+const notices: AgentNotices = {
+  post: (_, text) => void events.push(text === undefined ? 'no notice' : 'notice'),
+  of: () => (world.betaSaysAlone ? 'yes' : undefined),
+}
+
+function agent(hasNotices = false) {
+  const sinceBoot = {
+    read: (name: string) => stored.get(name),
+    write: async (name: string, text: string) => void stored.set(name, text),
+    remove: (name: string) => void stored.delete(name),
+  }
   const files = { read: () => undefined, write: async () => {}, remove() {}, path: (name: string) => name }
   const after = (delayMs: number, call: () => void) => {
     const timer = setImmediate(() => {
@@ -98,10 +121,15 @@ function agent() {
   const host = {
     clock: { nowMs: () => world.nowMs, after },
     use: () => openDatabase,
-    cluster: { recordOf: () => record, isLost: () => false },
+    cluster: {
+      recordOf: () => record,
+      isLost: () => false,
+      isMaintainedHere: () => world.isMaintained,
+      ...(hasNotices && { notices }),
+    },
     livedUntilMs: () => undefined,
     cutOff: () => new AbortController().signal,
-    ...{ lasting: files, sinceBoot: files, note() {} },
+    ...{ lasting: files, sinceBoot, note() {} },
   } as unknown as Host
   const operations = operationsWith(new Map([['databases', 'alpha=a beta=b']]), keys)
   const context = { resource, group: 'db' as GroupName, node: 'alpha' as NodeId, configDir: '/conf', operations }
@@ -153,6 +181,117 @@ describe('commits go on alone', () => {
     await agent().run(2_000)
     expect(events).toEqual([])
   })
+})
+
+/** alpha has confirmed a commit that beta has not received. */
+function slip(): void {
+  world.slips = (world.slips ?? 0) + 1
+  Object.assign(alpha, at('0-1-51'))
+}
+
+const catchUp = (): unknown => Object.assign(replica!, { Gtid_IO_Pos: '0-1-51' })
+
+describe('a commit that the server has confirmed without the replica', () => {
+  test('takes the replica out of the record until it has that commit', async () => {
+    const { run } = agent()
+    slip()
+    await run(5_000)
+    expect(events).toEqual(['alone'])
+    catchUp()
+    await run(5_000)
+    expect(events).toEqual(['alone', 'in-step'])
+  })
+
+  test('counts once, also after a restart of tandemd, and is not forgotten by one', async () => {
+    slip()
+    catchUp()
+    await agent().run(2_000)
+    ;[events, world.finding] = [[], undefined]
+    await agent().run(2_000)
+    expect(events).toEqual(['in-step'])
+    ;[world.finding, replica] = [undefined, undefined]
+    slip()
+    await agent().run(2_000)
+    expect(events).toEqual(['in-step', 'alone'])
+  })
+
+  test('ends the wait of the next ones, which their driver would kill too', async () => {
+    Object.assign(world, { isAllowed: true, waitsSinceMs: world.nowMs })
+    slip()
+    await agent().run(9_000)
+    expect(events).toEqual(['alone', 'enabled=OFF'])
+  })
+
+  test.for([
+    ['held', true, ['alone']],
+    ['held', false, []],
+    ['leave-alone', true, []],
+  ] as const)('is assumed if the server ends (%s, commits held up: %s)', async ([stand, isHeldUp, expected]) => {
+    Object.assign(world, { stand, waitsSinceMs: isHeldUp ? world.nowMs : undefined })
+    const { run } = agent()
+    await run(3_000)
+    world.isDown = true
+    await run(2_000)
+    expect(events).toEqual(expected)
+  })
+
+  test('is told to the other hosts before the check of the resource reports that end', async () => {
+    world.waitsSinceMs = world.nowMs
+    const { run, bound, host } = agent()
+    await run(3_000)
+    world.isDown = true
+    const checked = bound.monitor(host).then(({ status }) => events.push(status))
+    await new Promise(process.nextTick)
+    await Promise.all([run(1), checked])
+    expect(events).toEqual(['alone', 'stopped'])
+  })
+})
+
+describe('without a record', () => {
+  beforeEach(() => {
+    Object.assign(world, { standing: 'none', finding: undefined })
+    alpha[timeout] = '10000'
+  })
+
+  test.for(['a KILL', 'work by hand'])('a notice stands from %s until the replica has all commits', async cause => {
+    const { run } = agent(true)
+    await run(2_000)
+    expect(events).toEqual([])
+    if (cause === 'a KILL') slip()
+    else Object.assign(alpha, { [enabled]: 'OFF' }, at('0-1-51'))
+    await run(2_000)
+    alpha[enabled] = 'ON'
+    await run(2_000)
+    expect(events).toEqual(['notice'])
+    catchUp()
+    await run(2_000)
+    expect(events).toEqual(['notice', 'no notice'])
+  })
+
+  test('the node of the replica keeps that notice beyond the death of its sender', async () => {
+    Object.assign(world, { stand: 'not-held', betaSaysAlone: true })
+    const { run, host } = agent(true)
+    const memory = memoryFiles(host, 'main')
+    await memory.saveSighting({ ...healthySighting, source: 'beta' })
+    await run(1)
+    world.betaSaysAlone = false
+    await run(2_000)
+    expect(memory.sighting()?.inSync).toBe(false)
+  })
+})
+
+test.for([false, true])('in maintenance the primary is alone until a look after it (server down: %s)', async isDown => {
+  Object.assign(world, { stand: 'leave-alone', isMaintained: true, isAllowed: true, isDown })
+  const { run } = agent()
+  await run(5_000)
+  expect(events).toEqual(['alone'])
+  Object.assign(world, { stand: 'held', isMaintained: false, isDown: false })
+  Object.assign(alpha, at('0-1-51'))
+  await run(5_000)
+  expect(events).toEqual(['alone'])
+  catchUp()
+  await run(1)
+  expect(events).toEqual(['alone', 'in-step'])
 })
 
 test('the first record comes after the endless timeout, and after the replica has received everything', async () => {
