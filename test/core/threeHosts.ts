@@ -1,5 +1,5 @@
 /** The cores of a pair and its witness. The test delivers each heartbeat, and can hold back the writes to a state folder. */
-import type { Group, GroupName, Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
+import type { Group, GroupName, Job, LinkName, NodeId, Report, Resource } from '../../src/common/types.ts'
 import type { Event, Saved } from '../../src/core/events.ts'
 import { recordOf } from '../../src/core/records.ts'
 import { nothingSaved } from '../../src/core/state.ts'
@@ -71,9 +71,9 @@ function newHost(self: NodeId, group: Group, clock: { nowMs: number }, gen: numb
 export type Host = ReturnType<typeof newHost>
 
 /** web runs on `home`, the copies are in step, and the record says so. */
-export function threeHosts(home = alpha) {
+export function threeHosts(home = alpha, resource: Resource = disk) {
   const clock = { nowMs: 100_000 }
-  const group: Group = { name: web, homes: [home, home === alpha ? beta : alpha], resources: [disk] }
+  const group: Group = { name: web, homes: [home, home === alpha ? beta : alpha], resources: [resource] }
   const started = (self: NodeId, gen = 1, saved: Saved = { ...nothingSaved, epochCeiling: 16 }) =>
     newHost(self, group, clock, gen, saved)
   /** These hosts hear each other until they have nothing more to say. */

@@ -12,6 +12,7 @@ import { type Cluster, groupOf } from '../../core/state.ts'
 import { isSuspensionOrder } from '../../core/suspensionOrders.ts'
 import { holds } from '../../resources/run.ts'
 import { suspensionSummary, unconfirmedReachable } from '../../views/suspended.ts'
+import { awaitedRecords, recordPatienceMs, recordWarning } from './maintainedRecords.ts'
 
 export interface Result {
   /** 0 done, 1 failed, 4 refused, 5 still in progress. */
@@ -145,8 +146,11 @@ export class Orders {
       if (full.length > 0 && full.length === open.length)
         return waiting.end({ code: 1, text: unsavedThere(full), moved: [] })
       waiting.lacks = `the order is not confirmed yet by ${open.map(node => unconfirmedNode(c, node)).join(', ')}`
-      if (open.length === 0) waiting.end({ code: 0, text: suspensionSummary(c, waiting.order), moved: [] })
-      return
+      if (open.length > 0) return
+      const awaited = awaitedRecords(c, waiting.order)
+      if (awaited.length > 0 && this.now() - waiting.sinceMs < recordPatienceMs(c)) return
+      if (awaited.length > 0 && waiting.order.verb === 'maintenance-on') waiting.warning = recordWarning(awaited)
+      return waiting.end({ code: 0, text: suspensionSummary(c, waiting.order), moved: [] })
     }
     const nowMs = this.now()
     for (const name of groups) {
