@@ -211,7 +211,7 @@ export const stories: readonly Story[] = [
         )
         for (const report of told) {
           assert.equal(report.ifDies, undefined)
-          assert.match(problemsIn(report), /127\.0\.\d+\.\d.*server_id 3.*rpl_semi_sync_\w+_enabled/)
+          assert.match(problemsIn(report), /at localhost, with server_id 3.*rpl_semi_sync_\w+_enabled/)
         }
         await primary.server.start()
         ensureOk(await primary.start(), 'the start of the former primary')
