@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { type Case, insert, onPair, problemsOf, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
@@ -112,10 +113,12 @@ export const mishaps: readonly Case[] = [
         await client.query("INSERT INTO app.t VALUES (1, 'x')")
         assert.equal((await replica.tend()).delaysMove, undefined)
         for (let doubled = 0; doubled < 15; doubled++) await client.query('INSERT INTO app.t SELECT * FROM app.t')
+        // InnoDB renews its list of transactions only if nobody has read it for 0.1 s.
+        const hindranceOn = (node: LabNode) => sleep(200).then(async () => (await node.tend()).delaysMove)
         for (const node of [primary, replica])
-          await until('the hindrance', async () => /rollback of session \d+/.test((await node.tend()).delaysMove ?? ''))
+          await until('the hindrance', async () => /rollback of session \d+/.test((await hindranceOn(node)) ?? ''))
         await client.query('ROLLBACK')
-        await until('its end', async () => (await replica.tend()).delaysMove === undefined)
+        await until('its end', async () => (await hindranceOn(replica)) === undefined)
       } finally {
         client.close()
       }
