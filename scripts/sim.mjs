@@ -2,7 +2,7 @@
 // With --mixed, the seeds come from all families of test/simulator/changes.ts. Node.js 24 is more than twice as fast as 20.
 // Exit code 1: a rule was violated (a short story in test/stories/failing-SEED.txt repeats it), or the seeds had too few faults.
 //
-// npm run sim -- --digest: prints one hash of the logs of 100 seeds. A change that does not affect behaviour must not change it.
+// npm run sim -- --digest: prints one hash of the logs of 20 seeds from each family. A change that does not affect behaviour must not change it.
 // dist/digest.txt has the hash of each seed; `--first SEED --seeds 1 --log` prints the log of one seed.
 import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -81,9 +81,9 @@ async function main() {
 }
 
 function printDigest(sim) {
-  const digests = Array.from({ length: 100 }, (_, at) => `${at + 1} ${sha256(sim.logOf(at + 1))}`).join('\n')
+  const digests = sim.digestSeeds.map(seed => `${seed} ${sha256(sim.logOf(seed))}`).join('\n')
   writeFileSync(`${root}dist/digest.txt`, `${digests}\n`)
-  console.log(`seeds 1 to 100: ${sha256(digests)}`)
+  console.log(`${sim.digestSeeds.length} seeds of all families: ${sha256(digests)}`)
 }
 
 function sha256(text) {

@@ -103,6 +103,11 @@ export function mixedSeed(nth: number): number {
   return (first ?? pick(randomFor(nth, 'family'), mixture)) + (nth % familySize)
 }
 
+/** The seeds of `npm run sim -- --digest`: as many from each family. */
+export const digestSeeds: readonly number[] = Object.values(families).flatMap(first =>
+  Array.from({ length: 20 }, (_, at) => first + at + 1),
+)
+
 /** Returns the code of the violated rule: `S1 lease` for `63.782 S1 lease: ...`. */
 export const ruleOf = (violation: string | undefined): string | undefined =>
   violation?.replace(/^[\d.]+ /, '').split(':')[0]
