@@ -132,7 +132,7 @@ export class ArbitrationRules extends HeartbeatRules {
     const { hosts, nowMs } = this.world
     if (hosts.some(other => this.exempts(other, host))) return true
     // It cannot know that the host which has made it that promise was rebuilt. S1 still forbids a second holder.
-    if (host.manager?.cluster.promisers?.some(node => this.recordOf(this.world.host(node)).disksLost > 0)) return true
+    if (this.recordOf(host).excuses.forgetfulPeers.size > 0) return true
     return hosts.every(other => {
       const suspension = other.manager?.cluster.suspension
       const zeroMs = other.clockZeroMs
@@ -159,8 +159,8 @@ export class ArbitrationRules extends HeartbeatRules {
   protected maySplit(name: GroupName, oldHolder: Host, newHolder: Host): boolean {
     const mine = this.recordOf(newHolder)
     if (
-      mine.acceptedRisks.has(`two-holders/${name}`) ||
-      this.recordOf(oldHolder).acceptedRisks.has(`two-holders/${name}`)
+      mine.excuses.mayHoldBeside(name, oldHolder.node) ||
+      this.recordOf(oldHolder).excuses.mayHoldBeside(name, newHolder.node)
     )
       return true
     // After a start with a new configuration, the manager waits one deadtime to hear the other nodes. Until then, the old
@@ -256,7 +256,7 @@ export class ArbitrationRules extends HeartbeatRules {
     // A restart of a failed resource is not a take-over: this node has held the group all the time.
     const { run } = host.manager!.cluster.groups.get(name)!
     if (run.up < run.had) return
-    const accepted = mine.acceptedRisks.has(`two-holders/${name}`)
+    const accepted = mine.excuses.accepts('two-holders', name, node)
     const isHeld = instancesOf(world.host(node).machine, host.groupOf(name)).some(one => isLive(one, nowMs))
     const waits =
       world.setting.unfencedTakeover === false && hasData(host.groupOf(name)) && (nodes.length === 2 || isHeld)

@@ -69,11 +69,13 @@ export class HeartbeatRules {
     const record = this.recordOf(host)
     record.knowsBlocked.clear()
     record.blocked.clear()
+    record.excuses.shutsDown()
     record.notListeningSinceMs ??= this.world.nowMs
   }
 
   managerStarted(host: Host): void {
     this.managerResumed(host)
+    this.recordOf(host).excuses.managerStarted()
     // If the heartbeat process is not running either, the node has lost the reports of its peers about failed stops.
     if (host.beat === undefined) this.recordOf(host).knowsBlocked.clear()
     this.recordOf(host).blocked.clear()
@@ -88,7 +90,7 @@ export class HeartbeatRules {
     this.boots.set(boot, this.boots.size)
     this.sentMs.set(boot, [])
     this.check(
-      record.disksLost > 0 || !host.disk.writable || gen > record.highestGen,
+      !host.disk.writable || gen > record.highestGen,
       'S9',
       () => `${host.node} started with generation ${gen}, which is not higher than the earlier ${record.highestGen}`,
     )
@@ -113,8 +115,17 @@ export class HeartbeatRules {
     this.recordOf(host).resumedMs = this.world.nowMs
   }
 
+  /** The state folder of the host is gone, or an old one. It is bound by nothing that only the former one had. */
   diskLost(host: Host): void {
-    this.recordOf(host).disksLost++
+    const record = this.recordOf(host)
+    record.highestGen = host.disk.gen
+    record.excuses.lacksSaved = host.manager !== undefined
+    record.excuses.forgottenEpoch = record.highestCeiling
+    for (const other of this.world.hosts) {
+      const promisers = other.manager?.cluster.promisers ?? other.disk.saved?.promisers
+      if (promisers?.includes(host.node)) this.recordOf(other).excuses.forgetfulPeers.add(host.node)
+      this.recordOf(other).promises.delete(host.node)
+    }
   }
 
   // --- heartbeats -----------------------------------------------------------------------------------------------------

@@ -26,6 +26,7 @@ export class Law extends DataHistory {
     const record = this.recordOf(host)
     const { assignment, run } = cluster.groups.get(job.group)!
     this.tally.jobs++
+    record.excuses.jobBegins(job.group, job.op === 'start')
     this.check(
       !host.agents.jobs.has(job.group),
       'S3',
@@ -97,7 +98,7 @@ export class Law extends DataHistory {
     for (const other of this.world.hosts) {
       const theirs = instancesOf(other.machine, host.groupOf(job.group)).slice(firstNew, job.last + 1)
       const held = other !== host && theirs.some(instance => isLive(instance, nowMs) && !instance.misreported)
-      const broken = held && record.disksLost === 0 && this.hasPromised(host, job.group, other)
+      const broken = held && this.hasPromised(host, job.group, other)
       this.check(
         !broken,
         'S2 promise',
@@ -130,7 +131,7 @@ export class Law extends DataHistory {
     const { epoch } = host.manager!.cluster.groups.get(name)!.assignment
     const key = `${name} ${epoch.counter}/${epoch.minter}`
     const before = this.activated.get(key)
-    const lost = this.world.hosts.some(other => this.recordOf(other).disksLost > 0)
+    const lost = this.world.hosts.some(other => this.recordOf(other).excuses.forgottenEpoch >= epoch.counter)
     this.check(
       before === undefined || before === host.node || lost,
       'S10',
@@ -150,6 +151,10 @@ export class Law extends DataHistory {
     if (isCutAgain) this.managerResumed(host)
     if (event.type === 'turn' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
+    const record = this.recordOf(host)
+    record.highestCeiling = Math.max(record.highestCeiling, after.disk.saved.epochCeiling)
+    for (const node of record.excuses.forgetfulPeers)
+      if (!after.promisers?.includes(node)) record.excuses.forgetfulPeers.delete(node)
     this.noteMeeting(after)
     this.noteHistory(host)
     if (before.groups === after.groups) return
@@ -206,7 +211,14 @@ export class Law extends DataHistory {
         return this.managerResumed(host)
       case 'isolated':
         return this.count('isolated')
+      case 'leaving':
+        return this.recordOf(host).excuses.shutsDown()
+      case 'job-done':
+        return this.recordOf(host).excuses.jobEnded(note.job.group)
+      case 'node-restarted':
+        return this.recordOf(host).excuses.peerHeard(note.node, true)
       case 'node-up':
+        this.recordOf(host).excuses.peerHeard(note.node, note.restarted)
         return this.setReportedDead(host, note.node, false)
       case 'node-left':
         return this.setReportedDead(host, note.node, true)
@@ -232,6 +244,7 @@ export class Law extends DataHistory {
         if (note.job.op === 'start') this.recordOf(host).killed.delete(note.job.group)
         return
       case 'job-failed':
+        this.recordOf(host).excuses.jobEnded(note.job.group)
         if (note.job.op === 'start' && wasKilled(note.why)) this.recordOf(host).killed.add(note.job.group)
         return
       case 'resource-failed':
@@ -340,10 +353,13 @@ export class Law extends DataHistory {
     const { ordered } = this
     if (ordered === undefined || ordered.host !== host || !answer.ok) return
     const record = this.recordOf(host)
-    if (ordered.accept !== undefined) {
-      for (const { name } of this.world.files.groups)
-        for (const risk of ordered.accept === 'lost-nodes' ? ['two-holders', 'stale-disk'] : [ordered.accept])
-          if (ordered.verb !== 'move' || name === ordered.group) record.acceptedRisks.add(`${risk}/${name}`)
+    const { accept } = ordered
+    const isLost = accept === 'lost-nodes'
+    for (const { name } of accept === undefined ? [] : this.world.files.groups) {
+      if (ordered.verb === 'move' && name !== ordered.group) continue
+      for (const { node, health } of host.manager!.cluster.members.peers.values())
+        for (const risk of isLost ? ['two-holders', 'stale-disk'] : [accept!])
+          if (health !== 'up' || accept === 'stale-disk') record.excuses.accept(risk, name, node, isLost)
     }
     if (answer.warning?.includes('does not start its older data'))
       for (const name of answer.groups) this.tookUnsaved(host, name, true)

@@ -65,7 +65,7 @@ class StopOrderRules extends ArbitrationRules {
       () => `${host.node} starts ${group}, which an operator stopped`,
     )
     this.check(
-      record.disksLost > 0 || !host.manager!.cluster.disk.writable || onDisk(host, group) === count,
+      record.excuses.lacksSaved || !host.manager!.cluster.disk.writable || onDisk(host, group) === count,
       'S18',
       () => `${host.node} starts ${group} before the start order is on disk`,
     )
@@ -131,7 +131,8 @@ class ColdStartRules extends StopOrderRules {
     const { members, groups } = host.manager!.cluster
     const peer = members.peers.get(other.node)!
     const heard = (peer.health === 'up' || peer.health === 'late') && !peer.isReportOld && mine.newest.get(other.node)
-    const ordered = groups.get(name)!.assignment.by === 'operator' || mine.acceptedRisks.has(`stale-disk/${name}`)
+    const ordered =
+      groups.get(name)!.assignment.by === 'operator' || mine.excuses.accepts('stale-disk', name, other.node)
     const both =
       theirs.newestElsewhere.has(name) || mine.newestData.has(name) || host.disk.saved?.newestData.includes(name)
     const waits = theirs.newestData.has(name) && !both && !theirs.startedGroups.has(name) && other.manager !== undefined
@@ -167,12 +168,17 @@ class UnsavedDataRules extends ColdStartRules {
     }
   }
 
+  /** The dirty flags are gone with the folder. */
+  override diskLost(host: Host): void {
+    super.diskLost(host)
+    for (const [name, newer] of this.unsaved) if (newer.host !== host) this.unsaved.delete(name)
+  }
+
   protected checkNotOlder(host: Host, name: GroupName): void {
     const newer = this.unsaved.get(name)?.host
     if (newer === undefined || newer === host) return
-    const { acceptedRisks, disksLost } = this.recordOf(host)
     this.check(
-      acceptedRisks.has(`stale-disk/${name}`) || disksLost > 0,
+      this.recordOf(host).excuses.accepts('stale-disk', name, newer.node),
       'S22',
       () => `${host.node} starts ${name}, but ${newer.node} ran it last and could not save that`,
     )
@@ -297,7 +303,7 @@ export class OneHolderRule extends UnsavedDataRules {
       heardBefore === undefined ||
       justResumed ||
       justReturned ||
-      theirs.acceptedRisks.has(`two-holders/${name}`)
+      theirs.excuses.mayHoldBeside(name, oldHolder.node)
     )
       return false
     const { groups, standing, standby, leaving } = manager.cluster

@@ -1,5 +1,6 @@
 /** The data about each host that is recorded to check the rules. */
 import type { Epoch, GroupName, NodeId, Suspension } from '../../src/common/types.ts'
+import { Excuses } from './excuses.ts'
 
 /** Identifies one datagram of a node. */
 export interface DatagramId {
@@ -73,8 +74,7 @@ export interface HostRecord {
   readonly reportedDeadMs: Map<NodeId, number>
   /** When this host was cut off from all other nodes and ping nodes; NaN: a connection has been restored since. */
   unpluggedMs: number
-  /** Risks (such as `two-holders`) that an operator accepted in a command on this host, as `risk/group`. */
-  readonly acceptedRisks: Set<string>
+  readonly excuses: Excuses
   /** The latest promise of each peer not to take over groups from this host. Its end times are in the global simulation time. */
   readonly promises: Map<NodeId, ReceivedPromise>
   /** The version number of the newest `disarm` or `maintenance` state that this host has sent in its heartbeats. */
@@ -89,7 +89,8 @@ export interface HostRecord {
   /** Groups that have run on any node since this host was switched on. */
   readonly startedGroups: Set<GroupName>
   highestGen: number
-  disksLost: number
+  /** The highest move number that this host has ever reserved. */
+  highestCeiling: number
 }
 
 export const newHostRecord = (): HostRecord => ({
@@ -121,7 +122,7 @@ export const newHostRecord = (): HostRecord => ({
   wrongSilenceMs: new Map(),
   reportedDeadMs: new Map(),
   unpluggedMs: Number.NEGATIVE_INFINITY,
-  acceptedRisks: new Set(),
+  excuses: new Excuses(),
   promises: new Map(),
   sentSuspension: undefined,
   standbyOrdered: false,
@@ -130,7 +131,7 @@ export const newHostRecord = (): HostRecord => ({
   wasOff: true,
   startedGroups: new Set(),
   highestGen: 0,
-  disksLost: 0,
+  highestCeiling: 0,
 })
 
 export interface Tally {
