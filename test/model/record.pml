@@ -8,6 +8,8 @@
  * - Lost and late messages: a host may hear any report that another has ever sent, at any time, again and again, or never.
  * - Freezes: there is no clock, and no host has to take a step. Either node may ask to write alone at any time.
  * - Restarts: a manager loses all that it has not saved, at any time. One host may also lose its state folder, once.
+ * - A restore: instead, that host gets an old state back, and a node also an old copy that its replication takes for complete. Both
+ *   other hosts know better, so it finds that out from the first one that it hears; counters.pml shows how. Until then it has no majority.
  *
  * The law: a node that is allowed to write alone has every confirmed write. A write that both copies get cannot break it.
  *
@@ -32,6 +34,10 @@
 #define BALLOT_IS_USED_ONCE  (WITHOUT != 10) /* each change has a new ballot */
 #define SAVED_BEFORE_SENT    (WITHOUT != 11) /* a host reports only what it has saved */
 #define LEARN_FROM_BOTH      (WITHOUT != 12) /* a host that has lost its state counts only after it has learned from both others */
+#define RESTORE_LOSES_STATE  (WITHOUT != 13) /* a restored host counts as one that has lost its state */
+#define INVALID_WRITES_NOT   (WITHOUT != 14) /* its copy confirms nothing, even if the record names it alone */
+#define INVALID_CHANGES_NOT  (WITHOUT != 15) /* its node cannot change the record */
+#define INVALID_IS_NO_SOURCE (WITHOUT != 16) /* and no resync begins from it */
 
 #define WITNESS 2
 #define NOBODY  3
@@ -54,6 +60,7 @@ bit isInStep[2] = 1; /* its agent has found that the partner has every write */
 /* The host that has lost its state, and the hosts that it has learned from since. */
 byte newcomer = NOBODY;
 bit hasLost, hasTaught[3];
+bit isInvalid[2]; /* the copy has gone back, and has had no full copy since */
 
 /* The world. */
 bit hasAll[2] = 1; /* the copy has every confirmed write */
@@ -62,8 +69,10 @@ bit isAlone[2];    /* the node confirms writes without its partner */
 /* The values of one step. They are 0 between steps. */
 byte h, from, p, a;
 
-#define mayWriteAlone(n) (!ALONE_NEEDS_RECORD || (n != newcomer && record[n] == n && (isSafe[n] || !SAFE_ON_TWO_HOSTS)))
-#define mayChange(n) (isProposing[n] && (hasPromise[n] || !PROPOSER_READS) && (record[n] != other(n) || !ONLY_COMPLETE_COPY))
+#define mayWriteAlone(n) (!ALONE_NEEDS_RECORD || (n != newcomer && (!isInvalid[n] || !INVALID_WRITES_NOT) && \
+  record[n] == n && (isSafe[n] || !SAFE_ON_TWO_HOSTS)))
+#define mayChange(n) (isProposing[n] && (hasPromise[n] || !PROPOSER_READS) && (record[n] != other(n) || !ONLY_COMPLETE_COPY) && \
+  (!isInvalid[n] || !INVALID_CHANGES_NOT))
 #define nextBallot(n) (promised[n] + 1 + (promised[n] + n) % 2)
 
 #define confirms(r) (a == accepted[r] && ((p == a && promised[r] == a) || !PROMISE_BINDS))
@@ -121,9 +130,18 @@ inline learn(teacher) {
 
 inline lose(n) { hasLost = 1; promise(n, 0); accept(n, 0, BOTH) }
 
-/* The agents look after each step of the world, and no restart ends their finding. That allows all that slower agents could do. */
-#define findsInStep(n) (isInStep[n] || (hasAll[other(n)] && (!isAlone[n] || !LOOK_NEEDS_WAITING)))
+/* The agents look after each step of the world, and no restart ends their finding. That allows all that slower agents could do.
+ * They take an invalid copy for equal. */
+#define findsInStep(n) (isInStep[n] || ((hasAll[other(n)] || isInvalid[0] || isInvalid[1]) && (!isAlone[n] || !LOOK_NEEDS_WAITING)))
 inline look() { isInStep[0] = findsInStep(0); isInStep[1] = findsInStep(1) }
+
+/* The state of the backup is the first one. With the rule, no other would make a difference. */
+inline restore(n) {
+  lose(n);
+  if :: RESTORE_LOSES_STATE -> newcomer = n :: else fi;
+  if :: n != WITNESS -> hasAll[n % 2] = 0; isAlone[n % 2] = 0; isInvalid[n % 2] = 1; look() :: else fi;
+  send()
+}
 
 inline stepOfNode(n) {
   if
@@ -137,7 +155,8 @@ inline stepOfNode(n) {
   :: d_step { mayWriteAlone(n) -> isInStep[n] = isInStep[n] && !QUESTION_ENDS_LOOK; isAlone[n] = 1; assert(hasAll[n]); look() }
   /* The replication makes writes wait for the partner again, or brings the partner up to date. */
   :: d_step { isAlone[n] -> isAlone[n] = 0; look() }
-  :: d_step { hasAll[n] && !hasAll[other(n)] -> hasAll[other(n)] = 1; look() }
+  :: d_step { hasAll[n] && !hasAll[other(n)] -> hasAll[other(n)] = 1; isInvalid[other(n)] = 0; look() }
+  :: d_step { isInvalid[n] && !INVALID_IS_NO_SOURCE -> hasAll[other(n)] = 0 }
   /* The client. */
   :: d_step { isAlone[n] -> assert(hasAll[n]); hasAll[other(n)] = 0 }
   fi
@@ -146,6 +165,7 @@ inline stepOfNode(n) {
 inline stepOfHost(n) {
   if
   :: d_step { !hasLost -> lose(n); newcomer = n; send() }
+  :: d_step { !hasLost -> restore(n) }
   :: d_step { newcomer != NOBODY && newcomer != n && !hasTaught[n] -> learn(n) }
   :: atomic {
        n != newcomer ->
