@@ -85,7 +85,7 @@ const refusals: readonly Refusal[] = [
     isChosen: true,
   },
   {
-    when: ({ c, group, to }) => isLeftOut(c, group, to), // rule: no-promise-against-record
+    when: ({ c, group, to }) => isLeftOut(c, group, to) || isLeftOut({ records: c.disk.saved.records }, group, to), // rule: no-promise-against-record
     says: ({ from, to }) =>
       `only ${from} is recorded to have all data, until ${to} and the witness have saved otherwise`,
     isChosen: true,
