@@ -5,10 +5,10 @@
 import { mutation } from './mutate.mjs'
 
 /** The version of the state on disk, in this version of Tandem and in the imaginary one. */
-export const stateFormat = { now: 4, next: 5 }
+export const stateFormat = { now: 5, next: 6 }
 
 /** Likewise, the newest version of the heartbeats. */
-export const wireFormat = { now: 2, next: 3 }
+export const wireFormat = { now: 3, next: 4 }
 
 const changes = [
   {

@@ -6,9 +6,12 @@
 import {
   type Assignment,
   type Claim,
+  type Counter,
   claimFlags,
   claimStates,
+  copyOrders,
   type Epoch,
+  invalidities,
   mostGroups,
   mostNamedChecks,
   mostNodes,
@@ -17,10 +20,13 @@ import {
   type Suspension,
   type SuspensionDetails,
   splitPolicies,
+  surpluses,
+  type ToldCopy,
   type ToldRecord,
 } from '../common/types.ts'
 import { isPrintable } from '../common/untrustedText.ts'
 import { highestCounter } from '../membership/claims.ts'
+import { mostCounters } from '../membership/counters.ts'
 import { mostRecords } from '../membership/records.ts'
 import { isFenceTurn, isPeerRequest } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
@@ -163,6 +169,16 @@ const isRecord = hasFields<ToldRecord>({
   isInStep: isBoolean,
 })
 
+const isCopy = hasFields<ToldCopy>({
+  id: isDigest,
+  invalid: isMissingOr(isOneOf(invalidities)),
+  surplus: isMissingOr(isOneOf(surpluses)),
+  choice: isMissingOr(isEpoch),
+  order: isMissingOr(isOneOf(copyOrders)),
+  isSaved: isBoolean,
+  isPartial: isBoolean,
+})
+
 export const reportChecks: FieldChecks<WireReport> = {
   ...areFlags(nodeFlags),
   // After an upgrade, the other process of this node may still be of a version without these flags.
@@ -180,6 +196,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   keepsRecords: isMissingOr(isBoolean),
   lacksRecords: isMissingOr(isBoolean),
   reliesOnPromise: isMissingOr(isBoolean),
+  hasCounters: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),
@@ -190,6 +207,8 @@ export const reportChecks: FieldChecks<WireReport> = {
   exempt: isMissingOr(isList(isText, mostNodes)),
   suspension: isMissingOr(isSuspension),
   records: isMissingOr(isList(isRecord, mostRecords)),
+  counters: isMissingOr(isList(hasFields<Counter>({ node: isText, count: isCounter }), mostCounters)),
+  copies: isMissingOr(isList(isCopy, 10_000)),
   pings: isWhole(10_000),
   claims: isMissingOr(areClaims),
   changed: isMissingOr(areClaims),

@@ -123,6 +123,10 @@ const texts = {
     rule: 'When a node finds that it cannot keep an address of a group answering, it gives the group to the first other node of its line in haresources that can do better.',
     because: (_, former) => `${former} could not keep its address answering`,
   },
+  'invalid-copy': {
+    rule: 'When the copy of the data on the node of a group is invalid, as after a restore from a backup, the group goes to the other node.',
+    because: (_, former) => `the copy of the data on ${former} is invalid`,
+  },
 } as const satisfies Readonly<Record<string, Text>>
 
 export type Reason = keyof typeof texts

@@ -187,7 +187,7 @@ export const claimFlags = [
   'newest',
   /** The group does not run here, and a readiness check found that it could not start here. */
   'unready',
-  /** The copy of the group's data on this node is outdated, so DRBD refuses to make it writable. */
+  /** The copy of the group's data on this node is outdated, so DRBD refuses to make it writable. Or it is invalid. */
   'outdated',
   /** A `healthy::` check of the group fails on this node. Users read that the node is "sick". */
   'unhealthy',
@@ -297,6 +297,46 @@ export interface ToldRecord extends DataRecord {
   readonly isInStep: boolean
 }
 
+/** How far a host has counted together with one peer; see `core/counters.ts`. */
+export interface Counter {
+  readonly node: NodeId
+  readonly count: number
+}
+
+/** Heartbeats contain the index of a word in these three lists, so keep their order. Each has room for three. */
+export const invalidities = ['restored', 'no-state', 'given-up'] as const
+export const surpluses = ['perhaps', 'served'] as const
+export const copyOrders = ['open', 'gives-up'] as const
+export type Invalidity = (typeof invalidities)[number]
+
+/** What a node has saved about its copy of one replicated resource; see `core/copies.ts`. */
+export interface CopyState {
+  /** A hash of the name of the resource. */
+  readonly id: number
+  readonly invalid?: Invalidity | undefined
+  /**
+   * Whether it may have confirmed writes that the partner lacks. perhaps: nothing is known. served: the group was started on it before
+   * the partner was heard.
+   */
+  readonly surplus?: (typeof surpluses)[number] | undefined
+  /** The number of the latest order that has chosen one of the two copies. */
+  readonly choice?: Epoch | undefined
+  /** That order was for this node, and the partner has not saved it yet. gives-up: it makes the copy of the partner invalid. */
+  readonly order?: (typeof copyOrders)[number] | undefined
+}
+
+export interface ToldCopy extends CopyState {
+  readonly isSaved: boolean
+  /** The copy is empty or half made, so that not even an order lets it serve. */
+  readonly isPartial: boolean
+}
+
+/**
+ * What an agent has found of its own copy. empty: nothing of the former data can pass for valid, and only a full copy can follow.
+ * copied: it has just got such a copy. partial: it cannot serve now, as during any resync. whole: none of these.
+ */
+export type CopyFinding = 'empty' | 'copied' | 'partial' | 'whole'
+
 /**
  * What an agent has found about the copies of a group. alone: this node confirms writes without its partner, or waits to do so.
  * in-step: writes wait for the partner, and it has all of them. `atMs`: when that look began.
@@ -373,6 +413,8 @@ export const nodeFlags = [
   'lacksRecords',
   /** The node has saved, or is about to save, that a peer will not call it dead. Until it has removed that, the promise must hold. */
   'reliesOnPromise',
+  /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. Not set beside an earlier release. */
+  'hasCounters',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>
@@ -405,6 +447,9 @@ export interface Report extends NodeFlags {
   readonly suspension?: Suspension | undefined
   /** Only with a witness, and only in version 2 of the heartbeats: the records that the sender has saved. */
   readonly records?: readonly ToldRecord[] | undefined
+  /** Only in a pair, and only from version 3 of the heartbeats on: the counters that the sender has saved, and its copies. */
+  readonly counters?: readonly Counter[] | undefined
+  readonly copies?: readonly ToldCopy[] | undefined
   /** How many ping nodes the sender reaches. */
   readonly pings: number
   readonly claims: ReadonlyMap<GroupName, Claim>

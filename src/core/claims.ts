@@ -13,6 +13,7 @@ import {
 } from '../common/types.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { claimState, holds } from '../resources/run.ts'
+import { isInvalid, isPartial } from './copies.ts'
 import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
 import { lacksRecords, leavesUnreplicated } from './records.ts'
@@ -32,6 +33,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   reliesOnPromise: reliesOnPromise(c),
   keepsRecords: c.records !== undefined,
   lacksRecords: lacksRecords(c),
+  hasCounters: c.counters !== undefined,
   unreplicated: c.flags.has('unreplicated') || leavesUnreplicated(c), // rule: shutdown-tells-of-lone-writes
   startsNothing: c.standing.startsNothing,
   oldFiles: c.config.oldFiles === true,
@@ -43,7 +45,8 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
 const nothingFound = Object.fromEntries(addressFlags.map(flag => [flag, false])) as Record<AddressFlag, boolean>
 
 /** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
-export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim {
+export function claimHere(c: Cluster, group: Group): Claim {
+  const { name, resources, noData } = group
   const { assignment, run, halt } = c.groups.get(name)!
   const verdict = c.verdicts.get(name)
   const answers = c.answers.get(name)
@@ -53,9 +56,9 @@ export function claimHere(c: Cluster, { name, resources, noData }: Group): Claim
     failed: run.failed !== undefined,
     noCarrier: c.connectivity.noCarrier.has(name),
     newest: c.newest.has(name),
-    unready: c.unready.has(name),
+    unready: c.unready.has(name) || (run.live === 0 && isPartial(c, group, c.config.self)), // rule: new-copy-is-not-ready
     unchecked: c.unchecked.has(name),
-    outdated: c.outdated.has(name),
+    outdated: c.outdated.has(name) || isInvalid(c, group, c.config.self), // rule: invalid-copy-is-outdated
     unhealthy: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
@@ -99,6 +102,7 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   set(was.frozen, now.frozen)
   set(was.dirtyFlags.dirty, now.dirtyFlags.dirty)
   set(was.dirtyFlags.recalled, now.dirtyFlags.recalled)
+  if (was.copies !== now.copies || was.partial !== now.partial) tests.push(() => true)
   if (was.disk !== now.disk && now.dirtyFlags.dirty.size > 0) tests.push(group => now.dirtyFlags.dirty.has(group))
   return tests.length > 1 ? group => tests.some(test => test(group)) : tests[0]
 }

@@ -9,6 +9,8 @@ import type { Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
 import { afterTrial, begin, closingGap, isHere, nextJob, type Want } from '../resources/run.ts'
 import { isOnlyHere, sameKnown } from './changedFiles.ts'
+import { invalidGroups } from './copies.ts'
+import { noteStart, updateCopies } from './copyKeeping.ts'
 import { dirtyFlagsToSave } from './dirtyFlags.ts'
 import type { Effect, Event, Saved } from './events.ts'
 import { expireFailures, failuresToSave, successorAfterFailures } from './failures.ts'
@@ -52,6 +54,7 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
     ({ node, health }) => health === 'up' && !isHeardThere(c, node),
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
+  next = updateCopies(next, nowMs, effects)
   next = updateRecords(updatePromisers(next, nowMs), nowMs, effects)
   next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
@@ -151,7 +154,8 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   effects.push(note({ code: 'job-started', job, resources }), { type: 'run', job })
   // During repeated attempts the result of the readiness check stays, so that the next good result shows a repair.
   const begun = job.op === 'start' && state.run.retry.attempts === 0 ? forgetReadiness(c, group.name) : c
-  return withGroup({ ...begun, nextJob: c.nextJob + 1 }, group.name, {
+  const noted = job.op === 'start' ? noteStart(begun, group) : begun
+  return withGroup({ ...noted, nextJob: c.nextJob + 1 }, group.name, {
     ...state,
     run: begin(state.run, job),
   })
@@ -198,15 +202,16 @@ const awaitsEcho = (c: Cluster, group: Group): boolean => {
 function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { disk } = c
   const due = nowMs >= nextSaveMs(c)
-  if (disk.asked !== undefined && !due) return c
+  if (disk.asked !== undefined && !disk.isRoutine && !due) return c // rule: routine-save-holds-nothing-up
   const highest = highestEpochCounter(c)
   const short = disk.saved.epochCeiling < highest + epochReserve / 2
   const { known } = c
   const exempt = exemptToSave(c)
   const noData = noDataToSave(c)
-  const dirty = dirtyFlagsToSave(c, leftOutGroups(c)) // rule: record-bars-in-earlier-release
+  const dirty = dirtyFlagsToSave(c, [...leftOutGroups(c), ...invalidGroups(c)]) // rule: record-bars-in-earlier-release
   const lost = lostToSave(c)
   const bans = bansToSave(c)
+  const copies = c.copies.length > 0 ? c.copies : undefined
   const want: Saved = {
     known,
     epochCeiling: short ? highest + epochReserve : disk.saved.epochCeiling,
@@ -218,6 +223,8 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ...(bans && { bans }),
     ...(c.promisers && { promisers: c.promisers }),
     ...(c.records && { records: c.records }),
+    ...(c.counters && { counters: c.counters }),
+    ...(copies && { copies }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
@@ -234,15 +241,18 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     lost !== disk.saved.lost ||
     bans !== disk.saved.bans ||
     c.records !== disk.saved.records ||
+    copies !== disk.saved.copies ||
     c.promisers !== disk.saved.promisers ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||
     exempt !== disk.saved.exempt ||
     want.suspension !== disk.saved.suspension
-  if (!due && !(changed && disk.writable)) return c
-  effects.push({ type: 'save', saved: want })
-  return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs } }
+  const hasCounted = c.counters !== disk.saved.counters && disk.asked === undefined
+  if (!due && !((changed || hasCounted) && disk.writable)) return c
+  const isRoutine = !due && !changed
+  effects.push({ type: 'save', saved: want, ...(isRoutine && { isRoutine }) })
+  return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs, isRoutine } }
 }
 
 /** `decide` is skipped if only these fields of the state have changed. A field that is added later makes it run by default. */

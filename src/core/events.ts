@@ -7,7 +7,10 @@ import type { InabilityCause } from '../common/reasons.ts'
 import type {
   AddressFlag,
   Assignment,
+  CopyFinding,
   CopyFlag,
+  CopyState,
+  Counter,
   DataRecord,
   Epoch,
   Finding,
@@ -172,6 +175,13 @@ export interface Records {
   readonly list: readonly KeptRecord[]
 }
 
+/** See `counters.ts`. */
+export interface Counters {
+  /** The host that has counted them. */
+  readonly self: NodeId
+  readonly list: readonly Counter[]
+}
+
 /** The state that must be on disk before it takes effect. */
 export interface Saved {
   /** The settings of this node that its peers know. Undefined until one of them has received a heartbeat. */
@@ -199,6 +209,10 @@ export interface Saved {
   readonly bans?: readonly Ban[] | undefined
   /** Only with a witness. */
   readonly records?: Records | undefined
+  /** Only in a pair. */
+  readonly counters?: Counters | undefined
+  /** Missing: none. */
+  readonly copies?: readonly CopyState[] | undefined
   /** Void after a reboot. Missing: none. */
   readonly lost?: ReadonlyMap<NodeId, Lost> | undefined
   /** The current `disarm` or `maintenance` order. Its end times are monotonic times, which the daemon converts after a reboot. */
@@ -278,6 +292,7 @@ export type Event =
   /** What this node knows about the copies of the group's data, such as that its own is outdated. */
   | { readonly type: CopyFlag; readonly group: GroupName; readonly is: boolean }
   | ({ readonly type: 'finding'; readonly group: GroupName } & Finding)
+  | { readonly type: 'copy'; readonly resource: string; readonly is: CopyFinding }
   /** The agent no longer vouches for its last finding. */
   | { readonly type: 'no-finding'; readonly group: GroupName }
   /**
@@ -349,7 +364,8 @@ export type Effect =
     }
   /** Announce the addresses of this group to the network again, because another machine may have announced them last. */
   | { readonly type: 'announce'; readonly group: GroupName }
-  | { readonly type: 'save'; readonly saved: Saved }
+  /** `isRoutine`: only the counters have changed. Nothing waits for that, so a busy disk may take its time. */
+  | { readonly type: 'save'; readonly saved: Saved; readonly isRoutine?: true }
   /**
    * Switch off a silent node. If it still has power, wait for `holdOffMs` first, so that two nodes do not switch each other off at
    * the same time. If `holdOffMs` is infinite, only ask the power switch whether the node is off. `shortMs`: the length of the

@@ -20,6 +20,7 @@ import {
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'
+import { isInvalid } from './copies.ts'
 import { isUnchecked } from './health.ts'
 import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
@@ -39,6 +40,7 @@ interface Host {
   readonly isLast: boolean
   /** By the record of the group, its copy may lack confirmed writes. */
   readonly isBehind: boolean
+  readonly isInvalid: boolean
 }
 
 interface Reason {
@@ -74,6 +76,11 @@ const reasons: readonly Reason[] = [
   { when: host => host.unresponsive, says: 'does not respond: tandemd hangs or is down there' },
   { when: host => host.claim === undefined, says: 'does not list this group in its haresources' },
   { when: host => host.claim?.state === 'blocked', says: 'could not stop the group, so it may still run there' },
+  {
+    when: host => host.isInvalid,
+    says: 'has an invalid copy of the data',
+    fix: () => 'to see what to do, type: tandem status',
+  },
   { when: host => host.isBehind, says: 'may lack confirmed writes, until its copy has caught up' }, // rule: no-move-to-old-copy
   {
     when: host => host.claim?.failed,
@@ -98,6 +105,7 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
       claim,
       isLast,
       isBehind: !isOrder && isBehind(c, group, node),
+      isInvalid: !isOrder && isInvalid(c, group, node),
     }
   }
   const peer = c.members.peers.get(node)
@@ -110,6 +118,7 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
       claim,
       isLast: false,
       isBehind: isBehind(c, group, node),
+      isInvalid: isInvalid(c, group, node),
     }
   )
 }

@@ -8,6 +8,7 @@
 import type { Group } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { noRetry, type Run } from '../resources/run.ts'
+import { isAnyInvalid } from './copies.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { recordOf } from './records.ts'
 import { obstacles } from './starting.ts'
@@ -23,6 +24,7 @@ export const idleIn: IdleTest = c => {
     const { name } = group
     const { run, assignment } = c.groups.get(name)!
     if (group.sharesDevice !== undefined || hasTrouble(run) || recordOf(c, group)?.only !== undefined) return false
+    if (isAnyInvalid(c, group)) return false
     if (!run.known) return run.job !== undefined && isUnmoved(c, group)
     if (c.disk.saved.moves.has(name) && isUnmoved(c, group)) return false
     const isStopped = run.job === undefined && run.live === 0 && run.had === 0

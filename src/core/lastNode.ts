@@ -6,6 +6,7 @@
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from './claims.ts'
+import { isInvalid } from './copies.ts'
 import { hasStarted, isInContact, withData } from './newestData.ts'
 import { recordOf } from './records.ts'
 import { isGone } from './silence.ts'
@@ -18,6 +19,7 @@ export function updateDirtyFlags(c: Cluster): Cluster {
   const { dirtyFlags, disk } = c
   const there = ({ name }: Group) => peer.report?.claims.get(name)
   const isDirty = (group: Group): boolean => {
+    if (isInvalid(c, group, c.config.self)) return false // it is barred anyway, and saved as dirty only for an earlier release
     if (!isInContact(peer)) return dirtyFlags.dirty.has(group.name)
     if (peer.report?.asksMark) return true // rule: partner-saves-dirty-flag
     return dirtyFlags.dirty.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: dirty-flag-outlives-repair

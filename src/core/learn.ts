@@ -15,6 +15,7 @@ import {
   holds,
   isTried,
 } from '../resources/run.ts'
+import { learnCopy } from './copyKeeping.ts'
 import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -76,7 +77,8 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'done':
       return finished(c, event.job, event.outcome)
     case 'saved': {
-      const disk = { ...c.disk, saved: event.saved, asked: undefined, writable: true }
+      const asked = c.disk.asked === event.saved ? undefined : c.disk.asked // a later save may have joined a routine one
+      const disk = { ...c.disk, saved: event.saved, asked, writable: true }
       return [{ ...c, disk }, c.disk.writable ? [] : [note({ code: 'saved-again' })]]
     }
     case 'not-saved': {
@@ -115,6 +117,10 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     }
     case 'finding':
       return [learnFinding(c, event), []]
+    case 'copy': {
+      const effects: Effect[] = []
+      return [learnCopy(c, event, effects), effects]
+    }
     case 'no-finding':
       return [{ ...c, findings: new Map([...c.findings].filter(([group]) => group !== event.group)) }, []]
     case 'found':

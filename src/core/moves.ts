@@ -9,6 +9,7 @@ import { forgetFailures, holds, isHere, type Run, waitsAfterKill } from '../reso
 import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { betterThere, isAsGood, isCutOffUnlike, lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { isInvalid } from './copies.ts'
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
@@ -35,6 +36,7 @@ type To = (c: Cluster, group: Group, nowMs: number) => NodeId | undefined
 const rules: readonly (readonly [because: Reason, to: To])[] = [
   ['adopted', foundHere],
   ['adopted', completedHere],
+  ['invalid-copy', (c, group) => (isInvalid(c, group, ownerOf(c, group)) ? hasNewestData(c, group) : undefined)],
   ['newest-data', hasNewestData], // rule: group-goes-to-newest-data
   ['duplicate-address', homeOfDuplicate], // rule: duplicate-goes-to-its-home
   // Another node owns the group and no longer runs it.

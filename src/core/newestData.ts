@@ -13,6 +13,7 @@
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
+import { isInvalid } from './copies.ts'
 import { mayHaveForgotten } from './dirtyFlags.ts'
 import type { ClusterConfig, Saved } from './events.ts'
 import { isBehind, recordOf } from './records.ts'
@@ -93,7 +94,7 @@ export function updateNewest(c: Cluster): Cluster {
     peers.length === 0
       ? (group: Group) => isKept(group) || (!c.disk.writable && isUnsaved(group)) // rule: unsaved-claim-is-kept
       : (group: Group) => (c.ranLast || isNewestThere(c, group)) && c.newest.has(group.name) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
-  const newest = withData(c).filter(counts)
+  const newest = withData(c).filter(group => counts(group) && !isInvalid(c, group, c.config.self)) // rule: invalid-copy-is-not-newest
   const ranLast = c.ranLast && (peers.length === 0 || newest.length > 0)
   if (ranLast === c.ranLast && newest.length === c.newest.size) return c
   return { ...c, ranLast, newest: new Set(groupNames(newest)) }
@@ -168,7 +169,7 @@ export function newestToSave(c: Cluster): readonly GroupName[] {
       ? mayBeSaved && (c.newest.has(group.name) || isNewestHere(c, group)) // rule: newest-data-claim-is-saved-per-group
       : recordOf(c, group)!.only === c.config.self
   const groups = mayBeSaved || c.records !== undefined ? c.config.groups : []
-  const names = groupNames(groups.filter(group => two && isSaved(group)))
+  const names = groupNames(groups.filter(group => two && isSaved(group) && !isInvalid(c, group, c.config.self)))
   return names.length === saved.length && names.every((name, at) => name === saved[at]) ? saved : names
 }
 

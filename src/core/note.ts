@@ -6,6 +6,7 @@ import type {
   Epoch,
   GroupName,
   Health,
+  Invalidity,
   Job,
   LinkName,
   NodeId,
@@ -56,6 +57,10 @@ export type Note =
   | { readonly code: 'saved-again' }
   /** A new record of who has the data is safe. `only`: the one node that has every confirmed write; undefined: both have. */
   | { readonly code: 'recorded'; readonly group: GroupName; readonly only: NodeId | undefined }
+  /** The counter of that node shows that this host has been restored, or has lost its state. */
+  | { readonly code: 'gone-back'; readonly node: NodeId; readonly hasState: boolean }
+  | { readonly code: 'copy-invalid'; readonly group: GroupName; readonly cause: Invalidity }
+  | { readonly code: 'copy-new'; readonly group: GroupName; readonly resource: string }
   | { readonly code: 'config-differs'; readonly node: NodeId; readonly what: 'settings' | 'groups' | 'files' | 'nodes' }
   | { readonly code: 'config-agrees'; readonly node: NodeId }
   | {

@@ -6,6 +6,7 @@ import { longSpan, tenths } from '../common/duration.ts'
 import { becauseOf, fencedText, inabilityCauses, isolations, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Assignment, GroupName, Job, NodeId } from '../common/types.ts'
+import { invalidityTexts } from './copyAdvice.ts'
 import type { Note } from './note.ts'
 
 /** The levels of log lines, written as in Heartbeat. */
@@ -156,6 +157,21 @@ export function textOf(note: Note): Line {
       return {
         level: 'info',
         text: `${note.group}: ${note.only === undefined ? 'both nodes have all data' : `from now on only ${note.only} counts as having all data`}`,
+      }
+    case 'gone-back':
+      return {
+        level: 'WARN',
+        text: `this host ${invalidityTexts[note.hasState ? 'restored' : 'no-state']}; ${note.node} has heard a later state from it`,
+      }
+    case 'copy-invalid':
+      return {
+        level: 'ERROR',
+        text: `${note.group}: the copy on this node is invalid, because this node ${invalidityTexts[note.cause]}; to see what to do, type: tandem status`,
+      }
+    case 'copy-new':
+      return {
+        level: 'info',
+        text: `${note.group}: ${note.resource} gets a new copy on this node, so it is no longer invalid`,
       }
     case 'saved-again':
       return { level: 'info', text: 'the state folder can be written again' }

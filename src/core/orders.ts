@@ -7,6 +7,8 @@ import { closestWord } from '../config/problem.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
 import { judge } from './assess.ts'
 import { holders } from './claims.ts'
+import { lossText } from './copyAdvice.ts'
+import { chooseCopies, givesUpPartner } from './copyKeeping.ts'
 import { movesBetween } from './decision.ts'
 import type { Effect, Order, OrderAnswer, Risk, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
@@ -35,6 +37,7 @@ import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
+import { partners } from './votes.ts'
 
 export function obey(c: Cluster, id: number, order: Exclude<Order, SuspensionOrder>): Next<Cluster, Effect> {
   const words = wordsOf(order)
@@ -165,8 +168,12 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Verdict {
     next = given
     moved.push(group.name)
   }
-  return [next, { ok: true, groups: moved, ...warningFor(c, wanted) }]
+  const chosen = accept === 'stale-disk' ? wanted.filter(group => !runsHere(c, group)) : []
+  return [chooseCopies(next, chosen), { ok: true, groups: moved, ...warningFor(c, wanted, chosen) }]
 }
+
+const runsHere = ({ groups }: Cluster, { name, resources }: Group): boolean =>
+  groups.get(name)!.run.up === resources.length
 
 /** Handles `--accept-lost-nodes`. It is a statement about nodes, so it cannot be limited to some of the groups. */
 function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Order, { verb: 'takeover' }>): Verdict {
@@ -192,14 +199,17 @@ function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Or
   }
   const groups = c.config.groups.filter(group => answer.groups.includes(group.name) || starts(group))
   const writes = lostWritesText(c)
+  const isPartnerLost = partners(c).some(({ node }) => silent.includes(node))
+  const chosen = isPartnerLost ? c.config.groups.filter(starts) : []
   const warning = [
     `${isOrAre(silent)} taken for lost until heard again, or until ${c.config.self} is shut down or reboots`,
     ...(writes === undefined ? [] : [`${writes} are given up`]),
+    ...givenUpLines(c, chosen),
     ...(answer.warning === undefined ? [] : [answer.warning]),
   ].join('\n')
   // The next phase ends the isolation, and logs that.
   return [
-    { ...next, standing: c.standing },
+    { ...chooseCopies(next, chosen), standing: c.standing },
     { ok: true, groups: groups.map(({ name }) => name), warning },
   ]
 }
@@ -207,10 +217,19 @@ function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Or
 const servedText = (c: Cluster, group: Group): string =>
   `the state folder of this node cannot be written, and ${group.name} is served by ${servedBy(c, group)}; repair the folder first, or take only a group that runs nowhere: tandem move GROUP --to ${c.config.self}`
 
-function warningFor(c: Cluster, groups: readonly Group[]): { readonly warning?: string } {
-  const warning = unsavedText(c, groups)
-  return warning === undefined ? {} : { warning }
+/** @param chosen those of the groups for which the order accepts a loss. */
+function warningFor(c: Cluster, groups: readonly Group[], chosen: readonly Group[]): { readonly warning?: string } {
+  const warning = [...givenUpLines(c, chosen), unsavedText(c, groups) ?? []].flat().join('\n')
+  return warning === '' ? {} : { warning }
 }
+
+const givenUpLines = (c: Cluster, chosen: readonly Group[]): readonly string[] =>
+  chosen
+    .filter(group => givesUpPartner(c, group))
+    .map(
+      group =>
+        `this gives up ${lossText(group, c.config.self)}; the copy on ${partners(c)[0]!.node} stays as it is, but is invalid until you replace it by a full copy`,
+    )
 
 /** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
 function giveAway(c: Cluster, scope: Scope): Verdict {
@@ -330,13 +349,15 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
         whyNotToSick(c, group, to) ??
         unreadyText(c, group, to, order.accept)))
   if (against !== undefined) return [c, refuse(against)]
-  const informed =
-    to === c.config.self && !isThere ? { ...c, accepted: accepting(c, withSharers(c, group), order.accept) } : c
+  const comes = to === c.config.self && !isThere
+  const chosen = comes && order.accept === 'stale-disk' ? withSharers(c, group) : []
+  const informed = comes
+    ? chooseCopies({ ...c, accepted: accepting(c, withSharers(c, group), order.accept) }, chosen)
+    : c
   const sticks = assignment.owner === to && assignment.by === 'operator' // rule: move-to-owner-is-remembered
   const given = sticks ? informed : give(informed, group, to, 'moved')
   if (given === undefined) return [c, refuse(noEpoch)]
-  if (!isThere)
-    return [given, { ok: true, groups: [group.name], ...warningFor(c, to === c.config.self ? [group] : []) }]
+  if (!isThere) return [given, { ok: true, groups: [group.name], ...warningFor(c, comes ? [group] : [], chosen) }]
   const text = `${group.name} is on ${to} already; it stays there until ${to} dies or an operator moves it`
   return [given, { ok: true, groups: [], text }]
 }

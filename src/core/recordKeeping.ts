@@ -9,6 +9,7 @@
 import type { DataRecord, Epoch, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
+import { isAnyInvalid, isInvalid } from './copies.ts'
 import type { ClusterConfig, Effect, Event, KeptRecord, Records, Saved } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import {
@@ -56,7 +57,8 @@ export function updateRecords(before: Cluster, nowMs: number, effects: Effect[])
   )
   for (const group of c.records === before.records ? [] : c.config.groups) {
     const [was, now] = [recordOf(before, group), recordOf(c, group)]
-    if (now?.isSafe && !(was?.isSafe && was.only === now.only))
+    const isMisleading = now?.only === undefined && isAnyInvalid(c, group)
+    if (now?.isSafe && !(was?.isSafe && was.only === now.only) && !isMisleading)
       effects.push(note({ code: 'recorded', group: group.name, only: now.only }))
   }
   return c
@@ -93,6 +95,15 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
     ...(onlyHere.length > 0 && { newest: new Set([...c.newest, ...onlyHere]), ranLast: true }),
     exempt: config.self === config.witness ? new Map([...c.exempt, ...promises]) : c.exempt,
   }
+}
+
+/** This host has gone back in time, so it may have forgotten records and promises. It keeps those that an order has just made. */
+export function withLostRecords(c: Cluster, isOrdered: (group: Group) => boolean): Cluster {
+  if (c.records === undefined) return c
+  const list = c.config.groups.flatMap(group =>
+    isOrdered(group) && mayWriteAlone(c, group) ? recordOf(c, group)! : [],
+  )
+  return { ...c, records: { ...c.records, isWhole: false, list }, proposals: new Map() }
 }
 
 /**
@@ -191,6 +202,7 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   const { self, witness } = c.config
   const finding = c.findings.get(group.name)
   if (finding === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
+  if (isInvalid(c, group, self)) return undefined // rule: invalid-copy-changes-no-record
   const { run, assignment } = c.groups.get(group.name)!
   const runs = run.live > 0
   const partner = partners(c)[0]!

@@ -10,6 +10,7 @@ import type { AloneAnswer, DataRecord, Group, GroupName, NodeId, Report, Resourc
 import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { recordedResource } from '../resources/safetyClass.ts'
+import { isInvalid } from './copies.ts'
 import type { KeptRecord, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
 import { partners } from './votes.ts'
@@ -46,8 +47,9 @@ export function isLeftOut(c: Facts, group: Group, node: NodeId): boolean {
   return only !== undefined && only !== node
 }
 
-/** True if that node is left out, and its partner does not say that it has every write again. */
+/** True if the copy on that node is invalid. Or the node is left out, and its partner does not say that it has every write again. */
 export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
+  if (isInvalid(c, group, node)) return true // rule: invalid-copy-is-behind
   if (!isLeftOut(c, group, node)) return false
   if (node !== c.config.self) return c.findings.get(group.name)?.is !== 'in-step'
   const [partner] = partners(c)
@@ -58,6 +60,7 @@ export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
 export function mayWriteAlone(c: Cluster, group: Group): boolean {
   const record = recordOf(c, group)
   if (record?.only !== c.config.self) return false // rule: alone-needs-record
+  if (isInvalid(c, group, c.config.self)) return false // rule: invalid-copy-confirms-nothing
   // The manager before a reload may have been saving the change for which it had begun that ballot.
   const isChanging = record.promised.minter === c.config.self && !sameEpoch(record.promised, record.ballot)
   return record.isSafe && !isChanging // rule: record-is-safe-on-two-hosts
@@ -99,6 +102,7 @@ export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
   const { self, witness } = c.config
   const [partner] = partners(c)
   if (witness === undefined || partner === undefined) return { is: 'unrecorded' }
+  if (isInvalid(c, group, self)) return { is: 'refused', why: 'the copy on this node is invalid' }
   const why = `${partner.node} has gone on alone, and may have confirmed writes that this node lacks`
   if (recordOf(c, group) === undefined) {
     const isExempt = c.members.peers.get(witness)!.report?.exempt?.includes(partner.node) === true

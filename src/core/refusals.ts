@@ -5,6 +5,7 @@ import type { Group, NodeId } from '../common/types.ts'
 import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
+import { isInvalid } from './copies.ts'
 import type { OrderAnswer, Risk } from './events.ts'
 import { awaitsFirstCheck, uncheckedText } from './firstCheck.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
@@ -72,6 +73,7 @@ export function noGroup({ config }: Cluster, name: string): string {
  */
 export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): string | undefined {
   const { self } = c.config
+  if (accept === 'stale-disk' && isInvalid(c, group, to)) return undefined // its agent may object for that very reason
   const mustWait = accept !== 'outage' && awaitsFirstCheck(c, group, to) // rule: no-order-to-unchecked-node
   if (mustWait)
     return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} ${uncheckedText}; try again in a few seconds`

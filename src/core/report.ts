@@ -8,6 +8,8 @@ import { sameNodes } from '../membership/report.ts'
 import { holds } from '../resources/run.ts'
 import { areUnlistedSettled, isOnlyHere, mustDescribeGroups } from './changedFiles.ts'
 import { claimChanged, claimHere, flagsHere } from './claims.ts'
+import { copiesToReport } from './copies.ts'
+import { countersToReport } from './counters.ts'
 import { wanted } from './decide.ts'
 import type { Effect } from './events.ts'
 import { sharesTurn } from './fenceTurn.ts'
@@ -46,6 +48,7 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
     idle: idleOf(c),
     exempt: exemptToReport(c),
     ...(c.records !== undefined && { records: recordsToReport(c) }),
+    ...(c.counters !== undefined && { counters: countersToReport(c), copies: copiesToReport(c) }),
     suspension: c.disk.saved.suspension, // rule: confirm-suspension-after-saving
     pings: c.connectivity.pings,
     claims,
@@ -113,6 +116,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.dirtyFlags === before.dirtyFlags &&
     c.records === before.records &&
     c.findings === before.findings &&
+    c.copies === before.copies &&
+    c.partial === before.partial &&
     c.unready === before.unready &&
     c.unchecked === before.unchecked &&
     c.verdicts === before.verdicts &&

@@ -14,6 +14,9 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { hasData, isFencedByRecord, isStorage, recordedResource } from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
+import { hasCopies, isAnyInvalid, isInvalid } from './copies.ts'
+import { invalidText, lossText, whyNotAloneWith } from './copyAdvice.ts'
+import { lagsBehind, owesCounters } from './counters.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
@@ -132,6 +135,26 @@ const constraints: readonly Constraint[] = [
     says: (_, node) =>
       `this node has no carrier for its addresses and does not hear ${node}, so it leaves the group to ${node} for some seconds`,
     passes: true,
+  },
+  {
+    code: 'uncompared',
+    of: 'alive',
+    when: x => hasCopies(x.c, x.group) && isUncompared(x), // rule: no-start-before-counters
+    says: (_, node) => `waits until it is clear whether this node or ${node} has been restored from a backup`,
+    passes: true,
+  },
+  {
+    code: 'invalid-copy',
+    always: true,
+    when: ({ c, group, peer }) => peer.node !== c.config.witness && isInvalid(c, group, c.config.self),
+    says: (c, _, group) => invalidText(c, group, c.config.self)!,
+    override: 'stale-disk',
+  },
+  {
+    code: 'invalid-copy',
+    when: ({ c, group, peer }) => isInvalid(c, group, peer.node) && !!whyNotAloneWith(c, group, c.config.self),
+    says: (c, node, group) => `${invalidText(c, group, node)}, and ${whyNotAloneWith(c, group, c.config.self)}`,
+    override: 'stale-disk',
   },
   {
     code: 'old-copy',
@@ -323,6 +346,11 @@ function isFrozenOut({ c, group, claim }: Case): boolean {
   return hasDisk && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
 }
 
+/** A peer that cannot save its counters still tells what it has made of them. */
+const isUncompared = ({ c, group, peer, isReleased }: Case): boolean =>
+  (owesCounters(peer) && !isReleased) ||
+  (lagsBehind(c, peer) && peer.node !== c.config.witness && !isInvalid(c, group, peer.node) && !peer.report?.unwritable)
+
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))
 
@@ -420,6 +448,8 @@ export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words
   if (override === undefined || isNotOffered) return text
   if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
     return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
+  if (obstacle.code === 'invalid-copy')
+    return `${text}; to give up ${lossText(group, c.config.self)}, type: tandem ${words} --accept-${override} --reason WHY`
   return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
 }
 
@@ -434,7 +464,7 @@ function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll =
   if (passes || !isClear(declareLost(c, ''))) return false
   if (code === 'outvoted') return lacksMajority(c)
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
-  if (code === 'old-copy' || code === 'no-record') return true
+  if (code === 'old-copy' || code === 'invalid-copy' || code === 'no-record') return true
   // A replicated disk or database has its own objections to an outdated copy, and to a peer that may go on alone.
   if (refusesAlone(c, group) || (code === 'exempt' && hasData(group))) return true
   if (override === 'stale-disk' && group.resources.some(({ facts }) => facts?.isDatabase)) return true
@@ -483,6 +513,7 @@ export function accepting(c: Cluster, groups: readonly Group[], damage: Risk | u
         damage === 'stale-disk' &&
         (peer.gen === 0 ||
           isBehind(c, group, c.config.self) ||
+          isAnyInvalid(c, group) ||
           peer.report?.claims.get(name)?.newest ||
           mayHaveForgotten(c, group, peer))
       if (peer.health === 'dead' || mayBeNewer) accepted.add(acceptanceOf(damage, name, peer))

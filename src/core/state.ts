@@ -4,6 +4,7 @@ import type {
   AddressFlag,
   Assignment,
   Claim,
+  CopyState,
   Epoch,
   Finding,
   Group,
@@ -19,6 +20,7 @@ import type {
   AddressAnswers,
   AskOutcome,
   ClusterConfig,
+  Counters,
   Effect,
   Halt,
   Known,
@@ -42,6 +44,8 @@ interface Disk {
   /** The state that is being saved now. The write is not confirmed yet. */
   readonly asked: Saved | undefined
   readonly askedAtMs: number
+  /** It has only new counters, so it holds up no other save. */
+  readonly isRoutine: boolean
   readonly writable: boolean
   /** When `writable` last became false. */
   readonly failsSinceMs: number
@@ -88,6 +92,16 @@ export interface Cluster {
   readonly findings: ReadonlyMap<GroupName, Finding>
   /** For the id of a record: the ballot that this manager has begun, and has not used for a change yet. */
   readonly proposals: ReadonlyMap<number, { readonly ballot: Epoch; readonly atMs: number }>
+  /** Whether this host has gone back in time; see `counters.ts`. Undefined: the cluster is no pair. */
+  readonly counters: Counters | undefined
+  /** When this host last began a round of the counters. */
+  readonly roundAtMs: number
+  /** Its copies about which there is something to say; see `copies.ts`. */
+  readonly copies: readonly CopyState[]
+  /** The ids of its copies that are empty or half made. */
+  readonly partial: ReadonlySet<number>
+  /** Groups that an order is to start here beside an invalid copy, whatever their replication thinks of that. */
+  readonly chosen: ReadonlySet<GroupName>
   /** Groups for which `data=none` counts, because all nodes have the word. */
   readonly noData: ReadonlySet<GroupName>
   /** Groups that do not run here and could not start here, by the last readiness check. */
@@ -342,6 +356,9 @@ export const nothingSaved: Saved = {
 const saveAgainMs = 30_000
 
 const retrySaveMs = 5_000
+
+/** The time limit of a save that has only new counters. */
+export const routineSaveMs = 25_000
 
 export const nextSaveMs = ({ disk }: Cluster): number =>
   disk.askedAtMs + (disk.writable || disk.asked !== undefined ? saveAgainMs : retrySaveMs)

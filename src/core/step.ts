@@ -13,6 +13,8 @@ import { forgetAtMs, withTrial } from '../resources/run.ts'
 import { assess, judge, standingAtStart } from './assess.ts'
 import { knownAtStart, takingTimes } from './changedFiles.ts'
 import { noConnectivity } from './connectivity.ts'
+import { copiesAtStart } from './copyKeeping.ts'
+import { countersAtStart, nextCountMs } from './counters.ts'
 import { decide, mustDecide } from './decide.ts'
 import { dirtyFlagsAtStart } from './dirtyFlags.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
@@ -61,6 +63,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
       saved,
       asked: undefined,
       askedAtMs: Number.NEGATIVE_INFINITY,
+      isRoutine: false,
       writable: true,
       failsSinceMs: Number.NEGATIVE_INFINITY,
       epochFloor: saved.epochCeiling,
@@ -76,6 +79,11 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     records,
     findings: new Map(),
     proposals: new Map(),
+    counters: countersAtStart(config, saved),
+    roundAtMs: Number.NEGATIVE_INFINITY,
+    copies: copiesAtStart(config, saved),
+    partial: new Set(),
+    chosen: new Set(),
     noData: noDataAtStart(config, saved),
     unready: new Set(),
     unchecked: uncheckedAtStart(config),
@@ -155,6 +163,7 @@ export function stepAll(before: Cluster, events: readonly Event[], nowMs: number
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
   let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextBanEndMs(c))
+  atMs = Math.min(atMs, nextCountMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))

@@ -23,7 +23,7 @@ export function performer(parts: NodeParts, onExit: () => void): (effect: Effect
       case 'announce':
         return resources.announce(effect.group)
       case 'save':
-        return disk.save(effect.saved)
+        return disk.save(effect.saved, effect.isRoutine)
       case 'ask':
         return network.ask(effect.node, effect.groups, effect.released)
       case 'watch':

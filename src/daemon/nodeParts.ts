@@ -6,7 +6,7 @@ import type { Settings } from '../config/settings.ts'
 import { skipUntilMs } from '../core/batching.ts'
 import type { ClusterConfig, Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
-import type { Cluster } from '../core/state.ts'
+import { type Cluster, routineSaveMs } from '../core/state.ts'
 import { isInMaintenance } from '../core/suspension.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { clocks, monotonicClock, nowMs } from '../system/clock.ts'
@@ -24,7 +24,7 @@ import { type HeldGroups, holdLimit } from './host/held.ts'
 import { switchWatchdog } from './host/service.ts'
 import { type NetworkWatch, openNetworkWatch } from './network/networkWatch.ts'
 import { withCheckedStarts } from './resources/checkedStarts.ts'
-import { clusterView, ownRecords } from './resources/clusterView.ts'
+import { clusterView, ownCopies, ownRecords } from './resources/clusterView.ts'
 import { type LocalResources, openLocalResources } from './resources/localResources.ts'
 import type { Startup } from './startup.ts'
 import { type Loop, readMarksLast } from './state/loop.ts'
@@ -171,7 +171,12 @@ function openResources(
       onLapsed: (group, is, isExpired) => post({ type: 'lapsed', group, is, isExpired }),
       // The other nodes treat this like a lost carrier. No interface has a name with a blank.
       onHandicapped: (group, is) => post({ type: 'carrier', device: `of ${group}`, up: !is, groups: [group] }),
-      cluster: { ...clusterView(state), recordOf: ownRecords(state, post, nowMs), notices: agentNotices(notices) },
+      cluster: {
+        ...clusterView(state),
+        recordOf: ownRecords(state, post, nowMs),
+        copyOf: ownCopies(state, post),
+        notices: agentNotices(notices),
+      },
       onCopy(group, address) {
         if (isInMaintenance(state(), group)) return
         if (state().groups.get(group)!.assignment.owner !== settings.self)
@@ -250,8 +255,8 @@ function newDisk(stateFile: StateFile, post: Core['post']) {
   return {
     notSaved,
     lastError: (): string | undefined => lastError,
-    save(saved: Saved): void {
-      stateFile.save(storedOf(saved, clocks())).then(
+    save(saved: Saved, isRoutine = false): void {
+      stateFile.save(storedOf(saved, clocks()), isRoutine ? routineSaveMs : undefined).then(
         () => post({ type: 'saved', saved }),
         (error: Error) => notSaved(error.message),
       )

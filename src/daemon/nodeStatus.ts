@@ -45,6 +45,7 @@ export function nodeStatus(
     }),
     copies: resources.copies.status(),
     agentProblems: [...resources.copies.problems(), ...resources.troubles()],
+    newCopyCommand: resources.newCopyCommand,
     lacking: core.lacking,
     outlook: (group, from, to) => outlookOf(state, group, from, to, { ...fenceFacts, isBoard }),
     rehearsed: network.verdict(),

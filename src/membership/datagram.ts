@@ -61,30 +61,35 @@ export const managerAgeMs = (seenAtMs: number, nowMs: number): number =>
  *
  * A cluster can contain two consecutive versions while its nodes are upgraded one by one. Each heartbeat contains the newest
  * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet is
- * assumed to read only the oldest one, unless the sender and another host have records. Its own are not enough: the node may have
- * gone back while the sender was off, and would stop its groups at the first heartbeat that it cannot read.
+ * assumed to read only the oldest one, unless the sender and another host have records or counters. Its own are not enough: the node
+ * may have gone back while the sender was off, and would stop its groups at the first heartbeat that it cannot read.
  */
 export interface Wire {
   readonly oldest: number
   readonly newest: number
 }
 
-/** When you change the format of heartbeats, increase `newest` by one, and set `oldest` to the version before it. */
-export const wire: Wire = { oldest: 1, newest: 2 }
+/** When you change the format of heartbeats, increase `newest` by one. `oldest` may then rise to the version before it. */
+export const wire: Wire = { oldest: 1, newest: 3 }
 
 /** The first version with the records of who has the data. */
 export const versionWithRecords = 2
 /** The first version in which each group has its own end of maintenance. */
 export const versionWithOrders = 2
+/** The first version with the counters that show a restored host. */
+export const versionWithCounters = 3
 
-/** The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`. */
+/**
+ * The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`.
+ * @param unheardReads what a peer that has not been heard is assumed to read.
+ */
 export function versionToSend(
   { oldest, newest }: Wire,
   peers: readonly { readonly reads: number | undefined }[],
-  twoHaveRecords = false,
+  unheardReads = oldest,
 ): number {
   let version = newest
-  for (const { reads = twoHaveRecords ? versionWithRecords : oldest } of peers) if (reads < version) version = reads
+  for (const { reads = unheardReads } of peers) if (reads < version) version = reads
   return Math.max(oldest, version)
 }
 

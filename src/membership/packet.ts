@@ -24,6 +24,8 @@
  *             dead nodes and idle nodes (2 bytes each, one bit per node),
  *             if flagged in split_policy: exempt nodes, in the same form;
  *             if flagged there, from version 2 on: the number of records; for each: id, nodes and flag, two ballot varints;
+ *             if flagged there, from version 3 on: the number of counters; for each: node, count varint;
+ *             the number of copies; for each: id, state, and the node and varint of its choice;
  *             number of ping nodes;
  *             if flagged: epoch and minter of the suspension, remaining milliseconds of both kinds;
  *             if flagged in split_policy, from version 2 on: its details, see `suspension.ts`
@@ -50,6 +52,7 @@ import {
   written,
 } from './bytes.ts'
 import { type Codebook, known, nodeAt, nodeOf } from './codebook.ts'
+import { longestCountersBytes } from './counters.ts'
 import { type Datagram, type Echo, versionByte, versionsOf, type Wire, wire } from './datagram.ts'
 import { longestRecordsBytes } from './records.ts'
 import { type ReportCache, readReport, writeReport } from './report.ts'
@@ -61,11 +64,11 @@ const headerBytes = 46
 /**
  * The shortest and the longest datagram, with its signature. An Ethernet frame has room for 1452 bytes over IPv6. A heartbeat
  * with a hundred groups may need two frames if operators have stopped all groups, or while the configuration files of the nodes
- * differ. Only records and the details of a suspension can make it longer than a reader of version 1 accepts.
+ * differ. Only records, counters and the details of a suspension can make it longer than a reader of version 1 accepts.
  */
 export const shortestBytes = headerBytes + 2 + 5 + 1 + 16 + tagBytes
 export const longestPlainBytes = 2400
-export const longestBytes = longestPlainBytes + longestRecordsBytes + longestDetailsBytes
+export const longestBytes = longestPlainBytes + longestRecordsBytes + longestCountersBytes + longestDetailsBytes
 export const highestGen = 2 ** 48 - 1
 
 /**
@@ -116,8 +119,9 @@ export const newRoom = (): Writer => writer(longestBytes - tagBytes)
 
 /** Returns the bytes to sign and send. They are valid until `room` is used again. */
 export function encode(book: Codebook, keyId: number, datagram: Datagram, room = newRoom()): Uint8Array {
-  const { records, suspension } = datagram.report
-  const bytes = records || suspension?.details ? room.bytes : room.bytes.subarray(0, longestPlainBytes - tagBytes)
+  const { records, counters, suspension } = datagram.report
+  const bytes =
+    records || counters || suspension?.details ? room.bytes : room.bytes.subarray(0, longestPlainBytes - tagBytes)
   const to: Writer = { bytes, at: 0 }
   for (const byte of magic) writeUint(to, 1, byte)
   writeUint(to, 1, versionByte(datagram.reads, datagram.version))

@@ -7,7 +7,7 @@
 import type { LinkName, NodeId } from '../common/types.ts'
 import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
-import { bootTag, type Datagram, type Echo, versionWithRecords } from './datagram.ts'
+import { bootTag, type Datagram, type Echo, versionWithCounters } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
@@ -30,7 +30,7 @@ export function receive(step: Step, datagram: Datagram, link: LinkName): void {
  * otherwise this node might send a version that the peer cannot read.
  */
 function withOlderVersion(step: Step, index: number, peer: BeatPeer, reads: number): BeatPeer {
-  if (reads >= (peer.reads ?? versionWithRecords)) return peer
+  if (reads >= (peer.reads ?? versionWithCounters)) return peer
   const lowered = { ...peer, reads }
   setPeer(step, index, lowered)
   return lowered

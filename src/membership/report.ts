@@ -15,6 +15,7 @@ import {
 } from './bytes.ts'
 import { readClaims, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
+import { readCounters, sameCounters, writeCounters } from './counters.ts'
 import { readRecords, sameRecords, writeRecords } from './records.ts'
 import { readSuspension, sameSuspension, writeSuspension } from './suspension.ts'
 
@@ -31,6 +32,8 @@ const exemptFlag = 16
 const recordsFlag = 32
 /** And one that it refuses too: the suspension has details. */
 const detailsFlag = 64
+/** The last one, from version 3 on: the report has counters. */
+const countersFlag = 128
 
 /** A node sends the same report in many heartbeats, so it is encoded only once. */
 const encoded = new WeakMap<Report, { readonly book: Codebook; readonly bytes: Uint8Array }>()
@@ -56,6 +59,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   const parts =
     (exempt.size > 0 ? exemptFlag : 0) +
     (report.records === undefined ? 0 : recordsFlag) +
+    (report.counters === undefined ? 0 : countersFlag) +
     (suspendedBy !== undefined && suspension?.details ? detailsFlag : 0)
   writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + parts)
   writeUint(to, 4, report.configDigest)
@@ -64,6 +68,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   writeUint(to, 2, maskOf(book, report.idle))
   if (exempt.size > 0) writeUint(to, 2, maskOf(book, exempt))
   if (report.records !== undefined) writeRecords(to, book, report.records)
+  if (report.counters !== undefined) writeCounters(to, book, report)
   writeUint(to, 1, Math.min(report.pings, 255))
   if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, book, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
@@ -126,7 +131,6 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const policy = readByte(from)
   const splitPolicy = splitPolicies[policy % exemptFlag]
-  if (policy >= 2 * detailsFlag) from.fault ??= 'malformed'
   if (splitPolicy === undefined) from.fault ??= 'malformed'
   const configDigest = readUint(from, 4)
   const groupsDigest = readUint(from, 4)
@@ -134,6 +138,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const idle = readNodes(from, nodes)
   const exempt = policy & exemptFlag ? { exempt: [...readNodes(from, nodes)] } : {}
   const records = policy & recordsFlag ? { records: readRecords(from, nodes) } : {}
+  const counters = policy & countersFlag ? readCounters(from, nodes) : {}
   const pings = readByte(from)
   const suspended = isSuspended ? readSuspension(from, book, nodes, (policy & detailsFlag) !== 0) : undefined
   const { claims, maintained } = readClaims(from, book, nodes, before?.claims)
@@ -149,6 +154,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
     idle,
     ...exempt,
     ...records,
+    ...counters,
     pings,
     claims,
     ...suspension,
@@ -189,6 +195,7 @@ export function sameReport(a: Report, b: Report): boolean {
     sameNodes(a.idle, b.idle) &&
     sameList(a.exempt ?? [], b.exempt ?? []) &&
     sameRecords(a.records, b.records) &&
+    sameCounters(a, b) &&
     sameSuspension(a.suspension, b.suspension) &&
     sameClaims(a.claims, b.claims)
   )

@@ -10,6 +10,7 @@ import {
   type Echo,
   managerAgeMs,
   versionToSend,
+  versionWithCounters,
   versionWithOrders,
   versionWithRecords,
   wire,
@@ -29,9 +30,8 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   if (!proves && hasShortTimes(config.timing) && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
   const known = config.wire ?? wire
-  const hasRecords = state.report.records !== undefined
-  const version = versionToSend(known, state.peers, hasRecords && state.hasHeardKeeper)
-  const whole = hasRecords && version < versionWithRecords ? { ...state.report, records: undefined } : state.report
+  const version = versionToSend(known, state.peers, unheardReads(step, state.report))
+  const whole = inVersion(step, state.report, version)
   // A peer that has just started may have gone back to a release that cannot read peer requests.
   const mayNotRead = answerTo !== undefined && version < versionWithRecords
   const report = mayNotRead && whole.aside !== undefined ? { ...whole, aside: undefined } : whole
@@ -50,6 +50,23 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
     report: withRemainingTimes(report, version, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
+}
+
+function unheardReads({ state }: Step, { records, counters }: Report): number | undefined {
+  const readsCounters = ({ reads = 0 }: BeatPeer): boolean => reads >= versionWithCounters
+  if (counters !== undefined && state.peers.some(readsCounters)) return versionWithCounters
+  return records !== undefined && state.hasHeardKeeper ? versionWithRecords : undefined
+}
+
+/** The report without the parts that this version cannot carry. A receiver waits for counters, unless they will not come. */
+function inVersion({ state, config }: Step, report: Report, version: number): Report {
+  const { records, counters, copies: _, ...rest } = report
+  const hasTooNew = (counters && version < versionWithCounters) || (records && version < versionWithRecords)
+  if (!hasTooNew) return report
+  const { newest } = config.wire ?? wire
+  const areComing = state.peers.every(({ reads = newest }) => Math.min(reads, newest) >= versionWithCounters)
+  const hasCounters = report.hasCounters && areComing
+  return { ...rest, hasCounters, records: version < versionWithRecords ? undefined : records }
 }
 
 /** While the lease follows the former times, so do the heartbeats that renew it. */

@@ -103,6 +103,9 @@ const group = object({
   sinceS: optional(number('The time in this state. Absent: since before the start of this tandemd.')),
   failedOn: names(),
   outdatedOn: names('The nodes with an outdated copy of its data.'),
+  invalidOn: optional(
+    names('The nodes whose copy of its data is invalid, as after a restore from a backup. Absent: none.'),
+  ),
   allDataOn: optional(
     names('The nodes that have every confirmed write, by the record of a pair with a witness. Absent: no record.'),
   ),

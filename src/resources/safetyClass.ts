@@ -62,6 +62,15 @@ export function recordedResource({ homes, resources }: Group): Resource | undefi
   return resources.find(({ facts }) => facts?.replicates) ?? (isRecorded ? database : undefined)
 }
 
+const copied = new WeakMap<Group, readonly Resource[]>()
+
+/** The resources of which each of two nodes has a copy that its replication keeps equal to the other one. */
+export function copiedResources(group: Group): readonly Resource[] {
+  const isCopied = ({ facts }: Resource): boolean => facts?.replicates === true || facts?.isDatabase === true
+  if (!copied.has(group)) copied.set(group, group.homes.length === 2 ? group.resources.filter(isCopied) : [])
+  return copied.get(group)!
+}
+
 /** True if a node that has been replaced can confirm no write to this storage. For DRBD, `tandem check --live` looks for the handler. */
 export const isFencedByRecord = (
   resource: Resource,

@@ -6,13 +6,14 @@ import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
+import { isInvalid } from '../core/copies.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
 import { isolationAdvice, isolationText, lostAdvice, refusesAlone, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operatorStops.ts'
-import { recordOf } from '../core/records.ts'
+import { isLeftOut, recordOf } from '../core/records.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
@@ -22,6 +23,7 @@ import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
+import { standstillOf } from './copies.ts'
 import { runsHere } from './runsHere.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { answersOf } from './silentAddresses.ts'
@@ -76,6 +78,7 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
       ? `no healthy node could take it: ${unproven}`
       : whyGroup(c, group, state, on, successor, lacking))
   const record = recordOf(c, group)
+  const invalidOn = group.homes.filter(node => isInvalid(c, group, node))
   const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
@@ -118,7 +121,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     }),
     ...(failback && { failback }),
     outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
-    ...(record && { allDataOn: record.only === undefined ? [...group.homes] : [record.only] }),
+    ...(record && { allDataOn: group.homes.filter(node => !isLeftOut(c, group, node) && !invalidOn.includes(node)) }),
+    ...(invalidOn.length > 0 && { invalidOn }),
     couldStartOn:
       still !== undefined
         ? []
@@ -225,6 +229,8 @@ function whyGroup(
   if (isStoppedByOperator(c, group.name)) return stoppedText(c, group.name)
   const still = suspendedText(c, group)
   if (still !== undefined && (state === 'alone' || c.standing.maintained.has(group.name))) return still
+  const standstill = standstillOf(c, group)
+  if (standstill !== undefined) return standstill.text
   const [unleased] = c.lapsed.has(group.name) && state !== 'stopping' ? obstacles(c, group) : []
   if (unleased !== undefined) return `the lease of its addresses has ended: ${obstacleText(c, group, unleased)}`
   if (state === 'stuck')
@@ -321,6 +327,8 @@ function adviceOf(c: Cluster, group: Group, on: readonly NodeId[], failedOn: rea
       on: blockedOn,
     })
   if (isStoppedByOperator(c, group.name)) return advise(toType('to start it', `tandem start ${shellWord(group.name)}`))
+  const standstill = standstillOf(c, group)
+  if (standstill !== undefined) return standstill
   if (failedOn.length === 0) return undefined
   const isLastCopy = group.homes.every(node => node === c.config.self || silentNodes(c).includes(node))
   const lost = isLastCopy ? lostAdvice(c) : undefined

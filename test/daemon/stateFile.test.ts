@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { toWire } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
+import { routineSaveMs } from '../../src/core/state.ts'
 import { storedOf } from '../../src/daemon/state/savedState.ts'
 import { openStateFile } from '../../src/daemon/state/stateFile.ts'
 import { clocks } from '../../src/system/clock.ts'
@@ -133,22 +134,22 @@ describe('the state file', () => {
     const disk = await openStateFile(path)
     expect(disk.kept).toEqual({ generation: 7, epochCeiling: 64, standby: true, newestData: [], halts: [] })
     await disk.save({ generation: 8 })
-    expect(JSON.parse(readFileSync(join(path, 'state.json'), 'utf8'))).toMatchObject({ version: 4, generation: 8 })
+    expect(JSON.parse(readFileSync(join(path, 'state.json'), 'utf8'))).toMatchObject({ version: 5, generation: 8 })
   })
 
   test('of a later version is read if it allows that; otherwise it is refused and left unchanged', async () => {
     const path = folder()
     const later = (readableBy: number) =>
-      JSON.stringify({ version: 5, readableBy, generation: 7, epochCeiling: 64, standby: false, news: ['x'] })
+      JSON.stringify({ version: 6, readableBy, generation: 7, epochCeiling: 64, standby: false, news: ['x'] })
     writeFileSync(join(path, 'state.json'), later(1))
     const disk = await openStateFile(path)
     expect([disk.refused, disk.trouble, disk.kept.generation]).toEqual([undefined, undefined, 7])
-    writeFileSync(join(path, 'state.json'), later(5))
+    writeFileSync(join(path, 'state.json'), later(6))
     const { refused } = await openStateFile(path)
     expect(refused).toMatch(
-      /state\.json has format version 5, but this tandem reads only versions up to 4: install the later tandem .*, or remove/,
+      /state\.json has format version 6, but this tandem reads only versions up to 5: install the later tandem .*, or remove/,
     )
-    expect(readFileSync(join(path, 'state.json'), 'utf8')).toBe(later(5))
+    expect(readFileSync(join(path, 'state.json'), 'utf8')).toBe(later(6))
   })
 
   test('rejects a save if the folder cannot be written, and tries again with the next one', async () => {
@@ -164,6 +165,24 @@ describe('the state file', () => {
     await disk.save({ standby: true })
     expect(disk.kept).toMatchObject({ generation: 1, standby: true }) // what was owed went with it
     expect((await openStateFile(place)).kept).toMatchObject({ generation: 1, standby: true })
+  })
+
+  test('gives a routine save its time, but no save that waits behind it', async () => {
+    const path = folder()
+    const disk = await openStateFile(path)
+    const answerAgain = hangingFile(join(path, 'state.json.new'))
+    const told: string[] = []
+    disk.watch(why => told.push(why))
+    await inVirtualTime(async () => {
+      const routine = disk.save({ generation: 1 }, routineSaveMs)
+      routine.catch(() => undefined)
+      await new Promise(resolve => setTimeout(resolve, 10_000))
+      expect(told).toEqual([])
+      await expect(disk.save({ epochCeiling: 16 })).rejects.toThrow('the disk does not answer')
+      await expect(routine).rejects.toThrow('the disk does not answer')
+    })
+    answerAgain()
+    await eventually(async () => expect(await disk.test()).toBeUndefined())
   })
 
   test('rejects saves in time on a disk that hangs, and writes all of them when it answers', async () => {

@@ -127,7 +127,8 @@ export class Transition {
     const side = this.side(at)
     side.bornAtMs = this.nowMs
     side.overdue = false
-    side.cluster = boot(configOf(this.setting, at), side.saved ?? nothingSaved, this.nowMs)
+    // Counters that grow would make each state a new one. No host is restored here; test/model/counters.pml covers them.
+    side.cluster = { ...boot(configOf(this.setting, at), side.saved ?? nothingSaved, this.nowMs), counters: undefined }
     this.toBeat(at, { type: 'attach' })
     this.feed(at, { type: 'tick' })
     if (side.noCarrierSinceMs !== undefined) this.reportCarrier(at)

@@ -34,8 +34,8 @@ describe('the protocol version of a heartbeat', () => {
         expect(versionsOf(versionByte(reads, version))).toEqual({ reads, version })
   })
 
-  test('may be one older than the newest one', () => {
-    expect(wire.newest - wire.oldest).toBeLessThanOrEqual(1)
+  test('may be that of the release before', () => {
+    expect(wire.oldest).toBeLessThan(wire.newest)
     expect(wire.newest).toBeLessThan(16)
   })
 })

@@ -10,7 +10,7 @@
  *
  * The laws know only the world:
  *
- * - isNoFalseAlarm: no copy is called restored unless its host was.
+ * - isNoFalseAlarm: no copy is called restored unless its host was, and no manager finds that twice.
  * - servesNoOldCopy: a restored copy does not start once its node has heard the partner, unless an order has chosen it since.
  * - losesNoNewWrite: if it has served before that, the partner does not start either without an order.
  * - connectsNoOldCopy: after a restore the replication connects only to make a full copy.
@@ -41,6 +41,7 @@
 #define ORDER_COUNTS_ONCE    (WITHOUT != 12) /* an order that the partner knows excuses no restore */
 #define ORDER_AFTER_CHECK    (WITHOUT != 13) /* a node takes note of an order only when the counters agree */
 #define ORDER_WAITS_FOR_SAVE (WITHOUT != 14) /* an order stands until the partner has saved it */
+#define CATCH_UP_COUNTS_ON   (WITHOUT != 15) /* a node that has gone back goes on with a number beyond that of its partner */
 
 #define other(n) (1 - n)
 #define OPEN     1
@@ -64,7 +65,7 @@ bit hasMet[2], takesCount[2];
 /* The world. */
 unsigned backedUp : 2 = 2; /* the node with the backup; 2: none yet */
 byte restores, orders;
-bit wasRestored[2];
+bit wasRestored[2], hasNoticed[2];
 bit isOld[2];     /* the copy has gone back, and has been neither erased nor chosen since */
 bit hasNewWrite;  /* such a copy has confirmed a write, and no order has decided about it */
 bit mayDiffer;    /* the copies may differ although their numbers are equal */
@@ -81,7 +82,7 @@ bit isReportNew[2]; /* the node has heard its partner since that write */
 
 inline save(n) { copy(disk[n], memory[n]); disk[n].isInvalid = memory[n].isInvalid && INVALID_IS_SAVED }
 
-inline boot(n) { copy(memory[n], disk[n]); clear(heard[n]); hasMet[n] = 0 }
+inline boot(n) { hasNoticed[n] = 0; copy(memory[n], disk[n]); clear(heard[n]); hasMet[n] = 0 }
 
 /* Node n gets the present report of its partner. Until its next one, it acts on a report that grows old. */
 inline hear(n) {
@@ -91,8 +92,8 @@ inline hear(n) {
   if :: takesCount[n] -> memory[n].count = heard[n].count; takesCount[n] = 0 :: else fi;
   if
   :: heard[n].count >= memory[n].count + gap ->
-     assert(wasRestored[n]); /* isNoFalseAlarm */
-     memory[n].count = heard[n].count;
+     assert(wasRestored[n] && !hasNoticed[n]); /* isNoFalseAlarm */
+     memory[n].count = heard[n].count + CATCH_UP_COUNTS_ON; hasNoticed[n] = 1;
      if
      :: memory[n].order && (heard[n].choice < memory[n].choice || !ORDER_COUNTS_ONCE) -> memory[n].order = GIVES_UP
      :: else -> memory[n].isInvalid = 1; memory[n].order = 0

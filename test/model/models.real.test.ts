@@ -12,7 +12,7 @@ const models = [
   { file: 'record.pml', rules: 16, short: ['BALLOTS=3'], long: ['BALLOTS=4'], broken: /assertion violated hasAll/ },
   {
     file: 'counters.pml',
-    rules: 14,
+    rules: 15,
     short: ['STEPS=4', 'ORDERS=1'],
     long: ['STEPS=4', 'ORDERS=2'],
     broken: /assertion violated.*(wasRestored|isOld|hasNewWrite|mayDiffer)/,

@@ -14,6 +14,7 @@ import { lostNodeMutants } from './lostNodes.ts'
 import { probeMutants } from './probes.ts'
 import { promiseMutants } from './promises.ts'
 import { recordMutants } from './records.ts'
+import { restoreMutants } from './restores.ts'
 import { retryMutants } from './retries.ts'
 import { sharedDeviceMutants } from './sharedDevices.ts'
 import { silentAddressMutants } from './silentAddresses.ts'
@@ -52,6 +53,7 @@ export const mutants: readonly Mutant[] = [
   ...dirtyFlagMutants,
   ...promiseMutants,
   ...recordMutants,
+  ...restoreMutants,
   ...sharedDeviceMutants,
   ...silentAddressMutants,
   {

@@ -50,7 +50,7 @@ describe.each(releases)('of %s', release => {
     const folder = stateOf(release)
     const before = json(folder, 'state.json')
     await (await openStateFile(folder)).save({})
-    expect(json(folder, 'state.json')).toMatchObject({ ...before, version: 4 })
+    expect(json(folder, 'state.json')).toMatchObject({ ...before, version: 5 })
     expect((await openStateFile(folder)).trouble).toBeUndefined()
   })
 

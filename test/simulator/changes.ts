@@ -7,7 +7,7 @@ import type { Fault } from './faults.ts'
 import { withTimeToStop } from './randomSetting.ts'
 import { shuffled } from './shuffled.ts'
 import { withChecks } from './sickness.ts'
-import { withData } from './writes/schedule.ts'
+import { withData, withRestores } from './writes/schedule.ts'
 
 /** The first seed of each family. */
 export const families = {
@@ -33,6 +33,8 @@ export const families = {
   unwritable: 13e6,
   /** A client writes to the data of a pair with a witness, while hosts freeze, shut down, are cut off or rebuilt. */
   writes: 14e6,
+  /** The same, while hosts are restored from backups. Every fourth pair has power switches instead of a witness. */
+  restores: 15e6,
 } as const
 type Family = keyof typeof families
 
@@ -73,6 +75,7 @@ export function adaptedSetting(random: Setting): Setting {
   }
   if (family === 'witness') return withWitness(setting)
   if (family === 'writes') return withData(withWitness(setting))
+  if (family === 'restores') return withRestores(withWitness(setting))
   if (family === 'health') return withChecks(setting.seed % 5 === 0 ? withWitness(setting) : setting)
   const plain = { ...setting, fencing: false }
   if (family === 'unfenced') return { ...plain, unfencedTakeover: false, groups: setting.groups.map(withStorage) }

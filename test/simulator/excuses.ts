@@ -17,6 +17,8 @@ export class Excuses {
   lacksSaved = false
   /** The host may use the move numbers up to this one a second time. */
   forgottenEpoch = -1
+  /** The peers that may still tell this host that it has lost its state, or has gone back. */
+  readonly mayTellOfLoss = new Set<NodeId>()
   /** The peers that have lost their state folder, and with it a promise on which this host still relies. */
   readonly forgetfulPeers = new Set<NodeId>()
 

@@ -26,7 +26,8 @@ import {
 import { holdToPromises } from './promises.ts'
 import { setChecks } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
-import { holdToTakeovers } from './writes/returns.ts'
+import { followAdvice } from './writes/advice.ts'
+import { holdToTakeovers, isProtected } from './writes/returns.ts'
 
 /** A fault or an operator command. It happens at a fixed time, or `afterMs` after the nth log event with the code `note`. */
 export interface Fault {
@@ -103,6 +104,30 @@ const actions: Readonly<Record<string, Action>> = {
     for (const data of world.data) data.rebuild(host)
     return changeDisk(host, 'gone', undefined)
   },
+  /** `backup NODE`, `backup all`: copies the disks of the host at one instant. */
+  backup: (world, [name]) => hostsOf(world, name).filter(host => world.restores.backUp(host)).length > 0,
+  /**
+   * `restore NODE [no-state] [blackout]`: the host loses its power, or all do, and it gets the disks of its last backup, perhaps
+   * without `state.json`. It stays off.
+   */
+  restore(world, [name, ...how]) {
+    const host = world.host(name as NodeId)
+    const backup = world.restores.backupOf(host)
+    if (backup === undefined) return false
+    const hasState = !how.includes('no-state')
+    const isCalm = isProtected(world, world.formerActionMs) && (hasState || world.files.witness !== undefined)
+    for (const one of how.includes('blackout') ? world.hosts : [host]) one.powerOff()
+    world.restores.restore(backup, hasState)
+    world.restores.needsNoOrder = isCalm
+    return true
+  },
+  /** `advice`: the operator types what the status says about invalid copies. */
+  advice: followAdvice,
+  /** `erase NODE`: the copies on that node are made anew. */
+  erase(world, [name]) {
+    for (const data of world.data) data.rebuild(world.host(name as NodeId))
+    return true
+  },
   /** `write-off NODE`: the client can do without the writes that the copy of that node lacks. */
   'write-off'(world, [name]) {
     const host = world.host(name as NodeId)
@@ -113,7 +138,7 @@ const actions: Readonly<Record<string, Action>> = {
   downgrade(world, [name]) {
     const host = world.host(name as NodeId)
     host.powerOff()
-    host.disk.saved &&= { ...host.disk.saved, records: undefined }
+    host.disk.saved &&= { ...host.disk.saved, records: undefined, counters: undefined, copies: undefined }
     world.older.add(host.node)
     return true
   },
@@ -298,8 +323,11 @@ const actions: Readonly<Record<string, Action>> = {
     if (verb === 'clear') repairPidFiles(host) // an operator repairs the cause of a failed stop before typing `clear`
     const accept = 'accept' in order ? order.accept : undefined
     world.rules.ordered = { host, verb: verb!, group: what, accept }
+    const { rejected } = world.rules.tally
     host.feed({ type: 'order', id: 1, order })
     world.rules.ordered = undefined
+    if (world.rules.tally.rejected === rejected && (accept === 'stale-disk' || accept === 'lost-nodes'))
+      world.restores.ordered(host, verb === 'move' ? what : undefined, accept === 'lost-nodes')
     return true
   },
   /** `unready NODE GROUP yes`: a check reports that the node would be unable to start the group. `no`: it would be able to. */
@@ -381,13 +409,16 @@ export function act(world: SimulatedWorld, words: string): boolean {
   const action = actions[verb]
   if (action === undefined)
     throw new Error(`"${words}": unknown action ${verb}; write one of ${Object.keys(actions).join(', ')}`)
+  if (verb === 'advice') return action(world, rest)
   world.log(words)
   world.actions++
   world.formerActionMs = world.lastActionMs
   if (verb !== 'clock') world.lastActionMs = world.nowMs
   if (rest[0] !== 'manager' && verb !== 'reload' && verb !== 'order') world.troubledAtMs = world.nowMs
   const hasEffect = action(world, rest)
-  if (hasEffect && !['start', 'resume', 'mend', 'plug'].includes(verb)) world.faultAtMs = world.nowMs
+  const isFault = hasEffect && !['start', 'resume', 'mend', 'plug', 'backup'].includes(verb)
+  if (isFault) world.faultAtMs = world.nowMs
+  if (isFault && verb !== 'restore') world.restores.needsNoOrder = false
   return hasEffect
 }
 

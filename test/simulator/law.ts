@@ -1,6 +1,7 @@
 /** Checks the safety rules after every event, based on the actual state of the hosts and not on what the nodes report. */
 
 import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
+import { isInvalid } from '../../src/core/copies.ts'
 import type { Event, OrderAnswer } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
@@ -51,6 +52,7 @@ export class Law extends DataHistory {
         isStoppedByOperator(cluster, job.group) ||
         run.failed !== undefined ||
         isLeftOut(cluster, host.groupOf(job.group), host.node) ||
+        isInvalid(cluster, host.groupOf(job.group), host.node) ||
         run.blocked !== undefined ||
         run.toRestart !== undefined ||
         this.isCutOff(host) ||
@@ -155,6 +157,11 @@ export class Law extends DataHistory {
     record.highestCeiling = Math.max(record.highestCeiling, after.disk.saved.epochCeiling)
     for (const node of record.excuses.forgetfulPeers)
       if (!after.promisers?.includes(node)) record.excuses.forgetfulPeers.delete(node)
+    for (const node of record.excuses.mayTellOfLoss) {
+      const told = after.members.peers.get(node)?.report?.counters?.find(one => one.node === host.node)?.count
+      const saved = host.disk.saved?.counters?.list.find(one => one.node === node)?.count
+      if (told !== undefined && saved !== undefined && saved >= told) record.excuses.mayTellOfLoss.delete(node)
+    }
     this.noteMeeting(after)
     this.noteHistory(host)
     if (before.groups === after.groups) return
@@ -211,6 +218,13 @@ export class Law extends DataHistory {
         return this.managerResumed(host)
       case 'isolated':
         return this.count('isolated')
+      case 'gone-back':
+        this.count('gone back')
+        return this.check(
+          this.recordOf(host).excuses.mayTellOfLoss.has(note.node),
+          'R7',
+          () => `${host.node} takes itself for restored, by the counter of ${note.node}, but has lost nothing`,
+        )
       case 'leaving':
         return this.recordOf(host).excuses.shutsDown()
       case 'job-done':

@@ -13,9 +13,11 @@
  * that happens at once; `faults.ts` has the list. `says NODE` prints what `tandem status` says there.
  */
 
+import { withFix } from '../../src/common/advice.ts'
 import type { Group, GroupName, NodeId, SplitPolicy, Timing } from '../../src/common/types.ts'
 import { instancesOf } from '../../src/forecast/hosts/machine.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
+import { copyProblems } from '../../src/views/copies.ts'
 import { recordProblems } from '../../src/views/records.ts'
 import { sickProblems } from '../../src/views/sickness.ts'
 import { restlessProblems } from '../../src/views/travels.ts'
@@ -112,12 +114,13 @@ function leases({ hosts, nowMs, rules }: SimulatedWorld): readonly string[] {
 function says(world: SimulatedWorld, node: NodeId): readonly string[] {
   const host = world.host(node)
   const c = host.manager!.cluster
-  const problems = [...recordProblems(c), ...sickProblems(c), ...restlessProblems(c, host.localMs)].map(
-    ({ text }) => text,
-  )
+  const problems = [
+    ...[...recordProblems(c), ...sickProblems(c), ...restlessProblems(c, host.localMs)].map(({ text }) => text),
+    ...copyProblems(c, resource => `erase ${resource}`).map(withFix),
+  ]
   const groups = c.config.groups.flatMap(group => {
-    const { name, state, on, why, failback, ifDies } = statusOn(host, group)
-    return [`${name} is ${state} on ${on.join(' and ') || 'no node'}`, why, failback?.why, ifDies]
+    const { name, state, on, why, fix, invalidOn, failback, ifDies } = statusOn(host, group)
+    return [`${name} is ${state} on ${on.join(' and ') || 'no node'}`, why, invalidOn && fix, failback?.why, ifDies]
   })
   return [...problems, ...groups].flatMap(text => (text ? `${' '.repeat(8)} ${node} says: ${text}` : []))
 }
@@ -235,7 +238,7 @@ export function storyOf({ setting, faults }: Schedule, violation: string): strin
       `world of seed ${setting.seed}${setting.timing.exactLease ? ' lease=exact' : ''}`,
       ...faults.map(writeFault),
       'run 110s',
-      ...(familyOf(setting.seed) === 'writes'
+      ...(['writes', 'restores'].includes(familyOf(setting.seed))
         ? [setting.seed % 4 === 0 ? 'last node' : 'returns']
         : ['recover', 'promises']),
     ].join('\n'),

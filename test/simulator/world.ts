@@ -19,6 +19,7 @@ import { Law } from './law.ts'
 import { PowerSwitches } from './powerSwitches.ts'
 import { startData } from './writes/kinds.ts'
 import type { Replication } from './writes/replication.ts'
+import { Restores } from './writes/restores.ts'
 
 export class SimulatedWorld extends VirtualTime implements World {
   readonly setting: Setting
@@ -50,6 +51,7 @@ export class SimulatedWorld extends VirtualTime implements World {
   faultAtMs = 0
   /** The data to which a client writes, and for each host those that it writes without replication. */
   readonly data: readonly Replication[]
+  readonly restores = new Restores(this)
   readonly unreplicated = new Map<Host, Set<Replication>>()
   readonly older = new Set<NodeId>()
   private readonly byName: Map<NodeId, SimulatedHost>
@@ -100,6 +102,9 @@ export class SimulatedWorld extends VirtualTime implements World {
           longGrace: false,
           keepsRecords: false,
           records: undefined,
+          hasCounters: false,
+          counters: undefined,
+          copies: undefined,
           suspension: suspension && sharedPart(suspension, false),
         },
       },

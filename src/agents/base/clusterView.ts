@@ -1,5 +1,5 @@
 /** What the manager tells agents about the cluster. */
-import type { AloneAnswer, Epoch, Finding, GroupName, NodeId } from '../../common/types.ts'
+import type { AloneAnswer, CopyFinding, Epoch, Finding, GroupName, NodeId } from '../../common/types.ts'
 
 export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
@@ -21,7 +21,22 @@ export interface ClusterView {
   isMaintainedHere?(group: GroupName): boolean
   /** Undefined unless this is a pair with a witness, and the record of its group belongs to that resource. */
   recordOf?(resource: string): OwnRecord | undefined
+  /** Undefined unless this is a pair, and the resource a replicated disk or database. */
+  copyOf?(resource: string): OwnCopy | undefined
   readonly notices?: AgentNotices
+}
+
+/** Whether the copies of one resource count. Their replication cannot tell that after a restore; see `core/copies.ts`. */
+export interface OwnCopy {
+  isInvalid(): boolean
+  /** Then nothing that the copy of the partner says about itself is a reason against this one. */
+  isPartnersInvalid(): boolean
+  /** The partner is heard, and both copies are valid. Otherwise the agent begins no replication, in either direction. */
+  mayConnect(): boolean
+  /** An order has accepted the loss of all that this copy lacks, so its start overrides the objections of the replication. */
+  isChosen(): boolean
+  /** Call this at each check. Only `empty` and `copied` make an invalid copy valid. */
+  found(is: CopyFinding): void
 }
 
 /** One short text of a resource for its agent on the other nodes. The heartbeats carry it for as long as it stands. */

@@ -1,10 +1,11 @@
 /** What agents may know about the cluster. */
 
-import type { ClusterView, OwnRecord, RecordStanding } from '../../agents/base/clusterView.ts'
+import type { ClusterView, OwnCopy, OwnRecord, RecordStanding } from '../../agents/base/clusterView.ts'
 import type { CopiesInCluster, RecordAccess } from '../../agents/base/copies.ts'
 import { maintenanceOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
+import { copyIdOf, copyOn, isPartnersInvalid, mayConnect } from '../../core/copies.ts'
 import type { Event } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
 import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
@@ -12,7 +13,7 @@ import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import { partners } from '../../core/votes.ts'
 import type { Peer } from '../../membership/membership.ts'
-import { recordedResource } from '../../resources/safetyClass.ts'
+import { copiedResources, recordedResource } from '../../resources/safetyClass.ts'
 
 export const clusterView = (state: () => Cluster): ClusterView => ({
   ownEpoch(group) {
@@ -99,6 +100,27 @@ export const recordAccess = (
   finding: group => state().findings.get(group)?.is,
 })
 
+export const ownCopies =
+  (state: () => Cluster, post: (event: Event) => void) =>
+  (resource: string): OwnCopy | undefined => {
+    const isOurs = (one: Group): boolean => copiedResources(one).some(({ name }) => name === resource)
+    const group = state().counters && state().config.groups.find(isOurs)
+    if (group === undefined) return undefined
+    const id = copyIdOf({ name: resource })
+    const isInvalid = (): boolean => copyOn(state(), id, state().config.self)?.invalid !== undefined
+    return {
+      isInvalid,
+      isPartnersInvalid: () => isPartnersInvalid(state(), id),
+      mayConnect: () => mayConnect(state(), id),
+      isChosen: () => state().chosen.has(group.name),
+      found(is) {
+        const isRenewed = isInvalid() && (is === 'empty' || is === 'copied')
+        if (isRenewed || state().partial.has(id) !== (is === 'empty' || is === 'partial'))
+          post({ type: 'copy', resource, is })
+      },
+    }
+  }
+
 export const ownRecords =
   (state: () => Cluster, post: (event: Event) => void, nowMs: () => number) =>
   (resource: string): OwnRecord | undefined => {
@@ -137,7 +159,7 @@ function silenceOfPartner(c: Cluster, group: GroupName): 'late' | ReturnType<typ
 
 function replacedBy(c: Cluster, group: GroupName): NodeId | undefined {
   if (isInMaintenance(c, group)) return undefined
-  if (isBehind(c, groupOf(c, group), c.config.self)) return recordOf(c, groupOf(c, group))!.only
+  if (isBehind(c, groupOf(c, group), c.config.self)) return partners(c)[0]!.node
   const owner = c.members.peers.get(c.groups.get(group)!.assignment.owner)
   const runs = owner?.health === 'up' && owner.report?.claims.get(group)?.state === 'running'
   return runs ? owner.node : undefined

@@ -67,6 +67,8 @@ export interface LocalResources {
   shortages(): Promise<readonly Shortage[]>
   /** Problems found by the monitors that are not failures of a resource. */
   troubles(): readonly StatusProblem[]
+  /** See `newCopyCommand` of `Bound`. */
+  newCopyCommand(resource: string): string | undefined
   /** For `tandem status`: the resources whose agent (such as a script) is missing or unusable at this moment. */
   missingAgents(): readonly StatusProblem[]
   /** One sentence for each resource that might still run here, but cannot be stopped, because its script is missing or unusable. */
@@ -336,6 +338,7 @@ export function openLocalResources(
     lastStops,
     copies,
     shortages: () => shortagesHere(host.read, dirs.stateDir ?? dirs.runDir, dirs.runDir),
+    newCopyCommand: name => all.find(({ resource }) => resource === name)?.newCopyCommand,
     troubles: () => [
       ...host.addresses.troubles().map(text => ({ level: 'error', code: 'ADDRESS', text }) as const),
       ...all.flatMap(({ troubles }) => troubles?.() ?? []),

@@ -10,8 +10,18 @@
 import * as v from 'valibot'
 import { type InabilityCause, inabilityCauses, reasons } from '../../common/reasons.ts'
 import { isDisarm, ordersOf, summaryOf, withEnds } from '../../common/suspension.ts'
-import { type Assignment, type GroupName, type NodeId, type Suspension, splitPolicies } from '../../common/types.ts'
-import type { Ban, GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
+import {
+  type Assignment,
+  type CopyState,
+  copyOrders,
+  type GroupName,
+  invalidities,
+  type NodeId,
+  type Suspension,
+  splitPolicies,
+  surpluses,
+} from '../../common/types.ts'
+import type { Ban, Counters, GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
 import { loneNodes } from '../../core/records.ts'
 import type { Clocks } from '../../system/clock.ts'
 
@@ -144,6 +154,20 @@ export const savedSchema = {
       ),
     }),
   ),
+  /** From version 5 on, in a pair: how far this host has counted with each peer; see `core/counters.ts`. */
+  counters: v.optional(v.object({ self: Name, list: v.array(v.object({ node: Name, count: Count })) })),
+  /** From version 5 on: which copies of replicated data are invalid, and the orders about them; see `core/copies.ts`. */
+  copies: v.optional(
+    v.array(
+      v.object({
+        id: Count,
+        invalid: v.optional(v.picklist(invalidities)),
+        surplus: v.optional(v.picklist(surpluses)),
+        choice: v.optional(StoredEpoch),
+        order: v.optional(v.picklist(copyOrders)),
+      }),
+    ),
+  ),
   suspension: v.optional(StoredSuspension),
   /** The groups that this node has given away because it could not keep their addresses answering. They are ignored after a reboot. */
   bans: v.optional(
@@ -173,7 +197,7 @@ export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
-  const { exempt, promisers, records, suspension, lost, bans } = saved
+  const { exempt, promisers, records, counters, copies, suspension, lost, bans } = saved
   return {
     ...(known && { known }),
     epochCeiling,
@@ -190,6 +214,8 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     exempt: (exempt || records) && [...new Set([...(exempt ?? []), ...loneNodes(saved)])],
     promisers: promisers && { boot: now.boot, nodes: [...promisers] },
     records: records && { ...records, pair: [...records.pair], list: [...records.list] },
+    counters: counters && { ...counters, list: [...counters.list] },
+    copies: copies && [...copies],
     bans: bans && { boot: now.boot, groups: [...bans] },
     lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
@@ -225,6 +251,8 @@ export function savedOf(
     promises = exempt,
     promisers,
     records,
+    counters,
+    copies,
     suspension,
     lost,
     bans,
@@ -261,6 +289,8 @@ export function savedOf(
     ...(promises && { exempt: promises as NodeId[] }),
     ...(promisers?.boot === now.boot && { promisers: promisers.nodes as NodeId[] }),
     ...(records && { records: records as unknown as Records }),
+    ...(counters && { counters: counters as unknown as Counters }),
+    ...(copies && { copies: copies as CopyState[] }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
     ...(bans?.boot === now.boot && { bans: bans.groups as Ban[] }),
     ...(lost?.boot === now.boot && { lost: new Map(lost.nodes.map(({ node, ...one }) => [node as NodeId, one])) }),

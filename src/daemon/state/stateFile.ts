@@ -13,7 +13,7 @@ import { savedSchema } from './savedState.ts'
  * The format of state.json. To change it: raise `version`, and go on reading all earlier versions, because an upgraded node starts
  * with its old state. Raise `readableBy` only if an older tandem would misread the new format.
  */
-const format = { version: 4, readableBy: 1 }
+const format = { version: 5, readableBy: 1 }
 
 /**
  * The version fields of state.json. Every version of Tandem reads them first, so their meaning must never change. They are
@@ -86,6 +86,9 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
   let testedAtMs = Number.NEGATIVE_INFINITY
   /** The last write, unless one has failed since. */
   let written: { readonly text: string; readonly atMs: number } | undefined
+  /** The shortest time limit of the changes that wait for the next write, and that of the running write. */
+  let nextLimitMs = Number.POSITIVE_INFINITY
+  let runningLimitMs = 0
   let failed: (why: string) => void = () => undefined
 
   async function replace(text: string): Promise<void> {
@@ -100,8 +103,10 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
     const writing = owed
     const all = { ...kept, ...writing }
     const work = replace(`${JSON.stringify(withBothNames({ ...format, ...all }))}\n`)
-    withTimeLimit(work, writeLimitMs, silent).catch((error: Error) => failed(error.message))
-    await work
+    runningLimitMs = Math.max(nextLimitMs, writeLimitMs)
+    nextLimitMs = Number.POSITIVE_INFINITY
+    withTimeLimit(work, runningLimitMs, silent).catch((error: Error) => failed(error.message))
+    await work.finally(() => (runningLimitMs = 0))
     kept = all
     testedAtMs = nowMs()
     if (owed === writing) owed = {}
@@ -109,6 +114,7 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
 
   function save(change: Partial<StoredState>, withinMs = writeLimitMs): Promise<void> {
     owed = { ...owed, ...change }
+    nextLimitMs = Math.min(nextLimitMs, withinMs)
     next ??= last.then(write)
     last = next.catch(() => undefined) // a failed write must not fail the next one
     return withTimeLimit(next, withinMs, silent)
@@ -127,7 +133,10 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
     },
     async test() {
       if (nowMs() - testedAtMs < testedForMs) return undefined
-      return save({}, testLimitMs).then(
+      // A write that may take its time must not make a busy disk look like one that hangs.
+      const isPatient = runningLimitMs > writeLimitMs
+      const tested = isPatient ? withTimeLimit(seemsWritable(file, ''), testLimitMs, silent) : save({}, testLimitMs)
+      return tested.then(
         () => undefined,
         (error: Error) => error.message,
       )

@@ -29,6 +29,7 @@ import type {
   StatusProblem,
 } from '../../protocol/status.ts'
 import { type AddressFacts, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
+import { copyProblems, type NewCopyCommand } from '../../views/copies.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
 import { recordProblems } from '../../views/records.ts'
 import { groupsSickOn, sicknessOf, sickProblems } from '../../views/sickness.ts'
@@ -66,6 +67,7 @@ export interface Surroundings extends GroupSurroundings {
   readonly lockedKiB?: number | undefined
   /** The fields that describe this node's copies of replicated devices. */
   readonly copies?: Partial<Status>
+  readonly newCopyCommand?: NewCopyCommand
   readonly agentProblems?: readonly StatusProblem[]
   /** Other problems, for example in the configuration files, or reasons why a group could not start here. Listed last. */
   readonly standing: readonly StatusProblem[]
@@ -101,6 +103,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
     ...c.config.groups.flatMap(group => addressProblems(c, group, facts.get(group.name)!)),
     ...liveProblems(c, around),
     ...recordProblems(c),
+    ...copyProblems(c, around.newCopyCommand),
     ...sickProblems(c),
     ...restlessProblems(c, around.nowMs),
     ...cutProblems(hearing),

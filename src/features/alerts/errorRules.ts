@@ -40,6 +40,7 @@ export const errorRules: Readonly<Record<string, ErrorRule>> = {
   FILES: { what: 'files that are not in force', toldAs: ['unfit'] },
   FULL: { what: 'a full data disk', toldAs: ['full'] },
   HEARTBEAT: { what: 'a second machine with the name of a node' },
+  'INVALID-COPY': { what: 'an invalid copy of the data' },
   ISOLATED: { what: 'being cut off', toldAs: ['dead', 'down'] },
   LINK: { what: 'a heartbeat link that does not work', toldAs: ['link', 'dead'] },
   MAINTENANCE: { noAlert: 'an operator has ordered it, and it ends by itself after a reminder' },

@@ -1,13 +1,13 @@
 /** Simulates the folder where a manager saves its state. Its disk can fill up or hang, and the folder can be lost or replaced. */
 import { withEnds } from '../../common/suspension.ts'
 import type { Saved } from '../../core/events.ts'
-import { nothingSaved } from '../../core/state.ts'
+import { nothingSaved, routineSaveMs } from '../../core/state.ts'
 import type { DiskContents, Host, Manager } from './types.ts'
 
 /** A write to a hanging disk counts as failed after this time, as in the real manager. */
 const writeLimitMs = 5_000
 
-export function save(host: Host, manager: Manager, saved: Saved): void {
+export function save(host: Host, manager: Manager, saved: Saved, isRoutine = false): void {
   const { disk, random, world } = host
   const fail = (why: string): void => {
     if (host.manager === manager) host.feed({ type: 'not-saved', why })
@@ -16,11 +16,14 @@ export function save(host: Host, manager: Manager, saved: Saved): void {
     disk.saved = shifted(saved, host.clockZeroMs)
     disk.gen = Math.max(disk.gen, host.beat?.state.gen ?? 0) // the same file holds the start counter of the heartbeat process
   }
-  world.after(1 + random() * 20, () => {
+  // One write follows the other.
+  const waitMs = Math.max(1 + random() * 20, (disk.busyUntilMs ?? 0) + 1 - world.nowMs)
+  if (isRoutine) disk.busyUntilMs = world.nowMs + waitMs
+  world.after(waitMs, () => {
     if (!host.powered || (host.manager !== manager && random() < 0.5)) return
     if (disk.hangs) {
       disk.lateWrite = () => host.manager === manager && write()
-      return world.after(writeLimitMs, () => fail('the disk does not answer'))
+      return world.after(isRoutine ? routineSaveMs : writeLimitMs, () => fail('the disk does not answer'))
     }
     if (!disk.writable) return fail('No space left on device')
     write()

@@ -85,7 +85,7 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
     case 'hold':
       return renewAddresses(host, effect)
     case 'save':
-      return save(host, manager, effect.saved)
+      return save(host, manager, effect.saved, effect.isRoutine)
     case 'answer':
       return world.rules.answered?.(host, effect.answer)
     case 'announce':

@@ -93,6 +93,8 @@ export interface Disk extends DiskContents {
   writable: boolean
   unwritableSinceMs: number
   hangs?: boolean
+  /** When the write of new counters ends. */
+  busyUntilMs?: number
   /** Completes the write that is waiting for the hanging disk. */
   lateWrite?: (() => void) | undefined
   backup?: DiskContents

@@ -1,8 +1,8 @@
 /** How the simulated agents and DRBD's handler speak with the real code of a manager. */
 
-import type { ClusterView } from '../../../src/agents/base/clusterView.ts'
+import type { ClusterView, OwnCopy } from '../../../src/agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
-import { clusterView, copiesInCluster } from '../../../src/daemon/resources/clusterView.ts'
+import { clusterView, copiesInCluster, ownCopies } from '../../../src/daemon/resources/clusterView.ts'
 import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord } from '../../../src/features/drbd/fenceAnswer.ts'
 import type { Host } from '../../../src/forecast/hosts/types.ts'
@@ -23,6 +23,14 @@ export function clusterOn(host: Host): CopiesInCluster & ClusterView {
   }
 }
 
+export function ownCopyOn(host: Host, resource: string): OwnCopy | undefined {
+  const { manager } = host
+  return ownCopies(
+    () => manager!.cluster,
+    event => host.feed(event),
+  )(resource)
+}
+
 /** @param writes the copy is primary, and nothing but the other copy could hold its writes up. */
 export function reportCopy(data: Replication, copy: Copy, writes: boolean): void {
   const { host } = copy
@@ -31,12 +39,12 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
   const lone = world.unreplicated.get(host) ?? new Set()
   world.unreplicated.set(host, lone)
   lone[writes && copy.link === undefined ? 'add' : 'delete'](data)
-  const cluster = clusterOn(host).records!
-  const finding = cluster.finding(data.group.name)
-  if (!data.isInStep(copy) && writes && finding !== 'alone') cluster.goAlone(data.group.name)
+  const cluster = clusterOn(host).records
+  const finding = cluster?.finding(data.group.name)
+  if (!data.isInStep(copy) && writes && finding !== 'alone') cluster?.goAlone(data.group.name)
   // The answer of the kernel takes a moment, and the handler may ask meanwhile.
   const { localMs, manager } = host
-  if (data.isInStep(copy) && finding !== 'in-step')
+  if (cluster !== undefined && data.isInStep(copy) && finding !== 'in-step')
     world.after(data.lookMs(), () => host.manager === manager && cluster.foundInStep(data.group.name, localMs))
   if (host.manager !== undefined && lone.size > 0 !== host.manager.cluster.flags.has('unreplicated'))
     host.feed({ type: 'flags', flags: lone.size > 0 ? ['unreplicated'] : [] })
@@ -52,6 +60,7 @@ export function fullStatus(host: Host, copies: object = {}): Status {
     beat: { state: 'unknown', lateMaxMs: 0 },
     copies,
     links: () => [],
+    newCopyCommand: (resource: string) => `erase ${resource}`,
     ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
   } as unknown as Surroundings
   return statusOf(host.manager!.cluster, around)

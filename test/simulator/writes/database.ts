@@ -68,15 +68,16 @@ export class SemiSyncDatabase extends Replication {
   protected promote(copy: Copy, waitedMs: number): true | string | undefined {
     const other = this.other(copy)
     const answers = !this.isCut && this.passes(copy.host, other.host)
+    const counts = answers && !other.isPartial && this.ownCopy(copy)?.mayConnect() !== false
     const later = (why: string) => (waitedMs < drainTimeoutMs ? undefined : why)
     if (copy.isPartial) return 'it is not a copy yet'
     if (answers && other.isPrimary) return later('the other database accepts writes')
-    if (answers && !other.isPartial && contains(other.history, copy.history)) copy.history = other.history
+    if (counts && contains(other.history, copy.history)) copy.history = other.history
     Object.assign(this.serverOf(copy), {
       isEndless: this.standingOn(copy) !== 'none',
       waitsSinceMs: undefined,
     })
-    if (answers && !other.isPartial && other.history === copy.history) return true
+    if (counts && other.history === copy.history) return true
     copy.link = undefined // it stops receiving
     if (this.goAlone(copy)) return true
     return this.standingOn(copy) === 'partner' ? 'the partner has gone on alone' : later('it has no record')

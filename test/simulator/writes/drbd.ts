@@ -55,6 +55,16 @@ abstract class Drbd extends Replication {
     this.marks.delete(this.copyOn(host)!)
   }
 
+  override backUp(host: Copy['host']): (() => void) | undefined {
+    const [copy, putBack] = [this.copyOn(host), super.backUp(host)]
+    if (copy === undefined) return undefined
+    const marks = { ...this.marksOf(copy), isForced: false }
+    return () => {
+      putBack!()
+      this.marks.set(copy, { ...marks })
+    }
+  }
+
   protected override booted(copy: Copy): void {
     const marks = this.marksOf(copy)
     const isUnsure = !marks.isPeerOutdated
@@ -89,9 +99,10 @@ abstract class Drbd extends Replication {
     const other = this.other(copy)
     const marks = this.marksOf(copy)
     // `drbdadm primary --force`
-    if (copy.link === undefined && !copy.isPartial && clusterOn(copy.host).isLost(other.host.node))
-      return this.force(copy)
-    const seeksPeer = copy.link === undefined && !marks.isPeerOutdated && clusterOn(copy.host).isAlive(other.host.node)
+    const isOrdered = clusterOn(copy.host).isLost(other.host.node) || this.isChosen(copy)
+    if (copy.link === undefined && !copy.isPartial && isOrdered) return this.force(copy)
+    const isWorthWaiting = clusterOn(copy.host).isAlive(other.host.node) && !this.ownCopy(copy)?.isPartnersInvalid()
+    const seeksPeer = copy.link === undefined && !marks.isPeerOutdated && isWorthWaiting
     if (seeksPeer && waitedMs < connectWaitMs) return undefined
     if (copy.isPartial || marks.isOutdated)
       return copy.link !== undefined && waitedMs < syncWaitMs ? undefined : 'its copy is not UpToDate'
@@ -104,7 +115,7 @@ abstract class Drbd extends Replication {
     return result
   }
 
-  private force(copy: Copy): true {
+  protected force(copy: Copy): true {
     this.goAlone(copy)
     Object.assign(this.marksOf(copy), { isOutdated: false, hasQuorum: true, isForced: true })
     return true
@@ -124,6 +135,11 @@ abstract class Drbd extends Replication {
     reportCopy(this, copy, copy.isPrimary && this.mayWrite(copy))
   }
 
+  /** Without a record, a node that has just returned may take over before DRBD has told it that it is outdated. */
+  protected override mayBeLost(): boolean {
+    return this.world.files.witness === undefined
+  }
+
   protected mayBeHeir(_copy: Copy): boolean {
     return false
   }
@@ -141,8 +157,11 @@ export class DrbdWithHandler extends Drbd {
   protected waits(copy: Copy): void {
     // The agent ends a freeze that has outlasted the handler.
     const hasGivenUp = this.marksOf(copy).calledAtMs === Number.POSITIVE_INFINITY && copy.host.manager?.paused === false
-    const isAllowed = hasGivenUp && clusterOn(copy.host).records!.goAlone(this.group.name).is === 'allowed'
-    if (isAllowed || this.mayGoAlone(copy) === true) this.goAlone(copy)
+    const isAllowed = (): boolean => {
+      const { records, isFenced } = clusterOn(copy.host)
+      return records ? records.goAlone(this.group.name).is === 'allowed' : isFenced(this.other(copy).host.node)
+    }
+    if ((hasGivenUp && isAllowed()) || this.mayGoAlone(copy) === true) this.goAlone(copy)
   }
 
   protected mayGoAlone(copy: Copy): true | string | undefined {
@@ -214,6 +233,12 @@ export class DrbdWithQuorum extends Drbd {
     const other = this.other(copy)
     const isRefused = other.isPrimary && this.passes(other.host, this.world.host(this.world.files.witness!))
     if (this.mayWrite(copy) && !isRefused) return true
+    // Beside an invalid copy the quorum never comes. The record takes its place.
+    if (
+      this.ownCopy(copy)?.isPartnersInvalid() &&
+      clusterOn(copy.host).records!.goAlone(this.group.name).is === 'allowed'
+    )
+      return this.force(copy)
     return this.world.nowMs - copy.start!.sinceMs < connectWaitMs ? undefined : 'it has no quorum'
   }
 }

@@ -9,6 +9,7 @@ import { type Copy, Replication } from './replication.ts'
 
 export class KeptFolder extends Replication {
   private readonly stamps = new Map<Copy, Stamp | undefined>()
+  override readonly isCounted = false
   private nextCopyMs = 0
 
   /** The first copy must have arrived, or the other node has nothing. */

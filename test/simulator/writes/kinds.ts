@@ -36,6 +36,7 @@ export function startData(world: SimulatedWorld): readonly Replication[] {
   )
   const tick = (): void => {
     for (const data of all) data.tick()
+    world.restores.tick()
     world.after(tickMs, tick)
   }
   if (all.length > 0) world.after(tickMs, tick)

@@ -1,10 +1,12 @@
 /** What all kinds of replicated data share: two copies, the link between them, a client that writes, and the start of the resource. */
+import type { OwnCopy } from '../../../src/agents/base/clusterView.ts'
 import type { Group, Job, Resource } from '../../../src/common/types.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { begin, end, type Instance, instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
 import { between, pick, type Random, randomFor } from '../../../src/forecast/hosts/random.ts'
 import type { Host, Manager } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
+import { ownCopyOn } from './daemon.ts'
 import { after, contains, Ledger, type Write } from './ledger.ts'
 
 export const tickMs = 100
@@ -16,6 +18,10 @@ export interface Copy {
   history: Write | undefined
   /** The disk is new, or a resync has begun. Such a copy cannot serve. */
   isPartial: boolean
+  /** It has been erased, and its full copy has not begun. */
+  isEmpty: boolean
+  /** The agent lets the replication look for its peer. */
+  seeksPeer: boolean
   isPrimary: boolean
   /** It confirms writes without the other copy. */
   isAlone: boolean
@@ -51,6 +57,8 @@ export abstract class Replication {
   isCut = false
   /** How long a side needs to notice that the other one is gone. */
   readonly noticeMs: number
+  /** The counters of Tandem watch over this kind of data. */
+  readonly isCounted: boolean = true
   protected readonly random: Random
   /** When the next step of the link is done: its connect, or its resync. */
   private dueMs: number | undefined
@@ -67,6 +75,8 @@ export abstract class Replication {
       host: world.host(node),
       history: undefined,
       isPartial: false,
+      isEmpty: false,
+      seeksPeer: false,
       isPrimary: false,
       isAlone: false,
       link: undefined,
@@ -123,7 +133,35 @@ export abstract class Replication {
   /** Gives the host an empty disk. */
   rebuild(host: Host): void {
     const copy = this.copyOn(host)
-    if (copy !== undefined) Object.assign(copy, { history: undefined, isPartial: true })
+    if (copy === undefined) return
+    Object.assign(copy, { history: undefined, isPartial: true, isEmpty: true })
+    this.world.restores.erased(this, copy)
+  }
+
+  /** Returns a function that puts the copy of that host back as it is now. */
+  backUp(host: Host): (() => void) | undefined {
+    const copy = this.copyOn(host)
+    if (copy === undefined) return undefined
+    const { history, isPartial, isEmpty } = copy
+    return () => void Object.assign(copy, { history, isPartial, isEmpty, isPrimary: false, isAlone: false })
+  }
+
+  /** What the agent hears from its manager about invalid copies. */
+  protected ownCopy({ host }: Copy): OwnCopy | undefined {
+    return ownCopyOn(host, this.resource.name)
+  }
+
+  /** An order has accepted the loss of what this copy lacks. */
+  protected isChosen(copy: Copy): boolean {
+    return this.ownCopy(copy)?.isChosen() === true
+  }
+
+  /** A link that is lost or has an invalid end waits for the manager. */
+  private guardLink(copy: Copy): void {
+    const own = this.ownCopy(copy)
+    own?.found(copy.isEmpty ? 'empty' : copy.isPartial ? 'partial' : 'whole')
+    if (own?.isInvalid() || own?.isPartnersInvalid()) copy.link = undefined
+    copy.seeksPeer = copy.link !== undefined || (own?.mayConnect() ?? true)
   }
 
   beginStart(host: Host, manager: Manager, job: Job): void {
@@ -141,7 +179,9 @@ export abstract class Replication {
       if (!isAwake(copy.host)) continue
       this.goOnStarting(copy)
       if (copy.isPrimary) this.write(copy)
-      if (cares && copy.host.manager?.paused === false) this.care(copy)
+      if (copy.host.manager?.paused !== false) continue
+      if (this.isCounted) this.guardLink(copy)
+      if (cares && copy.host.manager !== undefined) this.care(copy)
     }
   }
 
@@ -155,7 +195,7 @@ export abstract class Replication {
   private followHost(copy: Copy): void {
     const { host } = copy
     if (!host.powered || copy.bootMs !== host.clockZeroMs) {
-      Object.assign(copy, { link: undefined, bootMs: host.clockZeroMs })
+      Object.assign(copy, { link: undefined, seeksPeer: false, bootMs: host.clockZeroMs })
       this.booted(copy)
     }
     if (host.manager !== copy.start?.manager) copy.start = undefined
@@ -174,7 +214,11 @@ export abstract class Replication {
     copy.start = undefined
     host.agents.jobs.delete(start.job.group)
     if (result === true) {
-      if (!copy.isPrimary) this.ledger.serves(host, copy.history)
+      const { restores } = this.world
+      if (!copy.isPrimary && !restores.excuses(this, copy, 'starts')) {
+        restores.starts(this, copy)
+        this.ledger.serves(host, copy.history)
+      }
       copy.isPrimary = true
       begin(this.instanceOn(host), this.world.nowMs)
       // The laws about writes still judge such a start.
@@ -192,7 +236,13 @@ export abstract class Replication {
     copy.history = after(copy.history)
     const reaches = isShared && !other.isPartial && other.history === copy.history.before
     if (reaches) other.history = copy.history
-    this.ledger.confirms(copy.host, copy.history, !reaches && this.mayBeLost(copy))
+    const { restores } = this.world
+    const mayBeLost = !reaches && this.mayBeLost(copy)
+    if (!restores.excuses(this, copy, 'confirms a write of')) this.ledger.confirms(copy.host, copy.history, mayBeLost)
+    else {
+      this.ledger.confirmedAtMs.set(copy.host, this.world.nowMs)
+      restores.forkOf(this).branch = copy.history
+    }
   }
 
   protected keepLink(): void {
@@ -205,7 +255,8 @@ export abstract class Replication {
       if (isReset || copy.silentMs >= this.noticeMs) copy.link = undefined
     }
     const isLinked = a.link !== undefined && a.link === b.link
-    const source = passes && (isLinked || a.link === b.link) ? this.sourceOf(a, b) : undefined
+    const source =
+      passes && (isLinked || (a.link === b.link && a.seeksPeer && b.seeksPeer)) ? this.sourceOf(a, b) : undefined
     if (source === undefined || (isLinked && this.isInStep(a) && this.isInStep(b))) {
       this.dueMs = undefined
       return
@@ -230,6 +281,8 @@ export abstract class Replication {
 
   protected link(source: Copy): void {
     const target = this.other(source)
+    this.world.restores.connects(this, source)
+    target.isEmpty = false
     const link = {}
     for (const copy of this.copies) Object.assign(copy, { link, silentMs: 0 })
     this.linked()

@@ -13,7 +13,8 @@ import { act } from '../faults.ts'
 import { hasHiddenFault, statusOn } from '../promises.ts'
 import { endAllFaults, views } from '../recovery.ts'
 import type { SimulatedWorld } from '../world.ts'
-import { type Copy, type Replication, tickMs } from './replication.ts'
+import { followAdvice } from './advice.ts'
+import { type Copy, isAwake, type Replication, tickMs } from './replication.ts'
 
 /** The host on which the whole group runs, and that has just confirmed a write. */
 export function serverOf({ world, group, ledger, copies }: Replication): SimulatedHost | undefined {
@@ -36,6 +37,16 @@ const promisesFor = ({ group, copies }: Replication, dying: SimulatedHost) =>
     const { on, takeover, ifDies } = statusOn(host, group)
     return on.join() === dying.node && takeover?.promised ? { by: host.node, takeover, ifDies } : []
   })
+
+/** True if all hosts have been well for some time, and a take-over of each group is promised. */
+export function isProtected(world: SimulatedWorld, actionAtMs: number): boolean {
+  const isPromised = (data: Replication): boolean => {
+    const server = serverOf(data)
+    return server !== undefined && !data.isCut && promisesFor(data, server).length === 2
+  }
+  const isCalm = world.nowMs - actionAtMs > 2 * world.setting.timing.deadtimeMs + 8_000
+  return isCalm && !hasHiddenFault(world) && world.hosts.every(isAwake) && world.data.every(isPromised)
+}
 
 /**
  * Call this just before the host loses its power. The nodes get time to notice a fault, but none after a repair: they must not
@@ -67,6 +78,8 @@ function runUntil(world: SimulatedWorld, limitMs: number, isDone: () => boolean)
   while (!isDone() && world.nowMs < endMs) {
     for (const host of world.members) if (!host.powered || !host.restarts) host.powerOn() // a shutdown may end only now
     world.run(world.nowMs + 2 * tickMs)
+    if (world.data.some(({ copies }) => copies.some(({ host }) => host.manager?.cluster.copies.length)))
+      followAdvice(world)
   }
   return isDone()
 }
@@ -114,7 +127,7 @@ export function checkReturns(world: SimulatedWorld): void {
   endAllFaults(world)
   endOrders(world)
   world.actions++
-  const isProtected = (data: Replication): boolean => {
+  const isPromised = (data: Replication): boolean => {
     const server = serverOf(data)
     return server !== undefined && promisesFor(data, server).length > 0
   }
@@ -132,7 +145,7 @@ export function checkReturns(world: SimulatedWorld): void {
       const needsClear = c?.groups.get(data.group.name)?.run.failed || c?.inabilities.has(data.group.name)
       if (needsClear && uncleared.delete(host)) host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
     }
-    return isProtected(data)
+    return isPromised(data)
   }
   if (!runUntil(world, limitMs, isProtectedAgain)) {
     const told = data.copies.map(({ host }) => statusOn(host, data.group).ifDies)

@@ -26,6 +26,20 @@ export function withData(setting: Setting): Setting {
   return { ...setting, groups, fencing: chance(random, 0.2) }
 }
 
+/** Only the data that the counters watch over. DRBD's quorum needs the third host. */
+export function withRestores(plain: Setting): Setting {
+  const setting = withData(plain)
+  const hasWitness = setting.seed % 8 !== 1 && setting.seed % 8 !== 6
+  const isFit = ({ name }: Resource): boolean => !name.startsWith('keep') && (hasWitness || !name.includes('quorum'))
+  const groups = setting.groups.map((group, at) => ({
+    ...group,
+    resources: group.resources.map(one => (isFit(one) ? one : dataResource(`drbddisk::r${at}`))),
+  }))
+  if (hasWitness) return { ...setting, groups }
+  const { witness, ...pair } = setting
+  return { ...pair, groups, nodes: setting.nodes.filter(node => node !== witness), fencing: true, splitPolicy: 'wait' }
+}
+
 /** A fault, and its repair. */
 type Incident = (a: NodeId, b: NodeId, random: Random) => readonly [fault: string, repair?: string]
 
@@ -58,15 +72,68 @@ const incidents: readonly Incident[] = [
  * Up to three incidents last at once. The pauses between two actions are about as long as the things that a cluster waits for, so
  * that each action can meet each phase of the one before.
  */
-export function writesOf({ seed, nodes, witness, timing }: Setting): readonly Fault[] {
-  const random = randomFor(seed, 'writes')
+export function writesOf(setting: Setting): readonly Fault[] {
+  const random = randomFor(setting.seed, 'writes')
+  const kinds = Array.from({ length: whole(random, 2, 5) }, () => pick(random, incidents))
+  return [start, ...played(random, setting, kinds, between(random, 10_000, 15_000))]
+}
+
+const start: Fault = { when: { atMs: 0 }, words: 'start all' }
+
+const restore: Incident = (a, _, random) => {
+  const isBlackout = chance(random, 0.3)
+  return [
+    `restore ${a}${chance(random, 0.3) ? ' no-state' : ''}${isBlackout ? ' blackout' : ''}`,
+    `start ${isBlackout ? 'all' : a}`,
+  ]
+}
+
+/** A witness decides these for a pair that has one. Without it, they can lose writes by themselves. */
+const needsWitness = /^(pause|unplug|cut|replication|state|loss|delay|slow|duplicate|leave|kill)/
+
+/** Backups at any time, then a calm in which they grow old enough, and then restores among other incidents. */
+export function restoresOf(setting: Setting): readonly Fault[] {
+  const { seed, nodes, witness } = setting
+  const random = randomFor(seed, 'restores')
+  const wordsOf = (one: Incident): string => one(nodes[0]!, nodes[1]!, random)[0]
+  const others = incidents.filter(
+    one => !(witness ? /^rebuild/ : new RegExp(`^rebuild|${needsWitness.source}`)).test(wordsOf(one)),
+  )
+  const order: Incident = a => [`order ${a} takeover all stale-disk`]
+  const kinds = [restore, ...Array.from({ length: whole(random, 0, 3) }, () => pick(random, others))]
+  const at = (atMs: number, words: string): Fault => ({ when: { atMs: Math.round(atMs) }, words })
+  const backupMs = between(random, 12_000, 20_000)
+  // Half of the backups are made while a host is away.
+  const [a, b] = shuffled(random, nodes)
+  const [fault, repair] = chance(random, 0.5) ? pick(random, others)(a!, b!, random) : []
+  const before = [
+    ...(fault === undefined ? [] : [at(backupMs - between(random, 0, 9_000), fault)]),
+    at(backupMs, 'backup all'),
+    ...(repair === undefined ? [] : [at(backupMs + pick(random, [100, 3_000, 15_000]), repair)]),
+  ]
+  const advice = chance(random, 0.5) ? Array.from({ length: 30 }, (_, nth) => at(48_000 + 2_000 * nth, 'advice')) : []
+  const later = played(random, setting, kinds, backupMs + between(random, 15_000, 35_000))
+  const isRestore = ({ words }: Fault): boolean => words.startsWith('restore')
+  const first = later.find(isRestore)?.when
+  const ordered =
+    first && 'atMs' in first && chance(random, 0.3)
+      ? [at(first.atMs + between(random, 1_000, 30_000), order(pick(random, nodes), nodes[0]!, random)[0])]
+      : []
+  return [start, ...before, ...later, ...advice, ...ordered]
+}
+
+function played(
+  random: Random,
+  { nodes, witness, timing }: Setting,
+  kinds: readonly Incident[],
+  fromMs: number,
+): Fault[] {
   const { keepaliveMs, deadtimeMs } = timing
   const pausesMs = [50, keepaliveMs, 4 * keepaliveMs, deadtimeMs, deadtimeMs + 8_000, deadtimeMs + 8_000]
-  const kinds = Array.from({ length: whole(random, 2, 5) }, () => pick(random, incidents))
   const pair = nodes.filter(node => node !== witness)
-  const faults: Fault[] = [{ when: { atMs: 0 }, words: 'start all' }]
+  const faults: Fault[] = []
   const repairs: string[] = []
-  for (let atMs = between(random, 10_000, 15_000); atMs < 105_000; ) {
+  for (let atMs = fromMs; atMs < 105_000; ) {
     const when = { atMs: Math.round(atMs) }
     if (chance(random, repairs.length / 3))
       faults.push({ when, words: repairs.splice(whole(random, 0, repairs.length - 1), 1)[0]! })

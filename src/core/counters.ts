@@ -1,0 +1,102 @@
+/**
+ * Notices that this host has gone back in time, as after a restore from a backup. `test/model/counters.pml` is the model.
+ *
+ * In a pair, each two hosts count up in turns: one saves 1, the other hears that and saves 2, and so on. Neither goes on without the
+ * other. So their saved numbers differ by at most one, through any crash, pause or full disk, and a restored host can never catch up
+ * by itself. If it hears a number that is two ahead of its own, its disk has lost what it had saved.
+ */
+import type { Counter, NodeId, Report } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { isPlausible } from '../resources/epoch.ts'
+import { copiedResources } from '../resources/safetyClass.ts'
+import type { ClusterConfig, Counters, Saved } from './events.ts'
+import type { Cluster } from './state.ts'
+import { isPair } from './votes.ts'
+
+/** The time between two rounds. A backup must be older than two of them to be noticed for sure, and each costs a write on both hosts. */
+export const countEveryMs = 5_000
+
+/**
+ * A host without a state counts from zero, so it is behind everybody who knows it. A counter that the state lacks, as after an
+ * upgrade, is taken from the peer.
+ */
+export function countersAtStart(config: ClusterConfig, { counters, epochCeiling }: Saved): Counters | undefined {
+  if (!isPair(config)) return undefined
+  const { self, nodes } = config
+  const peers = nodes.filter(node => node !== self)
+  const hasNoState = epochCeiling === 0 || (counters !== undefined && counters.self !== self)
+  if (hasNoState) return { self, list: peers.map(node => ({ node, count: 0 })) } // rule: no-state-counts-from-zero
+  const list = counters?.list.filter(({ node }) => peers.includes(node)) ?? []
+  return list.length === counters?.list.length ? counters : { self, list }
+}
+
+const countIn = (list: readonly Counter[] | undefined, node: NodeId): number | undefined =>
+  list?.find(one => one.node === node)?.count
+
+export const countWith = ({ counters }: Cluster, node: NodeId): number | undefined => countIn(counters?.list, node)
+
+const toldCount = ({ config }: Cluster, { report }: Peer): number | undefined => countIn(report?.counters, config.self)
+
+const isTwoAhead = (one: number | undefined, other: number | undefined): boolean =>
+  one !== undefined && other !== undefined && one >= other + 2 // rule: gap-of-two
+
+/** Does that peer know that this host has gone back? */
+export const knowsBetter = (c: Cluster, peer: Peer): boolean =>
+  isTwoAhead(toldCount(c, peer), countWith(c, peer.node)) && isPlausible(0, toldCount(c, peer)!)
+
+/** Has that peer gone back, and not yet saved that it knows it? */
+export const lagsBehind = (c: Cluster, peer: Peer): boolean => isTwoAhead(countWith(c, peer.node), toldCount(c, peer))
+
+/** The first heartbeats of a peer have an older version, which cannot carry its counters. */
+export const owesCounters = ({ report }: Peer): boolean => report?.hasCounters === true && !report.counters
+
+/** @param count undefined: the next number of that peer is taken as it is. */
+export function withCount(c: Cluster, node: NodeId, count: number | undefined): Cluster {
+  if (countWith(c, node) === count) return c
+  const others = c.counters!.list.filter(one => one.node !== node)
+  return { ...c, counters: { ...c.counters!, list: count === undefined ? others : [...others, { node, count }] } }
+}
+
+/** Goes one beyond the number of the peer, which may still answer a number from before the restore. */
+export const caughtUp = (c: Cluster, peer: Peer): Cluster => withCount(c, peer.node, (toldCount(c, peer) ?? -1) + 1) // rule: catch-up-counts-on
+
+/** One host begins each round, and the other answers at once. */
+const leads = ({ config: { self, witness } }: Cluster, node: NodeId): boolean =>
+  node === witness || (self !== witness && self < node)
+
+function isTurnHere(c: Cluster, peer: Peer): boolean {
+  const [own, told] = [countWith(c, peer.node), toldCount(c, peer)]
+  if (own === undefined || told === undefined || isTwoAhead(told, own)) return false
+  if (!leads(c, peer.node)) return told > own
+  const hasCopies = c.config.groups.some(group => copiedResources(group).length > 0) // rule: no-count-without-copies
+  return hasCopies && told >= own // rule: count-needs-answer
+}
+
+/** A peer that falls silent may be restored before the next round is due. */
+const turnAtMs = (c: Cluster, { node, health }: Peer): number =>
+  leads(c, node) && health === 'up' ? c.roundAtMs + countEveryMs : Number.NEGATIVE_INFINITY
+
+export function countOn(c: Cluster, nowMs: number): Cluster {
+  let next = c
+  for (const peer of c.counters === undefined ? [] : c.members.peers.values()) {
+    if (peer.report?.counters !== undefined && countWith(c, peer.node) === undefined) next = caughtUp(next, peer)
+    else if (isTurnHere(c, peer) && nowMs >= turnAtMs(c, peer))
+      next = { ...caughtUp(next, peer), ...(leads(c, peer.node) && { roundAtMs: nowMs }) }
+  }
+  return next
+}
+
+export function nextCountMs(c: Cluster): number {
+  let atMs = Number.POSITIVE_INFINITY
+  if (c.counters === undefined) return atMs
+  for (const peer of c.members.peers.values()) if (isTurnHere(c, peer)) atMs = Math.min(atMs, turnAtMs(c, peer))
+  return atMs
+}
+
+/** A new host tells its zeros before it has saved them. */
+export function countersToReport({ counters, disk: { saved } }: Cluster): Report['counters'] {
+  if (counters === undefined) return undefined
+  const isOurs = saved.counters?.self === counters.self && saved.epochCeiling > 0
+  if (isOurs) return saved.counters!.list // rule: count-is-saved-first
+  return saved.epochCeiling > 0 && !saved.counters ? [] : counters.list.map(({ node }) => ({ node, count: 0 }))
+}

@@ -1,0 +1,48 @@
+/** What `tandem status` says about invalid copies of replicated data. Pure. */
+import { type Advised, advise, toType } from '../common/advice.ts'
+import type { Group, NodeId } from '../common/types.ts'
+import { claimOf, holders } from '../core/claims.ts'
+import { copyIdOf, copyOn, isAnyInvalid, isInvalid } from '../core/copies.ts'
+import { hasServed, invalidText, otherHome, standstill } from '../core/copyAdvice.ts'
+import { isHeard } from '../core/records.ts'
+import type { Cluster } from '../core/state.ts'
+import type { StatusProblem } from '../protocol/status.ts'
+import { copiedResources } from '../resources/safetyClass.ts'
+
+/** The line for a shell that replaces the copy of a resource by a full one. */
+export type NewCopyCommand = (resource: string) => string | undefined
+
+/** Undefined while a silent or unseen node decides what helps: the obstacles of the start say that. */
+export function standstillOf(c: Cluster, group: Group): ReturnType<typeof standstill> {
+  if (!isAnyInvalid(c, group) || holders(c, group).length > 0) return undefined
+  const isOpen = [...c.members.peers.values()].some(peer =>
+    peer.node === c.config.witness ? peer.health === 'unseen' : !isHeard(peer),
+  )
+  return isOpen ? undefined : standstill(c, group)
+}
+
+export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined): readonly StatusProblem[] =>
+  c.config.groups.flatMap(group =>
+    group.homes.filter(node => isInvalid(c, group, node)).map(node => problemOf(c, group, node, commandFor)),
+  )
+
+function problemOf(c: Cluster, group: Group, node: NodeId, commandFor: NewCopyCommand | undefined): StatusProblem {
+  const source = otherHome(group, node)
+  const text = `${group.name}: ${invalidText(c, group, node)}; Tandem neither starts nor connects it`
+  const problem = { level: 'error', code: 'INVALID-COPY', text } as const
+  // Nobody is told to erase a copy while it may be the better one.
+  const serves = holders(c, group).includes(source) && claimOf(c, group, source)?.state === 'running'
+  return serves && !isInvalid(c, group, source) ? { ...problem, ...newCopyAdvice(c, group, node, commandFor) } : problem
+}
+
+function newCopyAdvice(c: Cluster, group: Group, node: NodeId, commandFor: NewCopyCommand | undefined): Advised {
+  const source = otherHome(group, node)
+  const commands = copiedResources(group)
+    .filter(resource => copyOn(c, copyIdOf(resource), node)?.invalid !== undefined)
+    .flatMap(({ name }) => commandFor?.(name) ?? [])
+  const rescue = hasServed(c, group, node)
+    ? [`${node} has served without ${source}, so first save what only ${node} has`]
+    : []
+  const purpose = `to replace it by a full copy from ${source}`
+  return advise(...rescue, ...commands.map((command, at) => toType(at === 0 ? purpose : 'and then', command, node)))
+}

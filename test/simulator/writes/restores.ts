@@ -1,0 +1,216 @@
+/**
+ * Backups of whole hosts, their restore, and the laws about a copy that has gone back. A peer *knows better* if the two hosts have
+ * heard each other for as long after the backup as the manual says. A restore that the manual names as unnoticed is not played.
+ *
+ * - R1: a restored copy confirms no write, and is no source of a resync, once its host has heard one that knows better.
+ * - R2: beside a partner that knows better, the replication connects only to make a full copy.
+ * - R3: if a restored copy has served before that, the partner does not start without an order.
+ */
+import { afterBoot } from '../../../src/forecast/hosts/disk.ts'
+import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
+import { normalConditions } from '../../../src/forecast/hosts/network.ts'
+import type { DiskContents, Host } from '../../../src/forecast/hosts/types.ts'
+import type { SimulatedWorld } from '../world.ts'
+import { contains, type Write } from './ledger.ts'
+import { type Copy, type Replication, tickMs } from './replication.ts'
+
+/** The ten seconds of the manual, and a moment for heartbeats and disks. */
+const noticedAfterMs = 11_000
+/** After so long in contact, a host has heard what the other one knows, and has stopped what it must. */
+const heardAfterMs = 5_000
+
+interface Backup {
+  readonly host: SimulatedHost
+  readonly disk: DiskContents
+  readonly putBack: readonly (() => void)[]
+  /** For each peer: for how long the two have been in contact without a break, and whether they have been at all. */
+  readonly contactMs: Map<Host, number>
+  readonly knowers: Set<Host>
+  /** A witness that is away may have been told to forget its counter, by an order. */
+  readonly ignorant: Set<Host>
+}
+
+/** A host since its restore, until all hosts have had time to learn of that. */
+interface Restored {
+  readonly knowers: ReadonlySet<Host>
+  readonly contactMs: Map<Host, number>
+  /** The manager that has heard one of them. */
+  heardBy?: Host['manager']
+  hasHeard: boolean
+}
+
+/** Where the copies of one resource stand after a restore. */
+interface Fork {
+  /** The copies that have gone back, and have been neither erased nor chosen. */
+  readonly old: Set<Copy>
+  /** The copies may differ although their numbers do not show it. */
+  mayDiffer: boolean
+  /** The newest write that such a copy has confirmed while it could not know. */
+  branch?: Write | undefined
+  /** An order has accepted the loss of what this copy lacks when it starts. */
+  chosen?: Copy | undefined
+}
+
+export class Restores {
+  /** The other node had every write at the last restore, and nothing else was wrong. */
+  needsNoOrder = false
+  private readonly world: SimulatedWorld
+  private backups: Backup[] = []
+  private readonly restored = new Map<Host, Restored>()
+  private readonly forks = new Map<Replication, Fork>()
+
+  constructor(world: SimulatedWorld) {
+    this.world = world
+  }
+
+  forkOf(data: Replication): Fork {
+    if (!this.forks.has(data)) this.forks.set(data, { old: new Set(), mayDiffer: false })
+    return this.forks.get(data)!
+  }
+
+  backUp(host: SimulatedHost): boolean {
+    if (this.restored.size > 0 || this.world.data.some(data => this.forkOf(data).mayDiffer)) return false
+    const witness = this.world.hosts.filter(one => one.node === this.world.files.witness && !this.inContact(host, one))
+    const putBack = this.world.data.flatMap(data => data.backUp(host) ?? [])
+    const peers = { contactMs: new Map(), knowers: new Set<Host>(), ignorant: new Set<Host>(witness) }
+    this.backups.push({ host, disk: afterBoot(host.disk), putBack, ...peers })
+    return true
+  }
+
+  /** The newest backup that will be noticed. Two hosts may be restored at once only if they are the nodes, beside a witness. */
+  backupOf(host: Host): Backup | undefined {
+    const { hosts, files } = this.world
+    const witness = hosts.find(({ node }) => node === files.witness)
+    const others = hosts.filter(one => one !== host)
+    const partner = others.find(one => one !== witness)!
+    const isSecond = this.restored.size === 1 && this.restored.has(partner) && host !== witness
+    if (this.restored.size > 0 && !isSecond) return undefined
+    const isNoticed = ({ knowers, contactMs }: Backup): boolean => {
+      if (host === witness) return others.every(one => knowers.has(one))
+      const byWitness = witness !== undefined && knowers.has(witness)
+      if (isSecond) return byWitness && this.restored.get(partner)!.knowers.has(witness!)
+      return knowers.has(partner) || (byWitness && !contactMs.has(partner))
+    }
+    return this.backups.findLast(one => one.host === host && isNoticed(one))
+  }
+
+  /** The host must be off. */
+  restore(backup: Backup, hasState: boolean): void {
+    const { host } = backup
+    const { world } = this
+    Object.assign(host.disk, hasState ? backup.disk : { saved: undefined, gen: 0 })
+    world.rules.diskLost(host)
+    for (const putBack of backup.putBack) putBack()
+    this.backups = this.backups.filter((one, at) => one.host !== host || at <= this.backups.indexOf(backup))
+    for (const { knowers } of this.backups) knowers.delete(host)
+    const knowers = new Set([...backup.knowers].filter(one => !this.restored.has(one)))
+    for (const [other, one] of this.restored)
+      this.restored.set(other, { ...one, knowers: new Set([...one.knowers].filter(knower => knower !== host)) })
+    this.restored.set(host, { knowers, contactMs: new Map(), hasHeard: false })
+    for (const data of world.data) {
+      const copy = data.copyOn(host)
+      if (copy === undefined) continue
+      const [fork, other] = [this.forkOf(data), data.other(copy)]
+      fork.old.add(copy)
+      if (fork.chosen === copy) fork.chosen = undefined
+      fork.mayDiffer = knowers.has(other.host)
+      // Without a witness, no host knows of writes that only the restored node had.
+      if (world.files.witness === undefined && !data.isComplete(other)) data.ledger.owes(other.host, other.history)
+    }
+  }
+
+  tick(): void {
+    const count = (host: Host, contactMs: Map<Host, number>, mustSave: boolean): void => {
+      for (const peer of this.world.hosts) {
+        if (peer === host) continue
+        const counts = this.inContact(host, peer) && (!mustSave || (host.disk.writable && peer.disk.writable))
+        if (counts) contactMs.set(peer, (contactMs.get(peer) ?? 0) + tickMs)
+        else if (contactMs.has(peer) || this.mayHear(host, peer)) contactMs.set(peer, 0)
+      }
+    }
+    for (const { host, contactMs, knowers, ignorant } of this.backups) {
+      count(host, contactMs, true)
+      for (const [peer, ms] of contactMs) if (ms >= noticedAfterMs && !ignorant.has(peer)) knowers.add(peer)
+    }
+    for (const [host, one] of this.restored) {
+      count(host, one.contactMs, false)
+      const hasHeard = (peer: Host): boolean => (one.contactMs.get(peer) ?? 0) >= heardAfterMs
+      if (!one.hasHeard && [...one.knowers].some(hasHeard))
+        Object.assign(one, { hasHeard: true, heardBy: host.manager })
+      // What it could not save ends with its manager.
+      if (one.heardBy !== undefined && host.disk.writable && host.manager?.cluster.disk.writable)
+        one.heardBy = undefined
+      else if (one.heardBy !== undefined && one.heardBy !== host.manager) one.hasHeard = false
+      const isOver = this.world.hosts.every(peer => peer === host || (hasHeard(peer) && peer.disk.writable))
+      const isMended = this.world.data.every(data => this.forkOf(data).old.size === 0 && !this.forkOf(data).mayDiffer)
+      if (isOver && isMended && host.disk.writable) this.restored.delete(host)
+    }
+  }
+
+  /** Replication, too, may pass while Tandem is not running. */
+  private mayHear(a: Host, b: Host): boolean {
+    return a.powered && b.powered && !this.world.network.isCut(a.node, b.node, this.world.setting.links[0]!)
+  }
+
+  private inContact(a: Host, b: Host): boolean {
+    const hears = (one: Host, other: Host): boolean => {
+      const peer = one.manager?.cluster.members.peers.get(other.node)
+      const works = one.manager?.paused === false && one.beat?.paused === false
+      return works && peer?.health === 'up' && !peer.isReportOld && this.mayHear(other, one)
+    }
+    return this.world.network.conditions === normalConditions && hears(a, b) && hears(b, a)
+  }
+
+  /** True if that copy has gone back, and its host cannot know. Throws if it can. */
+  excuses(data: Replication, copy: Copy, doing: string): boolean {
+    if (this.forkOf(data).chosen === copy) this.goesOnWith(data, copy)
+    if (!this.forkOf(data).old.has(copy)) return false
+    if (this.restored.get(copy.host)!.hasHeard)
+      this.world.rules.violated('R1', `${copy.host.node} ${doing} ${data.resource.name} after its restore`)
+    return true
+  }
+
+  starts(data: Replication, copy: Copy): void {
+    const { branch } = this.forkOf(data)
+    const other = data.other(copy).host
+    const contactMs = this.restored.get(other)?.contactMs.get(copy.host) ?? 0
+    if (branch !== undefined && contactMs >= heardAfterMs && !contains(copy.history, branch))
+      this.world.rules.violated(
+        'R3',
+        `${copy.host.node} starts without writes that ${other.node} confirmed after its restore`,
+      )
+  }
+
+  connects(data: Replication, source: Copy): void {
+    const fork = this.forkOf(data)
+    const target = data.other(source)
+    if (this.excuses(data, source, 'is the source of a resync of')) this.goesOnWith(data, source)
+    if (fork.mayDiffer && !target.isEmpty)
+      this.world.rules.violated('R2', `${data.resource.name} connects by its numbers, although a copy has gone back`)
+    fork.mayDiffer = false
+    fork.old.delete(target)
+  }
+
+  /** An order on that host has accepted a loss, of one group or of all. */
+  ordered(host: Host, group: string | undefined, isForLostNodes: boolean): void {
+    for (const data of this.world.data) {
+      const copy = data.copyOn(host)
+      if (copy === undefined || (group ?? data.group.name) !== data.group.name || copy.isPartial) continue
+      const isPartnerLost = host.manager!.cluster.lost.has(data.other(copy).host.node)
+      if (!copy.isPrimary && (isPartnerLost || !isForLostNodes)) this.forkOf(data).chosen = copy
+    }
+  }
+
+  /** An order has chosen that copy, or no host that knows better was heard before the partner followed it. */
+  goesOnWith(data: Replication, copy: Copy): void {
+    const fork = this.forkOf(data)
+    fork.old.delete(copy)
+    fork.branch = fork.chosen = undefined
+    data.ledger.owes(copy.host, copy.history)
+  }
+
+  erased(data: Replication, copy: Copy): void {
+    const fork = this.forkOf(data)
+    if (fork.old.delete(copy)) fork.branch = undefined
+  }
+}
