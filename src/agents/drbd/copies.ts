@@ -6,6 +6,7 @@ import type { Copies, CopiesInCluster } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { activityLogProblem } from './activityLog.ts'
+import { hasInvalidCopy, type InPair, isApartFromPartner, willReconnect } from './apart.ts'
 import { forgetBehind, noteLostDisk, noteReconnect, reconnectedTo, whyBehind } from './behind.ts'
 import { type CopyCareOptions, watchCopies } from './care.ts'
 import { drbdPackage, explainFailure, outOfTurn, readState } from './commands.ts'
@@ -13,15 +14,18 @@ import type { Options } from './config.ts'
 import { watchDeadPeers } from './deadPeer.ts'
 import { disputeOf, tellDispute } from './disputes.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
+import { watchOwnCopies } from './ownCopy.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
 import { outdate } from './start.ts'
-import { type DrbdNames, type DrbdState, describe, isFrozen, isNine, isUp } from './state.ts'
+import { type DrbdNames, type DrbdState, describe, hasLostDisk, isFrozen, isNine, isUp, lacksQuorum } from './state.ts'
 import { awaitsVerify, noteVerify } from './verify.ts'
 
 /** A resource of the agent `drbddisk`. */
 export interface DrbdBound extends Bound {
   readonly drbd: DrbdNames
+  /** Undefined outside a pair, and without the manager. */
+  pairOn(host: Host): InPair | undefined
   /** Marks this node's copy of the DRBD resource `name` as outdated, so that DRBD does not make it primary. */
   outdate(host: Host, name: string): Promise<Outcome>
   /** Bars this node's copy if DRBD counts differences that it does not copy. Fails if DRBD does not answer. */
@@ -65,6 +69,18 @@ export function drbdCopies(
       tellDispute(host, name)
     })
 
+  const pairOf = (name: string): InPair | undefined =>
+    all.find(({ drbd }) => drbd === 'all' || drbd.includes(name))?.pairOn(host)
+
+  /** Tandem ends this itself, so the usual advice to connect would be wrong. */
+  function apartProblem(name: string, state: DrbdState): DrbdProblem | undefined {
+    const pair = pairOf(name)
+    const isHeld = pair !== undefined && isApartFromPartner(state, pair.homes) && willReconnect(host, name)
+    if (!isHeld || isFrozen(state) || hasLostDisk(state) || lacksQuorum(state)) return undefined
+    const text = `${name} is not connected: Tandem connects it when it hears the other node, which might return from a backup`
+    return { level: 'warning', code: 'DRBD', text }
+  }
+
   const behindOf = (some: readonly DrbdBound[], isShown = (_: string) => true): readonly DrbdProblem[] =>
     namesOf(some, known)
       .filter(isShown)
@@ -92,11 +108,13 @@ export function drbdCopies(
     const disputes = new Map(up.map(([name, state]) => [name, dispute(name, state)]))
     return [
       // Their advice would not work before the dispute has ended.
-      ...behindOf(some, name => disputes.get(name) === undefined),
+      ...behindOf(some, name => disputes.get(name) === undefined && !hasInvalidCopy(pairOf(name))),
       ...up.flatMap(([name, state]) => {
+        // The status has a problem of its own for an invalid copy.
+        if (hasInvalidCopy(pairOf(name)) && !isFrozen(state) && !hasLostDisk(state)) return []
         const why = isFrozen(state) ? stuck.get(name) : undefined
         return why === undefined
-          ? (disputes.get(name) ?? problemOf(name, state, procDrbd()) ?? [])
+          ? (disputes.get(name) ?? apartProblem(name, state) ?? problemOf(name, state, procDrbd()) ?? [])
           : stuckProblem(name, why)
       }),
     ]
@@ -107,14 +125,16 @@ export function drbdCopies(
       .flatMap(([name, state]) => why(name, state) ?? [])
       .at(0)
 
-  const copies: CopyCareOptions['copies'] = group => {
+  function statesOf(some: readonly DrbdBound[]): ReturnType<CopyCareOptions['copies']> {
     if (!events.following) return []
     const states = events.states()
-    return namesOf(under(group), known).map(name => {
+    return namesOf(some, known).map(name => {
       const state = states.get(name)
       return [name, isUp(state) ? state : undefined]
     })
   }
+
+  const copies: CopyCareOptions['copies'] = group => statesOf(under(group))
 
   const inTurn =
     (work: 'outdate' | 'checkCopy') =>
@@ -199,7 +219,13 @@ export function drbdCopies(
       if (replicated.length === 0) return () => {}
       cluster = watcher.cluster
       const endPeers = watchDeadPeers(host, watcher.cluster, () =>
-        replicated.flatMap(({ name: group }) => copies(group).map(([name]) => [group, name] as const)),
+        replicated.flatMap(({ name: group }) => copies(group).map(([name]) => [group, name, pairOf(name)] as const)),
+      )
+      const endOwn = watchOwnCopies(host, () =>
+        all.flatMap(bound => {
+          const pair = bound.pairOn(host)
+          return pair === undefined ? [] : [[pair.copy, statesOf([bound])] as const]
+        }),
       )
       const endCopies = watchCopies({
         ...watcher,
@@ -220,6 +246,7 @@ export function drbdCopies(
       })
       return () => {
         endPeers()
+        endOwn()
         endCopies()
       }
     },

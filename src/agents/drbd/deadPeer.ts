@@ -1,15 +1,27 @@
 /**
  * Ends the connection of DRBD to a dead partner. Writes and a take-over then do not wait for DRBD's own timers, which can thus be
  * patient with a pause. This only does sooner what DRBD would do itself; its handler still decides who may write.
+ *
+ * In a pair, DRBD then stays apart until the partner is back with a valid copy; see `apart.ts`.
  */
 import { connect } from 'node:net'
 import type { GroupName } from '../../common/types.ts'
 import { atDeadline } from '../../system/clock.ts'
 import type { CopiesInCluster } from '../base/copies.ts'
 import type { Host, Tool } from '../base/host.ts'
+import {
+  hasInvalidCopy,
+  type InPair,
+  isApartFromPartner,
+  markApart,
+  partnerConnection,
+  partnerOf,
+  unmarkApart,
+  willReconnect,
+} from './apart.ts'
 import { explainFailure, outOfTurn, runCommand } from './commands.ts'
 import { currentState, drbdEvents } from './events.ts'
-import { type DrbdState, isConnected, isStandAlone } from './state.ts'
+import { type DrbdState, diskOf, isConnected, isFrozen, isLinked, isUp } from './state.ts'
 
 interface Port {
   readonly host: string
@@ -43,12 +55,6 @@ function portsOfFreezing(shown: string): readonly Port[] {
   return [...found].map(([, host = '', port]) => ({ host, port: Number(port) }))
 }
 
-/** Exists from before the disconnect until after the connect, so that the next tandemd finishes the work. */
-const fileOf = (name: string): string => `drbd-${name}.disconnected`
-
-export const willReconnect = ({ sinceBoot }: Pick<Host, 'sinceBoot'>, name: string): boolean =>
-  sinceBoot.read(fileOf(name)) !== undefined
-
 const everyMs = 250
 /** While the partner may be declared dead at any moment. */
 const soonMs = 20
@@ -60,6 +66,8 @@ interface Watched {
   /** The connection to a silent partner. `isMute`: the latest probe got no answer. */
   suspect?: { ports?: readonly Port[]; isMute: boolean; nextProbeMs: number } | undefined
   apartSinceMs?: number | undefined
+  /** Since when DRBD looks for a partner that Tandem does not hear. Infinity: an operator has connected it again. */
+  seeksSinceMs?: number | undefined
   nextCommandMs: number
 }
 
@@ -67,33 +75,36 @@ interface Watched {
 export function watchDeadPeers(
   host: Host,
   cluster: Pick<CopiesInCluster, 'silenceOfPartner'>,
-  resources: () => readonly (readonly [group: GroupName, name: string])[],
+  resources: () => readonly (readonly [group: GroupName, name: string, pair?: InPair | undefined])[],
 ): () => void {
-  const { clock, sinceBoot } = host
+  const { clock } = host
   const all = new Map<string, Watched>()
   const run = (name: string, file: 'drbdadm' | 'drbdsetup', ...args: readonly string[]) =>
-    runCommand(outOfTurn(host, name, commandLimitMs), file, [...args, name])
+    runCommand(outOfTurn(host, name, commandLimitMs), file, args)
 
   async function probe(name: string, suspect: NonNullable<Watched['suspect']>): Promise<void> {
     suspect.nextProbeMs = Number.POSITIVE_INFINITY
-    suspect.ports ??= portsOfFreezing((await run(name, 'drbdsetup', 'show')).output)
+    suspect.ports ??= portsOfFreezing((await run(name, 'drbdsetup', 'show', name)).output)
     const answers = await Promise.all(suspect.ports.map(host.use(portProbe)))
     suspect.isMute = answers.length > 0 && !answers.includes(true)
     suspect.nextProbeMs = clock.nowMs() + (suspect.isMute ? 0 : everyMs)
   }
 
-  async function disconnect(name: string, watched: Watched): Promise<void> {
-    await sinceBoot.write(fileOf(name), '\n')
+  /** @param target undefined: DRBD is apart already. */
+  async function disconnect(name: string, watched: Watched, target: string | undefined, why: string): Promise<void> {
+    await markApart(host, name)
     watched.apartSinceMs = clock.nowMs()
-    const ran = await run(name, 'drbdadm', 'disconnect', '--force')
+    watched.seeksSinceMs = Number.POSITIVE_INFINITY
+    if (target === undefined) return
+    const ran = await run(name, 'drbdadm', 'disconnect', '--force', target)
     if (!ran.ok) throw new Error(explainFailure(ran, name))
-    host.note(`the peer of ${name} is dead, so DRBD no longer waits for it; ran ${ran.command}`)
+    host.note(`${why}; ran ${ran.command}`)
   }
 
-  async function reconnect(name: string, watched: Watched, state: DrbdState | undefined): Promise<void> {
-    const ran = state !== undefined && isStandAlone(state) ? await run(name, 'drbdadm', 'connect') : undefined
+  async function reconnect(name: string, watched: Watched, target: string | undefined): Promise<void> {
+    const ran = target === undefined ? undefined : await run(name, 'drbdadm', 'connect', target)
     if (ran?.ok === false) throw new Error(explainFailure(ran, name))
-    sinceBoot.remove(fileOf(name))
+    unmarkApart(host, name)
     watched.apartSinceMs = undefined
   }
 
@@ -108,8 +119,22 @@ export function watchDeadPeers(
     }
   }
 
+  /** Something else than Tandem may bring DRBD up on a restored partner: drbd.service, or a snapshot with its memory. */
+  function whyApart(name: string, watched: Watched, state: DrbdState, pair: InPair): string | undefined {
+    if (hasInvalidCopy(pair)) return `one copy of ${name} is invalid, so the two must not be connected`
+    const partner = partnerConnection(state, pair.homes)
+    if (pair.copy.mayConnect() || (partner !== undefined && isLinked(partner))) watched.seeksSinceMs = undefined
+    // The return of its peer ends the freeze of a primary.
+    else if (!isApartFromPartner(state, pair.homes) && !isFrozen(state)) {
+      watched.seeksSinceMs ??= clock.nowMs()
+      if (clock.nowMs() - watched.seeksSinceMs >= apartMs)
+        return `the peer of ${name} is away, and may return from a backup`
+    }
+    return undefined
+  }
+
   /** True: look again soon. */
-  function lookAt(group: GroupName, name: string): boolean {
+  function lookAt(group: GroupName, name: string, pair: InPair | undefined): boolean {
     const nowMs = clock.nowMs()
     const watched = all.get(name) ?? { nextCommandMs: 0, apartSinceMs: willReconnect(host, name) ? nowMs : undefined }
     all.set(name, watched)
@@ -117,24 +142,38 @@ export function watchDeadPeers(
     // A third host would have to notice the death too.
     const isSuspect = silence !== undefined && state?.connections.size === 1 && isConnected(state)
     watched.suspect = isSuspect ? (watched.suspect ?? { isMute: false, nextProbeMs: 0 }) : undefined
-    const { suspect, apartSinceMs, nextCommandMs } = watched
-    if (nowMs < nextCommandMs) return false
+    if (nowMs < watched.nextCommandMs) return false
+    const isApart = isUp(state) && isApartFromPartner(state, pair?.homes)
+    const target = isUp(state) ? partnerOf(name, state, pair?.homes) : undefined
+    if (isApart && willReconnect(host, name)) watched.apartSinceMs ??= nowMs
+    const { suspect, apartSinceMs } = watched
+    const why = pair && isUp(state) ? whyApart(name, watched, state, pair) : undefined
+    if (why !== undefined && !(isApart && apartSinceMs !== undefined)) {
+      void oneAtATime(watched, disconnect(name, watched, isApart ? undefined : target, why))
+      return false
+    }
     if (apartSinceMs !== undefined) {
-      // In any other state, the disconnect of a former tandemd may still be on its way.
-      const waitMs = state === undefined || !isStandAlone(state) ? commandLimitMs : silence === undefined ? 0 : apartMs
-      if (nowMs - apartSinceMs >= waitMs) void oneAtATime(watched, reconnect(name, watched, state))
+      if (isApart && pair?.copy.mayConnect() === false) return false
+      // In any other state, the disconnect of a former tandemd may still be on its way, or the disk is being attached.
+      const isSettled = isApart && !/^(Diskless|Attaching|Negotiating)$/.test(diskOf(state))
+      const waitMs = !isSettled ? commandLimitMs : silence === undefined ? 0 : apartMs
+      if (nowMs - apartSinceMs >= waitMs)
+        void oneAtATime(watched, reconnect(name, watched, isApart ? target : undefined))
       return false
     }
     if (suspect === undefined) return false
     // A partner that still replicates can stop in order. Without the connection it would freeze.
     if (silence === 'fenced' || (silence === 'dead' && suspect.isMute))
-      void oneAtATime(watched, disconnect(name, watched))
+      void oneAtATime(
+        watched,
+        disconnect(name, watched, name, `the peer of ${name} is dead, so DRBD no longer waits for it`),
+      )
     else if (nowMs >= suspect.nextProbeMs) void probe(name, suspect)
     return silence === 'late'
   }
 
   function look(): void {
-    const areSoon = resources().map(([group, name]) => lookAt(group, name))
+    const areSoon = resources().map(([group, name, pair]) => lookAt(group, name, pair))
     cancel = clock.after(areSoon.includes(true) ? soonMs : everyMs, look)
   }
 

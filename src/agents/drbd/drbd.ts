@@ -6,15 +6,18 @@ import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import { isInRecord } from '../base/clusterView.ts'
 import type { Host } from '../base/host.ts'
 import {
+  type Advice,
   cannot,
   done,
   failed,
   isDenied,
   isProblem,
+  mightWith,
   type ResourceProblem,
   type Seen,
   turnedAway,
 } from '../base/results.ts'
+import { hasInvalidCopy, type InPair } from './apart.ts'
 import {
   type DrbdOperation,
   drbdPackage,
@@ -29,6 +32,7 @@ import { type DrbdBound, drbdCopies } from './copies.ts'
 import { drbdFacts } from './devices.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
+import { newCopyCommand } from './refusals.ts'
 import type { DrbdProblem } from './report.ts'
 import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
 import { type DrbdNames, type DrbdState, diskOf, hasGoodPeer, isClient, isLost, isUp, lacksQuorum } from './state.ts'
@@ -102,9 +106,15 @@ export const drbd: Agent = {
       action,
       untilMs: ownMs(host.clock) + limitMs,
     })
+    function pairOn(host: Host): InPair | undefined {
+      const copy = host.cluster?.copyOf?.(resource)
+      return copy && { copy, homes: peers }
+    }
     return {
       resource,
       kind: 'drbd',
+      pairOn,
+      newCopyCommand: newCopyCommand(wanted === 'all' ? wanted : wanted.join(' ')),
       timeouts: limits,
       drbd: wanted,
       lastStop: () => ({
@@ -118,7 +128,7 @@ export const drbd: Agent = {
         const operation = begin(host, 'start', limits.startMs)
         const names = await resourceNames(operation, wanted)
         if ('unknown' in names) return failed(names.unknown)
-        return bringAllUp(operation, names)
+        return bringAllUp(operation, names, pairOn(host))
       },
       outdate: (host, name) => outdate(begin(host, 'monitor', limits.monitorMs), name),
       checkCopy: (host, name) => checkCopy(begin(host, 'monitor', limits.monitorMs), name),
@@ -137,6 +147,8 @@ export const drbd: Agent = {
             arePeersLost,
             isPeerStopping,
             isInRecord: () => isInRecord(host.cluster, resource),
+            mayGoAlone: () => host.cluster?.recordOf?.(resource)?.goAlone().is === 'allowed',
+            pair: pairOn(host),
           }),
         )
       },
@@ -179,8 +191,11 @@ export const drbd: Agent = {
         return all
           .filter(([name]) => wanted === 'all' || wanted.includes(name))
           .flatMap(([name, { options, ...layout }]) => adviceFor(name, options, around, layout))
+          .concat(peers.length === 1 ? earlyConnects(host) : [])
       },
-      ready: host => drbdReadiness(begin(host, 'monitor', limits.monitorMs), wanted),
+      // Beside an invalid copy the status names the one way out. Any advice of DRBD would lead elsewhere.
+      ready: async host =>
+        hasInvalidCopy(pairOn(host)) ? [] : drbdReadiness(begin(host, 'monitor', limits.monitorMs), wanted),
       follow(host, mayHaveFailed) {
         const events = host.use(drbdEvents)
         const ends = (wanted === 'all' ? [everything] : wanted).map(name =>
@@ -197,6 +212,17 @@ export const drbd: Agent = {
     }
   },
 }
+
+/** Only Tandem can tell whether a copy is from a backup, so nothing else should connect DRBD at a boot. */
+const earlyConnects = (host: Host): Advice[] =>
+  host.exists('/etc/systemd/system/multi-user.target.wants/drbd.service')
+    ? [
+        mightWith(
+          'drbd.service connects DRBD at a boot, before Tandem can tell whether a node was restored from a backup; a restored copy could then overwrite the other one',
+          advise(toType('to leave that to Tandem', 'systemctl disable drbd', 'both nodes')),
+        ),
+      ]
+    : []
 
 async function inOrder(names: readonly string[], work: (name: string) => Promise<Outcome>): Promise<Outcome> {
   for (const name of names) {

@@ -49,9 +49,11 @@ function overwrite(name: string, command: string, ends: Ends | undefined): Advis
   )
 }
 
-/** `--discard-my-data` and `invalidate` do not help here: DRBD compares the histories and the sizes first. */
-const asNewCopy = (name: string, ends: Ends | undefined): Advised =>
-  overwrite(name, `drbdadm down ${name} && drbdadm create-md --force ${name} && drbdadm up ${name}`, ends)
+/** `--discard-my-data` and `invalidate` would not do: DRBD compares the histories and the sizes first. */
+export const newCopyCommand = (names: string): string =>
+  `drbdadm down ${names} && drbdadm create-md --force ${names} && drbdadm up ${names}`
+
+const asNewCopy = (name: string, ends: Ends | undefined): Advised => overwrite(name, newCopyCommand(name), ends)
 
 const unequal = (setting: string, logged: RegExp): Cause => ({
   logged,

@@ -8,6 +8,7 @@ import type { Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, failedBy, failedWith } from '../base/results.ts'
 import { emptyActivityLog } from './activityLog.ts'
+import { type InPair, upApart, willReconnect } from './apart.ts'
 import {
   followsPrimary,
   forgetBehind,
@@ -26,7 +27,7 @@ import {
   setRole,
   waitForChange,
 } from './commands.ts'
-import { freezes, willReconnect } from './deadPeer.ts'
+import { freezes } from './deadPeer.ts'
 import { currentState, drbdEvents } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { conflictIn, refusalsInLog } from './refusals.ts'
@@ -64,6 +65,9 @@ export interface StartWaits {
   isPeerStopping?(): boolean
   /** Whether the record of a witness says that this node has all data. */
   isInRecord?(): boolean
+  /** Asks for a record that names this node alone, and returns whether it is safe. */
+  mayGoAlone?(): boolean
+  readonly pair?: InPair | undefined
 }
 
 /** Read the state again at least this often, because DRBD does not report every change as an event. */
@@ -71,7 +75,7 @@ const lookAgainMs = 300
 const soonMs = 50
 
 export async function startOne(operation: DrbdOperation, name: string, waits: StartWaits): Promise<Outcome> {
-  const up = await bringUp(operation, name)
+  const up = await bringUp(operation, name, waits.pair)
   if ('failed' in up) return failed(up.failed)
   if (up.state.role === 'Primary') return done
   const outcome = await makePrimary(operation, name, up, waits)
@@ -91,7 +95,8 @@ async function makePrimary(operation: DrbdOperation, name: string, up: Up, waits
   let patienceMs: number | undefined
   for (let last = up.state, fresh = up.fresh; ; fresh = false) {
     const ready = await waitUntilPromotable(operation, name, last, fresh, waits)
-    const forced = waits.arePeersLost() ? await forceLastCopy(operation, name, 'failed' in ready) : undefined
+    const cause = whyForced(operation.host, name, 'state' in ready ? ready.state : undefined, waits)
+    const forced = cause === undefined ? undefined : await forceLastCopy(operation, name, cause, 'failed' in ready)
     if (forced !== undefined) return forced
     if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
     const { state, note } = ready
@@ -128,11 +133,28 @@ function mayPass(host: Host, name: string, before: DrbdState, refusal: Ran): boo
   return passing.includes(stateErrorOf(refusal)) || (!isConnected(before) && now !== undefined && isConnected(now))
 }
 
+/** @param state undefined: the copy is not fit for a promotion. */
+function whyForced(host: Host, name: string, state: DrbdState | undefined, waits: StartWaits): string | undefined {
+  if (waits.arePeersLost()) return `an operator has declared the peers of ${name} lost`
+  if (waits.pair?.copy.isChosen()) return `an operator has chosen this copy of ${name}`
+  const isProven = state !== undefined && hasProofForQuorum(state, waits) && whyBehind(host, name, state) === undefined
+  return isProven ? `the record shows that this copy of ${name} has all data, and the other one is invalid` : undefined
+}
+
+/** Beside an invalid copy the quorum never comes, because a host without a disk gives none back. The record takes its place. */
+const hasProofForQuorum = (state: DrbdState, { pair, mayGoAlone }: StartWaits): boolean =>
+  lacksQuorum(state) && pair?.copy.isPartnersInvalid() === true && mayGoAlone?.() === true
+
 /**
  * Makes the last copy primary, which is refused if a peer may have newer data, or without the quorum. DRBD would force even an
  * Inconsistent copy, so this function must not. Undefined: the usual rules apply.
  */
-async function forceLastCopy(operation: DrbdOperation, name: string, isRefused: boolean): Promise<Outcome | undefined> {
+async function forceLastCopy(
+  operation: DrbdOperation,
+  name: string,
+  cause: string,
+  isRefused: boolean,
+): Promise<Outcome | undefined> {
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
   if (state === undefined || isConnected(state)) return undefined
@@ -142,9 +164,7 @@ async function forceLastCopy(operation: DrbdOperation, name: string, isRefused: 
   if (disks.every(disk => disk === 'UpToDate') && !isBarred) return undefined
   const ran = await runCommand(operation, 'drbdadm', ['primary', '--force', name], Number.POSITIVE_INFINITY)
   if (!ran.ok) return failed(reasonOf(ran, name))
-  operation.host.note(
-    `${operation.resource}: an operator has declared the peers of ${name} lost, and its disk was ${diskOf(state)}; ran drbdadm primary --force`,
-  )
+  operation.host.note(`${operation.resource}: ${cause}, and its disk was ${diskOf(state)}; ran drbdadm primary --force`)
   return done
 }
 
@@ -172,10 +192,18 @@ async function waitUntilPromotable(
     const progress = sayProgress(progressOf(state, operation.host.read('/proc/drbd')))
     const promotable = mayPromote(name, refused, progress)
     // The peer may have newer data. DRBD learns that only when the two nodes are connected.
+    const isHeldApart = waits.pair?.copy.mayConnect() === false && willReconnect(operation.host, name)
     const mayConnect = fresh
       ? !reachesAllCopies(state)
-      : seeksPeers(state) && arePeersAlive() && !(await isPeerFrozen(operation, name, waits))
-    const awaitsPeer = (mayConnect || lacksQuorum(state)) && !conflictIn(name, refused) && waitedMs < connectWaitMs
+      : seeksPeers(state, willReconnect(operation.host, name) && waits.pair !== undefined) &&
+        arePeersAlive() &&
+        !(await isPeerFrozen(operation, name, waits))
+    const mustPart = waits.pair?.copy.isPartnersInvalid() === true && isConnected(state)
+    const awaitsQuorum = lacksQuorum(state) && !hasProofForQuorum(state, waits)
+    const awaitsPeer =
+      ((mayConnect && !isHeldApart) || mustPart || awaitsQuorum) &&
+      !conflictIn(name, refused) &&
+      waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
     if ((!awaitsPeer && !awaitsSync) || ownMs(clock) >= operation.untilMs)
       return promotable.is === 'yes' ? { state, note: promotable.note } : { ...promotable, failed: promotable.why }
@@ -188,11 +216,12 @@ async function waitUntilPromotable(
 }
 
 /**
- * The resource tries to connect, and knows nothing of its peers, as after a boot. A promotion would call the fence-peer handler now, and
+ * The resource tries to connect or is about to, and knows nothing of its peers, as after a boot. A promotion would call the fence-peer handler now, and
  * DRBD cannot connect while that runs.
  */
-const seeksPeers = (state: DrbdState): boolean =>
-  !isStandAlone(state) && connectionsOf(state).every(one => !isLinked(one) && peerDiskOf(one) !== 'Outdated')
+const seeksPeers = (state: DrbdState, willConnect: boolean): boolean =>
+  (willConnect || !isStandAlone(state)) &&
+  connectionsOf(state).every(one => !isLinked(one) && peerDiskOf(one) !== 'Outdated')
 
 /** A primary that has woken during this take-over confirms nothing without a new record, and DRBD needs seconds to connect to it. */
 async function isPeerFrozen(operation: DrbdOperation, name: string, waits: StartWaits): Promise<boolean> {
@@ -302,7 +331,12 @@ type BroughtUp = Up | { readonly failed: string }
  * Brings a resource up if it is down, and returns its state.
  * @param attach whether to attach a detached disk. Only a start does that: an operator may have detached it on purpose.
  */
-export async function bringUp(operation: DrbdOperation, name: string, attach = true): Promise<BroughtUp> {
+export async function bringUp(
+  operation: DrbdOperation,
+  name: string,
+  pair?: InPair,
+  attach = true,
+): Promise<BroughtUp> {
   const { host } = operation
   if (!host.exists('/proc/drbd')) {
     const loaded = await runCommand(operation, 'modprobe', ['drbd'])
@@ -313,10 +347,11 @@ export async function bringUp(operation: DrbdOperation, name: string, attach = t
   }
   const before = await readState(operation, name)
   if ('unknown' in before) return { failed: before.unknown }
-  if (before.state === undefined) return configure(operation, name, 'up')
+  const apart = pair?.copy.mayConnect() === false ? pair : undefined
+  if (before.state === undefined) return configure(operation, name, 'up', [name], apart)
   if (before.state.role === 'Primary' || diskOf(before.state) !== 'Diskless' || isClient(before.state) || !attach)
     return { state: before.state, fresh: false }
-  if (before.state.connections.size === 0) return configure(operation, name, 'adjust')
+  if (before.state.connections.size === 0 && apart === undefined) return configure(operation, name, 'adjust')
   return configure(operation, name, 'attach', lostVolumes(name, before.state))
 }
 
@@ -325,23 +360,28 @@ async function configure(
   name: string,
   command: 'up' | 'adjust' | 'attach',
   parts: readonly string[] = [name],
+  apart?: InPair,
 ): Promise<BroughtUp> {
-  const ran = await runCommand(operation, 'drbdadm', [command, ...parts], 30_000)
+  const ran = apart
+    ? await upApart(operation, name, apart)
+    : await runCommand(operation, 'drbdadm', [command, ...parts], 30_000)
   const after = await readState(operation, name)
   if ('unknown' in after) return { failed: after.unknown }
   const failure = ran.ok ? undefined : explainFailure(ran, name)
   // The command also fails if another program brings the resource up at the same time. So check the state, not the exit code.
   if (after.state === undefined || (failure && diskOf(after.state) === 'Diskless'))
     return { failed: failure ?? `drbdadm ${command} ${name} reported no error, but ${name} is still down` }
-  operation.host.note(`${operation.resource}: ${name} was not up; ran drbdadm ${command}`)
+  operation.host.note(
+    `${operation.resource}: ${name} was not up; ${apart ? 'it is up now, and is connected when the other node is heard with a valid copy' : `ran drbdadm ${command}`}`,
+  )
   return { state: after.state, fresh: command !== 'attach' }
 }
 
 /** Brings up all resources, also on a node that is not primary: only then does its copy receive what the primary writes. */
-export async function bringAllUp(operation: DrbdOperation, names: readonly string[]): Promise<Outcome> {
+export async function bringAllUp(operation: DrbdOperation, names: readonly string[], pair?: InPair): Promise<Outcome> {
   const failures: string[] = []
   for (const name of names) {
-    const up = await bringUp(operation, name, false)
+    const up = await bringUp(operation, name, pair, false)
     if ('failed' in up) failures.push(up.failed)
   }
   return failures.length === 0 ? done : failed(failures.join('; '))
