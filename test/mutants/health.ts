@@ -87,7 +87,7 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'more ping nodes draw a group to a sick node',
     rule: 'no-hand-over-to-sick-node',
-    becomes: 'const able = ready',
+    becomes: 'const fit = ready',
   },
   { name: 'a group returns to a sick home', rule: 'failback-only-to-healthy-home', becomes: '' },
   {
