@@ -73,9 +73,8 @@ export const maintainedNow = ({ suspension, members }: Cluster): readonly GroupN
  */
 export function isProtected(c: Cluster, peer: Peer): boolean {
   if (isDisarmed(c)) return true // rule: no-takeover-while-disarmed
-  return (
-    c.suspension !== undefined && c.suspension.boundEndMs > c.members.readMarkAtMs && !hasConfirmed(c.suspension, peer)
-  ) // rule: promise-lasts-until-peer-confirms
+  const { suspension, members } = c
+  return suspension !== undefined && suspension.boundEndMs > members.readMarkAtMs && !hasConfirmed(suspension, peer) // rule: promise-lasts-until-peer-confirms
 }
 
 function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
