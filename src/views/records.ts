@@ -1,6 +1,7 @@
-/** What `tandem status` says if the records of who has the data cannot protect a pair with a witness. Pure. */
-import type { Group } from '../common/types.ts'
+/** What `tandem status` says if the records of who has the data, or the counters, cannot protect a pair. Pure. */
+import type { Group, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
+import { hasCopies } from '../core/copies.ts'
 import { lostAdvice, silentNodes } from '../core/lostNodes.ts'
 import { isHeard, isLeftOut, whyNoRecordFor } from '../core/records.ts'
 import { isOtherList } from '../core/silence.ts'
@@ -9,20 +10,30 @@ import { partners } from '../core/votes.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 
 export function recordProblems(c: Cluster): readonly StatusProblem[] {
-  if (c.records === undefined) return []
+  const { groups } = c.config
   const peers = [...c.members.peers.values()]
-  const earlier = peers.filter(({ report }) => report && !report.keepsRecords && !isOtherList(c, report.nodes))
-  if (earlier.length > 0)
-    return [
-      {
-        level: 'warning',
-        code: 'UPGRADE',
-        text: `the upgrade is not finished: an earlier release runs on ${listed(earlier.map(({ node }) => node))}, so no host records who has the data, and two faults in a row can lose confirmed writes`,
-        fix: 'upgrade Tandem there, and on a witness for many clusters restart its service',
-      },
-    ]
-  return c.config.groups.flatMap(group => writesWait(c, group, peers.every(isHeard)) ?? [])
+  const without = (flag: 'keepsRecords' | 'hasCounters'): readonly NodeId[] =>
+    peers.flatMap(({ node, report }) => (report && !report[flag] && !isOtherList(c, report.nodes) ? node : []))
+  const earlier = c.records === undefined ? [] : without('keepsRecords')
+  if (earlier.length > 0) {
+    const result = 'no host records who has the data, and two faults in a row can lose confirmed writes'
+    return [unfinished(`an earlier release runs on ${listed(earlier)}, so ${result}`, 'there')]
+  }
+  // Beside an earlier release no host sends its counters, so the reports do not show where it runs.
+  const isUncounted = groups.some(group => hasCopies(c, group)) && without('hasCounters').length > 0
+  const uncounted = 'a host runs an earlier release, so a restore from a backup would not be noticed'
+  return [
+    ...(isUncounted ? [unfinished(uncounted, 'on all hosts')] : []),
+    ...(c.records === undefined ? [] : groups.flatMap(group => writesWait(c, group, peers.every(isHeard)) ?? [])),
+  ]
 }
+
+const unfinished = (why: string, where: string): StatusProblem => ({
+  level: 'warning',
+  code: 'UPGRADE',
+  text: `the upgrade is not finished: ${why}`,
+  fix: `upgrade Tandem ${where}, and on a witness for many clusters restart its service`,
+})
 
 function writesWait(c: Cluster, group: Group, hearsAll: boolean): StatusProblem | undefined {
   const { self } = c.config

@@ -192,6 +192,14 @@ describe('status', () => {
     ])
   })
 
+  test('warns that no restore is noticed beside a release without counters', () => {
+    const { primary, witness } = threeHosts()
+    primary.hear(witness, { hasCounters: false, counters: undefined })
+    expect(recordProblems(primary.c)).toMatchObject([
+      { code: 'UPGRADE', text: expect.stringContaining('a restore from a backup would not be noticed') },
+    ])
+  })
+
   test('warns on the primary that its writes would wait, if it cannot save a record', () => {
     const { primary, secondary } = threeHosts()
     for (const host of [primary, secondary]) {

@@ -25,6 +25,9 @@ export const latestRelease: Release = releases.at(-1)!
 /** 0.3.0. It has version 1 of the heartbeats and no records, and the present code still has rules for such a neighbour. */
 export const beforeRecords: Release = 'a8ccc9b9'
 
+/** 0.4.0. It has no counters, and beside it no host notices a restore. */
+export const beforeCounters: Release = '11387bad'
+
 /** Tests and scripts run in the root of the repository. */
 const root = process.cwd()
 

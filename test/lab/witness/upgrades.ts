@@ -1,6 +1,6 @@
 /** A cluster of a release and the product: upgrades in place and the ways back, with two complete copies and with one. */
 import type { Status } from '../../../src/protocol/status.ts'
-import { beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
+import { beforeCounters, beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
 import { type GuestName, guests } from '../laboratory.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { witnessPromises } from '../protection.ts'
@@ -42,10 +42,12 @@ async function change(site: Site, host: HostName, to: Programs): Promise<void> {
 async function untilCalm(site: Site): Promise<void> {
   const knowsRecords = (host: HostName): boolean => !has(site, host, beforeRecords)
   const hasRecords = hosts.every(knowsRecords)
+  const counts = (host: HostName): boolean => knowsRecords(host) && !has(site, host, beforeCounters)
   for (const host of hosts) {
     const wanted = JSON.stringify({
       up: hosts.length,
-      problems: knowsRecords(host) && !hasRecords ? ['warning UPGRADE'] : [],
+      problems:
+        (knowsRecords(host) && !hasRecords) || (counts(host) && !hosts.every(counts)) ? ['warning UPGRADE'] : [],
       allDataOn: hasRecords && host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
