@@ -60,7 +60,6 @@ export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
 export function mayWriteAlone(c: Cluster, group: Group): boolean {
   const record = recordOf(c, group)
   if (record?.only !== c.config.self) return false // rule: alone-needs-record
-  if (isInvalid(c, group, c.config.self)) return false // rule: invalid-copy-confirms-nothing
   // The manager before a reload may have been saving the change for which it had begun that ballot.
   const isChanging = record.promised.minter === c.config.self && !sameEpoch(record.promised, record.ballot)
   return record.isSafe && !isChanging // rule: record-is-safe-on-two-hosts
@@ -102,7 +101,7 @@ export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
   const { self, witness } = c.config
   const [partner] = partners(c)
   if (witness === undefined || partner === undefined) return { is: 'unrecorded' }
-  if (isInvalid(c, group, self)) return { is: 'refused', why: 'the copy on this node is invalid' }
+  if (isInvalid(c, group, self)) return { is: 'refused', why: 'the copy on this node is invalid' } // rule: invalid-copy-confirms-nothing
   const why = `${partner.node} has gone on alone, and may have confirmed writes that this node lacks`
   if (recordOf(c, group) === undefined) {
     const isExempt = c.members.peers.get(witness)!.report?.exempt?.includes(partner.node) === true

@@ -14,9 +14,8 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { hasData, isFencedByRecord, isStorage, recordedResource } from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
-import { hasCopies, isAnyInvalid, isInvalid } from './copies.ts'
+import { isAnyInvalid, isInvalid } from './copies.ts'
 import { invalidText, lossText, whyNotAloneWith } from './copyAdvice.ts'
-import { lagsBehind, owesCounters } from './counters.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
@@ -134,13 +133,6 @@ const constraints: readonly Constraint[] = [
     when: ({ c, group }) => isReleased(c, group),
     says: (_, node) =>
       `this node has no carrier for its addresses and does not hear ${node}, so it leaves the group to ${node} for some seconds`,
-    passes: true,
-  },
-  {
-    code: 'uncompared',
-    of: 'alive',
-    when: x => hasCopies(x.c, x.group) && isUncompared(x), // rule: no-start-before-counters
-    says: (_, node) => `waits until it is clear whether this node or ${node} has been restored from a backup`,
     passes: true,
   },
   {
@@ -345,11 +337,6 @@ function isFrozenOut({ c, group, claim }: Case): boolean {
     mayWriteAlone(c, group) && c.groups.get(group.name)!.run.up > resources.indexOf(recordedResource(group)!)
   return hasDisk && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
 }
-
-/** A peer that cannot save its counters still tells what it has made of them. */
-const isUncompared = ({ c, group, peer, isReleased }: Case): boolean =>
-  (owesCounters(peer) && !isReleased) ||
-  (lagsBehind(c, peer) && peer.node !== c.config.witness && !isInvalid(c, group, peer.node) && !peer.report?.unwritable)
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>
   c.accepted.has(acceptanceOf(damage, group.name, peer))

@@ -201,8 +201,7 @@ export const recordMutants: readonly Mutant[] = [
   {
     name: 'status promises a take-over by a node that the record leaves out',
     rule: 'no-promise-against-record',
-    part: 'isLeftOut(c, group, to)',
-    becomes: 'false',
+    becomes: 'when: () => false,',
   },
   {
     name: 'status promises a take-over although no record could be saved',

@@ -129,9 +129,9 @@ export const restoreMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'an invalid copy is valid again without a full copy',
+    name: 'a copy that was restored in the middle of a resync counts as new',
     rule: 'only-new-copy-is-valid',
-    becomes: "if (is === 'partial') return marked",
+    becomes: "if (is === 'whole') return marked",
   },
   {
     name: 'a node starts without the writes that its restored partner has confirmed',
@@ -185,10 +185,5 @@ export const restoreMutants: readonly Mutant[] = [
     rule: 'invalid-copy-is-not-newest',
     part: ' && !isInvalid(c, group, c.config.self)',
     becomes: '',
-  },
-  {
-    name: 'a group starts before the counters are compared',
-    rule: 'no-start-before-counters',
-    becomes: 'when: () => false,',
   },
 ]

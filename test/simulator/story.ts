@@ -10,7 +10,8 @@
  *
  * An empty line separates scenes, each with its own log. The first line is `world`. `at 12.5 ACTION` plans an action for a time,
  * and `on NOTE NTH +SECONDS ACTION` for some seconds after the nth log event with the code NOTE. Every other line is an action
- * that happens at once; `faults.ts` has the list. `says NODE` prints what `tandem status` says there.
+ * that happens at once; `faults.ts` has the list. `says NODE` prints what `tandem status` says there, and
+ * `promote NODE` what the handler of DRBD is told there after `drbdadm primary` by hand.
  */
 
 import { withFix } from '../../src/common/advice.ts'
@@ -30,6 +31,7 @@ import { randomSetting } from './randomSetting.ts'
 import { checkRecovery } from './recovery.ts'
 import type { Schedule } from './schedule.ts'
 import { SimulatedWorld } from './world.ts'
+import { clusterOn } from './writes/daemon.ts'
 import { dataResource } from './writes/kinds.ts'
 import { checkLastNode } from './writes/lastNode.ts'
 import { checkReturns, writers } from './writes/returns.ts'
@@ -73,6 +75,7 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     else if (line === 'status') lines.push(...status(world))
     else if (line === 'leases') lines.push(...leases(world))
     else if (line.startsWith('says ')) lines.push(...says(world, line.slice(5) as NodeId))
+    else if (line.startsWith('promote ')) lines.push(...promote(world, line.slice(8) as NodeId))
     else act(world, line)
   } catch (error) {
     if (!(error instanceof Violation)) throw error
@@ -80,6 +83,13 @@ function perform(world: SimulatedWorld, line: string, lines: string[]): boolean 
     return true
   }
   return false
+}
+
+function promote(world: SimulatedWorld, node: NodeId): readonly string[] {
+  return world.data.map(({ group }) => {
+    const answer = clusterOn(world.host(node)).records!.goAlone(group.name)
+    return `${' '.repeat(8)} ${node} may write alone: ${answer.is}${'why' in answer ? ` (${answer.why})` : ''}`
+  })
 }
 
 function seconds(text: string): number {
