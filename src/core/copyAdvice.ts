@@ -1,10 +1,10 @@
 /** Beside an invalid copy: may the other one serve by itself, and if not, which one order helps? Both nodes give the same answer. */
 import { type Advised, advise, toType } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, Invalidity, NodeId } from '../common/types.ts'
+import type { DataRecord, Group, Invalidity, NodeId } from '../common/types.ts'
 import { claimOf } from './claims.ts'
 import { copiesOn, invalidityOn, isInvalid, isPartial } from './copies.ts'
-import { isLeftOut, recordOf, whyNoRecordFor } from './records.ts'
+import { isLeftOut, recordIdOf, recordOf, savedList, whyNoRecordFor, withId } from './records.ts'
 import type { Cluster } from './state.ts'
 
 export const otherHome = ({ homes }: Group, node: NodeId): NodeId => homes.find(one => one !== node)!
@@ -43,12 +43,19 @@ export function whyNotAloneWith(c: Cluster, group: Group, node: NodeId): string 
   return whyNoRecordFor(c, group, node)
 }
 
+/** What that node itself tells. Its partner may have lost its records, or hear a witness that the node does not hear. */
+function isInOwnRecord(c: Cluster, group: Group, node: NodeId): boolean {
+  const list = node === c.config.self ? savedList(c) : c.members.peers.get(node)?.report?.records
+  const record = withId<DataRecord>(list, recordIdOf(group))
+  return record !== undefined && record.ballot.counter > 0 && (record.only ?? node) === node
+}
+
 /** The node whose copy probably has more of the confirmed writes. */
 function betterNode(c: Cluster, group: Group): NodeId {
   const rank = (node: NodeId): number => {
     if (isPartial(c, group, node)) return 0
     if (!isInvalid(c, group, node)) return 2
-    const isUnproven = mayHaveMore(c, group, node) && whyNoRecordFor(c, group, otherHome(group, node)) === undefined
+    const isUnproven = mayHaveMore(c, group, node) && !isInOwnRecord(c, group, otherHome(group, node)) // rule: advice-follows-valid-node
     return hasServed(c, group, node) ? 4 : isUnproven ? 3 : 1
   }
   return group.homes.toSorted((a, b) => rank(b) - rank(a))[0]!

@@ -144,6 +144,12 @@ export const restoreMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'each node names an order by its own view of the witness',
+    rule: 'advice-follows-valid-node',
+    part: '!isInOwnRecord(c, group, otherHome(group, node))',
+    becomes: '!whyNoRecordFor(c, group, otherHome(group, node))',
+  },
+  {
     name: 'a take-over ends halfway when the restored node returns',
     rule: 'take-over-passes-invalid-copy',
     becomes: '',

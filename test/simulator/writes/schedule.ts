@@ -112,7 +112,8 @@ export function restoresOf(setting: Setting): readonly Fault[] {
     ...(repair === undefined ? [] : [at(backupMs + pick(random, [100, 3_000, 15_000]), repair)]),
   ]
   const advice = chance(random, 0.5) ? Array.from({ length: 30 }, (_, nth) => at(48_000 + 2_000 * nth, 'advice')) : []
-  const later = played(random, setting, kinds, backupMs + between(random, 15_000, 35_000))
+  const laterMs = backupMs + between(random, 15_000, 35_000)
+  const later = seed % 4 === 3 ? oneByOne(random, setting, laterMs) : played(random, setting, kinds, laterMs)
   const isRestore = ({ words }: Fault): boolean => words.startsWith('restore')
   const first = later.find(isRestore)?.when
   const ordered =
@@ -120,6 +121,20 @@ export function restoresOf(setting: Setting): readonly Fault[] {
       ? [at(first.atMs + between(random, 1_000, 30_000), order(pick(random, nodes), nodes[0]!, random)[0])]
       : []
   return [start, ...before, ...later, ...advice, ...ordered]
+}
+
+/** The hosts go one after the other, one of them is restored, and they return in any order. */
+function oneByOne(random: Random, { nodes, witness, timing: { deadtimeMs } }: Setting, fromMs: number): Fault[] {
+  const ways = ['crash', 'shutdown', ...(witness ? ['unplug', 'unplug'] : [])]
+  const goes = shuffled(random, nodes).map(node => `${pick(random, ways)} ${node}`)
+  const restores = `restore ${pick(random, nodes)}${chance(random, 0.3) ? ' no-state' : ''}`
+  const returns = shuffled(random, nodes).map(node => [`plug ${node}`, `start ${node}`])
+  let atMs = fromMs
+  return [...goes, restores, ...returns].flatMap(step => {
+    const when = { atMs: Math.round(atMs) }
+    atMs += pick(random, [50, 1_000, deadtimeMs + 4_000, deadtimeMs + 8_000]) * between(random, 0.7, 1.5)
+    return [step].flat().map(words => ({ when, words }))
+  })
 }
 
 function played(
