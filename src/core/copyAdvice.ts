@@ -1,10 +1,10 @@
 /** Beside an invalid copy: may the other one serve by itself, and if not, which one order helps? Both nodes give the same answer. */
 import { type Advised, advise, toType } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
-import type { DataRecord, Group, Invalidity, NodeId } from '../common/types.ts'
+import type { Group, Invalidity, NodeId } from '../common/types.ts'
 import { claimOf } from './claims.ts'
 import { copiesOn, invalidityOn, isInvalid, isPartial } from './copies.ts'
-import { isLeftOut, recordIdOf, recordOf, savedList, whyNoRecordFor, withId } from './records.ts'
+import { isLeftOut, recordOf, whyNoRecordFor } from './records.ts'
 import type { Cluster } from './state.ts'
 
 export const otherHome = ({ homes }: Group, node: NodeId): NodeId => homes.find(one => one !== node)!
@@ -22,6 +22,11 @@ export const hasServed = (c: Cluster, group: Group, node: NodeId): boolean =>
 const mayHaveMore = (c: Cluster, group: Group, node: NodeId): boolean =>
   copiesOn(c, group, node).some(({ invalid, surplus }) => invalid !== undefined && surplus !== undefined)
 
+function isKnownOld(c: Cluster, group: Group, node: NodeId): boolean {
+  const claim = claimOf(c, group, node)
+  return isLeftOut(c, group, node) || claim?.outdated === true || (claim?.marked === true && !claim.newest)
+}
+
 /** Undefined: the copy on that node is valid. */
 export function invalidText(c: Cluster, group: Group, node: NodeId): string | undefined {
   const cause = invalidityOn(c, group, node)
@@ -36,18 +41,10 @@ export function whyNotAloneWith(c: Cluster, group: Group, node: NodeId): string 
   if (claim?.state === 'starting' || claim?.state === 'running') return undefined // rule: take-over-passes-invalid-copy
   if (isPartial(c, group, node)) return `the copy on ${node} is not complete`
   if (hasServed(c, group, other)) return `${other} has served without ${node}, which may lack those writes` // rule: no-start-after-invalid-copy-served
-  if (isLeftOut(c, group, node) || claim?.outdated || (claim?.marked && !claim.newest))
-    return `${other} had gone on alone, so ${node} may lack confirmed writes too`
+  if (isKnownOld(c, group, node)) return `${other} had gone on alone, so ${node} may lack confirmed writes too`
   const isProven = recordOf(c, group) !== undefined || claim?.newest === true
   if (mayHaveMore(c, group, other) && !isProven) return `nothing shows that ${node} has every confirmed write` // rule: no-start-without-proof
   return whyNoRecordFor(c, group, node)
-}
-
-/** What that node itself tells. Its partner may have lost its records, or hear a witness that the node does not hear. */
-function isInOwnRecord(c: Cluster, group: Group, node: NodeId): boolean {
-  const list = node === c.config.self ? savedList(c) : c.members.peers.get(node)?.report?.records
-  const record = withId<DataRecord>(list, recordIdOf(group))
-  return record !== undefined && record.ballot.counter > 0 && (record.only ?? node) === node
 }
 
 /** The node whose copy probably has more of the confirmed writes. */
@@ -55,10 +52,19 @@ function betterNode(c: Cluster, group: Group): NodeId {
   const rank = (node: NodeId): number => {
     if (isPartial(c, group, node)) return 0
     if (!isInvalid(c, group, node)) return 2
-    const isUnproven = mayHaveMore(c, group, node) && !isInOwnRecord(c, group, otherHome(group, node)) // rule: advice-follows-valid-node
-    return hasServed(c, group, node) ? 4 : isUnproven ? 3 : 1
+    if (hasServed(c, group, node)) return 4
+    return mayHaveMore(c, group, node) && isKnownOld(c, group, otherHome(group, node)) ? 3 : 1 // rule: advice-prefers-valid-copy
   }
   return group.homes.toSorted((a, b) => rank(b) - rank(a))[0]!
+}
+
+/** Only the operator knows why a node has lost its state. Undefined: the choice of that node does not depend on it. */
+function conditionFor(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const other = otherHome(group, node)
+  const isOpen = (one: NodeId): boolean =>
+    invalidityOn(c, group, one) === 'no-state' && !hasServed(c, group, one) && !isPartial(c, group, one)
+  if (isOpen(node) && !isPartial(c, group, other)) return `${node} has only lost its state, and was not restored`
+  return isOpen(other) ? `${other} was restored, or has not run ${group.name} without ${node}` : undefined
 }
 
 /** What an order for that node gives up. */
@@ -75,9 +81,11 @@ export function standstill(c: Cluster, group: Group): (Advised & { readonly text
       ? 'tandem takeover all --accept-stale-disk --reason WHY'
       : `tandem move ${shellWord(group.name)} --to ${node} --accept-stale-disk --reason WHY`
   const purpose = `to go on with the copy on ${node}, and give up ${lossText(group, node)}`
+  const condition = conditionFor(c, group, node)
+  const check = condition && `make sure that ${condition} (otherwise see docs/tasks/restore.md)`
   const inOrder = isInvalid(c, group, group.homes[0]!) ? reasons : reasons.toReversed()
   return {
     text: inOrder.join(', and '),
-    ...advise(toType(purpose, command, node)),
+    ...advise(...(check === undefined ? [] : [check]), toType(purpose, command, node)),
   }
 }

@@ -144,10 +144,10 @@ export const restoreMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'each node names an order by its own view of the witness',
-    rule: 'advice-follows-valid-node',
-    part: '!isInOwnRecord(c, group, otherHome(group, node))',
-    becomes: '!whyNoRecordFor(c, group, otherHome(group, node))',
+    name: 'status advises the copy that may have been restored',
+    rule: 'advice-prefers-valid-copy',
+    part: 'isKnownOld(c, group, otherHome(group, node))',
+    becomes: 'true',
   },
   {
     name: 'a take-over ends halfway when the restored node returns',
