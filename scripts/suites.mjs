@@ -206,11 +206,12 @@ export const suites = {
     needs: 'root',
     options: {
       '--only WHAT...':
-        'scenes, sequences, upgrades, or a part of the name of a scene; not by default: short-pauses and backups (with --usual-times), long-pauses',
+        'scenes, restores, sequences, upgrades, or a part of the name of a scene; not by default: restore-sequences, reboots, short-pauses and backups (with --usual-times), long-pauses',
       '--seeds COUNT': 'the number of random sequences of faults (3)',
       '--first COUNT': 'the seed of the first sequence (follows from TANDEM_SEED)',
       '--usual-times': 'the times that tandem setup writes for guests, also for DRBD',
       '--shortest-times': 'those that it writes for real servers',
+      '--without-witness': 'a pair with a ping node, for those restores that can be played in it',
       '--service-watchdogs': 'let systemd kill the daemons of a thawed guest for having hung',
       '--product DIR': 'test the built programs of another source tree',
     },

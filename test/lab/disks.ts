@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { mountPoint } from './files.ts'
-import { guests, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, type Laboratory } from './laboratory.ts'
 import { until } from './pair.ts'
 
 /**
@@ -29,11 +29,22 @@ export async function makeDrbdDisk(lab: Laboratory, resource: string, fill?: str
   }
 }
 
-function copyDisks(lab: Laboratory, from: string, to: string): void {
-  for (const path of guests.flatMap(guest => ['system', 'disk0'].map(disk => join(lab.dir, guest, disk))))
-    execFileSync('cp', ['--sparse=always', `${path}.${from}`, `${path}.${to}`])
+/** `img` are the disks that the guest uses. */
+type Disks = readonly [guest: GuestName, kind: 'img' | 'new' | 'backup']
+
+export function copyDisks(lab: Laboratory, from: Disks, to: Disks): void {
+  for (const disk of ['system', 'disk0'])
+    execFileSync('cp', [
+      '--sparse=always',
+      ...[from, to].map(([guest, kind]) => join(lab.dir, guest, `${disk}.${kind}`)),
+    ])
 }
 
 /** The guests must be off for these two. */
-export const keepDisks = (lab: Laboratory): void => copyDisks(lab, 'img', 'new')
-export const restoreDisks = (lab: Laboratory): void => copyDisks(lab, 'new', 'img')
+export function keepDisks(lab: Laboratory): void {
+  for (const guest of guests) copyDisks(lab, [guest, 'img'], [guest, 'new'])
+}
+
+export function restoreDisks(lab: Laboratory): void {
+  for (const guest of guests) copyDisks(lab, [guest, 'new'], [guest, 'img'])
+}

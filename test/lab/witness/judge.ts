@@ -4,11 +4,12 @@
  */
 import type { Step } from '../../../src/common/advice.ts'
 import { type Confirmation, nowMs, startWriter } from '../client.ts'
+import { journal } from '../files.ts'
 import { type GuestName, guests, other } from '../laboratory.ts'
 import { checkJournal, ensure, type PairStatus, sleep, statusOf, until } from '../pair.ts'
 import { areCopiesEqual, typeSteps } from '../replication.ts'
 import { addressOf, type HostName } from '../settings.ts'
-import { type Cut, hosts, type Site } from './site.ts'
+import { type Cut, hosts, type Restore, type Site } from './site.ts'
 
 /** What a scene may do. Each wait ends with an error as soon as a client has been told something wrong. */
 export interface Stage {
@@ -21,6 +22,18 @@ export interface Stage {
   switchOff(host: HostName): Promise<void>
   shutDown(host: HostName): Promise<void>
   bringBack(host: HostName): Promise<void>
+  backUp(...hosts: readonly HostName[]): Promise<void>
+  /** Waits until all has been well for so long that a restore of the backups is noticed. */
+  letBackupsAge(): Promise<void>
+  /** The host loses its power if it is on, and stays off. */
+  restore(host: HostName, how?: Restore): Promise<void>
+  /**
+   * Types the order that accepts a loss, and waits until its node confirms. Only then may records since the backups be missing.
+   * @param guest default: the node that both nodes name
+   */
+  acceptLoss(guest?: GuestName): Promise<GuestName>
+  /** When all hosts are back, the group may wait for that order. */
+  allowOrder(): void
   cut(cuts: readonly Cut[]): void
   /** Ends all cuts. */
   heal(): void
@@ -36,6 +49,8 @@ export interface Scene {
   /** The node that must serve at the beginning. Default: either. */
   readonly beginsOn?: GuestName
   readonly needsNine?: true
+  /** It can also be played in a pair without a witness. */
+  readonly needsNoWitness?: true
   /** Whatever it leaves broken is repaired afterwards. */
   run(stage: Stage): Promise<unknown>
 }
@@ -46,7 +61,8 @@ export const cutOff = (host: HostName): Cut[] => hosts.flatMap(to => (to === hos
 
 /** One client writes to the service address, and one to the own address of each node, which no lease protects. */
 function startClients({ pair }: Site) {
-  const told: (Confirmation & { readonly by: GuestName | 'the service address' })[] = []
+  let told: (Confirmation & { readonly by: GuestName | 'the service address' })[] = []
+  const givenUp: number[] = []
   let wrong: string | undefined
   const writers = ([...guests, 'the service address'] as const).map((by, nth) =>
     startWriter(pair.lab, Date.now() * 1_000 + nth * 100_000, 100, {
@@ -65,6 +81,14 @@ function startClients({ pair }: Site) {
   )
   return {
     numbers: () => told.map(({ number }) => number),
+    givenUp,
+    /** An order has given up what was sent in this time. */
+    giveUp(fromMs: number, untilMs: number) {
+      const isGivenUp = ({ sentMs, confirmedMs }: Confirmation): boolean => confirmedMs >= fromMs && sentMs < untilMs
+      givenUp.push(...told.filter(isGivenUp).map(({ number }) => number))
+      told = told.filter(one => !isGivenUp(one))
+      wrong = undefined
+    },
     hasConfirmed: (who: (typeof told)[number]['by'], sinceMs: number) =>
       told.some(({ by, sentMs }) => by === who && sentMs >= sinceMs),
     ensureTruth: () => ensure(wrong === undefined, wrong!),
@@ -107,6 +131,19 @@ function adviceIn(statuses: Statuses): { readonly guest: GuestName; readonly ste
   return cures.flatMap(cure => all.filter(({ steps }) => cure.test(steps[0]?.command ?? ''))).at(0)
 }
 
+/** The node on which the statuses say to accept a loss. Throws if they name two. */
+function orderedNode(statuses: Statuses): GuestName | undefined {
+  const named = statuses.map(
+    status => status?.groups[0]?.commands?.find(({ command }) => command?.includes('--accept-stale-disk'))?.on,
+  )
+  if (named.includes(undefined)) return undefined
+  ensure(named[0] === named[1], `the nodes name opposite orders: on ${named.join(', and on ')}`)
+  return named[0] as GuestName
+}
+
+/** Ten seconds by the manual. */
+const noticedAfterMs = 11_000
+
 /** Returns a line about the outcome. Throws if a rule is broken; the site must then be renewed. */
 export async function play(site: Site, scene: Scene): Promise<string> {
   const { pair, deadtimeMs } = site
@@ -124,6 +161,11 @@ export async function play(site: Site, scene: Scene): Promise<string> {
   let lastFaultMs = Number.NEGATIVE_INFINITY
   let promises = 0
   let cured = 0
+  let backupMs = Number.POSITIVE_INFINITY
+  let isRestored = false
+  let isOrderAllowed = false
+  let orders = 0
+  const loggedBefore = site.witnessLog.length
 
   const say = (text: string): void => console.log(`  ${new Date().toISOString().slice(11, 21)} ${text}`)
 
@@ -149,6 +191,18 @@ export async function play(site: Site, scene: Scene): Promise<string> {
     await untilConfirms(other(host as GuestName), ', as both nodes had promised', 20_000 + 3 * deadtimeMs)
   }
 
+  async function acceptLoss(chosen?: GuestName): Promise<GuestName> {
+    const guest = chosen ?? (await watch('both nodes name an order', async () => orderedNode(await statusesOf(site))))
+    clients.ensureTruth()
+    const orderMs = nowMs()
+    say(`${guest} gets an order that accepts a loss`)
+    console.log(await pair.lab.sh(guest, 'tandem takeover all --accept-stale-disk --reason test 2>&1'))
+    await until(`${guest} confirms after the order`, limitMs, async () => clients.hasConfirmed(guest, orderMs), 50)
+    clients.giveUp(backupMs, nowMs())
+    orders += 1
+    return guest
+  }
+
   const stage: Stage = {
     site,
     active,
@@ -163,6 +217,25 @@ export async function play(site: Site, scene: Scene): Promise<string> {
     async bringBack(host) {
       if (site.stateOf(host) !== 'on') say(`${host} ${site.stateOf(host) === 'off' ? 'boots' : 'is thawed'}`)
       await site.bringBack(host)
+    },
+    async backUp(...some) {
+      say(`backup of ${some.join(', ')}`)
+      backupMs = Math.min(backupMs, nowMs())
+      for (const host of some) await site.backUp(host)
+    },
+    async letBackupsAge() {
+      await untilWell()
+      await stage.wait(noticedAfterMs / deadtimeMs)
+    },
+    async restore(host, how = {}) {
+      if (site.stateOf(host) !== 'off') await end(host, 'switchOff')
+      say(`${host} is restored ${JSON.stringify(how)}`)
+      isRestored = true
+      site.restore(host, how)
+    },
+    acceptLoss,
+    allowOrder() {
+      isOrderAllowed = true
     },
     cut(more) {
       say(`cut: ${more.map(({ from, to, only }) => `${from} to ${to}${only ? ` (${only})` : ''}`).join(', ')}`)
@@ -196,11 +269,15 @@ export async function play(site: Site, scene: Scene): Promise<string> {
       const statuses = await statusesOf(site)
       const serves = clients.hasConfirmed('the service address', Math.max(backMs, nowMs() - deadtimeMs / 2))
       if (serves && wellOn(statuses)) return wellOn(statuses)
+      const invalid = statuses.flatMap(status => status?.problems ?? []).find(({ code }) => code === 'INVALID-COPY')
+      ensure(isRestored || invalid === undefined, `no host was restored, but the status says: ${invalid?.text}`)
       const advice = statuses.includes(undefined) ? undefined : adviceIn(statuses)
-      const text = JSON.stringify([serves, advice])
+      const text = JSON.stringify([serves, advice, statuses.map(status => status?.groups[0]?.commands)])
       if (text !== advised.text) advised = { text, sinceMs: nowMs() }
+      if (isOrderAllowed && orders === 0 && nowMs() > advised.sinceMs + 2 * deadtimeMs && orderedNode(statuses))
+        return void (await acceptLoss())
       // A node that has just booted connects DRBD itself, and a second `drbdadm` at that moment fails.
-      const isUrgent = serves && !/ adjust /.test(text)
+      const isUrgent = serves && !/ adjust /.test(JSON.stringify(advice ?? ''))
       if (advice === undefined || nowMs() < advised.sinceMs + (isUrgent ? 1 : 3) * deadtimeMs) return undefined
       if (cured === 5 || (!serves && curedWhileDown === 1)) return undefined
       cured += 1
@@ -225,7 +302,12 @@ export async function play(site: Site, scene: Scene): Promise<string> {
     await checkJournal(pair, now, confirmed)
     ensure(await areCopiesEqual(pair, now), 'both nodes promise a take-over, but the two disks differ')
     clients.ensureTruth()
-    return `${confirmed.length} records, none lost; promises kept: ${promises}; advice typed: ${cured}`
+    const goneBack = site.witnessLog.slice(loggedBefore).find(line => /gone back in time|has lost its state/.test(line))
+    ensure(isRestored || goneBack === undefined, `no host was restored, but the witness says: ${goneBack}`)
+    const kept = new Set((await pair.lab.sh(now, `cat ${journal}`)).match(/\d+/g)?.map(Number))
+    const lost = clients.givenUp.filter(number => !kept.has(number)).length
+    const losses = orders === 0 ? 'none lost' : `${lost} more lost by an order`
+    return `${confirmed.length} records, ${losses}; promises kept: ${promises}; advice typed: ${cured}`
   } finally {
     clients.stop()
   }

@@ -94,7 +94,7 @@ export const scenes: readonly Scene[] = [
   ),
   {
     name: 'dead partner: tandemd is killed after it has disconnected DRBD',
-    async run({ site, active, spare, switchOff }) {
+    async run({ site, active, spare, switchOff, bringBack }) {
       const { lab } = site.pair
       await lab.sh(active, 'drbdadm net-options --ping-int=10 --ping-timeout=200 --timeout=90 r0')
       await switchOff(spare)
@@ -103,8 +103,9 @@ export const scenes: readonly Scene[] = [
         'until drbdadm cstate r0 | grep -q StandAlone; do sleep 0.2; done; systemctl kill -s KILL --kill-whom=main tandemd',
         60_000,
       )
-      const seeks = async () => /^(WFConnection|Connecting)$/.test(await lab.sh(active, 'drbdadm cstate r0'))
-      await until('a new attempt of DRBD to connect', 60_000, seeks, 500)
+      await bringBack(spare)
+      const isConnected = async () => /^(Connected|Sync)/.test(await lab.sh(active, 'drbdadm cstate r0'))
+      await until('a new connection of DRBD', 90_000, isConnected, 500)
       await lab.sh(active, 'drbdadm adjust r0')
     },
   },

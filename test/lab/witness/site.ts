@@ -1,9 +1,11 @@
 /** Two guests and a witness with the files that `tandem setup --disk --witness` writes, and the faults of these three hosts. */
 
+import { cpSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Pace } from '../../../src/tools/setup/times.ts'
 import { commandOf, descendantsOf } from '../../hosts/processes.ts'
 import { labFolder } from '../../machines/folder.mjs'
-import { keepDisks, makeDrbdDisk, restoreDisks } from '../disks.ts'
+import { copyDisks, keepDisks, makeDrbdDisk, restoreDisks } from '../disks.ts'
 import { journalServer, opsviewWeb } from '../files.ts'
 import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
 import { type Pair, sleep } from '../pair.ts'
@@ -22,11 +24,20 @@ export interface Cut {
   readonly only?: 'replication' | 'heartbeats'
 }
 
+export interface Restore {
+  /** Somebody deletes `state.json` before Tandem starts. */
+  readonly withoutState?: boolean
+  /** The guest whose backup is used. Default: the same one. */
+  readonly cloneOf?: GuestName
+}
+
 export interface Site {
   readonly pair: Pair
   readonly packages: Packages
   readonly isNine: boolean
+  readonly hasWitness: boolean
   readonly deadtimeMs: number
+  readonly witnessLog: readonly string[]
   stateOf(host: HostName): 'on' | 'frozen' | 'off'
   freeze(host: HostName): Promise<void>
   switchOff(host: HostName): Promise<void>
@@ -34,6 +45,10 @@ export interface Site {
   shutDown(host: HostName): Promise<void>
   /** Thaws the host, or switches it on. Does not wait for Tandem. */
   bringBack(host: HostName): Promise<void>
+  /** Copies all disks of the host at one instant. */
+  backUp(host: HostName): Promise<void>
+  /** Gives the host, which must be off, the disks of its last backup. */
+  restore(host: HostName, how: Restore): void
   /** From now on, exactly these cuts exist. */
   setCuts(cuts: readonly Cut[]): void
   /** Boots all hosts with the disks that they had before Tandem first started. */
@@ -55,15 +70,25 @@ export interface SiteOptions {
    * not, as on a host whose clock stands still in a pause: then the daemons go on with what they knew before.
    */
   readonly hasServiceWatchdogs: boolean
+  /** Without it, the pair has a ping node, and the host `w` stays off. */
+  readonly hasWitness: boolean
 }
 
-function filesOf(isNine: boolean, pace: Pace | undefined) {
-  if (pace) return { haCf: haCfOfSetup(pace, { hasWitness: true, hasBoards: false }), drbd: drbdOfSetup(isNine) }
+function filesOf(isNine: boolean, { pace, hasWitness }: SiteOptions) {
+  if (pace) return { haCf: haCfOfSetup(pace, { hasWitness, hasBoards: false }), drbd: drbdOfSetup(isNine) }
   return {
-    haCf: haCfFile({ pace: 'steady', judge: 'witness' }, { deadtime: shortDeadtimeS, initdead: 20 }),
+    haCf: haCfFile(
+      { pace: 'steady', judge: hasWitness ? 'witness' : 'ping' },
+      { deadtime: shortDeadtimeS, initdead: 20 },
+    ),
     drbd: resourceFile({ isNine, hasHandler: true }, quickDrbd),
   }
 }
+
+/** The disk of a guest cannot be edited while it is off. */
+const forgetState = `[Service]
+ExecStartPre=+sh -c 'rm /lab/share/%H.without-state 2>/dev/null && rm /var/lib/tandem/state.json && sync; :'
+`
 
 async function install(
   lab: Laboratory,
@@ -75,6 +100,7 @@ async function install(
     ['/etc/ha.d/resource.d/opsview-web', opsviewWeb(false), '755'],
     ['/etc/ha.d/journal.pl', journalServer],
     ['/etc/systemd/system/tandemd.service.d/lab.conf', watchdogs],
+    ['/etc/systemd/system/tandem-beat.service.d/lab.conf', forgetState],
   ]
   await Promise.all(guests.flatMap(guest => files.map(([path, text, mode]) => lab.write(guest, path, text, mode))))
   await installTandem(lab, product, haCf, 'opsview-web')
@@ -112,10 +138,10 @@ function signal(pids: readonly number[], name: NodeJS.Signals): void {
 
 /** The hosts are off until `renew`. */
 export async function openSite(options: SiteOptions): Promise<Site> {
-  const { product, pace } = options
+  const { product, hasWitness } = options
   const lab = await openLaboratory(labFolder, { disk: '32M' })
   const isNine = await hasNine(lab)
-  const files = filesOf(isNine, pace)
+  const files = filesOf(isNine, options)
   const deadtimeMs = Number(/^deadtime (\d+)/m.exec(files.haCf)![1]) * 1_000
   const states: Record<HostName, ReturnType<Site['stateOf']>> = { n1: 'on', n2: 'on', w: 'off' }
   let witness: ReturnType<typeof bootWitness> | undefined
@@ -126,6 +152,13 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   const managers = (): number[] => onWitness('dist/tandemd.cjs')
   const packages = openPackages(lab, product, onWitness)
 
+  const ofWitnessHost = (name: string): string => join(lab.dir, 'witness', name)
+
+  function copyFolder(from: string, to: string): void {
+    rmSync(ofWitnessHost(to), { recursive: true, force: true })
+    cpSync(ofWitnessHost(from), ofWitnessHost(to), { recursive: true })
+  }
+
   async function untilEnded(hasEnded: () => Promise<boolean>): Promise<void> {
     for (const endMs = Date.now() + 5 * deadtimeMs; Date.now() < endMs && !(await hasEnded()); ) await sleep(100)
   }
@@ -134,7 +167,9 @@ export async function openSite(options: SiteOptions): Promise<Site> {
     pair: { lab, root: installed },
     packages,
     isNine,
+    hasWitness,
     deadtimeMs,
+    witnessLog,
     stateOf: host => states[host],
     async freeze(host) {
       states[host] = 'frozen'
@@ -160,12 +195,27 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       await site.switchOff(host)
     },
     async bringBack(host) {
+      if (host === 'w' && !hasWitness) return
       const before = states[host]
       states[host] = 'on'
       if (before === 'on') return
       if (host !== 'w') await lab.control(before === 'off' ? 'start' : 'thaw', host)
       else if (before === 'off') witness = bootWitness(lab, packages.ofWitness, onLine)
       else signal(ofWitness(), 'SIGCONT')
+    },
+    async backUp(host) {
+      if (host === 'w' && !hasWitness) return
+      const isOn = states[host] === 'on'
+      if (isOn) await site.freeze(host)
+      if (host === 'w') copyFolder('state', 'backup')
+      else copyDisks(lab, [host, 'img'], [host, 'backup'])
+      if (isOn) await site.bringBack(host)
+    },
+    restore(host, { withoutState, cloneOf }) {
+      if (host === 'w') copyFolder('backup', 'state')
+      else copyDisks(lab, [cloneOf ?? host, 'backup'], [host, 'img'])
+      if (withoutState && host === 'w') rmSync(ofWitnessHost('state/state.json'))
+      else if (withoutState) writeFileSync(join(lab.dir, 'share', `${host}.without-state`), '')
     },
     setCuts: cuts => lab.filter(rulesFor(cuts)),
     async renew() {
@@ -174,8 +224,11 @@ export async function openSite(options: SiteOptions): Promise<Site> {
       restoreDisks(lab)
       packages.reset()
       witnessLog.length = 0
-      witness = startWitness(lab, packages.ofWitness, haCfOfWitness(files.haCf), onLine)
-      states.w = 'on'
+      for (const guest of guests) rmSync(join(lab.dir, 'share', `${guest}.without-state`), { force: true })
+      if (hasWitness) {
+        witness = startWitness(lab, packages.ofWitness, haCfOfWitness(files.haCf), onLine)
+        states.w = 'on'
+      }
       await Promise.all(guests.map(site.bringBack))
     },
     async diagnosis() {

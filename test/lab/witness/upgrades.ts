@@ -81,12 +81,13 @@ const usualOrder: readonly Role[] = ['witness', 'spare', 'active']
 const roleChanges = ({ pair }: Site, guest: GuestName): Promise<string> =>
   pair.lab.sh(guest, "dmesg | grep -c 'role( ' || :")
 
-/** Fails if the action ends the server, changes a role of DRBD, or adds or removes an address on either node. */
+/** Fails if the action ends the server, changes a role of DRBD, begins a resync, or adds or removes an address on either node. */
 async function withoutMove({ site, active }: Stage, action: () => Promise<void>): Promise<void> {
   const { lab } = site.pair
   const facts = async (): Promise<string> => {
     const roles = await Promise.all(guests.map(guest => roleChanges(site, guest)))
-    return `server ${await lab.sh(active, 'cat /run/journal.pid')}, changes of role ${roles.join(' and ')}`
+    const resyncs = await lab.sh(active, "dmesg | grep -c 'Began resync' || :")
+    return `server ${await lab.sh(active, 'cat /run/journal.pid')}, changes of role ${roles.join(' and ')}, resyncs ${resyncs}`
   }
   const monitor = 'setsid ip -4 -o monitor address >/run/addresses 2>&1 & echo $! >/run/addresses.pid'
   for (const guest of guests) await lab.sh(guest, monitor)

@@ -8,21 +8,30 @@ import { seed } from '../../seed.ts'
 import { options, root } from '../../suite.ts'
 import { play, type Scene } from './judge.ts'
 import { backups, longPause, shortPauses } from './pauses.ts'
+import { restoreScenes } from './restoreScenes.ts'
 import { scenes } from './scenes.ts'
-import { sequenceOf } from './sequences.ts'
+import { rebootsOf, restoreOf, sequenceOf } from './sequences.ts'
 import { openSite, type Site } from './site.ts'
 import { upgrades } from './upgrades.ts'
 
 /** Each seed of the tests has a thousand sequences of its own. */
 const { first = (Math.abs(seed - 1) % 100_000) * 1_000 + 1, seeds = 3, product = root } = options
-const generated = { sequences: sequenceOf, 'short-pauses': shortPauses, 'long-pauses': longPause, backups }
-const parts = ['scenes', ...Object.keys(generated), 'upgrades']
-const only: readonly string[] = options.only ?? ['scenes', 'sequences', 'upgrades']
+const generated = {
+  sequences: sequenceOf,
+  'restore-sequences': restoreOf,
+  reboots: rebootsOf,
+  'short-pauses': shortPauses,
+  'long-pauses': longPause,
+  backups,
+}
+const parts = ['scenes', 'restores', ...Object.keys(generated), 'upgrades']
+const only: readonly string[] = options.only ?? ['scenes', 'restores', 'sequences', 'upgrades']
 const pace = options['shortest-times'] ? 'witnessed' : options['usual-times'] ? 'steady' : undefined
 const hasServiceWatchdogs = options['service-watchdogs'] === true
+const hasWitness = options['without-witness'] !== true
 
 for (const text of only)
-  if (!parts.includes(text) && ![...scenes, ...upgrades].some(({ name }) => name.includes(text)))
+  if (!parts.includes(text) && ![...scenes, ...restoreScenes, ...upgrades].some(({ name }) => name.includes(text)))
     throw new Error(`--only ${text}: write ${parts.join(', ')}, or a part of the name of a scene`)
 
 const modules = process.env['LAB_MODULES']
@@ -32,6 +41,7 @@ const commandFor = (words: string): string =>
     `npm run suite -- witness ${words}`,
     pace && (pace === 'steady' ? '--usual-times' : '--shortest-times'),
     hasServiceWatchdogs && '--service-watchdogs',
+    !hasWitness && '--without-witness',
     product !== root && `--product ${product}`,
   ]
     .filter(Boolean)
@@ -46,6 +56,7 @@ const playsOf = (part: string, list: readonly Scene[]) =>
 
 const plays = [
   ...playsOf('scenes', scenes),
+  ...playsOf('restores', restoreScenes),
   ...Object.entries(generated).flatMap(([part, sceneOf]) =>
     Array.from({ length: seeds }, (_, at) => ({
       scene: sceneOf(first + at),
@@ -62,7 +73,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   /** What passes leaves the hosts fit for the next one, which saves a boot. */
   let isFit = false
   beforeAll(async () => {
-    site = await openSite({ product: resolve(product), pace, hasServiceWatchdogs })
+    site = await openSite({ product: resolve(product), pace, hasServiceWatchdogs, hasWitness })
     // The witness and the clients would outlive an interrupted run.
     for (const signal of ['SIGINT', 'SIGTERM'])
       process.once(signal, () => {
@@ -73,7 +84,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   afterAll(() => site?.pair.lab.close())
 
   for (const { scene, isChosen, again } of plays)
-    test(scene.name, needs(chosen(isChosen)), async context => {
+    test(scene.name, needs(chosen(isChosen && (hasWitness || scene.needsNoWitness === true))), async context => {
       needsNow(context, ofHost(site.isNine || !scene.needsNine, 'module of DRBD 9'))
       if (upgrades.includes(scene)) needsNow(context, history(beforeRecords))
       const beganMs = Date.now()

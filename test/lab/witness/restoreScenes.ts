@@ -1,0 +1,152 @@
+/** A host gets the disks of a backup. The judge says what must hold; only `acceptLoss` lets a record be missing. */
+import { guests } from '../laboratory.ts'
+import { ensure, statusOf, until } from '../pair.ts'
+import { cutOff, type Scene, type Stage } from './judge.ts'
+import { hosts, type Restore } from './site.ts'
+
+async function backUpAndGoOn({ backUp, letBackupsAge }: Stage): Promise<void> {
+  await backUp(...hosts)
+  await letBackupsAge()
+}
+
+async function blackout({ site }: Stage): Promise<void> {
+  await Promise.all(hosts.map(site.switchOff))
+}
+
+const bootAll = ({ bringBack }: Stage) => Promise.all(hosts.map(bringBack))
+
+/** The restored node boots, and an operator who does not know of the restore tries to move the group there. */
+async function bootAndTempt({ site, spare, bringBack, wait }: Stage, before = ':'): Promise<void> {
+  await bringBack(spare)
+  await until(`tandemd on ${spare}`, 90_000, () => statusOf(site.pair, spare))
+  await wait(1)
+  await site.pair.lab.sh(spare, before)
+  await wait(2)
+  await site.pair.lab.sh(spare, 'timeout 20 tandem takeover || :')
+  await wait(1)
+}
+
+const states: readonly (readonly [string, Restore])[] = [
+  ['', {}],
+  [', and its state is deleted', { withoutState: true }],
+]
+
+export const restoreScenes: readonly Scene[] = [
+  ...states.flatMap(([words, how]): Scene[] => [
+    {
+      name: `restore: the waiting node gets its backup${words}`,
+      needsNoWitness: true,
+      async run(stage) {
+        await backUpAndGoOn(stage)
+        await stage.restore(stage.spare, how)
+        await bootAndTempt(stage)
+      },
+    },
+    {
+      name: `restore: after a blackout, the active node gets its backup${words}`,
+      needsNoWitness: true,
+      async run(stage) {
+        const { site, active, spare } = stage
+        await backUpAndGoOn(stage)
+        await blackout(stage)
+        await stage.restore(active, how)
+        await bootAll(stage)
+        if (site.hasWitness || !how.withoutState) return stage.untilConfirms(spare)
+        // Nothing shows that the node without a state has not gone on alone.
+        ensure((await stage.acceptLoss()) === spare, 'the status names an order for the restored copy')
+      },
+    },
+  ]),
+  {
+    name: 'restore: the active node gets its backup, and boots before it is declared dead',
+    needsNoWitness: true,
+    async run(stage) {
+      await backUpAndGoOn(stage)
+      await stage.site.switchOff(stage.active)
+      await stage.restore(stage.active)
+      await stage.bringBack(stage.active)
+      await stage.untilConfirms(stage.spare)
+    },
+  },
+  {
+    name: 'restore: somebody connects DRBD on the restored node by hand',
+    needsNoWitness: true,
+    async run(stage) {
+      await backUpAndGoOn(stage)
+      await stage.restore(stage.spare)
+      await bootAndTempt(stage, 'drbdadm adjust r0; drbdadm connect r0; :')
+    },
+  },
+  {
+    name: 'restore: the backup of the waiting node is older than three reconnects',
+    async run(stage) {
+      const { site, spare, backUp, letBackupsAge, untilConfirms, active, wait } = stage
+      await backUp(spare)
+      for (let left = 3; left > 0; left -= 1) {
+        await site.pair.lab.sh(spare, 'drbdadm disconnect r0')
+        await untilConfirms(active)
+        await site.pair.lab.sh(spare, 'drbdadm adjust r0')
+        await wait(1)
+      }
+      await letBackupsAge()
+      await stage.restore(spare)
+      await bootAndTempt(stage)
+    },
+  },
+  {
+    name: 'restore: the waiting node becomes a clone of the active one',
+    async run(stage) {
+      await backUpAndGoOn(stage)
+      await stage.restore(stage.spare, { cloneOf: stage.active })
+      await bootAndTempt(stage)
+    },
+  },
+  {
+    name: 'restore: the active node writes alone and dies, and the witness gets its backup',
+    async run(stage) {
+      const { active, spare, wait } = stage
+      await backUpAndGoOn(stage)
+      stage.cut(cutOff(spare))
+      await wait(0.25)
+      await stage.untilConfirms(active)
+      await wait(1)
+      await stage.switchOff(active)
+      await stage.restore('w')
+      stage.heal()
+      await stage.bringBack('w')
+      await wait(7)
+    },
+  },
+  {
+    name: 'restore: the active node writes alone and gets its backup, so an order is needed',
+    async run(stage) {
+      const { active, spare } = stage
+      await backUpAndGoOn(stage)
+      await stage.shutDown(spare)
+      await stage.untilConfirms(active)
+      await stage.restore(active)
+      await bootAll(stage)
+      ensure((await stage.acceptLoss()) === spare, 'the status names an order for the older copy')
+    },
+  },
+  {
+    name: 'restore: both nodes get their backups, and an order lets one serve',
+    async run(stage) {
+      await backUpAndGoOn(stage)
+      await blackout(stage)
+      for (const guest of guests) await stage.restore(guest)
+      await bootAll(stage)
+      await stage.acceptLoss()
+    },
+  },
+  {
+    name: 'restore: an order takes the group back to the data of the backup',
+    needsNoWitness: true,
+    async run(stage) {
+      await backUpAndGoOn(stage)
+      await stage.restore(stage.spare)
+      await bootAndTempt(stage)
+      await stage.acceptLoss(stage.spare)
+    },
+  },
+]
