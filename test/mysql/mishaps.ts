@@ -27,7 +27,7 @@ const untilSaid = (node: LabNode, text: RegExp): Promise<unknown> =>
 
 export const mishaps: readonly Case[] = [
   {
-    name: 'a primary that comes back with older data is named, and nobody advises to replace the good copy',
+    name: 'a primary that comes back with older data is named, and its replica starts without an order',
     run: onPair(async pair => {
       const { primary, replica } = pair
       const [data, kept] = ['data', 'kept'].map(name => join(primary.server.dir, name)) as [string, string]
@@ -50,13 +50,10 @@ export const mishaps: readonly Case[] = [
       for (const node of [primary, replica]) {
         const said = await problemsOf(node)
         assert.match(said, new RegExp(`${primary.name} has lost transactions that ${replica.name} has`))
-        assert.match(said, /tandem mysql promote/)
-        assert.doesNotMatch(said, new RegExp(`on ${replica.name}: tandem mysql reseed`))
+        assert.doesNotMatch(said, /tandem mysql (promote|reseed)/)
       }
-      await replica.accept('alpha was restored')
       ensureOk(await replica.start(), 'the start')
       swapRoles(pair)
-      assert.ok('from' in (await primary.reseed()))
       await untilInSync(pair)
       assert.deepEqual([await rowsOn(primary), await rowsOn(replica)], [5, 5])
     }),

@@ -25,6 +25,7 @@ import { relayLogs } from './relayLogs.ts'
 import { reseeds } from './reseeds.ts'
 import { playRounds } from './rounds.ts'
 import { playSequences } from './sequences/play.ts'
+import { playRestore, restoreScenes } from './sequences/restoreScenes.ts'
 import { settingTests } from './settings.ts'
 import { standstill } from './standstill.ts'
 import { switchovers } from './switchovers.ts'
@@ -160,6 +161,14 @@ const parts: typeof usualParts = {
     for (const [name, scene] of Object.entries({ ...witnessScenes, ...inEachPair, ...withWitness }))
       if (words.some((word: string) => name.includes(word))) test(name, needs('root'), () => onPairWithWitness(scene))
   },
+  restores() {
+    for (const hasWitness of [true, false])
+      for (const [what, scene] of Object.entries(restoreScenes)) {
+        const name = `${what}, ${hasWitness ? 'with a witness' : 'with power switches'}`
+        if (words.some((word: string) => name.includes(word)))
+          test(name, needs('root'), () => playRestore(scene, hasWitness, print))
+      }
+  },
   rounds: () =>
     test(`${times} rounds of an administrator's work and a crash or a move keep all laws`, needs('root'), async () => {
       expect(await playRounds(first, times, print)).toEqual([])
@@ -169,7 +178,13 @@ const parts: typeof usualParts = {
       `${sequences} random sequences of faults lose no confirmed row, and end with service`,
       needs('root'),
       async () => {
-        const plan = { first, count: sequences, atOnce: options['at-once'] ?? 2, hasWitness: options.witness === true }
+        const plan = {
+          first,
+          count: sequences,
+          atOnce: options['at-once'] ?? 2,
+          hasWitness: options.witness === true,
+          hasRestores: options.restores === true,
+        }
         const { broken } = shown(await playSequences(server, plan, print))
         expect(broken).toEqual([])
       },

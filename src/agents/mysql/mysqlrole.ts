@@ -26,6 +26,7 @@ import { hasRecord } from './roles/commitWaits.ts'
 import { demote } from './roles/demote.ts'
 import { leave, leaveRunning } from './roles/leaving.ts'
 import { promote } from './roles/promote.ts'
+import { mysqlCommand } from './server/adviceCommands.ts'
 import { clientMissing, passwordEnvironment } from './server/clientPrograms.ts'
 import { adviceFor, readState } from './server/databaseState.ts'
 import { newWatch, type Watch } from './server/holdUps.ts'
@@ -109,6 +110,7 @@ function bound(settings: MysqlSettings | undefined, context: BindContext): Bound
     ...(settings === undefined
       ? {}
       : {
+          newCopyCommand: mysqlCommand('reseed', settings),
           ready: host => readiness(pairOn(host)),
           ...(context.hasWitness && settings.semiSync && { lastStop: () => lastStop(settings) }),
           tending: {

@@ -50,10 +50,15 @@ export async function promoteCommand(
     const code = await orderCommand({ verb: 'clear', group: group.name }, options, terminal)
     if (code !== exit.done) return code
   }
+  const accept = status.invalidOn && ({ accept: 'stale-disk' } as const)
   // Clearing the failure above might already have started the group on this node. If not, move the group here.
   const code = (await runsHere(folders.runDir, group.name))
     ? exit.done
-    : await orderCommand({ verb: 'move', group: group.name, to: read.status.node as NodeId, reason }, options, terminal)
+    : await orderCommand(
+        { verb: 'move', group: group.name, to: read.status.node as NodeId, reason, ...accept },
+        options,
+        terminal,
+      )
   if (code === exit.done)
     terminal.out(
       `${pair.resource} accepts writes on ${pair.node}; as long as ${pair.node} is the primary, "tandem status" shows your reason\n`,
@@ -89,10 +94,12 @@ export async function reseedCommand(
   const found = findPair(resource, { ...folders, node: read.ok ? read.status.node : undefined }, terminal)
   const fail = failOn(terminal)
   if (typeof found === 'string') return fail(exit.usage, found)
-  const { pair } = found
+  const { pair, group } = found
+  const status = read.ok ? read.status.groups.find(({ name }) => name === group.name) : undefined
+  const isInvalid = status?.invalidOn?.includes(pair.node)
   const bar = progressBar({ isTty: terminal.isTty, out: terminal.out, nowMs: pair.host.clock.nowMs })
   try {
-    const result = await reseed(pair, { acceptDataLoss, roundFloats, skipHistory, dryRun, tell: bar.show })
+    const result = await reseed(pair, { acceptDataLoss, isInvalid, roundFloats, skipHistory, dryRun, tell: bar.show })
     bar.end()
     return report(pair.resource, result, terminal)
   } catch (error) {

@@ -1,11 +1,12 @@
 /**
  * Clients that write numbered rows: one through the service address, and three at the own address of each server, so that commits
  * form groups. They hear an answer however late it comes. Each line of the output is JSON, and says what a client was told.
+ * With a query timeout other than 0, the client of the service address ends a late statement with KILL QUERY, as drivers do.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createConnection } from 'mysql2/promise'
 
-const [service, ...own] = process.argv.slice(2)
+const [queryTimeoutMs, service, ...own] = process.argv.slice(2)
 process.stdin.on('end', () => process.exit(0)).resume()
 const say = fact => console.log(JSON.stringify(fact))
 
@@ -23,8 +24,16 @@ async function connect(host) {
 /** A server that confirms a row must have all rows that were confirmed before that row was sent. */
 async function write({ connection, server }, host) {
   const [id, sentMs, earlier] = [++next, Date.now(), [...unchecked[server]]]
-  await connection.query("INSERT INTO app.t VALUES (?, 'x')", [id])
-  say({ id, server, sentMs, atMs: Date.now(), isDirect: host !== service })
+  let wasKilled = false
+  async function kill() {
+    const second = await connect(own[server - 1])
+    wasKilled = true
+    await second.connection.query(`KILL QUERY ${connection.threadId}`).finally(() => second.connection.destroy())
+  }
+  const hasTimeout = host === service && queryTimeoutMs > 0
+  const timer = hasTimeout ? setTimeout(() => kill().catch(() => undefined), queryTimeoutMs) : undefined
+  await connection.query("INSERT INTO app.t VALUES (?, 'x')", [id]).finally(() => clearTimeout(timer))
+  say({ id, server, sentMs, atMs: Date.now(), isDirect: host !== service, wasKilled })
   unchecked[3 - server].add(id)
   if (earlier.length === 0) return
   const [rows] = await connection.query('SELECT id FROM app.t WHERE id IN (?)', [earlier])

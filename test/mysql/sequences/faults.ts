@@ -13,6 +13,11 @@ const pidsOf = ({ node }: Machine, command: RegExp): number[] =>
 
 const database = /\/(mariadbd|mysqld) /
 
+export async function killDatabase(machine: Machine): Promise<void> {
+  for (const pid of pidsOf(machine, database)) signal(pid, 'SIGKILL')
+  await until('the end of the server', async () => machine.server.hasEnded())
+}
+
 async function freeze(machine: Machine, command: RegExp, forMs: number): Promise<void> {
   const pids = pidsOf(machine, command)
   for (const pid of pids) signal(pid, 'SIGSTOP')
@@ -55,7 +60,7 @@ async function unplug({ lab }: Site, { node }: Machine, forMs: number): Promise<
 }
 
 /** In the order of systemd. A stop that fails keeps tandemd running, until systemd loses patience. */
-async function shutDown(machine: Machine): Promise<void> {
+export async function shutDown(machine: Machine): Promise<void> {
   const { node, server } = machine
   const { power } = node.host
   const untilEnd = (isOver: () => boolean): Promise<unknown> =>

@@ -9,6 +9,7 @@ import { tallyOf } from '../tally.ts'
 import { typeOn } from '../wholePair.ts'
 import { suffer } from './faults.ts'
 import { generate, type Sequence, tell } from './generate.ts'
+import { playWithRestore, type Restore, randomRestore, tellRestore } from './restores.ts'
 import { type Confirmed, isUp, openSite, type Site } from './site.ts'
 
 interface Verdict {
@@ -23,9 +24,17 @@ interface Verdict {
   readonly broken: readonly string[]
 }
 
+interface Plan {
+  readonly first: number
+  readonly count: number
+  readonly atOnce: number
+  readonly hasWitness: boolean
+  readonly hasRestores: boolean
+}
+
 export async function playSequences(
   server: string,
-  { first, count, atOnce, hasWitness }: { first: number; count: number; atOnce: number; hasWitness: boolean },
+  { first, count, atOnce, hasWitness, hasRestores }: Plan,
   print: (line: string) => void,
 ) {
   const verdicts: (Verdict & { readonly tookS: number })[] = []
@@ -33,8 +42,11 @@ export async function playSequences(
   async function work(): Promise<void> {
     while (next < first + count) {
       const [number, beganMs] = [next++, Date.now()]
-      const sequence = generate(seeded(`sequence ${number} of ${server}`))
-      const verdict = await playOnNewPair(sequence, hasWitness, print)
+      const random = seeded(`sequence ${number} of ${server}`)
+      const drawn = generate(random)
+      const restore = hasRestores ? randomRestore(random, hasWitness) : undefined
+      const sequence = restore ? { faults: drawn.faults.slice(1), gone: undefined } : drawn
+      const verdict = await playOnNewPair(sequence, restore, hasWitness, print)
       const { rows, moves, order, excuse, broken } = verdict
       const tookS = Math.round((Date.now() - beganMs) / 1_000)
       const notes = [
@@ -43,8 +55,10 @@ export async function playSequences(
         excuse && `EXCUSED: ${excuse}`,
         ...broken,
       ]
-      print(`sequence ${number}, ${tookS} s: ${tell(sequence)} => ${notes.filter(Boolean).join('; ')}`)
-      const again = `TANDEM_SEED=${seed} npm run suite -- mysql --servers ${server} --only sequences --first ${number} --times 1${hasWitness ? ' --witness' : ''}`
+      print(
+        `sequence ${number}, ${tookS} s: ${restore ? `${tellRestore(restore)}; ` : ''}${tell(sequence)} => ${notes.filter(Boolean).join('; ')}`,
+      )
+      const again = `TANDEM_SEED=${seed} npm run suite -- mysql --servers ${server} --only sequences --first ${number} --times 1${hasWitness ? ' --witness' : ''}${hasRestores ? ' --restores' : ''}`
       if (broken.length > 0 || excuse !== undefined) print(`  to repeat it: ${again}`)
       verdicts.push({ ...verdict, tookS, broken: broken.map(text => `${text} (${again})`) })
     }
@@ -65,11 +79,24 @@ export async function playSequences(
   }
 }
 
-async function playOnNewPair(sequence: Sequence, hasWitness: boolean, print: (line: string) => void): Promise<Verdict> {
+async function playOnNewPair(
+  sequence: Sequence,
+  restore: Restore | undefined,
+  hasWitness: boolean,
+  print: (line: string) => void,
+): Promise<Verdict> {
   let site: Site | undefined
   try {
-    site = await openSite(hasWitness)
-    const verdict = await play(site, sequence).catch((error: Error) => failure(error))
+    site = await openSite(hasWitness, restore !== undefined)
+    const { confirmed } = site
+    await until('rows at both addresses', async () => new Set(confirmed.map(row => row.isDirect)).size === 2)
+    const playing = restore
+      ? playWithRestore(site, sequence.faults, restore, hasWitness).then(({ rows, ...rest }) => ({
+          ...rest,
+          ...countsOf(rows),
+        }))
+      : play(site, sequence)
+    const verdict = await playing.catch((error: Error) => failure(error))
     if (verdict.broken.length > 0)
       for (const { node } of site.machines)
         print(`log of ${node.name}:\n${log(node).split('\n').slice(-80).join('\n')}`)
@@ -92,7 +119,6 @@ const failure = ({ message }: Error): Verdict => ({
 
 async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
   const { lab, machines, confirmed, forks } = site
-  await until('rows at both addresses', async () => new Set(confirmed.map(row => row.isDirect)).size === 2)
   const ends = await Promise.allSettled(faults.map(fault => sleep(fault.atMs).then(() => suffer(site, fault))))
   for (const end of ends) if (end.status === 'rejected') throw end.reason
   const dead = machines.find(({ node }) => node.name === gone)
@@ -116,11 +142,8 @@ async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
   const keptIds = kept.map(({ id }) => id)
   const unexcused = (await tallyOf(machines[server - 1]!.server, keptIds)).lost
   const forked = kept.filter(({ id }) => lacked.has(id))
-  const served = rows.filter(row => !row.isDirect).sort((a, b) => a.sentMs - b.sentMs)
   return {
-    moves: served.filter((row, at) => at > 0 && row.server !== served[at - 1]!.server).length,
-    rows: rows.length,
-    directRows: rows.filter(row => row.isDirect).length,
+    ...countsOf(rows),
     order: order?.command,
     excuse: lost > unexcused ? `${lost - unexcused} rows are lost by that order` : undefined,
     broken: [
@@ -129,6 +152,15 @@ async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
       ...(await strayRows(site, server)),
       ...site.errors,
     ],
+  }
+}
+
+function countsOf(rows: readonly Confirmed[]): Pick<Verdict, 'moves' | 'rows' | 'directRows'> {
+  const served = rows.filter(row => !row.isDirect).sort((a, b) => a.sentMs - b.sentMs)
+  return {
+    moves: served.filter((row, at) => at > 0 && row.server !== served[at - 1]!.server).length,
+    rows: rows.length,
+    directRows: rows.filter(row => row.isDirect).length,
   }
 }
 

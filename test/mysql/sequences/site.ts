@@ -27,6 +27,8 @@ export interface Confirmed {
   readonly sentMs: number
   readonly atMs: number
   readonly isDirect: boolean
+  /** The client had sent KILL QUERY. */
+  readonly wasKilled?: boolean
 }
 
 export interface Machine extends Member {
@@ -52,7 +54,7 @@ export const hasEnded = (child: ChildProcess | undefined): boolean =>
 export const isUp = ({ node, server, isStarting }: Machine): boolean =>
   !isStarting && node.host.power !== undefined && !server.hasEnded() && !hasEnded(node.daemon)
 
-export async function openSite(hasWitness: boolean): Promise<Site> {
+export async function openSite(hasWitness: boolean, hasQueryTimeout = false): Promise<Site> {
   const lab = await openNodes(['db1', 'db2', ...(hasWitness ? ['third'] : [])])
   const [confirmed, forks, errors]: [Confirmed[], Site['forks'][number][], string[]] = [[], [], []]
   const keepers: Promise<void>[] = []
@@ -103,6 +105,7 @@ export async function openSite(hasWitness: boolean): Promise<Site> {
     const [file, ...args] = inNetwork(lab.lan, [
       process.execPath,
       join(import.meta.dirname, 'clients.mjs'),
+      hasQueryTimeout ? '1500' : '0',
       ...addresses,
     ])
     clients = spawn(file!, args, { stdio: ['pipe', 'pipe', 'inherit'] })

@@ -137,14 +137,18 @@ export const plainRisk = ({ node, kind, setting, rows }: Risk): Risk => ({ node,
 
 type Standing = 'accepted' | 'inherited' | 'refused'
 
-function standingOf(seen: Seen, { kind, setting }: Risk, all: readonly Risk[]): Standing {
+function standingOf(seen: Pick<Seen, 'settings' | 'records'>, { kind, setting }: Risk, all: readonly Risk[]): Standing {
   if (kind !== 'filter') return 'refused'
   if (seen.settings.acceptedFilters?.includes(usualForm(setting))) return 'accepted'
   return inheritedOf(seen.records, all).some(one => one.setting === usualForm(setting)) ? 'inherited' : 'refused'
 }
 
-const gapsOf = ({ records }: Seen, node: string): readonly Risk[] =>
+const gapsOf = ({ records }: Pick<Seen, 'records'>, node: string): readonly Risk[] =>
   records?.gaps.filter(gap => gap.lacks === node) ?? []
+
+/** Whether that replica may lack rows although it has all GTIDs, and no operator has accepted that. */
+export const hasGap = (seen: Pick<Seen, 'settings' | 'records'>, node: string): boolean =>
+  gapsOf(seen, node).some(gap => standingOf(seen, gap, []) === 'refused')
 
 const riskText = ({ setting, rows }: Risk, where = ''): string => `${setting}${where} can keep ${rows} from the replica`
 const gapText = ({ node, setting, rows }: Risk): string => `may lack ${rows}, because ${node} had ${setting}`

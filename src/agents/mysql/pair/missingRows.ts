@@ -40,13 +40,27 @@ const inherited = v.object({
 /** Where a replica stood when it was found stopped: the end of its own binary log, and its transactions. */
 const halt = v.object({ file: v.string(), offset: v.number(), gtids: v.string(), atS: v.number() })
 
+/** From the last check that saw a replica and its primary: the run and position of the primary, and what the replica had of its writes. */
+const mark = v.object({
+  server: v.string(),
+  startedAtS: v.optional(v.number()),
+  position: v.string(),
+  applied: v.string(),
+  /** The primary has lacked those since. */
+  isLost: v.optional(v.literal(true)),
+})
+
 /** For each replica: its position and that of its primary at the last check, and its halt, until it has gone on from there. */
-const progress = v.record(v.string(), v.object({ positions: v.optional(v.string()), halt: v.optional(halt) }))
+const progress = v.record(
+  v.string(),
+  v.object({ positions: v.optional(v.string()), halt: v.optional(halt), mark: v.optional(mark) }),
+)
 
 export type Risk = Readonly<v.InferOutput<typeof risks>[number]>
 export type Gap = Readonly<v.InferOutput<typeof gaps>[number]>
 export type Inherited = v.InferOutput<typeof inherited>
 export type Halt = v.InferOutput<typeof halt>
+export type Mark = v.InferOutput<typeof mark>
 export type ReplicaProgress = v.InferOutput<typeof progress>
 
 export const areRisks = (found: unknown): boolean => v.is(risks, found)

@@ -94,6 +94,7 @@ export function situationOf(pair: Pair, own: DatabaseState, seen: OthersSeen): S
   const { node, settings, memory, host, resource, group } = pair
   const { cluster } = host
   const others = [...seen.others.keys()] as NodeId[]
+  const copy = cluster?.copyOf?.(resource)
   return {
     ...seen,
     node,
@@ -107,6 +108,9 @@ export function situationOf(pair: Pair, own: DatabaseState, seen: OthersSeen): S
     nowMs: host.clock.nowMs(),
     isAfterBoot: isAfterBoot(memory),
     isInRecord: isInRecord(cluster, resource),
+    isInvalid: copy?.isInvalid(),
+    isPartnersInvalid: copy?.isPartnersInvalid(),
+    mayConnect: copy?.mayConnect(),
     alone: others.filter(one => saysAlone(pair, one)),
     unwatched: others.filter(one => group && cluster?.hasLeftRunning?.(one, group)),
   }

@@ -5,7 +5,7 @@
 import { exactSeconds, wholeSeconds } from '../../../common/duration.ts'
 import type { HostPort, MysqlSettings } from '../config/settings.ts'
 import type { Login } from '../server/adviceCommands.ts'
-import { type DatabaseState, type Replica, replicationFailure } from '../server/databaseState.ts'
+import { type DatabaseState, hasApplierFailed, type Replica, replicationFailure } from '../server/databaseState.ts'
 import type { HoldUp } from '../server/holdUps.ts'
 import { formatGtids, type Gtids, hasReached, isWrittenBy, parseGtids, subtract, union } from '../sql/gtids.ts'
 import { whyAtRisk } from './judgeRisks.ts'
@@ -46,6 +46,10 @@ export interface Situation extends OthersSeen {
   readonly isAfterBoot?: boolean
   /** The record of who has the data says that this node has every confirmed write. */
   readonly isInRecord?: boolean
+  /** See `OwnCopy`. Undefined outside a pair, and without the manager. */
+  readonly isInvalid?: boolean | undefined
+  readonly isPartnersInvalid?: boolean | undefined
+  readonly mayConnect?: boolean | undefined
   /** The nodes for which `saysAlone` holds. */
   readonly alone?: readonly string[]
   /** The nodes on which Tandem has ended and left the group running, as in maintenance. */
@@ -87,11 +91,13 @@ export type Promotion =
       readonly do: 'promote'
       /**
        * Which transactions the replica must apply before its promotion: none, all that it has received, or all up to the position
-       * `to` of the old primary `source`. The last form is used if the old primary still answers.
+       * `to` of the old primary `source`. The last form is used if the old primary still answers. If it has gone back in time,
+       * nothing is fetched from it, and the two are compared afterwards.
        */
       readonly applyFirst:
         | 'nothing'
         | 'received'
+        | 'received, and compare'
         | { readonly to: string; readonly source: string; readonly state?: DatabaseState }
     }
   | { readonly refused: Refusal; readonly why: string }
@@ -139,10 +145,13 @@ export function decidePromotion(situation: Situation): Promotion {
       'unknown',
       `it replicates by the named connection "${own.replica.connection}", which Tandem cannot end: remove that with STOP SLAVE and RESET SLAVE ALL, each with its name, and Tandem sets up its own`,
     )
-  const failure = replicationFailure(own.replica)
-  if (failure !== undefined) return refuse('broken', failure)
   const source = sourceNode(situation, own.replica)
   const sourceState = source === undefined ? undefined : others.get(source)
+  const isSourceOld = sourceState !== undefined && (situation.isPartnersInvalid || hasLostOwn(sourceState, situation))
+  const failure = replicationFailure(own.replica)
+  // Such a source turns its replica away.
+  if (failure !== undefined && (!isSourceOld || hasApplierFailed(own.replica))) return refuse('broken', failure)
+  if (isSourceOld) return decideBesideOldSource(situation, own.replica, source!)
   return source !== undefined && sourceState !== undefined
     ? decideWithSource(situation, own.replica, source, sourceState)
     : decideWithoutSource(situation, own.replica)
@@ -187,8 +196,10 @@ export function sourceNode({ settings }: Pick<Situation, 'settings'>, replica: R
   return [...settings.addresses].find(isSource)?.[0]
 }
 
-function decideForFormerPrimary({ own, others, memory }: Situation): Promotion {
-  const behind = refuseIfBehind(own, others)
+function decideForFormerPrimary(situation: Situation): Promotion {
+  const { others, memory, isPartnersInvalid } = situation
+  if (isPartnersInvalid && memory.role === 'primary') return { do: 'promote', applyFirst: 'nothing' }
+  const behind = refuseIfBehind(situation)
   if (behind !== undefined) return behind
   const mayBeNewer = (node: string): boolean => memory.role !== 'primary' || memory.successors?.includes(node) === true
   const silent = [...others].flatMap(([node, other]) => (other === undefined && mayBeNewer(node) ? [node] : []))
@@ -200,18 +211,35 @@ function decideForFormerPrimary({ own, others, memory }: Situation): Promotion {
 }
 
 /** Refuses if another database has transactions that this one has neither applied nor received. */
-function refuseIfBehind(own: DatabaseState, others: Others): Promotion | undefined {
+export function refuseIfBehind({ own, others, isPartnersInvalid }: Situation): Promotion | undefined {
   const received = own.replica?.usesGtid ? parseGtids(own.flavour, own.replica.received) : new Map()
   const all = union(own.gtids, received)
   for (const [node, other] of others) {
     const more = other && subtract(other.gtids, all)
-    if (more && more.size > 0)
-      return refuse(
-        'behind',
-        `the database of ${node} has additional transactions (${formatGtids(own.flavour, more)}): start the group on ${node}`,
-      )
+    if (more === undefined || more.size === 0) continue
+    const why = `the database of ${node} has additional transactions (${formatGtids(own.flavour, more)})`
+    return refuse('behind', isPartnersInvalid ? `${why}, although it is invalid` : `${why}: start the group on ${node}`)
   }
   return undefined
+}
+
+/** Whether a read-only source lacks transactions that it has sent to this replica, as after a restore. */
+function hasLostOwn(source: DatabaseState, { own: { flavour, gtids }, sighting, nowMs = 0 }: Situation): boolean {
+  // A server that has run all the time has only had its GTIDs reset, and may have newer rows.
+  if (sighting !== undefined && ((source.uptimeS ?? 0) - 1) * 1_000 > nowMs - sighting.atMs) return false
+  const lost = [...subtract(gtids, source.gtids).keys()]
+  return source.replica === undefined && lost.some(name => isWrittenBy(flavour, name, source.server))
+}
+
+/** Whatever the source has confirmed without this replica is gone with its restore, so waiting for it would save nothing. */
+function decideBesideOldSource(situation: Situation, replica: Replica, source: string): Promotion {
+  const { own, sighting } = situation
+  const errant = sighting?.source === source && !sighting.mayBeCutOff ? errantSince(own, sighting) : undefined
+  if (errant !== undefined)
+    return refuse('errant', `the replica has transactions that ${source} did not have: ${errant}`)
+  // What is in the files of the relay log shows only when they are applied.
+  const behind = needsRelayFiles(own, replica) ? undefined : refuseIfBehind(situation)
+  return behind ?? { do: 'promote', applyFirst: 'received, and compare' }
 }
 
 /**
@@ -236,8 +264,8 @@ function decideWithSource(
 }
 
 function decideWithoutSource(situation: Situation, replica: Replica): Promotion {
-  const { own, others, sighting, settings, node } = situation
-  const behind = refuseIfBehind(own, others)
+  const { own, sighting, settings, node } = situation
+  const behind = refuseIfBehind(situation)
   if (behind !== undefined) return behind
   const source = sourceNode(situation, replica) ?? `${replica.sourceHost}:${replica.sourcePort}`
   if (situation.damagedSighting !== undefined)

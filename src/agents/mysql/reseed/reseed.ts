@@ -4,6 +4,7 @@ import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { pause } from '../../../system/clock.ts'
 import type { Progress } from '../../../system/progress.ts'
+import { noteNewCopy } from '../pair/ownCopy.ts'
 import {
   execute,
   executeSlowly,
@@ -19,7 +20,7 @@ import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from '../pai
 import { release } from '../roles/commitWaits.ts'
 import { readSchedule, stopEvents } from '../roles/events.ts'
 import { type DatabaseState, readState, short } from '../server/databaseState.ts'
-import { keepRelayLog, withNextLogNumber } from '../server/logFiles.ts'
+import { keepBinaryLog, keepRelayLog, withNextLogNumber } from '../server/logFiles.ts'
 import { binlogState, formatGtids, type Gtids, hasReached, parseGtids, subtract, union } from '../sql/gtids.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { quotedName, statementsFor, unsupported } from '../sql/statements.ts'
@@ -48,6 +49,8 @@ export interface ReseedOptions {
   readonly roundFloats?: boolean | undefined
   /** Copy only the present rows of versioned tables. */
   readonly skipHistory?: boolean | undefined
+  /** The manager says that this copy is invalid. Its GTIDs then do not show what only it has. */
+  readonly isInvalid?: boolean | undefined
   /** Only report what would be done. */
   readonly dryRun: boolean
   tell(progress: Progress): void
@@ -58,7 +61,7 @@ export interface ReseedOptions {
  * If the copy fails half way, this database cannot be promoted unless an operator accepts the loss of data.
  */
 export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
-  const { acceptDataLoss, dryRun, tell } = options
+  const { acceptDataLoss, isInvalid, dryRun, tell } = options
   const { node, resource } = pair
   return withOwn(pair, async session => {
     const own = await readState(session)
@@ -80,7 +83,7 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
     if (source.flavour !== own.flavour)
       return { why: `${from} runs ${source.flavour} but ${node} runs ${own.flavour}: install the same server on both` }
     const lost = lostTransactions(pair, own, source)
-    if (lost !== undefined && !acceptDataLoss)
+    if (lost !== undefined && !acceptDataLoss && !isInvalid)
       return {
         why: `the transactions ${lost} exist only on ${node} and would be lost. To accept that, type on ${node}: tandem mysql reseed ${shellWord(resource)} --accept-data-loss --reason WHY`,
       }
@@ -88,12 +91,13 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
     if ('why' in copy) return copy
     const obstacle = await findObstacle(pair, own, copy, options)
     if (obstacle !== undefined) return { why: `${obstacle}; nothing has changed` }
-    const givenUp = sayGivenUp(node, await listDatabases(session), own, source)
+    const givenUp = sayGivenUp(node, await listDatabases(session), own, isInvalid ? undefined : source)
     if (dryRun)
       return {
         plan: `nothing was changed; without --dry-run, this command deletes all databases of ${node} and copies those of ${from}\n${givenUp}`,
       }
-    pair.host.note([givenUp, ...(await saveOwn(pair, session, own, source))].join('; '))
+    const saved = await saveOwn(pair, session, own, source)
+    pair.host.note([givenUp, ...saved, ...(isInvalid ? [await keepBinaryLog(pair, session)] : [])].join('; '))
     // The trials may have taken a while.
     if (!(await readState(session)).readOnly)
       return { why: `the database of ${node} has become the primary; nothing has changed` }
@@ -160,9 +164,11 @@ function lostTransactions(pair: Pair, own: DatabaseState, source: DatabaseState)
   return only === '' || fileWith(pair, only) !== undefined ? undefined : only
 }
 
-function sayGivenUp(node: string, databases: readonly string[], own: DatabaseState, source: DatabaseState): string {
-  const only = formatGtids(own.flavour, onlyHere(own, source))
-  const rest = only === '' ? 'the primary has all its GTIDs' : `the primary lacks its transactions ${only}`
+/** @param source undefined: the GTIDs of the two cannot be compared. */
+function sayGivenUp(node: string, databases: readonly string[], own: DatabaseState, source?: DatabaseState): string {
+  const only = source && formatGtids(own.flavour, onlyHere(own, source))
+  const lacks = only === '' ? 'the primary has all its GTIDs' : `the primary lacks its transactions ${only}`
+  const rest = source === undefined ? 'this copy is invalid, so its GTIDs do not show what the primary lacks' : lacks
   return `this order gives up the databases of ${node} (${short(databases.join(', ')) || 'none'}); ${rest}`
 }
 
@@ -197,6 +203,7 @@ async function rebuild(
   await session.query(statements.noTimeLimit)
   const { about, state } = await withoutTimeLimit(pair, copy, there => measure(there, own.version))
   await memory.remember({ role: 'rebuilding' })
+  await noteNewCopy(pair)
   memory.forgetSighting()
   try {
     const copied = await whileLoading(pair, session, own, async () => {

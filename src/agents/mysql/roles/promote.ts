@@ -6,6 +6,7 @@ import type { NodeId, Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import { done, failed } from '../../base/results.ts'
 import { forgetInherited, rememberInherited } from '../pair/inherited.ts'
+import { copyOf } from '../pair/ownCopy.ts'
 import {
   execute,
   executeSlowly,
@@ -25,6 +26,7 @@ import {
   needsRelayFiles,
   type Promotion,
   type Refusal,
+  refuseIfBehind,
   sourceNode,
   whatIsMissing,
 } from '../pair/promotionRule.ts'
@@ -75,7 +77,7 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
         applyFirst: { ...decision.applyFirst, state: seen.others.get(decision.applyFirst.source)! },
       }
     const why = 'refused' in decision ? decision.refused : undefined
-    const isAccepted = pair.memory.accepted() !== undefined || areOthersLost(pair)
+    const isAccepted = pair.memory.accepted() !== undefined || areOthersLost(pair) || isChosen(pair)
     const waits = why === 'two-primaries' || (why === 'silent' && !isAccepted)
     if (!waits || ownMs(pair.host.clock) >= untilMs) return decision
     await pause(pair.host.clock, 500)
@@ -86,6 +88,12 @@ async function decide(pair: Pair, own: DatabaseState): Promise<Promotion> {
 const areOthersLost = ({ settings, node, host }: Pair): boolean =>
   [...settings.addresses.keys()].every(one => one === node || host.cluster?.isLost(one as NodeId))
 
+/** An order that accepts a stale copy covers each loss, but not a database that is half made. */
+function isChosen(pair: Pair): boolean {
+  const { role, lacks, damaged } = pair.memory.memory()
+  return copyOf(pair)?.isChosen() === true && role !== 'rebuilding' && lacks === undefined && damaged === undefined
+}
+
 /** Whether the database is a whole copy that may be old. That order does not cover one with gaps, or one that was never filled. */
 const lacksOnlyNewest = ({ memory }: Pair, own: DatabaseState, refusal: Refusal): boolean =>
   ['silent', 'not-in-sync', 'lagging', 'broken'].includes(refusal) &&
@@ -95,6 +103,10 @@ const lacksOnlyNewest = ({ memory }: Pair, own: DatabaseState, refusal: Refusal)
 async function perform(pair: Pair, session: Session, own: DatabaseState, decision: Promotion): Promise<Outcome> {
   if ('refused' in decision) {
     if (!canBeOverridden(decision.refused)) return failed(decision.why)
+    // That order belongs on the other node, if on any.
+    const isOtherBetter = decision.refused === 'behind' && !copyOf(pair)?.isPartnersInvalid()
+    if (isOtherBetter && pair.memory.accepted() === undefined && !isChosen(pair))
+      return failed(`the database of ${pair.node} is not promoted: ${decision.why}`)
     if (!areOthersLost(pair) || !lacksOnlyNewest(pair, own, decision.refused))
       return promoteIfAccepted(pair, session, own, decision.why)
     const failure = own.replica && (await applyRelayLog(pair, session, 'received'))
@@ -114,9 +126,14 @@ async function perform(pair: Pair, session: Session, own: DatabaseState, decisio
     if (missing !== undefined) return promoteIfAccepted(pair, session, own, missing)
     return takeRole(pair, session, { replicaComes: await hasReplica(pair) })
   }
-  const failure = await applyRelayLog(pair, session, applyFirst)
+  const failure = await applyRelayLog(pair, session, typeof applyFirst === 'string' ? 'received' : applyFirst)
   if (failure !== undefined) return promoteIfAccepted(pair, session, own, failure, true)
   if (applyFirst === 'received') return takeRole(pair, session)
+  if (applyFirst === 'received, and compare') {
+    const behind = refuseIfBehind(situationOf(pair, await readState(session), await readOthers(pair, readState)))
+    if (behind === undefined || !('why' in behind)) return takeRole(pair, session, { isSourceOld: true })
+    return promoteIfAccepted(pair, session, own, behind.why, true)
+  }
   const difference = await compareWithSource(pair, session, applyFirst)
   return typeof difference === 'string' ? failed(difference) : takeRole(pair, session, difference)
 }
@@ -168,6 +185,7 @@ async function hasReplica(pair: Pair): Promise<boolean> {
     sourceNode(pair, replica) === pair.node &&
     replicationFailure(replica) === undefined &&
     semiSync?.replicaEnabled === true
+  if (copyOf(pair)?.isPartnersInvalid()) return false
   const { others } = await readOthers(pair)
   return [...others].some(([node, other]) => other && follows(other) && successors?.includes(node) !== false)
 }
@@ -182,17 +200,19 @@ async function promoteIfAccepted(
 ): Promise<Outcome> {
   const { memory, resource, host, node } = pair
   const accepted = memory.accepted()
-  if (accepted === undefined) {
+  if (accepted === undefined && !isChosen(pair)) {
     const command = `tandem mysql promote ${shellWord(resource)} --accept-data-loss --reason WHY`
     const { fix, commands } = advise(toType('To promote it although data may be lost', command, node))
     return { ok: false, why: `the database of ${node} is not promoted: ${refusal}. ${fix}`, commands }
   }
-  host.note(`${resource}: promoted although ${refusal}; an operator accepted this: ${accepted.reason}`)
+  host.note(
+    `${resource}: promoted although ${refusal}; an operator accepted this${accepted ? `: ${accepted.reason}` : ''}`,
+  )
   const isApplied = own.replica === undefined || (!hasTriedToApply && (await appliesAll(pair, session, own.replica)))
   const kept = isApplied ? undefined : await keepRelayLog(pair, session, own.replica!)
   if (kept !== undefined) host.note(`${resource}: ${node} may not have applied all that it has received; ${kept}`)
   const outcome = await takeRole(pair, session, { mayMissData: true })
-  if (!outcome.ok) return outcome
+  if (!outcome.ok || accepted === undefined) return outcome
   memory.clearAcceptance()
   await recorded(pair, memory.remember({ forced: { ...accepted, refusal: kept ? `${refusal}; ${kept}` : refusal } }))
   return outcome
@@ -210,6 +230,8 @@ interface TakeOptions {
   readonly mayMissData?: boolean
   /** True if the old primary answers and will soon be a replica. The new primary then makes commits wait for it from the start. */
   readonly replicaComes?: boolean
+  /** The old primary has gone back in time, so its binary log is not the one that this replica has read. */
+  readonly isSourceOld?: boolean
   /** What the old primary counts up to this position and has not sent, it has confirmed to no client. */
   readonly unconfirmedTo?: string
 }
@@ -221,12 +243,13 @@ interface TakeOptions {
 async function takeRole(
   pair: Pair,
   session: Session,
-  { mayMissData = false, replicaComes = false, unconfirmedTo }: TakeOptions = {},
+  { mayMissData = false, replicaComes = false, isSourceOld = false, unconfirmedTo }: TakeOptions = {},
 ): Promise<Outcome> {
   const { host, resource, memory } = pair
   const before = await readState(session)
   const statements = statementsFor(before.version)
-  const inherits = before.flavour === 'MariaDB' && standingOf(pair) === 'both' && !mayMissData && !replicaComes
+  const inherits =
+    before.flavour === 'MariaDB' && standingOf(pair) === 'both' && !mayMissData && !replicaComes && !isSourceOld
   forgetInherited(pair)
   if (before.replica !== undefined) {
     if ((before.values.get(goodbyeTimeout) ?? '1') !== '1') await execute(session, [`SET GLOBAL ${goodbyeTimeout}=1`])
@@ -319,7 +342,8 @@ export type Step =
 
 /** Decides on the next step in applying the relay log. Only a delay is a reason to stop a running replication thread. */
 export function nextStep(state: DatabaseState, replica: Replica, target: Target): Step {
-  const failure = replicationFailure(replica)
+  // What has been received can be applied, whatever has stopped the receiver.
+  const failure = replicationFailure(target === 'received' ? { ...replica, receiverErrno: 0 } : replica)
   if (failure !== undefined) return { failed: failure }
   if (target !== 'received') {
     if (hasReached(state.flavour, state.position, target.to)) return 'done'

@@ -52,13 +52,20 @@ export async function findRelayLog(session: Session, { relayFile }: Replica): Pr
 }
 
 /** Keeps the relay log before an order deletes it. Returns a sentence on where it is, or why it is not kept. */
-export async function keepRelayLog(site: Site, session: Session, replica: Replica): Promise<string> {
-  const base = await findRelayLog(session, replica)
+export const keepRelayLog = async (site: Site, session: Session, replica: Replica): Promise<string> =>
+  keepByTime(site, await findRelayLog(session, replica), 'relay log')
+
+export async function keepBinaryLog(site: Site, session: Session): Promise<string> {
+  const [row] = await session.query('SELECT @@log_bin_basename AS base')
+  return keepByTime(site, String(row?.['base']), 'binary log')
+}
+
+async function keepByTime(site: Site, base: string, what: string): Promise<string> {
   const prefix = `tandem-${new Date().toISOString().replace(/\W|\d+Z/g, '')}-`
   const failure = await keepLog(site, base, prefix)
   return failure === undefined
-    ? `its relay log is kept as ${join(dirname(base), prefix)}*`
-    : `its relay log could NOT be kept (${failure})`
+    ? `its ${what} is kept as ${join(dirname(base), prefix)}*`
+    : `its ${what} could NOT be kept (${failure})`
 }
 
 /**

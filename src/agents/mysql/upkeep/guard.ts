@@ -6,6 +6,8 @@
 import { exactSeconds } from '../../../common/duration.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import type { GroupPresence, Guard } from '../../base/agent.ts'
+import { hasGap } from '../pair/judgeRisks.ts'
+import { copyOf } from '../pair/ownCopy.ts'
 import { execute, openOwn, type Pair, readOthers, recorded } from '../pair/pair.ts'
 import { hasReceivedAll } from '../pair/promotionRule.ts'
 import { hasUnacknowledged, sayAlone, saysAlone, settleUnacknowledged } from '../pair/unacknowledged.ts'
@@ -57,6 +59,9 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   const open = async (): Promise<Session> => (session ??= await openOwn(pair))
 
   const isMaintained = (): boolean => group !== undefined && host.cluster?.isMaintainedHere?.(group) === true
+
+  /** Equal GTIDs then do not mean equal data. */
+  const mayDiffer = (): boolean => hasGap({ settings, records: memory.risks.records([node, partner]) }, partner)
 
   /** Whether a notice takes the place of the record. */
   const usesNotice = (): boolean =>
@@ -121,9 +126,11 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     if (!semiSync?.sourceOn) return stand() === 'held' ? whileAlone(own) : whyNotAlone(pair)
     if (isOverdue) return endWait(semiSync, overdueText())
     if (record!.isPartnerGone()) return endWait(semiSync, 'its node is dead or has left')
+    if (copyOf(pair)?.isPartnersInvalid()) return endWait(semiSync, 'its copy is invalid')
     const hasSlipped = hasUnacknowledged(pair, own)
     if (hasSlipped && isHeldUp) return endWait(semiSync, 'the server has confirmed some without it, as after a KILL')
-    if (hasSlipped && record!.finding() !== 'alone') reportAlone()
+    const differs = mayDiffer()
+    if ((hasSlipped || differs) && record!.finding() !== 'alone') reportAlone()
     if (!semiSync.isEndless) {
       await execute(await open(), ...semiSyncOfPrimary(pair, semiSync.names, true))
       raisedAtMs = host.clock.nowMs()
@@ -136,7 +143,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     if (theirs.semiSync?.replicaEnabled === false && !theirs.semiSync.sourceEnabled)
       return endWait(semiSync, 'it has switched semi-sync off')
     const mayTimeOut = runsMs !== undefined && beganAtMs - runsMs - secondMs < raisedAtMs
-    if (mayTimeOut || !confirmsFor(pair, theirs) || !(await hasReceived(theirs, own))) return undefined
+    if (differs || mayTimeOut || !confirmsFor(pair, theirs) || !(await hasReceived(theirs, own))) return undefined
     if (!wasHeld || stand() !== 'held') return undefined
     record!.foundInStep(beganAtMs)
     await settleUnacknowledged(pair, own)
@@ -146,7 +153,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   async function keepNoticeTrue(own: DatabaseState): Promise<void> {
     const { readOnly, replica, semiSync } = own
     if (replica !== undefined) return tell(false)
-    const confirmsAlone = !readOnly && !semiSync?.sourceOn
+    const confirmsAlone = (!readOnly && !semiSync?.sourceOn) || mayDiffer()
     if (confirmsAlone || hasUnacknowledged(pair, own)) tell(true)
     if (!hasSaidAlone || confirmsAlone || !semiSync?.clients) return
     const theirs = (await readOthers(pair, readState)).others.get(partner)
@@ -197,7 +204,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     const beganAtMs = host.clock.nowMs()
     const own = await readState(await open())
     const theirs = own.readOnly ? await readPartner() : undefined
-    if (theirs === undefined || isEnded || stand() !== 'not-held') return
+    if (theirs === undefined || isEnded || stand() !== 'not-held' || mayDiffer()) return
     if (includesAll(theirs.gtids, own.gtids) || hasReceivedAll(theirs, own)) record.foundInStep(beganAtMs)
   }
 

@@ -60,9 +60,14 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
         ? [`${node}: the group runs on this node, but its database is read-only`]
         : []),
       ...missingPrivileges(situation).map(text => ({ text, ...advise(toGrantAll) })),
-      ...rememberedProblems(situation),
-      ...riskProblems(situation),
-      ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
+      // The status has a problem of its own for an invalid copy, and other advice might contradict it.
+      ...(situation.isInvalid || situation.isPartnersInvalid
+        ? []
+        : [
+            ...rememberedProblems(situation),
+            ...riskProblems(situation),
+            ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
+          ]),
     ],
     ...prospect(situation, stand),
     ...hindranceOfMove(situation),
@@ -175,19 +180,15 @@ function wasStopped({ earlier }: Situation, name: string): boolean {
 
 /** After a restore, or a disk that has lost writes, the replica has the better copy. So it must not be replaced. */
 function forgetfulSource(situation: Situation, name: string, state: DatabaseState): DataProblem | undefined {
-  const { node, own, others, settings } = situation
+  const { node, own, others } = situation
   const source = sourceNode(situation, state.replica!)
   const theirs = source === node ? own : others.get(source ?? '')
   if (!theirs?.readOnly || theirs.replica !== undefined || state.replica!.receiverErrno === 0) return undefined
   const lost = subtract(state.gtids, theirs.gtids)
   if (lost.size === 0 || !logIsGone.includes(state.replica!.receiverErrno)) return undefined
-  const promote = mysqlCommand('promote', settings, '--accept-data-loss', '--reason', 'WHY')
   return {
     text: `${source} has lost transactions that ${name} has (${formatGtids(state.flavour, lost)}), as after a restore from an older copy`,
-    ...advise(toType(`to go on with the data of ${name}`, promote, name), {
-      ...toReseed(settings, source!),
-      text: `after that, to replace the data of ${source}`,
-    }),
+    ...advise(`start the group on ${name}, if it does not start there by itself`),
   }
 }
 

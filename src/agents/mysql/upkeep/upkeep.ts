@@ -8,6 +8,7 @@ import type { DataProblem, DataReport, GroupPresence } from '../../base/agent.ts
 import { tellInherited } from '../pair/inherited.ts'
 import { plainRisk, risksFor, statesOf } from '../pair/judgeRisks.ts'
 import type { Sighting } from '../pair/memory.ts'
+import { tellCopy } from '../pair/ownCopy.ts'
 import {
   execute,
   executeSlowly,
@@ -52,6 +53,8 @@ export type Task =
   /** The database accepts writes, but its group does not run here. */
   | { readonly do: 'make-read-only' }
   | { readonly do: 'start-replica' }
+  /** One of the two copies is invalid. */
+  | { readonly do: 'stop-receiver' }
   /** The source refuses the replica, perhaps because the password or its use of TLS has changed; or the replica tries too seldom. */
   | { readonly do: 'log-in-again'; readonly source: string }
   | {
@@ -76,7 +79,9 @@ export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitM
   if (stand === 'leave-alone') return nothing
   if (stand === 'held') return own.readOnly ? nothing : taskOfPrimary(situation)
   if (!own.readOnly) return { do: 'make-read-only' }
-  const primary = findPrimary(situation.others)
+  if (situation.isInvalid || situation.isPartnersInvalid)
+    return (own.replica?.receiver ?? 'stopped') === 'stopped' ? nothing : { do: 'stop-receiver' }
+  const primary = situation.mayConnect === false ? undefined : findPrimary(situation.others)
   const task = primary === undefined ? nothing : taskOfReplica(situation, ...primary)
   const mayPause = holdUps.some(one => one.node === node && one.cause === 'pause' && one.forMs < pauseLimitMs)
   // An applier that has ended by itself would do so again at each check.
@@ -216,6 +221,7 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const own = await setBack(pair, session, await look.read(session, pair.node), others.others, stand())
       await noteRole(pair, own)
       await replaceDamagedMemory(pair, own, stand())
+      await tellCopy(pair, session, own)
       const seen = await recordRisks(pair, situationOf(pair, own, others))
       const situation = { ...seen, holdUps: look.holdUps, excused: watch.excused, earlier: watch.states }
       watch.states = statesOf(situation)
@@ -342,6 +348,10 @@ async function perform(pair: Pair, session: Session, situation: Situation, task:
       })
       // The primary has them after all: MySQL lists a transaction only when its commit has stopped waiting for a replica.
       if (memory.errant !== undefined) await recorded(pair, pair.memory.begin('replica'))
+      return
+    case 'stop-receiver':
+      host.note(`${resource}: one of the two copies is invalid, so Tandem stops the replication on ${pair.node}`)
+      await executeSlowly(pair, session, statements.stopReceiver)
       return
     case 'forget-errant':
       await recorded(pair, pair.memory.begin('replica'))

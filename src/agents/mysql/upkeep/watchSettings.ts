@@ -1,15 +1,23 @@
 /** What each check does about risky settings: it sets back those that are Tandem's own, and records the rows that others put at risk. */
 import type { GroupPresence } from '../../base/agent.ts'
 import { type FoundRisk, findRisks, isSame, leaderOf, plainRisk, risksFor, statesOf } from '../pair/judgeRisks.ts'
-import { type Gap, type Halt, inheritedOf, type ReplicaProgress, type RiskRecords } from '../pair/missingRows.ts'
+import {
+  type Gap,
+  type Halt,
+  inheritedOf,
+  type Mark,
+  type ReplicaProgress,
+  type RiskRecords,
+} from '../pair/missingRows.ts'
 import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from '../pair/pair.ts'
-import { findPrimary, type Others, type Situation } from '../pair/promotionRule.ts'
+import { findPrimary, type Others, type Situation, sourceNode } from '../pair/promotionRule.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { isPaused } from '../server/holdUps.ts'
-import { hasReached, includesAll, parseGtids, subtract } from '../sql/gtids.ts'
+import { includesAll, parseGtids, subtract } from '../sql/gtids.ts'
 import { usualForm } from '../sql/riskySettings.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
+import { hasGoneBack, markOf, readStartPosition } from './goneBack.ts'
 import { doneSince, findSkipped, hasHalted, readHalt, timeOf } from './skips.ts'
 
 /** Sets back the variables of semi-sync that someone has changed on this node. Returns the state of its database after that. */
@@ -64,12 +72,15 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
     // MariaDB does not log what it filters either.
     const isFiltered = all.some(risk => risk.node === node && risk.kind === 'filter') && state?.flavour === 'MariaDB'
     const { halt, skipped } = isFiltered ? {} : await followHalt(pair, node, state, before[node]?.halt)
-    progress[node] = { positions, halt }
+    const mark = await nextMark(pair, situation, leader, state, before[node]?.mark)
+    // While the primary is read-only, the replica has the better copy, and may take over.
+    const wasReset = mark?.isLost === true && primary?.readOnly === false
+    progress[node] = { positions, halt, mark: wasReset ? undefined : mark }
     const atS = timeOf(state ?? primary ?? situation.own)
     begun.push(...now.map(risk => ({ ...plainRisk(risk), lacks: node, since: sinceOf(risk, node, before), atS })))
     if (skipped !== undefined)
       begun.push({ node, lacks: node, kind: 'skip', setting: `skipped transactions (${skipped})`, rows: 'rows', atS })
-    if (primary !== undefined && wasReset(primary, before[node]))
+    if (wasReset)
       begun.push({ node: leader!, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
     if (primary !== undefined && state !== undefined && hasForgotten(state, primary, before[node]))
       begun.push({ node, lacks: node, kind: 'skip', setting: 'its GTIDs reset', rows: 'rows', atS })
@@ -89,11 +100,25 @@ export async function recordRisks(pair: Pair, situation: Situation): Promise<Sit
   return { ...situation, records: files.records(nodes) }
 }
 
-/** Whether a primary has forgotten transactions that its replica has. The replica will skip those that get the same GTIDs. */
-const wasReset = (
-  { flavour, position, readOnly }: DatabaseState,
-  { positions }: ReplicaProgress[string] = {},
-): boolean => !readOnly && positions?.split(' ').every(before => !hasReached(flavour, position, before)) === true
+/** A mark stays while one of the two databases does not answer. */
+async function nextMark(
+  pair: Pair,
+  situation: Situation,
+  leader: string | undefined,
+  state: DatabaseState | undefined,
+  before: Mark | undefined,
+): Promise<Mark | undefined> {
+  const states = statesOf(situation)
+  // Only its replica shows that a read-only server is the primary.
+  const [source, primary] =
+    [...states].find(([node, { server }]) => (leader === undefined ? server === before?.server : node === leader)) ?? []
+  if (source === undefined || primary === undefined) return before
+  const kept = before?.server === primary.server && primary.replica === undefined ? before : undefined
+  const atStart = () => ask(pair, source, undefined, session => readStartPosition(session, primary))
+  if (kept && (kept.isLost || (await hasGoneBack(primary, kept, atStart)))) return { ...kept, isLost: true }
+  const follows = state?.replica !== undefined && sourceNode(situation, state.replica) === source
+  return follows ? markOf(primary, state) : kept && { ...kept, startedAtS: primary.startedAtS }
+}
 
 /**
  * MySQL: whether a replica no longer lists transactions of the primary that it had applied. A crash can take the last ones away,

@@ -109,6 +109,7 @@ function agent(hasNotices = false) {
     read: (name: string) => stored.get(name),
     write: async (name: string, text: string) => void stored.set(name, text),
     remove: (name: string) => void stored.delete(name),
+    path: (name: string) => name,
   }
   const files = { read: () => undefined, write: async () => {}, remove() {}, path: (name: string) => name }
   const after = (delayMs: number, call: () => void) => {
@@ -356,4 +357,16 @@ test.for([
   const agentsIni = `[mysqlrole]\ndatabases = alpha=a beta=b${more}\n`
   const { settings } = read({ haResources: `alpha ${line}\n`, agentsIni }, host)
   expect(recordedResource(settings!.groups[0]!)?.name).toBe(owner)
+})
+
+test('a replica with all GTIDs leaves the record while it may lack rows, and returns after its new copy', async () => {
+  const file = 'mysqlrole-main.gaps.json.unsaved'
+  const gap = { node: 'alpha', lacks: 'beta', kind: 'skip', setting: 'its GTIDs reset', rows: 'rows' }
+  stored.set(file, JSON.stringify([gap]))
+  const { run } = agent()
+  await run(10_000)
+  expect(events).toEqual(['alone'])
+  stored.delete(file)
+  await run(1_000)
+  expect(events).toEqual(['alone', 'in-step'])
 })

@@ -1,0 +1,23 @@
+/** Tells the manager when an invalid database has been replaced by a new copy; see `core/copies.ts`. */
+import type { OwnCopy } from '../../base/clusterView.ts'
+import type { DatabaseState } from '../server/databaseState.ts'
+import type { Session } from '../sql/session.ts'
+import { listDatabases, type Pair } from './pair.ts'
+
+export const copyOf = ({ host, resource }: Pair): OwnCopy | undefined => host.cluster?.copyOf?.(resource)
+
+/** In the run folder, so that no backup has it. `tandem mysql reseed` may end before the next check, or while tandemd is stopped. */
+const fileOf = ({ settings }: Pair): string => `mysqlrole-${settings.name}.copied`
+
+export const noteNewCopy = (pair: Pair): Promise<void> => pair.host.sinceBoot.write(fileOf(pair), '\n')
+
+export async function tellCopy(pair: Pair, session: Session, own: DatabaseState): Promise<void> {
+  const { host, memory } = pair
+  const copy = copyOf(pair)
+  if (copy === undefined) return
+  const isBlank = copy.isInvalid() && own.gtids.size === 0 && (await listDatabases(session)).length === 0
+  const isCopied = host.sinceBoot.read(fileOf(pair)) !== undefined
+  copy.found(memory.memory().role === 'rebuilding' ? 'empty' : isCopied || isBlank ? 'copied' : 'whole')
+  // Until the partner is heard, it may still show that this node has lost its state.
+  if (isCopied && (copy.mayConnect() || !own.readOnly)) host.sinceBoot.remove(fileOf(pair))
+}
