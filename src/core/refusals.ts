@@ -5,7 +5,7 @@ import type { Group, NodeId } from '../common/types.ts'
 import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { claimOf, holders } from './claims.ts'
-import { isInvalid } from './copies.ts'
+import { isInvalid, isPartial } from './copies.ts'
 import type { OrderAnswer, Risk } from './events.ts'
 import { awaitsFirstCheck, uncheckedText } from './firstCheck.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
@@ -67,13 +67,17 @@ export function noGroup({ config }: Cluster, name: string): string {
   return `no group ${name}; ${meant === undefined ? `haresources has ${names.join(', ')}` : `did you mean ${meant}?`}`
 }
 
+/** Whether an order chooses an invalid copy that is whole. Its agent may object for that very reason, which then does not count. */
+export const choosesInvalid = (c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): boolean =>
+  accept === 'stale-disk' && isInvalid(c, group, to) && !isPartial(c, group, to)
+
 /**
  * Why a running group is not moved to a node where it could not start, or that does not know that yet. Undefined: it may move, for
  * example because the operator accepts the outage.
  */
 export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): string | undefined {
   const { self } = c.config
-  if (accept === 'stale-disk' && isInvalid(c, group, to)) return undefined // its agent may object for that very reason
+  if (choosesInvalid(c, group, to, accept)) return undefined
   const mustWait = accept !== 'outage' && awaitsFirstCheck(c, group, to) // rule: no-order-to-unchecked-node
   if (mustWait)
     return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} ${uncheckedText}; try again in a few seconds`

@@ -8,6 +8,7 @@ import type { Order } from '../../core/events.ts'
 import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { groupsOf } from '../../core/orders.ts'
+import { choosesInvalid } from '../../core/refusals.ts'
 import { type Cluster, groupOf, isLagging, nextCounter } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
@@ -48,7 +49,8 @@ export function whyNoData(
     // This node can judge the data only if the group moves from it or to it (`known`). Stopped groups are not checked: if such a
     // group fails to start on the new node, no service is lost.
     const known = on.includes(self) ? to !== self : to === self
-    const why = on.length > 0 && known ? lacking(group, to) : undefined
+    const isChosen = 'accept' in order && choosesInvalid(c, groupOf(c, group), to, order.accept)
+    const why = on.length > 0 && known && !isChosen ? lacking(group, to) : undefined
     if (why !== undefined)
       return `${group} runs on ${on.join(' and ')} and could not start on ${to}: ${why}; to see how to repair this, type: tandem status`
   }
