@@ -55,6 +55,32 @@ describe('replication', () => {
   })
 })
 
+describe('a former primary that has lost transactions of its own', () => {
+  const others = alpha('0-2-50,0-1-90', { readOnly: false })
+  function seen(own, strict, semiSync) {
+    const values = new Map([['gtid_strict_mode', strict]])
+    const one = situation({ others, own: { ...mariadb({ id: 2, ...own }), values } })
+    return { ...one, settings: { ...one.settings, semiSync } }
+  }
+
+  test.each([
+    ['OFF', true],
+    ['ON', false],
+  ])('needs a new copy with gtid_strict_mode %s and semi_sync %s', (strict, semiSync) => {
+    const now = seen({ state: '0-2-20' }, strict, semiSync)
+    expect(nextTask(now, 'not-held').do).toBe('nothing')
+    expect(statusOf(now, 'not-held').problems).toContainEqual(
+      expect.objectContaining({ text: expect.stringContaining('(0-2-50)'), fix: expect.stringContaining('reseed') }),
+    )
+  })
+
+  test('gets them back if MariaDB takes them', () =>
+    expect(nextTask(seen({ state: '0-2-20' }, 'ON', true), 'not-held').do).toBe('replicate'))
+
+  test('has lost none if a copy has brought only a later position', () =>
+    expect(nextTask(seen({ state: '', applied: '0-1-70' }, 'ON', false), 'not-held').do).toBe('replicate'))
+})
+
 describe('a primary whose replica had 0-1-50', () => {
   const primary = (state, startedAtS, readOnly = false) => ({ ...mariadb({ state, readOnly }), startedAtS })
   const mark = markOf(primary('0-1-50', 1), replica(healthyRow))

@@ -134,6 +134,24 @@ export const restoreScenes: Readonly<Record<string, Scene>> = {
     db1!.holds--
     return undefined
   },
+
+  async 'only the database of a former primary is restored, and would skip its own transactions'({ site }) {
+    const [db1] = site.machines
+    await type(site, { on: 'db2', command: 'tandem takeover all' })
+    await untilConfirms(site, 2)
+    await type(site, { on: 'db2', command: 'tandem maintenance on --reason WHY' })
+    db1!.holds++
+    await killDatabase(db1!)
+    restoreDatabase(db1!)
+    await startServer(db1!)
+    db1!.holds--
+    const strict = (is: string) => db1!.server.run(`/*M! SET GLOBAL gtid_strict_mode = ${is} */`)
+    await strict('OFF')
+    await type(site, { on: 'db2', command: 'tandem maintenance off' })
+    await sleep(8_000)
+    await strict('ON')
+    return undefined
+  },
 }
 
 export async function playRestore(scene: Scene, hasWitness: boolean, print: (line: string) => void): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import type { Mark } from '../pair/missingRows.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
-import { formatGtids, hasReached, isWrittenBy, parseGtids } from '../sql/gtids.ts'
+import { formatGtids, hasReached, isWrittenBy, parseGtids, subtract } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 
 /** The position of the server when it began its present binary log, which each start does. Undefined: it does not tell. */
@@ -19,6 +19,18 @@ export async function readStartPosition(session: Session, { flavour }: DatabaseS
   // What a copy has brought along is in no binary log.
   const [row] = await session.query('SELECT @@GLOBAL.gtid_purged AS purged')
   return previous && `${previous['Info']},${row?.['purged']}`
+}
+
+/**
+ * The transactions that a database has written itself and has lost since, if replication would not bring them back: a replica
+ * skips events with its own server ID. Only MariaDB in strict mode takes them, and only with semi-sync.
+ */
+export function ownToSkip(state: DatabaseState, primary: DatabaseState, usesSemiSync: boolean): string | undefined {
+  const { flavour, server, gtids, readOnly, values } = state
+  if (!readOnly || (usesSemiSync && values.get('gtid_strict_mode') === 'ON')) return undefined
+  const written = new Map([...subtract(primary.gtids, gtids)].filter(([name]) => isWrittenBy(flavour, name, server)))
+  const text = formatGtids(flavour, written)
+  return hasReached(flavour, formatGtids(flavour, gtids), text) ? undefined : text
 }
 
 /** @param primary the source of that replica */

@@ -23,6 +23,7 @@ import { lacksText, toGrantAll } from '../server/privileges.ts'
 import { formatGtids, subtract } from '../sql/gtids.ts'
 import type { DatabaseError } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
+import { ownToSkip } from './goneBack.ts'
 
 /** @param fullFolder a folder of the server whose disk is full. */
 export function statusWithoutAnswer(
@@ -133,6 +134,12 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
     return {
       text: `${name} has transactions that ${primary} does not have (${formatGtids(state.flavour, errant)})`,
       ...curesOfErrant(situation, name),
+    }
+  const lost = theirs && name !== primary && ownToSkip(state, theirs, settings.semiSync)
+  if (lost)
+    return {
+      text: `${name} has lost transactions that it had written itself (${lost}), as after a restore, and replication would skip them`,
+      ...advise(toReseed(settings, name)),
     }
   const { replica, flavour, version } = state
   if (replica === undefined || isPaused(replica)) return undefined

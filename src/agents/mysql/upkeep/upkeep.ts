@@ -42,6 +42,7 @@ import { formatGtids, type Gtids, hasReached, parseGtids, subtract } from '../sq
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { saveErrant } from './errant.ts'
+import { ownToSkip } from './goneBack.ts'
 import { type Look, newLook } from './look.ts'
 import { rejoinIfUnconfirmed, undoneWarning } from './rejoin.ts'
 import { notCopiedText, statusOf, statusWithoutAnswer } from './status.ts'
@@ -108,6 +109,7 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   if (hasSource && !isRefused && own.replica!.receiver !== 'stopped' && own.replica!.applier === 'running')
     return memory.errant !== undefined && errant.size === 0 ? { do: 'forget-errant' } : nothing
   if (errant.size > 0) return { do: 'save-errant', source, gtids: errant }
+  if (ownToSkip(own, primary, situation.settings.semiSync) !== undefined) return nothing
   if (isRefused) return { do: 'log-in-again', source }
   if (!hasSource)
     return { do: 'replicate', source, wasPrimary: own.replica === undefined, isEmpty: own.gtids.size === 0 }
