@@ -44,10 +44,11 @@ async function untilCalm(site: Site): Promise<void> {
   const hasRecords = hosts.every(knowsRecords)
   const counts = (host: HostName): boolean => knowsRecords(host) && !has(site, host, beforeCounters)
   for (const host of hosts) {
+    // The witness knows no groups, so only the nodes know that counters are needed.
+    const missesCounters = host !== 'w' && counts(host) && !hosts.every(counts)
     const wanted = JSON.stringify({
       up: hosts.length,
-      problems:
-        (knowsRecords(host) && !hasRecords) || (counts(host) && !hosts.every(counts)) ? ['warning UPGRADE'] : [],
+      problems: (knowsRecords(host) && !hasRecords) || missesCounters ? ['warning UPGRADE'] : [],
       allDataOn: hasRecords && host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
