@@ -103,6 +103,8 @@ export const scenes: readonly Scene[] = [
         'until drbdadm cstate r0 | grep -q StandAlone; do sleep 0.2; done; systemctl kill -s KILL --kill-whom=main tandemd',
         60_000,
       )
+      // DRBD 9 keeps these options, and with so unequal times no handshake succeeds.
+      await lab.sh(active, 'drbdadm net-options r0 || :')
       await bringBack(spare)
       const isConnected = async () => /^(Connected|Sync)/.test(await lab.sh(active, 'drbdadm cstate r0'))
       await until('a new connection of DRBD', 90_000, isConnected, 500)
