@@ -191,7 +191,7 @@ async function causeRefusal({ lab, primary, replica }: TestCluster, row: number)
   const status = await untilStatus(replica.node, 'a refusal', seen => group(seen, name).state === 'failed', 30_000)
   const refusal = group(status, name).why ?? ''
   if (
-    !/the last commits may be missing on \w+\. To promote it although data may be lost, type on \w+: tandem mysql promote/.test(
+    !/the (last|newest) commits may be missing on \w+\. To promote it although data may be lost, type on \w+: tandem mysql promote/.test(
       refusal,
     )
   )
