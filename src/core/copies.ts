@@ -39,6 +39,10 @@ export const isInvalid = (c: Cluster, group: Group, node: NodeId): boolean => in
 
 export const isAnyInvalid = (c: Cluster, group: Group): boolean => group.homes.some(node => isInvalid(c, group, node))
 
+/** Is a copy of the group on that node invalid, and may yet have writes that the other one lacks? */
+export const mayHaveMore = (c: Cluster, group: Group, node: NodeId): boolean =>
+  copiesOn(c, group, node).some(({ invalid, surplus }) => invalid !== undefined && surplus !== undefined)
+
 /** Is a copy of the group on that node empty or half made? */
 export const isPartial = (c: Cluster, group: Group, node: NodeId): boolean =>
   node === c.config.self

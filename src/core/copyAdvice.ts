@@ -3,7 +3,7 @@ import { type Advised, advise, toType } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, Invalidity, NodeId } from '../common/types.ts'
 import { claimOf } from './claims.ts'
-import { copiesOn, invalidityOn, isInvalid, isPartial } from './copies.ts'
+import { copiesOn, invalidityOn, isInvalid, isPartial, mayHaveMore } from './copies.ts'
 import { isLeftOut, recordOf, whyNoRecordFor } from './records.ts'
 import type { Cluster } from './state.ts'
 
@@ -18,9 +18,6 @@ export const invalidityTexts: Readonly<Record<Invalidity, string>> = {
 
 export const hasServed = (c: Cluster, group: Group, node: NodeId): boolean =>
   copiesOn(c, group, node).some(({ invalid, surplus }) => invalid !== undefined && surplus === 'served')
-
-const mayHaveMore = (c: Cluster, group: Group, node: NodeId): boolean =>
-  copiesOn(c, group, node).some(({ invalid, surplus }) => invalid !== undefined && surplus !== undefined)
 
 function isKnownOld(c: Cluster, group: Group, node: NodeId): boolean {
   const claim = claimOf(c, group, node)

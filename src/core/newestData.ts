@@ -13,7 +13,7 @@
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
-import { isInvalid } from './copies.ts'
+import { isInvalid, mayHaveMore } from './copies.ts'
 import { mayHaveForgotten } from './dirtyFlags.ts'
 import type { ClusterConfig, Saved } from './events.ts'
 import { isBehind, recordOf } from './records.ts'
@@ -191,6 +191,7 @@ function isOutlived(c: Cluster, group: Group, peer: Peer): boolean {
   const free = peer.left || (runs ? seemsOff(why) : why === 'free')
   if (!runs && (c.standby || failed !== undefined)) return false // rule: newest-data-claim-needs-able-node
   if (!runs && mayHaveForgotten(c, group, peer)) return false // rule: dirty-data-are-not-newest
+  if (!runs && mayHaveMore(c, group, peer.node)) return false // rule: end-of-invalid-copy-is-no-proof
   if (!runs && waitsUnfenced(c, group, peer)) return false // rule: newest-data-stay-with-silent-node
   if (free && peer.gen > 0) return true // rule: newest-data-claim-needs-met-peer
   return runs && (free || c.accepted.has(acceptanceOf('two-holders', name, peer))) // rule: accepted-takeover-has-newest-data

@@ -7,6 +7,7 @@ import { closestWord } from '../config/problem.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
 import { judge } from './assess.ts'
 import { holders } from './claims.ts'
+import { isAnyInvalid } from './copies.ts'
 import { lossText } from './copyAdvice.ts'
 import { chooseCopies, givesUpPartner } from './copyKeeping.ts'
 import { movesBetween } from './decision.ts'
@@ -332,7 +333,13 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
   if (group === undefined) return [c, refuse(noGroup(c, order.group))]
   const to = c.config.nodes.find(node => node === order.to)
   if (to === undefined) return [c, refuse(noNode(c, order.to))]
-  const { assignment } = c.groups.get(group.name)!
+  const state = c.groups.get(group.name)!
+  const { assignment, run } = state
+  const chooses = to === c.config.self && order.accept === 'stale-disk' && isAnyInvalid(c, group) // rule: choice-forgets-failures
+  if (chooses && run.failed !== undefined) {
+    const [next, answer] = move(withGroup(c, group.name, { ...state, run: forgetFailures(run) }), order)
+    return [answer.ok ? next : c, answer]
+  }
   const words = `move ${shellWord(group.name)} --to ${to}`
   const isThere = assignment.owner === to && stateOn(c, group, to) === 'running'
   const against =

@@ -144,6 +144,16 @@ export const restoreMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
+    name: 'a node counts as the newest because one without a state has left',
+    rule: 'end-of-invalid-copy-is-no-proof',
+    becomes: '',
+  },
+  {
+    name: 'an earlier failure refuses the order that chooses a copy',
+    rule: 'choice-forgets-failures',
+    becomes: 'const chooses = false',
+  },
+  {
     name: 'status advises the copy that may have been restored',
     rule: 'advice-prefers-valid-copy',
     part: 'isKnownOld(c, group, otherHome(group, node))',
