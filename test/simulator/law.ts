@@ -160,7 +160,10 @@ export class Law extends DataHistory {
     for (const node of record.excuses.mayTellOfLoss) {
       const told = after.members.peers.get(node)?.report?.counters?.find(one => one.node === host.node)?.count
       const saved = host.disk.saved?.counters?.list.find(one => one.node === node)?.count
-      if (told !== undefined && saved !== undefined && saved >= told) record.excuses.mayTellOfLoss.delete(node)
+      // A peer tells only what it has saved, and may know more.
+      const knows = this.world.host(node).manager?.cluster.counters?.list.find(one => one.node === host.node)?.count
+      if (told !== undefined && saved !== undefined && saved >= Math.max(told, knows ?? 0))
+        record.excuses.mayTellOfLoss.delete(node)
     }
     this.noteMeeting(after)
     this.noteHistory(host)

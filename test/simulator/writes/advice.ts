@@ -3,7 +3,7 @@
  *
  * - R4: the nodes never name different orders.
  * - R5: no order is needed if the other node had every write, and nothing but the restore has gone wrong.
- * - R6: a copy is replaced only if the other one has every confirmed write, or the status says what is to be saved first.
+ * - R6: a copy is replaced only if the other one has every confirmed write that it has, or the status says what is to be saved first.
  */
 import type { NodeId } from '../../../src/common/types.ts'
 import { act } from '../faults.ts'
@@ -56,7 +56,8 @@ function replaceCopy(data: Replication): boolean {
       continue
     const { history } = data.other(copy)
     const { branch } = world.restores.forkOf(data)
-    if (!contains(history, data.ledger.owed) || (!contains(history, branch) && branch && !fix.includes('first save')))
+    const hasMore = !contains(history, data.ledger.owed) && !contains(history, copy.history)
+    if (hasMore || (!contains(history, branch) && branch && !fix.includes('first save')))
       world.rules.violated('R6', `the status advises to erase writes of ${data.resource.name} that only ${node} has`)
     world.log(`${node} gets a new copy of ${data.resource.name}`)
     world.rules.count('new copy')

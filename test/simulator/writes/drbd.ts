@@ -185,6 +185,8 @@ export class DrbdWithHandler extends Drbd {
 
 /** The third host is the witness. It lets a node keep the quorum, but not regain it, and agrees to one primary only. */
 export class DrbdWithQuorum extends Drbd {
+  override readonly waitsForRecord = false
+
   override tick(): void {
     for (const copy of this.copies.filter(({ host }) => isAwake(host))) {
       const marks = this.marksOf(copy)

@@ -59,6 +59,8 @@ export abstract class Replication {
   readonly noticeMs: number
   /** The counters of Tandem watch over this kind of data. */
   readonly isCounted: boolean = true
+  /** A primary confirms no write alone before the record says so. */
+  readonly waitsForRecord: boolean = true
   protected readonly random: Random
   /** When the next step of the link is done: its connect, or its resync. */
   private dueMs: number | undefined
@@ -200,6 +202,8 @@ export abstract class Replication {
     }
     if (host.manager !== copy.start?.manager) copy.start = undefined
     if (copy.isPrimary && !isLive(this.instanceOn(host), this.world.nowMs)) copy.isPrimary = copy.isAlone = false
+    const fork = this.world.restores.forkOf(this)
+    if (fork.sleeper === copy && !copy.isPrimary) fork.sleeper = undefined
   }
 
   private instanceOn({ machine }: Host): Instance {
@@ -237,6 +241,7 @@ export abstract class Replication {
     const reaches = isShared && !other.isPartial && other.history === copy.history.before
     if (reaches) other.history = copy.history
     const { restores } = this.world
+    if (restores.forkOf(this).sleeper === copy) return
     const mayBeLost = !reaches && this.mayBeLost(copy)
     if (!restores.excuses(this, copy, 'confirms a write of')) this.ledger.confirms(copy.host, copy.history, mayBeLost)
     else {

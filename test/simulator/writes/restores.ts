@@ -6,13 +6,14 @@
  * - R2: beside a partner that knows better, the replication connects only to make a full copy.
  * - R3: if a restored copy has served before that, the partner does not start without an order.
  */
+import { copyIdOf } from '../../../src/core/copies.ts'
 import { afterBoot } from '../../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../../src/forecast/hosts/network.ts'
 import type { DiskContents, Host } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { contains, type Write } from './ledger.ts'
-import { type Copy, type Replication, tickMs } from './replication.ts'
+import { type Copy, isFrozen, type Replication, tickMs } from './replication.ts'
 
 /** The ten seconds of the manual, and a moment for heartbeats and disks. */
 const noticedAfterMs = 11_000
@@ -49,6 +50,14 @@ interface Fork {
   branch?: Write | undefined
   /** An order has accepted the loss of what this copy lacks when it starts. */
   chosen?: Copy | undefined
+  /** The primary that this order has given up while it was frozen, and wrote alone. It confirms writes until it is stopped. */
+  sleeper?: Copy | undefined
+}
+
+/** A write that began while the disk hung is not answered when the disk works again. */
+function savesNow({ disk, manager, localMs }: SimulatedHost): boolean {
+  const { asked, askedAtMs = localMs } = manager?.cluster.disk ?? {}
+  return disk.writable && (asked === undefined || localMs - askedAtMs < 1_000)
 }
 
 export class Restores {
@@ -115,15 +124,22 @@ export class Restores {
       if (fork.chosen === copy) fork.chosen = undefined
       fork.mayDiffer = knowers.has(other.host)
       // Without a witness, no host knows of writes that only the restored node had.
-      if (world.files.witness === undefined && !data.isComplete(other)) data.ledger.owes(other.host, other.history)
+      // Nor does one if DRBD has gone on by its quorum, and the record has not followed yet.
+      const isUnknown = world.files.witness === undefined || (!data.waitsForRecord && !this.isRecordedAlone(data, host))
+      if (isUnknown && !data.isComplete(other)) data.ledger.owes(other.host, other.history)
     }
+  }
+
+  private isRecordedAlone({ resource }: Replication, host: Host): boolean {
+    const records = this.world.hosts.flatMap(one => (one === host ? [] : (one.disk.saved?.records?.list ?? [])))
+    return records.some(({ id, only }) => id === copyIdOf(resource) && only === host.node)
   }
 
   tick(): void {
     const count = (host: Host, contactMs: Map<Host, number>, mustSave: boolean): void => {
       for (const peer of this.world.hosts) {
         if (peer === host) continue
-        const counts = this.inContact(host, peer) && (!mustSave || (host.disk.writable && peer.disk.writable))
+        const counts = this.inContact(host, peer) && (!mustSave || (savesNow(host) && savesNow(peer)))
         if (counts) contactMs.set(peer, (contactMs.get(peer) ?? 0) + tickMs)
         else if (contactMs.has(peer) || this.mayHear(host, peer)) contactMs.set(peer, 0)
       }
@@ -167,6 +183,8 @@ export class Restores {
     if (!this.forkOf(data).old.has(copy)) return false
     if (this.restored.get(copy.host)!.hasHeard)
       this.world.rules.violated('R1', `${copy.host.node} ${doing} ${data.resource.name} after its restore`)
+    // Tandem cannot tell whether it has confirmed a write.
+    this.needsNoOrder = false
     return true
   }
 
@@ -205,6 +223,8 @@ export class Restores {
   goesOnWith(data: Replication, copy: Copy): void {
     const fork = this.forkOf(data)
     fork.old.delete(copy)
+    const other = data.other(copy)
+    if (fork.chosen === copy && other.isPrimary && other.isAlone && isFrozen(other.host)) fork.sleeper = other
     fork.branch = fork.chosen = undefined
     data.ledger.owes(copy.host, copy.history)
   }

@@ -14,6 +14,7 @@ import { hasHiddenFault, statusOn } from '../promises.ts'
 import { endAllFaults, views } from '../recovery.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { followAdvice } from './advice.ts'
+import { contains } from './ledger.ts'
 import { type Copy, isAwake, type Replication, tickMs } from './replication.ts'
 
 /** The host on which the whole group runs, and that has just confirmed a write. */
@@ -119,6 +120,15 @@ function liftDirtyFlag({ world, group, copies }: Replication): boolean {
   )
 }
 
+/** Without a witness, a node that has just returned may take over with old data. Only an operator ends that split brain. */
+function endSplitBrain(data: Replication): void {
+  const { world, copies } = data
+  const [primary, other] = [copies.find(one => one.isPrimary), copies.find(one => !one.isPrimary)]
+  if (world.files.witness !== undefined || primary === undefined || other === undefined || other.isPartial) return
+  const isKnown = copies.some(({ host }) => host.manager?.cluster.copies.some(({ invalid }) => invalid) !== false)
+  if (!isKnown && !contains(primary.history, other.history) && data.isComplete(primary)) data.rebuild(other.host)
+}
+
 /** Ends all faults. As soon as a take-over is promised again, the node that serves loses its power. */
 export function checkReturns(world: SimulatedWorld): void {
   const random = randomFor(world.setting.seed, 'returns')
@@ -145,6 +155,7 @@ export function checkReturns(world: SimulatedWorld): void {
       const needsClear = c?.groups.get(data.group.name)?.run.failed || c?.inabilities.has(data.group.name)
       if (needsClear && uncleared.delete(host)) host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
     }
+    endSplitBrain(data)
     return isPromised(data)
   }
   if (!runUntil(world, limitMs, isProtectedAgain)) {
