@@ -68,7 +68,7 @@ export function noGroup({ config }: Cluster, name: string): string {
 }
 
 /** Whether an order chooses an invalid copy that is whole. Its agent may object for that very reason, which then does not count. */
-export const choosesInvalid = (c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): boolean =>
+export const choosesInvalid = (c: Cluster, group: Group, to: NodeId, accept: string | undefined): boolean =>
   accept === 'stale-disk' && isInvalid(c, group, to) && !isPartial(c, group, to)
 
 /**
