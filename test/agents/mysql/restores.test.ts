@@ -46,6 +46,15 @@ describe('replication', () => {
     expect([true, false].map(mayConnect => task({ own: stopped, mayConnect }))).toEqual(['start-replica', 'nothing'])
   })
 
+  test('does not begin for an invalid copy, but what only that copy has is saved and named', () => {
+    const own = mariadb({ id: 2, state: '0-1-50,0-2-51' })
+    expect(task({ own, isInvalid: true })).toBe('save-errant')
+    const memory = { role: 'replica', errant: { gtids: '0-2-51', file: '/saved.sql' } }
+    const { problems } = statusOf(situation({ others, own, memory, isInvalid: true }), 'not-held')
+    expect(problems).toMatchObject([{ text: expect.stringMatching(/saved in \/saved\.sql\. .*reseed/) }])
+    expect(JSON.stringify(problems)).not.toContain('forget')
+  })
+
   test.each(['isInvalid', 'isPartnersInvalid'])('with %s it is stopped, and the agent gives no advice', flag => {
     expect(task({ own: replica(healthyRow), [flag]: true })).toBe('stop-receiver')
     expect(task({ own: stopped, [flag]: true })).toBe('nothing')

@@ -63,7 +63,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
       ...missingPrivileges(situation).map(text => ({ text, ...advise(toGrantAll) })),
       // The status has a problem of its own for an invalid copy, and other advice might contradict it.
       ...(situation.isInvalid || situation.isPartnersInvalid
-        ? []
+        ? savedOfInvalid(situation)
         : [
             ...rememberedProblems(situation),
             ...riskProblems(situation),
@@ -94,26 +94,33 @@ const thenSay = (text: string, { fix, commands }: Advised): DataProblem => ({
 export const notCopiedText = (node: string, source: string, databases: string): string =>
   `${node} is not a replica yet: it lacks databases of ${source} that replication cannot copy (${databases})`
 
+function errantProblem({ node, memory: { errant } }: Situation, cures: Advised): DataProblem[] {
+  if (errant === undefined) return []
+  const saved =
+    'file' in errant
+      ? `They are saved in ${errant.file}`
+      : `They are NOT saved, and Tandem tries again (${errant.unsaved})`
+  const text = `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica`
+  return [thenSay(`${text}. ${saved}`, cures)]
+}
+
+/** Only a new copy helps here, and only while the other one serves. */
+const savedOfInvalid = (situation: Situation): DataProblem[] =>
+  situation.isInvalid && findPrimary(situation.others) !== undefined
+    ? errantProblem(situation, advise(toReseed(situation.settings, situation.node)))
+    : []
+
 function rememberedProblems(situation: Situation): DataProblem[] {
   const { node, settings, memory } = situation
-  const { errant, lacks, forced, damaged, role } = memory
+  const { lacks, forced, damaged, role } = memory
   const reseed = advise(toReseed(settings, node))
-  const saved =
-    errant &&
-    ('file' in errant
-      ? `They are saved in ${errant.file}`
-      : `They are NOT saved, and Tandem tries again (${errant.unsaved})`)
   const found = [
     damaged && { text: `${node}: ${explainDamage(node, damaged)}`, commands: reseed.commands },
     role === 'rebuilding' && {
       text: `${node}: a new copy of its data is not finished`,
       ...advise('wait if one is being made', ...reseed.commands),
     },
-    errant &&
-      thenSay(
-        `${node} has transactions that the primary does not have (${errant.gtids}), so it is not a replica. ${saved}`,
-        curesOfErrant(situation, node),
-      ),
+    ...errantProblem(situation, curesOfErrant(situation, node)),
     lacks && thenSay(notCopiedText(node, lacks.source, lacks.databases), reseed),
     forced &&
       `${node} was promoted at ${forced.at} although ${forced.refusal} (accepted by an operator: ${forced.reason})`,

@@ -80,8 +80,7 @@ export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitM
   if (stand === 'leave-alone') return nothing
   if (stand === 'held') return own.readOnly ? nothing : taskOfPrimary(situation)
   if (!own.readOnly) return { do: 'make-read-only' }
-  if (situation.isInvalid || situation.isPartnersInvalid)
-    return (own.replica?.receiver ?? 'stopped') === 'stopped' ? nothing : { do: 'stop-receiver' }
+  if (situation.isInvalid || situation.isPartnersInvalid) return taskWhileApart(situation)
   const primary = situation.mayConnect === false ? undefined : findPrimary(situation.others)
   const task = primary === undefined ? nothing : taskOfReplica(situation, ...primary)
   const mayPause = holdUps.some(one => one.node === node && one.cause === 'pause' && one.forMs < pauseLimitMs)
@@ -89,6 +88,14 @@ export function nextTask(situation: Situation, stand: GroupPresence, pauseLimitM
   const { receiver, abortedForMs = pauseLimitMs } = own.replica ?? {}
   const hasJustAborted = receiver !== 'stopped' && abortedForMs < pauseLimitMs
   return task.do === 'start-replica' && (mayPause || hasJustAborted) ? nothing : task
+}
+
+/** One of the two copies is invalid, so nothing is replicated. What only this one has is saved all the same. */
+function taskWhileApart(situation: Situation): Task {
+  if ((situation.own.replica?.receiver ?? 'stopped') !== 'stopped') return { do: 'stop-receiver' }
+  const primary = situation.isInvalid ? findPrimary(situation.others) : undefined
+  const task = primary && taskOfReplica(situation, ...primary)
+  return task?.do === 'save-errant' ? task : nothing
 }
 
 function taskOfPrimary(situation: Situation): Task {
@@ -234,7 +241,7 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       if (needsSuperReadOnly(situation, now)) await execute(session, ...statementsFor(own.version).readOnly(true))
       const task = nextTask(situation, now, pair.settings.pauseLimitMs)
       const failure = await perform(pair, session, situation, task)
-      if (task.do === 'save-errant' && stand() === 'not-held')
+      if (task.do === 'save-errant' && stand() === 'not-held' && !situation.isInvalid)
         await rejoinIfUnconfirmed(pair, session, situation, watch)
       const ofEvents = await tendEvents(pair, session, situation, look, stand())
       const told = statusOf({ ...situation, memory: pair.memory.memory() }, now)
