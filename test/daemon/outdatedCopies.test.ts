@@ -57,6 +57,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
     checkCopy: async () => ({ ok: true }),
     isUnchecked: () => false,
     isBarred: () => false,
+    willReconnect: () => drbd.connection === 'StandAlone',
     unknownCopies: () => [],
     hasNoHeir: () => false,
     optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),
@@ -104,6 +105,16 @@ describe('a copy without replication while another node writes the data', () => 
     expect(said).toEqual([
       expect.stringContaining('the DRBD copy of r0 on this node is marked as outdated, because beta writes new data'),
     ])
+  })
+
+  test('is barred at once, but marked later, if it was primary while Tandem kept it apart', async () => {
+    const { core, drbd, pass, outdated } = lab({ role: 'Primary', connection: 'StandAlone' })
+    await pass(2_000, undefined)
+    Object.assign(drbd, { role: 'Secondary', connection: 'Connecting' })
+    await pass(5_000, 'running')
+    expect([outdated, core.cluster().lastReport?.claims.get(web)?.outdated]).toEqual([[], true])
+    await pass(7_000, 'running')
+    expect(outdated).toEqual(['r0'])
   })
 
   test('is marked as outdated even if it is not up, because a start would use it', async () => {

@@ -43,6 +43,8 @@ export interface CopyCareOptions extends CopyWatcher {
   isUnchecked(name: string): boolean
   /** Whether a verify has begun whose result is not known yet. */
   awaitsVerify?(name: string): boolean
+  /** Whether Tandem has disconnected the resource, and will connect it again. */
+  willReconnect?(name: string): boolean
   /** Whether Tandem refuses to make the copy primary, although DRBD may allow it. */
   isBarred(name: string, state: DrbdState | undefined): boolean
   /** Like `outdate`, but it does not wait for a running action. */
@@ -64,6 +66,8 @@ const lookEveryMs = 500
  * If the other node still sends heartbeats this long after DRBD lost the connection, it is alive, and only replication is broken.
  */
 const afterMs = 1_000
+/** How long DRBD gets to connect and find a split brain. DRBD would not copy from an outdated disk, so the operator would have no choice. */
+const handshakeMs = 10_000
 /** After a boot, the state of DRBD is unknown for a few seconds. */
 const unknownMs = 10_000
 /** If a copy could not be marked as outdated, this node tries again after this time. */
@@ -99,6 +103,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const { clock, cluster } = options
   /** Since when each copy has received no new data from the other node. */
   const since = new Map<string, number>()
+  /** Copies that have been primary while Tandem kept them apart; true: they miss writes, but are not marked yet. */
+  const rivals = new Map<string, boolean>()
   /** The last attempt to mark each copy as outdated. */
   const tried = new Map<string, { readonly ok: boolean; readonly atMs: number }>()
   /** DRBD resources that are down on this node, and that tandemd has marked as outdated in their metadata on disk. */
@@ -143,7 +149,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
       }
       for (const name of options.unknownCopies(group)) await judge(group, name, undefined, true)
       const is = copies.some(([name, state]) => (state === undefined ? down.has(name) : diskOf(state) === 'Outdated'))
-      cluster.report(group, 'outdated', is)
+      cluster.report(group, 'outdated', is || copies.some(([name]) => rivals.get(name)))
     }
     if (!ended) cancel = clock.after(lookEveryMs, look)
   }
@@ -178,6 +184,9 @@ export function watchCopies(options: CopyCareOptions): () => void {
   async function judge(group: GroupName, name: string, state: DrbdState | undefined, isUnknown = false): Promise<void> {
     if (state !== undefined && !getsNoUpdates(state)) {
       for (const forgotten of [since, tried, down]) forgotten.delete(name)
+      const isApart = state.role === 'Primary' && !reachesAllCopies(state) && cluster.records === undefined
+      if (isApart && (rivals.has(name) || options.willReconnect?.(name))) rivals.set(name, false)
+      else rivals.delete(name)
       return
     }
     const sinceMs = since.get(name) ?? clock.nowMs()
@@ -187,6 +196,10 @@ export function watchCopies(options: CopyCareOptions): () => void {
     if (holder === undefined || last?.ok || (last && clock.nowMs() < last.atMs + retryMs)) return
     if (state !== undefined && (reaches(state, holder) || mayBeHeir(name, state, holder))) return
     if (isUnknown && !cluster.writesAlone(holder)) return
+    if (rivals.has(name)) {
+      rivals.set(name, true)
+      if (clock.nowMs() < sinceMs + handshakeMs) return
+    }
     const outcome = await options.outdate(group, name)
     tried.set(name, { ok: outcome.ok, atMs: clock.nowMs() })
     if (outcome.ok && state === undefined) down.add(name)

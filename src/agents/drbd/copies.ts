@@ -236,6 +236,7 @@ export function drbdCopies(
         checkCopy: inTurn('checkCopy'),
         isUnchecked: name => reconnectedTo(host, name) !== undefined,
         awaitsVerify: name => awaitsVerify(host, name),
+        willReconnect: name => willReconnect(host, name),
         isBarred: (name, state) => whyBehind(host, name, state) !== undefined,
         outdateNow,
         readNow,
