@@ -262,7 +262,7 @@ export const cases: readonly Case[] = [
     async run() {
       const bare = (server: Server): void => {
         withoutLines(
-          /^(log_bin|log_slave_updates|gtid_strict_mode|gtid_mode|enforce_gtid_consistency|plugin_load_add|\w*rpl_semi\w+) .*\n/gm,
+          /^(log_bin|log_slave_updates|log_replica_updates|gtid_strict_mode|gtid_mode|enforce_gtid_consistency|plugin_load_add|\w*rpl_semi\w+) .*\n/gm,
         )(server)
         withLines('skip_log_bin', 'log_slave_updates=OFF', 'binlog_format=MIXED', 'relay_log_recovery=ON')(server)
         if (isMysql()) withLines('gtid_mode=OFF', 'enforce_gtid_consistency=OFF')(server) // on by default in 9.6

@@ -54,6 +54,10 @@ export const mishaps: readonly Case[] = [
       }
       ensureOk(await replica.start(), 'the start')
       swapRoles(pair)
+      if (isMysql()) {
+        await untilSaid(primary, /replication would skip them.*tandem mysql reseed/)
+        assert.ok('from' in (await primary.reseed()))
+      }
       await untilInSync(pair)
       assert.deepEqual([await rowsOn(primary), await rowsOn(replica)], [5, 5])
     }),

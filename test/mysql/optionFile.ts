@@ -25,7 +25,8 @@ export const ofSomeTests: Reasons = {
   'the holder of a lock is known only with these': 'performance_schema performance_schema_instrument',
   'a server starts writable, for all accounts or for privileged ones': 'read_only super_read_only',
   'status must advise what a bare server lacks': `binlog_format enforce_gtid_consistency gtid_mode gtid_strict_mode
-    log_slave_updates skip_log_bin`,
+    log_replica_updates log_slave_updates skip_log_bin`,
+  'a replica of MySQL could not run the events of its primary': 'event_scheduler',
   'a server has the older plugins of semi-sync, or is a read replica as the recipe describes it':
     'plugin_load_add rpl_semi_sync_replica_enabled rpl_semi_sync_slave_enabled skip_replica_start',
 }
