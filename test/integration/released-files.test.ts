@@ -52,6 +52,12 @@ describe('files of a release', needs(history('d90248b0')), () => {
     expect([calls(alpha).sort(), calls(beta)]).toEqual([['start a', 'start b', 'start web'], []])
     expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
 
+    // An order is refused until the new tandem-beat of alpha has learned that beta hears it.
+    const hearsNewBeat = ({ nodes }: Status) =>
+      nodes.some(({ name, generation = 0 }) => name === 'alpha' && generation > 1)
+    await untilStatus(beta, 'the new tandem-beat of alpha', hearsNewBeat, limitMs)
+    const plan = () => type(alpha, 'move', 'a', '--to', 'beta', '--dry-run')
+    await until('that beta hears alpha', limitMs, async () => !/does not hear/.test(JSON.stringify(await plan())))
     const refused = await type(alpha, 'move', 'b', '--to', 'beta')
     expect([refused.code, (refused.out + refused.err).replace(/\s+/g, ' ')]).toEqual([
       4,
