@@ -1,6 +1,6 @@
 /*
  * How the nodes of a pair notice that one of them has gone back in time (src/core/counters.ts), and what follows for its copy
- * (src/core/invalidCopies.ts). For the model checker spin. record.pml shows what the record makes of that.
+ * (src/core/copyKeeping.ts). For the model checker spin. record.pml shows what the record makes of that.
  *
  * - A node saves at any time, or never. A crash loses all that it has not saved.
  * - A node hears its partner at any time, or never, and acts on that report for as long as it likes.
@@ -13,6 +13,7 @@
  * - isNoFalseAlarm: no copy is called restored unless its host was, and no manager finds that twice.
  * - servesNoOldCopy: a restored copy does not start once its node has heard the partner, unless an order has chosen it since.
  * - losesNoNewWrite: if it has served before that, the partner does not start either without an order.
+ * - keepsOrder: finding the restore does not undo an order that has chosen the copy since, unless there was a second order.
  * - connectsNoOldCopy: after a restore the replication connects only to make a full copy.
  *
  * `-DWITHOUT=N` removes rule N. `-DSTEPS=N` and `-DORDERS=N` bound the search.
@@ -70,6 +71,7 @@ bit isOld[2];     /* the copy has gone back, and has been neither erased nor cho
 bit hasNewWrite;  /* such a copy has confirmed a write, and no order has decided about it */
 bit mayDiffer;    /* the copies may differ although their numbers are equal */
 bit isErased[2];
+bit isChosen[2];  /* an order has chosen the copy since its last restore */
 bit isReportNew[2]; /* the node has heard its partner since that write */
 
 #define gap (GAP_OF_TWO -> 2 : 1)
@@ -96,7 +98,9 @@ inline hear(n) {
      memory[n].count = heard[n].count + CATCH_UP_COUNTS_ON; hasNoticed[n] = 1;
      if
      :: memory[n].order && (heard[n].choice < memory[n].choice || !ORDER_COUNTS_ONCE) -> memory[n].order = GIVES_UP
-     :: else -> memory[n].isInvalid = 1; memory[n].order = 0
+     :: else ->
+        assert(!isChosen[n] || orders > 1); /* keepsOrder */
+        memory[n].isInvalid = 1; memory[n].order = 0
      fi
   :: else
   fi;
@@ -121,7 +125,7 @@ inline hear(n) {
 
 #define mayRestore(n) (backedUp == n && restores < 2 && disk[other(n)].count >= backup.count + 2)
 
-inline restore(n) { boot(n); restores++; wasRestored[n] = 1; isOld[n] = 1; isErased[n] = 0; mayDiffer = 1; hasNewWrite = 0 }
+inline restore(n) { boot(n); restores++; wasRestored[n] = 1; isOld[n] = 1; isErased[n] = 0; isChosen[n] = 0; mayDiffer = 1; hasNewWrite = 0 }
 
 inline stepOfNode(n) {
   if
@@ -148,7 +152,7 @@ inline stepOfNode(n) {
        memory[n].order = (memory[n].isInvalid || memory[n].order == GIVES_UP -> GIVES_UP : OPEN);
        memory[n].isInvalid = 0; memory[n].hasServed = 0;
        save(n);
-       isOld[n] = 0; hasNewWrite = 0
+       isOld[n] = 0; hasNewWrite = 0; isChosen[n] = 1
      }
   :: d_step { memory[n].isInvalid && !isErased[other(n)] -> isErased[n] = 1; isOld[n] = 0; hasNewWrite = 0 }
   :: d_step { memory[n].isInvalid && (isErased[n] || !VALID_ONLY_WHEN_NEW) -> memory[n].isInvalid = 0; memory[n].hasServed = 0 }

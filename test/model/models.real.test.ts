@@ -15,7 +15,7 @@ const models = [
     rules: 15,
     short: ['STEPS=4', 'ORDERS=1'],
     long: ['STEPS=4', 'ORDERS=2'],
-    broken: /assertion violated.*(wasRestored|isOld|hasNewWrite|mayDiffer)/,
+    broken: /assertion violated.*(wasRestored|isOld|isChosen|hasNewWrite|mayDiffer)/,
   },
 ]
 
