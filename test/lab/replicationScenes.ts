@@ -20,7 +20,8 @@ const failing: Layout = { onNoQuorum: 'io-error' }
 const freezing: Layout = { onNoQuorum: 'suspend-io' }
 const withHandler: Layout = { onNoQuorum: 'io-error', hasHandler: true }
 
-const reconnects = /^drbdadm (adjust|connect|up) /
+/** DRBD 9 can find no common history with a primary that has given up its writes. That copy is then made anew. */
+const reconnects = /^drbdadm (adjust|connect|up|down r0 && drbdadm create-md) /
 
 const untilSays = (pair: Pair, guest: GuestName, what: string, test: (status: PairStatus) => unknown) =>
   until(
