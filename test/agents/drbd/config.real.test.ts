@@ -38,6 +38,14 @@ async function advice(
 const matching = (...texts: readonly RegExp[]): readonly unknown[] => texts.map(text => expect.stringMatching(text))
 
 describe('the configuration of DRBD 9', needsDrbdadm(), () => {
+  test('an enabled drbd.service is named, because it would connect a restored copy', async () => {
+    const file = configFile(`common { ${careful} }\nresource r0 { ${oneVolume} ${threeHosts()} ${mesh} }`)
+    const { host, drbd, finish } = fakeHost({ version: 9 })
+    drbd.answers.set('drbdadm dump', () => runDrbdadm(file, ['dump', 'all']))
+    const found = await finish(bindDrbd(['r0']).advice!({ ...host, exists: () => true }))
+    expect(found.at(-1)!.text).toMatch(/^drbd\.service connects DRBD at a boot.*systemctl disable drbd/)
+  })
+
   test.each<[string, string, readonly RegExp[]]>([
     ['a third host without a disk', threeHosts() + mesh, []],
     ['three disks', threeHosts('') + mesh, []],

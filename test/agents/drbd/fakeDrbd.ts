@@ -88,7 +88,7 @@ export function fakeHost(more: Partial<FakeDrbd> = {}): FakeHost {
     use: () => events,
     lasting: filesInMemory(),
     sinceBoot: filesInMemory(),
-    exists: (path: string) => path !== '/proc/drbd' || drbd.loaded,
+    exists: (path: string) => (path === '/proc/drbd' ? drbd.loaded : !path.endsWith('/drbd.service')),
     read: (path: string) => (path === '/proc/drbd' ? `version: ${drbd.version}.0\n` : undefined),
     note: (text: string) => notes.push(text),
     alone: (_name: string, work: () => Promise<unknown>) => work(),
