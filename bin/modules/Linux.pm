@@ -8,21 +8,21 @@ sub SCHED_OTHER () { 0 }       sub SCHED_RR () { 2 }           sub PROT_READ () 
 # The numbers of the calls depend on the processor, which the header of a program names.
 sub POWERPC () { 21 }
 my %numbers = (
-  62 => [228, 151, 144, 157, 9],                          # x86-64
-  3 => [265, 152, 156, 172, 192],                         # i386
-  40 => [263, 152, 156, 172, 192],                        # ARM
-  POWERPC, [246, 152, 156, 171, 90],
-  22 => [260, 152, 156, 172, undef],                      # s390x
-  map { $_ => [113, 230, 119, 167, 222] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
+  62 => [228, 151, 144, 157, 9, 267, 166],                        # x86-64
+  3 => [265, 152, 156, 172, 192, 305, 52],                        # i386
+  40 => [263, 152, 156, 172, 192, 332, 52],                       # ARM
+  POWERPC, [246, 152, 156, 171, 90, 296, 52],
+  22 => [260, 152, 156, 172, undef, 298, 52],                     # s390x
+  map { $_ => [113, 230, 119, 167, 222, 78, 39] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
 );
-my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap);
+my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2);
 
 # Must come first.
 sub find_calls {
   open my $perl, '<', $^X or die "$^X: $!\n";
   sysread $perl, my $header, 20 or die "$^X: $!\n";
   $processor = unpack 'x18 S', $header;
-  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap) =
+  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2) =
     @{ $numbers{$processor} // die "Tandem does not know the system calls of this kind of processor\n" };
 }
 
@@ -48,5 +48,14 @@ sub map_file {
   my $unit = $mmap == 192 ? 4096 : 1; # mmap2 counts pages
   return syscall($mmap, 0, $length, PROT_READ, MAP_SHARED, fileno $file, $offset / $unit | 0) != -1;
 }
+
+# The target of the link that was opened with O_PATH.
+sub read_link {
+  my ($no_name, $target) = ('', "\0" x 4096);
+  my $length = syscall $readlinkat, fileno $_[0], $no_name, $target, length $target;
+  return $length < 0 ? undef : substr $target, 0, $length;
+}
+
+sub unmount { syscall($umount2, my $path = "$_[0]", 0 + $_[1]) == 0 }
 
 1;

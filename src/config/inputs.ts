@@ -11,6 +11,8 @@ export interface Owned {
   readonly gid: number
   /** Permission bits, e.g. 0o1777. */
   readonly mode: number
+  /** It is neither the file nor one of its folders, but a link on the way leads through it, or it is an interpreter, for example. */
+  readonly isIndirect?: true | undefined
 }
 
 /** A configuration file with its text. */
@@ -111,6 +113,10 @@ export interface HostFacts {
   programFault?(path: string): ScriptFault | undefined
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */
   programAt?(path: string): readonly Owned[]
+  /** Like `programAt`, followed by the interpreter of the program, and by a script that the arguments name. */
+  commandAt?(program: string, args: readonly string[]): readonly Owned[]
+  /** The same for each folder in which Tandem looks for the tools of the system, and for its own programs. */
+  toolsOwned?(): readonly (readonly Owned[])[]
   /** Asks a fence program for its metadata; undefined if it has none. That can take seconds, so only `tandem check` does it. */
   fenceMetaData?(path: string): MetaData | undefined
   /** A file, followed by all its parent folders. Empty if it does not exist. */

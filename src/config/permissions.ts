@@ -15,16 +15,22 @@ const sticky = 0o1000
  *
  * @param owned the file, followed by its parent folders, because write permission for a folder allows replacing the file. In a
  * sticky folder, such as /tmp, only the owner of a file can replace it.
+ * @param which `all` includes the entries that are `isIndirect`.
  */
-export function writableByOthers(owned: readonly Owned[]): readonly ProblemText[] {
+export function writableByOthers(owned: readonly Owned[], which: 'direct' | 'all' = 'direct'): readonly ProblemText[] {
   const [file] = owned
   return owned
+    .filter(one => which === 'all' || !one.isIndirect)
     .filter(one => one.uid !== 0 || (isWritable(one) && (one === file || !(one.mode & sticky))))
     .map(one => {
       const { path, uid, mode } = one
       const why = one === file ? 'Tandem uses its content with root privileges' : `this allows replacing ${file?.path}`
       if (uid !== 0)
-        return { text: `${path} belongs to user ${uid}`, why, fix: `run: chown root:root ${shellWord(path)}` }
+        return {
+          text: `${path} belongs to user ${uid}`,
+          why,
+          fix: `run: chown ${one.isIndirect ? '-h ' : ''}root:root ${shellWord(path)}`,
+        }
       const permissions = mode.toString(8).padStart(4, '0')
       return {
         text: `users other than root can write to ${path} (${permissions})`,

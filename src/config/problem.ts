@@ -185,6 +185,8 @@ export const codes = {
   HA008: 'line ends that leave the meaning in doubt',
   HA009: 'a file is a symbolic link whose target does not exist',
   HA010: '"#" inside a word starts a comment',
+  HA011: 'users other than root can change what root runs',
+  HA012: 'users other than root can change the programs of the system or of Tandem',
   HA101: 'unknown directive',
   HA102: 'directive without a value',
   HA103: 'not a time',

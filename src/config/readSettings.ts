@@ -30,6 +30,7 @@ import {
   untilTooManyErrors,
   wholeFile,
 } from './problem.ts'
+import { checkWaysToRoot } from './rootPrograms.ts'
 import { isUnfenced, type Keys, type Settings } from './settings.ts'
 import { shortNamesOf } from './shortNames.ts'
 import { checkShortTimes } from './shortTimes.ts'
@@ -128,6 +129,8 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   // `checkKeyFile` has checked authkeys. Skip agents.ini too if its permissions or owner were reported already (HA411, HA412).
   if (diagnostics.agentsIni.problems.every(({ code }) => code !== 'HA411' && code !== 'HA412'))
     check('agentsIni', of => checkWriters(agentsIni?.owned, reported, of))
+  if (haCf && operations)
+    check('haCf', () => checkWaysToRoot({ ...haCf, groups, operations }, files, host, diagnostics))
   const all = [diagnostics.haCf, diagnostics.haResources, diagnostics.authKeys, diagnostics.agentsIni]
   const problems = all.flatMap(listOf)
   const notes = all.flatMap(one => one.notes.sort(byPlace))

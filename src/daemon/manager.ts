@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
+import { waysToRoot } from '../config/rootPrograms.ts'
 import type { Settings } from '../config/settings.ts'
 import { resumedTrials } from '../core/newLines.ts'
 import { type BesideFiles, lineOf, notCopiedText, takenBackProblem } from '../files/configuration.ts'
@@ -116,7 +117,12 @@ export async function openManager(
       notInForce: () => present.notInForce,
       otherProblems: () => [
         ...[...features, changes].flatMap(one => one.problems?.() ?? []),
-        ...present.fileWarnings!.list().map(({ level, code, text, fix }) => ({ level, code, text, fix })),
+        ...present.fileWarnings!.list().map(({ level, code, text, fix }) => ({
+          level: waysToRoot.includes(code) ? 'error' : level,
+          code,
+          text,
+          fix,
+        })),
         ...(lostLease === undefined ? [] : [lostLease]),
       ],
       onRound() {

@@ -21,6 +21,7 @@ import { ownedOf } from '../system/owners.ts'
 import { filesHere, findProgram, fixedEnvironment, isExecutable, outputNow, resultNow } from '../system/program.ts'
 import { programFault } from '../system/programFault.ts'
 import { readBytes } from '../system/readBytes.ts'
+import { ownedOfCommand, ownedOfTools } from '../system/rootPrograms.ts'
 import { linkFacts } from './linkPlaces.ts'
 import { watchdogFacts } from './watchdogFacts.ts'
 
@@ -57,6 +58,8 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
       const path = program.includes('/') ? program : findProgram(program)
       return path !== undefined && isExecutable(path) ? ownedOf(path) : []
     },
+    commandAt: ownedOfCommand,
+    toolsOwned: ownedOfTools,
     fileAt: ownedOf,
     watchdog: device => watchdogFacts(device),
     whyNoExactLease: () => missingProgram() ?? leaseTrial().why,

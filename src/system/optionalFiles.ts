@@ -1,10 +1,17 @@
 /** Files and folders that a host may lack. What cannot be read counts as missing. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+/** A pipe or a device counts as empty: to read it might never end. */
 export function readIfThere(path: string): string | undefined {
   try {
-    return readFileSync(path, 'utf8')
+    const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
+    try {
+      const stats = fstatSync(file)
+      return stats.isFile() || stats.isDirectory() ? readFileSync(file, 'utf8') : ''
+    } finally {
+      closeSync(file)
+    }
   } catch {
     return undefined
   }

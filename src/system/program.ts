@@ -88,6 +88,9 @@ export function findProgram(file: string): string | undefined {
   return candidates.find(isExecutable)
 }
 
+/** For a program that the administrator names: `runner` judges the owners only of a path. */
+export const pathOf = (program: string): string => (program.includes('/') ? program : (findProgram(program) ?? program))
+
 export function isExecutable(path: string): boolean {
   try {
     // Most paths do not exist, and an exception is slow.
@@ -106,7 +109,7 @@ export const beginningOf = (path: string): string => beginningBytesOf(path).toSt
 
 export function beginningBytesOf(path: string): Buffer {
   try {
-    const fd = openSync(path, 'r')
+    const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
     try {
       const buffer = Buffer.alloc(beginningBytes)
       return buffer.subarray(0, readSync(fd, buffer, 0, beginningBytes, 0))

@@ -4,15 +4,14 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Package } from '../common/packages.ts'
-import { writableByOthers } from '../config/permissions.ts'
 import { atDeadline, type Clock, ownRound, ownTime, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
 import { readText } from './optionalFiles.ts'
-import { ownedOf } from './owners.ts'
 import { descendantsOf, readProcessStat, signalGroup } from './processes.ts'
-import { findProgram, fixedEnvironment, resetNice, withDefaultLimits } from './program.ts'
+import { findProgram, fixedEnvironment, ownProgram, resetNice, withDefaultLimits } from './program.ts'
 import { programFault, sayFault } from './programFault.ts'
 import type { End, Ran } from './ran.ts'
+import { whyNotAsRoot } from './rootPrograms.ts'
 
 const defaultGraceMs = 5_000
 /** Wait this long for a killed process: one in an uninterruptible sleep may never end. */
@@ -42,16 +41,16 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
     const command = [request.file, ...request.args].join(' ')
     const refused = (why: string): Ran => ({ command, ok: false, end: { by: 'refused', why }, output: '' })
     const file = findProgram(request.file)
-    // Only the scripts of the administrator are examined, and only after a failure.
-    const faultOf = () => (request.mustBelongToRoot ? programFault(file ?? request.file) : undefined)
+    const isTool = !request.file.includes('/')
+    const faultOf = () => (isTool ? undefined : programFault(request.file))
     if (!file) {
-      const fault = request.file.startsWith('/') ? faultOf() : undefined
+      const fault = faultOf()
       if (fault) return refused(sayFault(fault))
       const { from } = request
       return { command, ok: false, end: { by: 'missing', file: request.file, ...(from && { from }) }, output: '' }
     }
-    const [open] = request.mustBelongToRoot && process.getuid?.() === 0 ? writableByOthers(ownedOf(file)) : []
-    if (open) return refused(`${open.text}; ${open.fix}`)
+    const unsafe = isTool || request.ownerOf?.[0] === file ? undefined : whyNotAsRoot(file)
+    if (unsafe) return refused(unsafe)
     const runningFile = join(logDir, `${fileName(request.resource)}.running`)
     const busy = running.has(runningFile)
       ? undefined
@@ -99,7 +98,7 @@ async function untilEnd(
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
   const keepsNice = request.keeps !== undefined
-  const plain = asUser(request.user, file, request.args)
+  const plain = asAccount(request, file)
   const [program, args] = request.keeps === 'all limits' ? plain : withDefaultLimits(...plain, isCheck || keepsNice)
   // A node with only addresses never needs it, and its restart costs clients time.
   const { execa } = await import('execa')
@@ -136,16 +135,17 @@ async function untilEnd(
   }
 }
 
-/**
- * The child looks the user up, so that the time limit also holds for a directory server. runuser(1) would write two lines to the
- * system log each time.
- */
-const becomeUser = `entry=$(getent passwd -- "$0") || { echo "there is no user $0"; exit 1; }
-set -f; IFS=:; become() { export USER="$1" LOGNAME="$1" HOME="$6"; uid=$3 gid=$4; }; become $entry
-exec setpriv --reuid "$uid" --regid "$gid" --init-groups -- "$@"`
+/** The words that begin a command of another account; none for root. The child looks that account up, within the time limit. */
+export function accountWords({ user, ownerOf }: Pick<RunRequest, 'user' | 'ownerOf'>): readonly string[] {
+  const how =
+    user !== undefined ? ['--user', user] : ownerOf && ['--owner-of', ...ownerOf.filter(one => one.startsWith('/'))]
+  return how ? ['perl', ownProgram('as-account'), ...how, '--'] : []
+}
 
-const asUser = (user: string | undefined, file: string, args: readonly string[]): [string, readonly string[]] =>
-  user === undefined ? [file, args] : ['/bin/sh', ['-c', becomeUser, user, file, ...args]]
+function asAccount(request: RunRequest, file: string): readonly [string, readonly string[]] {
+  const [first, ...rest] = [...accountWords(request), file, ...request.args]
+  return [first!, rest]
+}
 
 /** Waits until the program exits, but not for its background processes. After a timeout or cancellation, kills them all. */
 async function withLimit(pid: number, exited: Promise<End>, request: RunRequest, clock: Clock): Promise<End> {
@@ -266,7 +266,10 @@ export interface RunRequest {
   /** The resource as written in haresources. The file with the output of the program is named after `resource` and `action`. */
   readonly resource: string
   readonly action: string
-  /** An absolute path, or the name of a program in `fixedPath`. */
+  /**
+   * An absolute path, or the name of a tool of the system in `fixedPath`. A path is refused if another user than root can change or
+   * replace its file. No service could run without the tools, so `tandem status` only reports if their folders are not safe.
+   */
   readonly file: string
   /** The package that has the program, for the message that it is missing. Common programs need none. */
   readonly from?: Package | undefined
@@ -286,8 +289,6 @@ export interface RunRequest {
   readonly keeps?: 'priority' | 'all limits' | undefined
   /** Time from SIGTERM to SIGKILL if the program exceeds its time limit. Default 5 s. */
   readonly graceMs?: number
-  /** Refuse to run the program if another user than root can change or replace its file. */
-  readonly mustBelongToRoot?: true
   /** When this signal is aborted, a running program is killed, and a program that has not started yet is not started. */
   readonly cancel?: AbortSignal
   /** True if the program might start background processes that keep writing to its output after it has ended. */
@@ -296,4 +297,9 @@ export interface RunRequest {
   readonly leavesNothing?: true
   /** It runs as this user, with the groups of that user and with HOME, USER and LOGNAME. */
   readonly user?: string | undefined
+  /**
+   * It runs as the account that can change these paths, and as root only if there is none: see bin/modules/Account.pm. If the
+   * first path is the program itself, that may belong to the account.
+   */
+  readonly ownerOf?: readonly string[] | undefined
 }

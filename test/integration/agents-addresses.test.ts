@@ -294,7 +294,7 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
     openHost(leaseSeconds)
     ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
     ip('route', 'add', 'default', 'via', '10.9.0.254')
-    const run: Host['run'] = ({ mustBelongToRoot: _, ...request }) =>
+    const run: Host['run'] = request =>
       host.run({ ...request, file: 'ip', args: ['netns', 'exec', here, request.file, ...request.args] })
     const source = bind('IPsrcaddr', '10.9.0.9')
     expect(await job('start', [vip('10.9.0.9')], leaseSeconds === 0 ? undefined : 60_000)).toEqual({ ok: true })
@@ -315,7 +315,7 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
       ip('link', 'set', 'eth0', 'up')
       ip('route', 'add', 'default', 'via', '10.9.0.254')
     }
-    const run: Host['run'] = ({ mustBelongToRoot: _, ...request }) =>
+    const run: Host['run'] = request =>
       host.run({ ...request, file: 'ip', args: ['netns', 'exec', here, request.file, ...request.args] })
     const source = bind('IPsrcaddr', '10.9.0.9')
     ifup()

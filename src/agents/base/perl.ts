@@ -1,16 +1,21 @@
 /** Small Perl programs for system calls that might block. */
+import { ownProgram } from '../../system/program.ts'
 import type { Ran } from '../../system/ran.ts'
 import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from './host.ts'
 
 /** The start, stop or check for which `runPerl` runs a program. */
-export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps'> {
+export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'ownerOf'> {
   /** The resource as written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor' | 'ready'
   /** The time that is left for the whole operation. */
   readonly withinMs?: number
 }
+
+/** The line with which a Perl program loads a module of bin/modules. */
+export const perlModule = (name: 'Way' | 'Account'): string =>
+  `require '${ownProgram(`modules/${name}.pm`).replace(/['\\]/g, '\\$&')}';`
 
 /**
  * Runs a small Perl program, for system calls that might block: a separate process can hang without blocking the manager.

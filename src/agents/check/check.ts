@@ -6,6 +6,7 @@ import type { Check, CheckCommand } from '../../config/check.ts'
 import { secretsIn } from '../../config/checkSecrets.ts'
 import type { Operations } from '../../config/operations.ts'
 import { type Clock, ownMs, ownTime } from '../../system/clock.ts'
+import { pathOf } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -67,12 +68,11 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
     const ran = await host.run({
       resource: `${resource}.check`, // the monitor of the agent may run at the same time, and has an output of its own
       action: 'monitor',
-      file: target.program,
+      file: pathOf(target.program),
       args: target.args,
       timeoutMs: noLimitMs,
       graceMs: 0,
       cancel: ended.signal,
-      mustBelongToRoot: true,
       leavesNothing: true,
       user,
     })

@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { type X2jOptions, XMLParser } from 'fast-xml-parser'
 import type { MetaData, Parameter } from '../../config/inputs.ts'
 import { fixedEnvironment, outputNow, resultNow } from '../../system/program.ts'
+import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import { ocfRoot } from './ocf.ts'
 import { agentText, callsCloud, writtenMetaData } from './text.ts'
 
@@ -67,12 +68,14 @@ const summaryOf = ({ shortdesc }: Element): string => oneLine(shortdesc?.[0]?._)
  * program fails, prints no description, or takes longer than 20 s.
  */
 export function fenceMetaData(path: string): MetaData | undefined {
+  if (whyNotAsRoot(path) !== undefined) return undefined
   const output = outputNow(path, [], { input: 'action=metadata\n', cwd: '/', env: fixedEnvironment(), timeout: 20_000 })
   return output === undefined ? undefined : readMetaData(output)
 }
 
 /** Runs an OCF agent to get its description. It gets no network if that can be had: an agent of a cloud may call out at any time. */
 export function ocfMetaData(file: string): MetaData | undefined {
+  if (whyNotAsRoot(file) !== undefined) return undefined
   const text = agentText(file)
   const how = { cwd: '/', env: { ...fixedEnvironment(), OCF_ROOT: ocfRoot }, timeout: 10_000 }
   const ask = (program: string, ...args: string[]): MetaData | undefined =>

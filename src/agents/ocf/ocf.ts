@@ -111,12 +111,15 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       // The resource may be restarted under its short name after this command has been saved.
       const choose = '[ ! -e "$TANDEM_RECORD" ] || OCF_RESOURCE_INSTANCE=$TANDEM_SHORT; exec "$0" "$@"'
       const long = scriptAs(names.long)
-      return lastStopOf({
-        ...long,
-        file: '/bin/sh',
-        args: action => ['-c', choose, file, action],
-        env: action => ({ ...long.env(action), TANDEM_RECORD: record.path, TANDEM_SHORT: names.short }),
-      })
+      return lastStopOf(
+        {
+          ...long,
+          file: '/bin/sh',
+          args: action => ['-c', choose, file, action],
+          env: action => ({ ...long.env(action), TANDEM_RECORD: record.path, TANDEM_SHORT: names.short }),
+        },
+        file,
+      )
     },
     async start(host) {
       const why = refusal()

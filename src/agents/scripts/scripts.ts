@@ -7,10 +7,12 @@ import type { Outcome } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { beginningOf } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
+import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import {
   type BindContext,
   type Bound,
   type LastStop,
+  neverStops,
   scriptTimeouts,
   type Timeouts,
   timeoutsFor,
@@ -86,19 +88,16 @@ export function runScript(host: Host, script: Script, action: Action): Promise<R
     args: script.args(action),
     env: script.env(action),
     timeoutMs: limitOf(script.timeouts, action),
-    mustBelongToRoot: true,
     mayStay: action === 'start',
   })
 }
 
 /** How the program bin/last-resort runs the script to stop the resource after the manager has died. */
-export const lastStopOf = ({ file, timeouts, args, env }: Script): LastStop => ({
-  by: 'program',
-  file,
-  args: args('stop'),
-  env: env('stop'),
-  limitMs: timeouts.stopMs,
-})
+export function lastStopOf({ file, timeouts, args, env }: Script, script = file): LastStop {
+  const unsafe = whyNotAsRoot(script)
+  if (unsafe !== undefined) return neverStops(unsafe)
+  return { by: 'program', file, args: args('stop'), env: env('stop'), limitMs: timeouts.stopMs }
+}
 
 export const limitOf = ({ startMs, stopMs, monitorMs }: Timeouts, action: Action): number =>
   ({ start: startMs, stop: stopMs, monitor: monitorMs, 'validate-all': monitorMs })[action]

@@ -27,13 +27,16 @@ export async function containerAdvice(asker: Asker, family: Family): Promise<rea
 const commandsOf = ({ has }: Unit): readonly string[] =>
   [...(has['ExecStart'] ?? '').matchAll(/ argv\[\]=(.*?) ; ignore_errors=/g)].map(([, command]) => command!)
 
+/** That user may be able to change the scripts and the compose files of the unit. Undefined: root. */
+const userOf = ({ has }: Unit): string | undefined => (/^(|root|0)$/.test(has['User'] ?? '') ? undefined : has['User'])
+
 /** With those in a script of the administrator. */
 async function callsOf({ host, ...request }: Asker, unit: Unit): Promise<readonly EngineCall[]> {
   const texts = [...commandsOf(unit)]
   for (const command of commandsOf(unit)) {
     const path = /^(?:\S*\/(?:ba|da)?sh )?(\/(?!(?:usr\/)?(?:s?bin|lib))\S+)/.exec(command)?.[1]
     if (path === undefined) continue
-    const { output } = await host.run({ ...request, file: 'head', args: ['-c', '32768', path] })
+    const { output } = await host.run({ ...request, file: 'head', args: ['-c', '32768', path], user: userOf(unit) })
     if (output.startsWith('#!')) texts.push(output)
   }
   return texts.flatMap(engineCalls)
@@ -85,7 +88,7 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
     level: 'note',
     text: `not checked whether ${call.engine} starts a container of ${unit.id} at boot: ${why}`,
   })
-  if (!isDocker && !/^(|root|0)$/.test(unit.has['User'] ?? '')) return [unchecked('it belongs to another user')]
+  if (!isDocker && userOf(unit) !== undefined) return [unchecked('it belongs to another user')]
   const shown = await show(asker, ['UnitFileState'], [starter])
   if (isUnknown(shown)) return [unchecked(shown.unknown)]
   const [service] = shown as [Unit]
@@ -134,7 +137,7 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
 function runAsUnit({ host, ...request }: Asker, unit: Unit, call: EngineCall, words: readonly string[]): Promise<Ran> {
   const folder = call.folder ?? (unit.has['WorkingDirectory']?.replace(/^!/, '') || '/')
   const variables = listed(unit, 'Environment').filter(one => /^(COMPOSE|DOCKER|CONTAINERS?)_\w+=/.test(one))
-  return host.run({ ...request, file: 'env', args: [`--chdir=${folder}`, ...variables, ...words] })
+  return host.run({ ...request, file: 'env', args: [`--chdir=${folder}`, ...variables, ...words], user: userOf(unit) })
 }
 
 /** Reads the output of `compose config`, which has two blanks for each level in all versions. */

@@ -45,6 +45,7 @@ async function checksums(host: Host, paths: readonly string[]): Promise<Record<s
     file: 'sha256sum',
     args,
     timeoutMs: 10_000,
+    user: process.geteuid?.() === 0 ? 'nobody' : undefined, // the files of a service name these paths
   })
   const sums = new Map([...output.matchAll(/^([0-9a-f]{64}) {2}(.+)$/gm)].map(([, sum, path]) => [path!, sum!]))
   return Object.fromEntries(

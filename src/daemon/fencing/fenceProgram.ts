@@ -46,7 +46,7 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
       const input = inputFor(parameters, action)
-      const limits = { timeoutMs, isDeadline, graceMs, mustBelongToRoot: true, ...(cancel && { cancel }) } as const
+      const limits = { timeoutMs, isDeadline, graceMs, ...(cancel && { cancel }) } as const
       // On a busy host, the usual priority would let the turn end before the program has answered.
       const keeps = isDeadline ? 'priority' : undefined
       const ran = await run({ ...request, file: device.program, args: [], input, keeps, ...limits })

@@ -8,7 +8,7 @@ import type { readInChild } from './reader.ts'
 
 /** The problems that can end although the text of the files stays the same, and without a reload. */
 const ofHost: ReadonlySet<Code> = new Set<Code>([
-  ...(['HA003', 'HA009', 'HA141', 'HA173', 'HA178', 'HA192', 'HA194', 'HA195'] as const),
+  ...(['HA003', 'HA009', 'HA011', 'HA012', 'HA141', 'HA173', 'HA178', 'HA192', 'HA194', 'HA195'] as const),
   ...([
     'HA210',
     'HA218',

@@ -3,6 +3,7 @@ import { printable } from '../../common/untrustedText.ts'
 import { programOf, sayAlert } from '../../config/alerts.ts'
 import type { AlertWay } from '../../config/settings.ts'
 import type { Clock } from '../../system/clock.ts'
+import { pathOf } from '../../system/program.ts'
 import { explain } from '../../system/ran.ts'
 import { type RunProgram, type RunRequest, runner } from '../../system/runner.ts'
 import type { Message } from './message.ts'
@@ -22,8 +23,13 @@ export function openSend(logDir: string, clock: Clock): Send {
       try {
         run ??= runner(logDir, clock)
         const program = programFor(way, message, sender)
-        const limits = { timeoutMs: wayLimitMs, mustBelongToRoot: true } as const
-        const ran = await run({ resource: `alert-${at + 1}`, action: 'send', ...program, ...limits })
+        const ran = await run({
+          resource: `alert-${at + 1}`,
+          action: 'send',
+          ...program,
+          file: pathOf(program.file),
+          timeoutMs: wayLimitMs,
+        })
         return ran.ok ? undefined : explain({ ...ran, command: `alert ${sayAlert(way)}` })
       } catch (error) {
         return `alert ${sayAlert(way)}: ${(error as Error).message}` // for example, the run folder is full

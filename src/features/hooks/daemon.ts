@@ -12,6 +12,7 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { fileName } from '../../system/logs.ts'
+import { pathOf } from '../../system/program.ts'
 import { runner } from '../../system/runner.ts'
 import { seenIn } from './hookState.ts'
 
@@ -45,12 +46,11 @@ export function hooksFeature({ dirs, say }: Daemon): Feature {
       const ran = await run({
         resource: `hooks of ${group.name}`, // so a new tandemd waits for a call that the last one has begun
         action: 'hook',
-        file: command.program,
+        file: pathOf(command.program),
         args: command.args,
         env: { TANDEM_GROUP: group.name, TANDEM_NODE: settings.self, TANDEM_STATE: state },
         timeoutMs: Number(operations.own.get('timeout')),
         graceMs: 1_000,
-        mustBelongToRoot: true,
         mayStay: true,
         user: operations.own.get('user') as string | undefined,
       })
