@@ -1,14 +1,18 @@
 /** The Filesystem agent with real mounts, in a mount namespace that ends with its last process. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import {
+  chownSync,
   closeSync,
   constants,
   copyFileSync,
   existsSync,
+  lchownSync,
   mkdirSync,
   mkdtempSync,
   openSync,
+  readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   truncateSync,
@@ -217,7 +221,7 @@ describe('a disk that stops answering', needs(loop, fuse, 'e2fsprogs'), () => {
     const bound = bind([hanging.device, point, 'ext4'], { timeouts: limits })
     // The disk answers until mount begins. A blkid that hangs before does not claim the device, so a stop may then succeed.
     const run: Host['run'] = request => {
-      if (request.file !== 'mount') return host.run(request)
+      if (request.args[1] !== 'mount') return host.run(request)
       execFileSync('blockdev', ['--flushbufs', hanging.device])
       hanging.hang()
       return host.run({ ...request, timeoutMs: 3_000 })
@@ -682,5 +686,127 @@ describe('subvolumes of one btrfs', withDiskOf('btrfs'), () => {
     } finally {
       execFileSync('losetup', ['-d', second])
     }
+  })
+})
+
+describe('a mount point in the folder of an account', () => {
+  const [uploads, below] = [join(point, 'uploads'), join(point, 'site', 'uploads')]
+  function link(target: string, path: string, uid = 1): void {
+    symlinkSync(target, path)
+    lchownSync(path, uid, uid)
+  }
+  const lineOf = (path: string): string | undefined =>
+    procFile(ns.pid!, 'mountinfo')!
+      .split('\n')
+      .find(line => line.includes(` ${path} `))
+  /** The account acts after the agent has looked, just before that program. */
+  const racing = (program: string, act: () => void): Host => ({
+    ...host,
+    run(request) {
+      if ([request.file, request.args[1]].includes(program)) act()
+      return host.run(request)
+    },
+  })
+  beforeEach(() => chownSync(point, 1, 1))
+
+  test.each([
+    ['the mount point', uploads, uploads],
+    ['a folder above it', below, join(point, 'site')],
+  ])('is refused, and named beforehand, if %s is its link', async (_, path, at) => {
+    link(other, at)
+    const bound = bind(['tmpfs', path, 'tmpfs'])
+    const text = expect.stringContaining(`${at} is a link that root does not own`)
+    expect(await bound.ready!(host)).toContainEqual({ level: 'error', text })
+    expect(await bound.start(host, noLease)).toMatchObject({ ok: false, why: text })
+    expect([mounted(other), readdirSync(other)]).toEqual([false, []])
+  })
+
+  test.each([
+    ['mount', uploads, uploads],
+    ['mkdir', below, join(point, 'site')],
+  ])('is not redirected by a link that appears just before %s', async (program, path, at) => {
+    mkdirSync(at)
+    const act = (): void => {
+      renameSync(at, `${at}.away`)
+      link(other, at)
+    }
+    expect(await bind(['tmpfs', path, 'tmpfs']).start(racing(program, act), noLease)).toMatchObject(why('is a link'))
+    expect([mounted(other), readdirSync(other)]).toEqual([false, []])
+  })
+
+  test('is not redirected while the account swaps it with a link all the time', async () => {
+    mkdirSync(uploads)
+    link(other, `${uploads}.link`)
+    const renameat2 = process.arch === 'x64' ? 316 : 276
+    const swap = `alarm 60; my ($one, $two) = @ARGV; syscall ${renameat2}, -100, $one, -100, $two, 2 while 1`
+    const account = spawn('perl', ['-e', swap, uploads, `${uploads}.link`], { stdio: 'ignore' })
+    leftovers.push(account.pid!)
+    for (let round = 0; round < 60 && !mounted(other); round++) {
+      account.kill('SIGCONT')
+      await bind(['tmpfs', uploads, 'tmpfs']).start(host, noLease)
+      account.kill('SIGSTOP')
+      await expect.poll(() => statOf(account.pid!)?.state, { interval: 2 }).toBe('T')
+      runIn('sh', '-c', `grep -o ' ${point}/[^ ]*' /proc/self/mountinfo | xargs -r umount -c`)
+    }
+    expect(mounted(other)).toBe(false)
+  })
+
+  test('cannot pass off another mount of the host as its own, to have it unmounted', async () => {
+    runIn('mount', '-t', 'tmpfs', 'tmpfs', other)
+    link(other, uploads)
+    expect(await bind(['tmpfs', uploads, 'tmpfs']).stop(host)).toEqual({ ok: true })
+    expect(mounted(other)).toBe(true)
+  })
+
+  test('does not redirect the umount by a link that appears just before it', async () => {
+    const bound = bind(['tmpfs', below, 'tmpfs'])
+    expect(await bound.start(host, noLease)).toEqual({ ok: true })
+    runIn('mount', '--mkdir', '-t', 'tmpfs', 'tmpfs', join(other, 'uploads'))
+    const site = join(point, 'site')
+    const act = (): void => {
+      if (existsSync(`${site}.away`)) return
+      renameSync(site, `${site}.away`)
+      link(other, site)
+    }
+    await bound.stop(racing('umount', act))
+    expect(mounted(join(other, 'uploads'))).toBe(true)
+  })
+
+  test('gets its options, is unmounted, and may lie behind a link of root', async () => {
+    mkdirSync(below, { recursive: true })
+    link('site/uploads', uploads, 0)
+    for (const [words, flags] of [
+      [['tmpfs', uploads, 'tmpfs', 'noexec,size=1m,shared'], /noexec.* shared:.*size=1024k/],
+      [[other, uploads, 'none', 'bind,ro,nosuid'], / ro,nosuid/],
+    ] as const) {
+      const bound = bind(words)
+      expect(await bound.start(host, noLease)).toEqual({ ok: true })
+      expect(lineOf(below)).toMatch(flags)
+      expect(await bound.stop(host)).toEqual({ ok: true })
+      expect(mounted(below)).toBe(false)
+    }
+  })
+
+  test.each([
+    ['a folder of its own', 1, true],
+    ['a folder of root', 0, false],
+  ])('gets the folder to which a link of the account leads, if that is %s: %s', async (_, uid, ok) => {
+    chownSync(other, uid, uid)
+    link(other, join(point, 'current'))
+    expect((await bind([join(point, 'current'), uploads, 'none', 'bind']).start(host, noLease)).ok).toBe(ok)
+    expect(mounted(uploads)).toBe(ok)
+  })
+
+  test('that is mounted behind its link stays running, has an error, and can be stopped', withDisk, async () => {
+    format()
+    link(other, uploads)
+    runIn('mount', device, uploads)
+    const bound = bind([device, uploads, 'ext4'])
+    expect(await bound.monitor(host)).toEqual({ status: 'running' })
+    expect(bound.troubles!()).toMatchObject([
+      { level: 'error', code: 'MOUNT-LINK', fix: expect.stringContaining('chown -h') },
+    ])
+    expect(await bound.stop(host)).toEqual({ ok: true })
+    expect(mounted(other)).toBe(false)
   })
 })

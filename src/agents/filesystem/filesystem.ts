@@ -1,5 +1,6 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { ownMs } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
@@ -18,6 +19,7 @@ import { warnFullKey, warnPercentIn, watchRoom } from '../base/room.ts'
 import { isOtherDrbd } from '../drbd/devices.ts'
 import { mountStatus, newAccessCheck, newErrorCheck, newSubvolumeCheck } from './health.ts'
 import { appearsWith, mountOf, providersOf, resourcesBefore } from './line.ts'
+import { foreignLink, openToHelper } from './links.ts'
 import type { Mount } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf, parseMountSpec, usage } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
@@ -107,6 +109,7 @@ export function bindFilesystem(
    * True after a program such as fsck, mount or umount has timed out: it might still use the device. A successful stop resets this.
    */
   let hasTimedOut = false
+  let ofLinks: readonly StatusProblem[] = []
   const hung = (): void => {
     hasTimedOut = true
   }
@@ -125,17 +128,22 @@ export function bindFilesystem(
       const outcome = await stopFilesystem({ host, resource, spec, untilMs, hung }, hasTimedOut)
       if (outcome.ok) hasTimedOut = false
       room?.forget()
+      ofLinks = []
       return outcome
     },
     async monitor(host) {
       const state = await readMountState(host, { resource, action: 'monitor', withinMs: limits.monitorMs }, spec)
       if ('unknown' in state) return { status: 'unknown', why: state.unknown }
       const seen = mountStatus(spec, state)
+      const link = seen.status === 'running' ? foreignLink(spec, state) : undefined
+      ofLinks = link
+        ? [{ level: 'error', code: 'MOUNT-LINK', ...link, text: `the next start is refused: ${link.text}` }]
+        : []
       if (seen.status === 'running') room?.look(host)
       else room?.forget()
       return seen.status === 'running' ? check(host, 'monitor', state.ours.at(-1)!) : seen
     },
-    troubles: () => room?.problems() ?? [],
+    troubles: () => [...ofLinks, ...(room?.problems() ?? [])],
     ready: host => filesystemReadiness(host, resource, spec, before ?? []),
   }
 }
@@ -152,6 +160,7 @@ async function filesystemReadiness(
   const always = [
     ...bootMount(host.read('/etc/fstab') ?? '', spec),
     ...mountedTwice(spec),
+    ...openToHelper(spec, state),
     ...(state.ours.length > 0 ? [] : await missingPrograms(host, resource, spec)),
   ]
   const expected = await afterStartOf(before, host, resource, spec, state)
@@ -174,8 +183,13 @@ async function afterStartOf(
 ): Promise<MountState> {
   if (state.paths === undefined) return state
   let { source, directory } = state.paths
+  // What lies below an earlier mount point now will be hidden.
+  const ownLink = (link?: string) =>
+    link === undefined || (appearsWith(before, link) && !before.some(one => mountOf(one)?.directory === link))
+      ? {}
+      : { link }
   if (appearsWith(before, spec.directory) || appearsWith(before, directory.path))
-    directory = { kind: 'directory', path: directory.path }
+    directory = { kind: 'directory', path: directory.path, ...ownLink(directory.link) }
   if (source?.kind === 'missing') {
     const providers = providersOf(spec, before)
     if (!hasBlockDevice(spec)) {

@@ -2,7 +2,7 @@
 import { explain, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
-import { type PerlRequest, runPerl } from '../base/perl.ts'
+import { type PerlRequest, perlModule, runPerl } from '../base/perl.ts'
 import { isBelow, type Mount, parseMountinfo, topAt } from './mountinfo.ts'
 import { hasBlockDevice, isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 
@@ -50,6 +50,10 @@ export interface PathInfo {
   readonly inUse?: boolean
   /** The directory has entries. */
   readonly filled?: boolean
+  /** A link on the way that root does not own. For a source: only if it leads out of the files of its owner. */
+  readonly link?: string
+  /** An account can put something else at the path. */
+  readonly isOpen?: boolean
 }
 
 export async function readMountState(
@@ -75,7 +79,7 @@ export function readMounts(host: Host): readonly Mount[] | undefined {
 }
 
 export function findMounts(spec: MountSpec, mounts: readonly Mount[], paths: Paths | undefined): MountState {
-  const directory = paths?.directory.path ?? spec.directory
+  const directory = paths === undefined || mayMislead(spec, paths) ? spec.directory : paths.directory.path
   const same = mounts.filter(mount => isSource(mount, spec, mounts, paths))
   const ours = same.filter(({ point }) => point === directory)
   const isElsewhere = (mount: Mount): boolean =>
@@ -92,6 +96,18 @@ export function findMounts(spec: MountSpec, mounts: readonly Mount[], paths: Pat
     top: topAt(mounts, directory),
     paths,
   }
+}
+
+/**
+ * By a link, an account could pass off any mount of the host as ours, and have it unmounted. That is not so if the source tells our
+ * mount from all others. It is then found also behind such a link, so that it can be stopped.
+ */
+function mayMislead({ source }: MountSpec, paths: Paths): boolean {
+  if (paths.directory.link === undefined) return false
+  if (source.type === 'name') return !/:\/|^\/\//.test(source.name)
+  return (
+    paths.source?.kind === 'missing' || paths.source?.link !== undefined || paths.source?.path === paths.directory.path
+  )
 }
 
 function isSibling(mount: Mount, spec: MountSpec): boolean {
@@ -140,7 +156,13 @@ function mapperName(path = ''): string | undefined {
  */
 function isWithoutLink({ source, point }: Mount, spec: MountSpec, paths: Paths | undefined): boolean {
   const hasLink = spec.source.type === 'tag' || nameOf(spec.source).startsWith('/dev/disk/')
-  return hasLink && paths?.source?.kind === 'missing' && point === paths.directory.path && source.startsWith('/dev/')
+  return (
+    hasLink &&
+    paths?.source?.kind === 'missing' &&
+    point === paths.directory.path &&
+    !paths.directory.link &&
+    source.startsWith('/dev/')
+  )
 }
 
 /**
@@ -171,7 +193,7 @@ const isType = ({ fstype }: Mount, wanted: string): boolean => {
  * A take-over waits for each module that it loads, also for those behind `glob` and `%!`.
  */
 const pathProgram = String.raw`
-use strict; use Cwd ();
+use strict; use Cwd (); ${perlModule('Way')}
 my ($ENOENT, $ENOTDIR) = (2, 20);
 my ($source, $directory, @devices) = @ARGV;
 sub escaped { my ($text) = @_; $text =~ s/([\x00-\x20\x5c\x7f])/sprintf '\\%03o', ord $1/ge; $text }
@@ -219,7 +241,16 @@ sub tagged {
   return "$tag=$value" unless defined $line;
   chomp $line; return $line;
 }
+sub judge {
+  my ($role, $path) = @_;
+  my $way = Way::walk($path, follows => 1);
+  my ($link, $uid) = @{ $way->{link} // [] };
+  print "link $role ", escaped($link), "\n" if $link and !($role eq 'source' and $way->{uid} == $uid);
+  print "open $role\n" if $way->{is_open};
+}
 my $ours = '-';
+judge('source', $source) if $source =~ m{^/};
+judge('directory', $directory);
 if ($source ne '') {
   my $path = $source =~ /^((?:PART)?(?:LABEL|UUID))=(.*)$/s ? tagged($1, $2) : $source;
   my @seen = look($path); $ours = $seen[2];
@@ -251,9 +282,13 @@ export function readPaths(ran: Ran): Paths | { readonly unknown: string } {
   if (!ran.ok || directory?.length !== 6) return { unknown: explain(ran) }
   const source = lines.find(([word]) => word === 'source')
   const devices = lines.filter(([word, , device]) => word === 'device' && device !== '-')
+  const wayOf = (role: string): Pick<PathInfo, 'link' | 'isOpen'> => {
+    const [link, open] = ['link', 'open'].map(kind => lines.find(([word, of]) => word === kind && of === role))
+    return { ...(link && { link: unescapeOctal(link[2] ?? '') }), ...(open && { isOpen: true }) }
+  }
   return {
-    source: source && readPath(source),
-    directory: readPath(directory),
+    source: source && { ...readPath(source), ...wayOf('source') },
+    directory: { ...readPath(directory), ...wayOf('directory') },
     devices: new Map(devices.map(([, path = '', device = '']) => [unescapeOctal(path), device])),
   }
 }

@@ -3,6 +3,7 @@
  * ext4 are checked with fsck first.
  */
 import { constants } from 'node:fs'
+import { withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
 import { ownMs, pause } from '../../system/clock.ts'
@@ -13,6 +14,7 @@ import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { done, failed, failedWith, type Seen } from '../base/results.ts'
 import { mountStatus } from './health.ts'
+import { foreignLink, runAtMountPoint } from './links.ts'
 import { describeMount, isBelow, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
@@ -59,6 +61,8 @@ export function planStart(spec: MountSpec, state: MountState): StartPlan {
     const { status, why = '' } = mountStatus(spec, state)
     return status === 'running' ? { type: 'running' } : refused(why)
   }
+  const link = foreignLink(spec, state)
+  if (link !== undefined) return refused(withFix(link))
   if (elsewhere.length > 0)
     return refused(
       `${name} is mounted on ${pointsOf(elsewhere)} already; to unmount it, type: ${umountCommand(elsewhere)}`,
@@ -253,7 +257,8 @@ async function runForStart(
   const timeoutMs = Math.max(1_000, untilMs - ownMs(host.clock))
   // fsck needs time to leave the disk in order after SIGTERM.
   const graceMs = file.startsWith('fsck') ? 5_000 : 1_000
-  const ran = await host.run({ resource, action: 'start', file, args, timeoutMs, graceMs, keeps })
+  const request = { resource, action: 'start', file, args, timeoutMs, graceMs, keeps }
+  const ran = await (file === 'mount' || file === 'mkdir' ? runAtMountPoint(host, request) : host.run(request))
   if (ran.end.by === 'timeout') hung()
   return ran
 }

@@ -6,6 +6,7 @@ import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed } from '../base/results.ts'
 import { mountStatus } from './health.ts'
+import { runAtMountPoint } from './links.ts'
 import { deepestFirst, hiderOf, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, nameOf } from './mountSpec.ts'
 import { findMounts, type MountState, readMountState, readMounts } from './mountState.ts'
@@ -129,7 +130,7 @@ function umount(
   const timeoutMs = Math.max(1_000, Math.min(atMostMs, untilMs - ownMs(host.clock)))
   // -c: do not resolve the path, which would touch the mount and may hang.
   const args = [...(force ? ['-f'] : []), '-c', '--', point]
-  return host.run({ resource, action: 'stop', file: 'umount', args, timeoutMs, graceMs: 1_000 })
+  return runAtMountPoint(host, { resource, action: 'stop', file: 'umount', args, timeoutMs, graceMs: 1_000 })
 }
 
 /** True if the mount is no longer in the list of mounts. False if that list cannot be read. */

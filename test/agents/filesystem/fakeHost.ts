@@ -36,7 +36,9 @@ export function fakeHost(): FakeHost {
     clock,
     note: (text: string) => void fake.notes.push(text),
     read: (path: string) => (path === '/proc/self/mountinfo' ? fake.mounts.join('\n') : fake.files[path]),
-    async run(request: RunRequest): Promise<Ran> {
+    async run(given: RunRequest): Promise<Ran> {
+      const [first = '', file = '', ...args] = given.args
+      const request = first.endsWith('/at-mount-point') ? { ...given, file, args } : given
       const name = request.file === 'perl' ? purposeOf(request.args[1] ?? '') : request.file
       fake.calls.push(['look', 'claim', 'users'].includes(name) ? name : [name, ...wordsOf(name, request)].join(' '))
       const ran = fake.answers[name]?.(request) ?? exited(0)
