@@ -150,7 +150,7 @@ describe('nagios', () => {
 
   test('its configuration cannot be read', async () => {
     const bound = nagios.bind(['web', '/n.cfg'], contextOf('nagios::web::/n.cfg')) as Bound
-    const host = hostWith(({ file }) => (file === 'grep' ? ran('grep: /n.cfg: Permission denied\n', 2) : active))
+    const host = hostWith(({ file }) => (file === 'perl' ? ran('/n.cfg: Permission denied\n', 13) : active))
     expectRefusal(await bound.monitor(host), 'running', 'Permission denied', 'tandem check --live')
   })
 })
@@ -198,7 +198,7 @@ describe('a script', () => {
     const run = runner(join(dir, 'logs'), monotonicClock)
     const env = { HA_DIR: dir, HA_RSCTMP: join(dir, 'run') }
     const host = {
-      run: (request: RunRequest) => run({ ...request, mustBelongToRoot: false, env: { ...request.env, ...env } }),
+      run: (request: RunRequest) => run({ ...request, env: { ...request.env, ...env } }),
     } as Host
     const script = join(import.meta.dirname, '../../etc-examples/routed-address/routed-address')
     const seen = await resourceD(script, ['203.0.113.10'], contextOf('routed-address')).monitor(host)

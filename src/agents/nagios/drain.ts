@@ -128,7 +128,7 @@ print $steps{$step}->(), "\n";
 function runStep(host: Host, request: PerlRequest, step: string, config: MainConfig, limitMs?: number): Promise<Ran> {
   const { stateFile = '', commandFile = '', querySockets } = config
   const args = [step, String(obeyWithinS), stateFile, commandFile, ...querySockets]
-  return runPerl(host, request, program, args, limitMs)
+  return runPerl(host, { ...request, ownerOf: config.ownerOf }, program, args, limitMs)
 }
 
 const whyFailed = (ran: Ran, command: string): string =>

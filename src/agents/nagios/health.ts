@@ -44,7 +44,7 @@ if (defined $socket) {
 export async function checkHealth(host: Host, request: PerlRequest, config: MainConfig): Promise<Seen> {
   const { statusFile, commandFile = '', querySockets } = config
   const args = [statusFile, commandFile, String(echoWithinS), ...querySockets]
-  return judgeHealth(await runPerl(host, request, program, args), config)
+  return judgeHealth(await runPerl(host, { ...request, ownerOf: config.ownerOf }, program, args), config)
 }
 
 /**
@@ -79,7 +79,7 @@ export function judgeHealth(ran: Ran, { statusFile, statusEveryMs, commandFile =
 
 function denied(path: string): Seen {
   const advice = advise(
-    'let root use it; SELinux, AppArmor or root_squash may forbid that',
+    'give the main configuration file and its folders to root, or to the user of the daemon; SELinux, AppArmor or root_squash may also forbid the access',
     toType('to see its rights', `namei -l ${shellWord(path)}`),
   )
   return turnedAway(`${path}: Permission denied`, advice, 'running')

@@ -1,5 +1,6 @@
 /** Finds and reads the main configuration file (nagios.cfg) of the daemon that a resource names. */
-import { dirname, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
+import { printable } from '../../common/untrustedText.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
@@ -69,8 +70,9 @@ export async function followLinks(
   paths: readonly string[],
   resource: string,
   host: Host,
+  ownerOf?: readonly string[],
 ): Promise<readonly string[] | undefined> {
-  const ran = await runPerl(host, { resource, action: 'monitor' }, followProgram, paths, 5_000)
+  const ran = await runPerl(host, { resource, action: 'monitor', ownerOf }, followProgram, paths, 5_000)
   const found = ran.output.match(/(?<=^leads ).*$/gm)
   return found?.length === paths.length ? found : undefined
 }
@@ -99,12 +101,17 @@ export async function findConfig(args: Arguments, resource: string, host: Host):
 }
 
 /** Perl program that prints the given settings of a file and of those that it includes. Their paths become absolute. */
-const includesProgram = String.raw`
+const settingsProgram = String.raw`
 use strict; ${mainSettings}
 my ($config, @names) = @ARGV;
 my %is_wanted = map { $_ => 1 } @names;
-print "$_->[0]=", $_->[0] =~ /_(file|socket)$/ ? absolute($_) : $_->[1], "\n" for grep { $is_wanted{$_->[0]} } main_settings($config);
-print "end\n";
+open_as_owner($config) or die "$config: $!\n";
+my %last = map { $_->[0] => $_ } grep { $is_wanted{$_->[0]} } main_settings($config) or die "it has no settings of the daemon\n";
+my @lines = map { "$_->[0]=" . ($_->[0] =~ /_(file|socket)$/ && $_->[1] ne '' ? absolute($_) : $_->[1]) } values %last;
+my $text = join '', map { "$_\n" } @lines, map { "read $_" } our @files_read;
+# The manager reads only the end of a long output, and a name could begin a line of its own.
+die "its settings are too long, or the name of a file has a line break\n" if length $text > 60000 or grep { /\n/ } @lines, @files_read;
+print $text;
 `
 
 /** Where the packages of Naemon keep the files that naemon.cfg does not name. */
@@ -123,25 +130,17 @@ export async function loadMainConfig(
 ): Promise<MainConfig | ResourceProblem> {
   const path = await findConfig(args, resource, host)
   if (isProblem(path)) return path
-  const request = { resource, action: 'monitor' } as const
-  const words = ['-E', `^\\s*(${[...settingNames, ...includeNames].join('|')})\\s*=`, path]
-  const own = await host.run({ ...request, file: 'grep', args: words, timeoutMs: 5_000 })
-  if (!own.ok)
-    return { problem: `cannot find a line with status_file in ${path}: ${explain({ ...own, command: 'grep' })}` }
-  const includes = new RegExp(`^\\s*(${includeNames.join('|')})`, 'm').test(own.output)
-  const all = includes ? await runPerl(host, request, includesProgram, [path, ...settingNames], 5_000) : own
+  const all = await runPerl(host, { resource, action: 'monitor' }, settingsProgram, [path, ...settingNames], 5_000)
   if (!all.ok)
-    return { problem: `cannot read the files that ${path} includes: ${explain({ ...all, command: 'perl' })}` }
+    return { problem: `cannot find a line with status_file in ${path}: ${explain({ ...all, command: 'perl' })}` }
   const isPackaged = path === defaultConfigs['naemon']![0]
   // In any other build the default place of the status file is unknown, so that file is not judged.
   const config = readMainConfig(`${isPackaged ? packagedNaemon : `status_file=${noFile}\n`}${all.output}`, path)
   if (config === undefined) return { problem: `status_file has no value in ${path}; write status_file=PATH` }
-  const hasDefaultSocket = isPackaged && !/^\s*query_socket/m.test(all.output)
+  const hasDefaultSocket = isPackaged && !/^query_socket/m.test(all.output)
   return hasDefaultSocket ? { ...config, querySockets: [packagedSocket, ...config.querySockets] } : config
 }
 
-/** The settings with which Naemon reads more files, or finds them elsewhere. */
-const includeNames = ['include_dir', 'include_file', 'config_rel_path'] as const
 const noFile = '/dev/null'
 
 /** The settings that `readMainConfig` reads. */
@@ -164,6 +163,8 @@ const settingNames = [
 export interface MainConfig {
   /** The main configuration file itself. */
   readonly path: string
+  /** The files with these settings, and then those of the daemon. All work on the paths below is done as their owner. */
+  readonly ownerOf: readonly string[]
   readonly statusFile: string
   /** How often the daemon writes the status file; undefined: never. */
   readonly statusEveryMs: number | undefined
@@ -191,9 +192,11 @@ export interface MainConfig {
  */
 export function readMainConfig(text: string, path: string): MainConfig | undefined {
   const values = new Map<string, string>()
+  const read = new Set([path])
   for (const line of text.split('\n')) {
-    const found = /^\s*([a-z_]+)\s*=\s*(.*?)\s*$/.exec(line)
-    if (found !== null) values.set(found[1]!, found[2]!)
+    const at = line.indexOf('=')
+    if (line.startsWith('read /')) read.add(line.slice('read '.length))
+    else if (at > 0) values.set(line.slice(0, at).trim(), printable(line.slice(at + 1).trim()))
   }
   type Name = (typeof settingNames)[number]
   const file = (name: Name): string | undefined =>
@@ -205,13 +208,18 @@ export function readMainConfig(text: string, path: string): MainConfig | undefin
   const [statusFile, commandFile, socket] = [file('status_file'), file('command_file'), file('query_socket')]
   if (statusFile === undefined) return undefined
   const statusEveryS = statusFile === noFile ? 0 : number('status_update_interval', 60)
+  const stateFile = number('retain_state_information', 0) > 0 ? file('state_retention_file') : undefined
   return {
     path,
+    ownerOf: [
+      ...read,
+      ...[stateFile, statusFile, commandFile, socket, stateFile && `${stateFile}.drain`].flatMap(one => one ?? []),
+    ],
     statusFile,
     statusEveryMs: statusEveryS === 0 ? undefined : statusEveryS * 1_000,
     querySockets: socket === undefined ? defaultSockets(commandFile) : [socket],
     commandFile: number('check_external_commands', 1) > 0 ? commandFile : undefined,
-    stateFile: number('retain_state_information', 0) > 0 ? file('state_retention_file') : undefined,
+    stateFile,
     saveEveryMin: number('retention_update_interval', 60),
     tempFile: file('temp_file') ?? '/tmp/nagios.tmp',
     objectCache: file('object_cache_file'),
@@ -222,4 +230,4 @@ export function readMainConfig(text: string, path: string): MainConfig | undefin
 
 /** The default paths of the query socket, which is in the same folder as the command file. */
 const defaultSockets = (commandFile = ''): readonly string[] =>
-  commandFile === '' ? [] : ['nagios.qh', 'naemon.qh'].map(name => commandFile.replace(/[^/]*$/, name))
+  commandFile === '' ? [] : ['nagios.qh', 'naemon.qh'].map(name => join(dirname(commandFile), name))

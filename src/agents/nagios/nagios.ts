@@ -5,6 +5,7 @@
 
 import { basename } from 'node:path'
 import type { Outcome } from '../../common/types.ts'
+import { printable } from '../../common/untrustedText.ts'
 import { usualOperations } from '../../config/operations.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { ownMs } from '../../system/clock.ts'
@@ -133,7 +134,11 @@ function bound(args: Arguments, context: BindContext): Bound {
       const config = await loadMainConfig(args, resource, host)
       if (isProblem(config))
         return isDenied(config.problem)
-          ? turnedAway(config.problem, thenCheck('let root read that file'), 'running')
+          ? turnedAway(
+              config.problem,
+              thenCheck('give that file and its folders to root, or let their owner read it'),
+              'running',
+            )
           : { status: 'unknown', why: config.problem }
       const health = await checkHealth(host, { resource, action: 'monitor' }, config)
       if (health.status !== 'running') return health
@@ -232,11 +237,16 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
   if (module !== undefined) return module.text
   const config = await loadMainConfig(args, resource, host)
   if (isProblem(config) || config.commandFile === undefined) return undefined
-  const removed = await runPerl(host, { resource, action: 'start' }, removeProgram, [config.commandFile])
+  const removed = await runPerl(host, { resource, action: 'start', ownerOf: config.ownerOf }, removeProgram, [
+    config.commandFile,
+  ])
   if (/^removed$/m.test(removed.output))
     host.note(`${resource}: removed ${config.commandFile}, which was a plain file and not a pipe`)
   return resumeChecks(host, { resource, action: 'start' }, config, 'stopped')
 }
+
+/** The check may have run as another account than the daemon will, so it is skipped. */
+const lacksRights = /^there is no user |Permission denied|Cannot open resource file|Unable to write to/m
 
 async function checkConfig(host: Host, resource: string, base: string, path: string): Promise<string | undefined> {
   // The program of a unit such as nagios@north is nagios, which Debian calls nagios4.
@@ -245,13 +255,12 @@ async function checkConfig(host: Host, resource: string, base: string, path: str
   const file = programs.find(host.isExecutable)
   if (file === undefined) return undefined // Skip the check. If the configuration has errors, the start of the unit fails.
   const name = basename(file)
-  // Naemon refuses to run as root. If it has another user than naemon here, runuser fails, and the check is skipped too.
-  const asUser = name === 'naemon' ? ['runuser', '-u', 'naemon', '--'] : []
-  const [program, ...args] = [...asUser, file, '-v', path]
-  const ran = await host.run({ resource, action: 'start', file: program!, args, timeoutMs: 60_000 })
-  if (ran.ok || ran.output.startsWith('runuser:')) return undefined
-  const command = [...asUser, name, '-v', path].join(' ')
+  // Naemon refuses to run as root. A build from source gives the program and its files to the user of the daemon.
+  const account = name === 'naemon' ? { user: 'naemon' } : { ownerOf: [file, path] }
+  const ran = await host.run({ resource, action: 'start', file, args: ['-v', path], timeoutMs: 60_000, ...account })
+  if (ran.ok || ran.end.by === 'refused' || lacksRights.test(ran.output)) return undefined
+  const command = [...(name === 'naemon' ? ['runuser', '-u', 'naemon', '--'] : []), name, '-v', path].join(' ')
   return `${base} was not started, because its configuration has errors: ${firstError(ran)}; to see all, type: ${command}`
 }
 
-const firstError = (ran: Ran): string => /^\s*Error:?\s*(.*)$/m.exec(ran.output)?.[1]?.trim() ?? explain(ran)
+const firstError = (ran: Ran): string => printable(/^[ \t]*Error:?(.*)$/m.exec(ran.output)?.[1]?.trim() ?? explain(ran))

@@ -2,6 +2,7 @@
  * The programs and broker modules that a core needs, and whether this host has them. `nagios -v` checks neither. Without a check
  * program the core runs, but the checks of that program fail. Without a broker module it ends at once.
  */
+import { printable } from '../../common/untrustedText.ts'
 import type { BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { runPerl } from '../base/perl.ts'
@@ -19,7 +20,7 @@ import { mainSettings } from './includes.ts'
 const listProgram = String.raw`
 use strict; use Cwd 'abs_path'; ${mainSettings}
 my ($config, $only_modules) = @ARGV;
-sub settings { open my $file, '<', $_[0] or return; map { /^\s*([\w\$]+)\s*=\s*(.*?)\s*$/ ? [$1, $2] : () } <$file> }
+sub settings { my $file = open_as_owner($_[0]) or return; map { /^\s*+([\w\$]++)\s*+=\s*+(.*\S|)/ ? [$1, $2] : () } <$file> }
 my @main = main_settings($config);
 sub all { grep { $_->[0] eq $_[0] } @main }
 sub paths { map { absolute($_) } all(@_) }
@@ -32,7 +33,7 @@ report('module', absolute($_, $_->[1] =~ /^(\S*)/), 0, $_->[3]) for all('broker_
 
 my %macro = map { @$_ } map { settings($_) } paths('resource_file');
 my (%line, %uses, %must_run, %users, $kind, $name, @named);
-if (!$only_modules and open my $cache, '<', (paths('object_cache_file'))[-1] // '') {
+if (!$only_modules and my $cache = open_as_owner((paths('object_cache_file'))[-1] // '')) {
   while (<$cache>) {
     if (/^define (\w+)/) { ($kind, @named) = ($1) }
     elsif (/^\s*command_name\s+(.*)/) { $name = $1 }
@@ -86,7 +87,7 @@ export async function neededPrograms(
     if (movingFolders.some(folder => `${realPath}/`.startsWith(folder.replace(/\/*$/, '/')))) return []
     const isModule = kind === 'module'
     const use = isModule ? `${counts[0] ?? config} loads it as a broker module` : usedBy(counts.map(Number))
-    return [{ path, state, use, preventsStart: isModule }]
+    return [{ path: printable(path), state, use: printable(use), preventsStart: isModule }]
   })
 }
 

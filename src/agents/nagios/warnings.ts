@@ -21,11 +21,12 @@ my (%line, %notifies, %uses, %seen);
 sub read_objects {
   my ($path) = @_;
   return if $seen{abs_path($path) // $path}++;
+  Account::become_owner_of($path);
   if (opendir my $folder, $path) {
     read_objects($_) for grep { -d or /\.cfg$/ } map { "$path/$_" } grep { !/^\./ } readdir $folder;
     return;
   }
-  open my $file, '<', $path or return;
+  my $file = open_as_owner($path) or return;
   my ($type, %value);
   while (<$file>) {
     while (s/\\\r?\n// and !eof $file) { $_ .= <$file> }
@@ -44,8 +45,9 @@ sub read_objects {
     }
   }
 }
+my @main = main_settings($main); # also for the cache: these files have chosen it
 if ($cache ne '') { read_objects($cache) }
-else { read_objects(absolute($_)) for grep { $_->[0] =~ /^cfg_(file|dir)$/ } main_settings($main) }
+else { read_objects(absolute($_)) for grep { $_->[0] =~ /^cfg_(file|dir)$/ } @main }
 my %used = map { s/!.*//r => 1 } map { @{$notifies{$_} // []} } '', keys %uses;
 print "untold $_\n" for grep { defined $line{$_} and $line{$_} !~ m{/told(\s|$)} } sort keys %used;
 print "end\n";
@@ -130,7 +132,7 @@ export async function findWarnings(
 ): Promise<readonly Warning[]> {
   const cache = (objects === 'loaded' && config.objectCache) || ''
   const paths = [dirname(config.stateFile ?? '/'), dirname(config.tempFile), ...movingFolders]
-  const [stateFolder, tempFolder, ...moving] = (await followLinks(paths, resource, host)) ?? []
+  const [stateFolder, tempFolder, ...moving] = (await followLinks(paths, resource, host, config.ownerOf)) ?? []
   if (stateFolder === undefined || tempFolder === undefined) return []
   const ran = await runPerl(host, { resource, action: 'monitor' }, program, [config.path, cache])
   const untold = ran.output.match(/(?<=^untold ).*$/gm) ?? []

@@ -99,9 +99,12 @@ describe('the resource', () => {
       },
       isExecutable: (path: string) => files.includes(path),
       note: (text: string) => notes.push(text),
-      async run({ file, args }: RunRequest) {
+      async run({ file, args, user }: RunRequest) {
         const words = args.filter(word => !word.startsWith('-')).join(' ')
+        if (user !== undefined) return runs.push(`as ${user} ${file} ${words}`) && answers[`as ${user}`]
         if (file === 'perl' && args[1]!.includes('broker_module')) return answers['programs'] ?? ran('end\n')
+        if (file === 'perl' && args[1]!.includes('%is_wanted'))
+          return runs.push(`settings ${args[3]}`) && answers['settings']
         const places = file === 'perl' ? args.filter(arg => arg.endsWith('.cfg')) : []
         if (places.length > 0) {
           const found = places.find(path => files.includes(path))
@@ -121,14 +124,14 @@ describe('the resource', () => {
     return bound
   }
   const debian = ['/lib/systemd/system/nagios4.service', '/etc/nagios4/nagios.cfg', '/usr/sbin/nagios4']
-  const fine = { grep: ran('status_file=/s\ncommand_file=/rw/nagios.cmd\n'), perl: ran('fine\n') }
+  const fine = { settings: ran('status_file=/s\ncommand_file=/rw/nagios.cmd\n'), perl: ran('fine\n') }
 
   test('is nagios4 in Debian, and its configuration is checked before the start', async () => {
     const { host, runs } = setUp(debian, fine)
     expect(await bind([]).start(host, { holdUntilMs: undefined })).toEqual({ ok: true })
     expect(runs.filter(run => !run.startsWith('systemctl show'))).toEqual([
       '/usr/sbin/nagios4 /etc/nagios4/nagios.cfg',
-      expect.stringMatching(/^grep .*\/etc\/nagios4\/nagios\.cfg$/),
+      'settings /etc/nagios4/nagios.cfg',
       'perl',
       'systemctl start nagios4.service',
     ])
@@ -147,13 +150,13 @@ describe('the resource', () => {
   test.each([
     ['', 0, true],
     ['Error: Could not find any host matching "web"\n', 1, false],
-    ['runuser: user naemon does not exist\n', 1, true],
+    ['there is no user naemon\n', 2, true],
   ])('Naemon refuses root, so its own user checks the configuration: %j', async (output, code, ok) => {
     const files = ['/lib/systemd/system/naemon.service', '/etc/naemon/naemon.cfg', '/usr/bin/naemon']
     const refusal = ran('ERROR: do not start naemon as root user.\n', 1)
-    const { host, runs } = setUp(files, { ...fine, '/usr/bin/naemon': refusal, runuser: ran(output, code) })
+    const { host, runs } = setUp(files, { ...fine, '/usr/bin/naemon': refusal, 'as naemon': ran(output, code) })
     expect(await bind([], 'naemon').start(host, { holdUntilMs: undefined })).toMatchObject({ ok })
-    expect(runs).toContain('runuser naemon /usr/bin/naemon /etc/naemon/naemon.cfg')
+    expect(runs).toContain('as naemon /usr/bin/naemon /etc/naemon/naemon.cfg')
   })
 
   test('an instance of nagios@.service is checked with the program of Debian', async () => {
