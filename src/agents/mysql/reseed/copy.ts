@@ -2,8 +2,9 @@
 import type { ChildProcess } from 'node:child_process'
 import { pause } from '../../../system/clock.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../../system/program.ts'
+import { whyNotAsRoot } from '../../../system/rootPrograms.ts'
 import { type Pair, withDatabaseOf, withOwn } from '../pair/pair.ts'
-import { accountOptions, clientMissing, passwordEnvironment } from '../server/clientPrograms.ts'
+import { accountOptions, clientMissing, loadOptions, passwordEnvironment } from '../server/clientPrograms.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { lacksOf, lacksText, toGrantAll } from '../server/privileges.ts'
 import type { Session } from '../sql/session.ts'
@@ -33,11 +34,13 @@ export function prepareCopy(
   const [dump, client] = [programs.dump, programs.client].map(names => names.map(findProgram).find(Boolean))
   if (dump === undefined || client === undefined)
     return { why: clientMissing((dump ? programs.client : programs.dump)[0]!) }
+  const unsafe = whyNotAsRoot(dump) ?? whyNotAsRoot(client)
+  if (unsafe !== undefined) return { why: unsafe }
   const options = dumpOptions.filter(option => !(skipHistory && option === dumpHistory))
   return {
     primary,
     dump: { file: dump, args: [...accountOptions(settings, source, settings.addresses.get(from)!), ...options] },
-    client: { file: client, args: [...accountOptions(settings, own, { socket: settings.socket }), '--binary-mode'] },
+    client: { file: client, args: loadOptions(settings, own) },
     env: fixedEnvironment(passwordEnvironment(settings)),
   }
 }

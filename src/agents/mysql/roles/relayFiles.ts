@@ -2,9 +2,9 @@
 import { explain } from '../../../system/ran.ts'
 import { execute, type Pair } from '../pair/pair.ts'
 import { hasAppliedAll } from '../pair/promotionRule.ts'
-import { accountOptions, passwordEnvironment } from '../server/clientPrograms.ts'
+import { loadOptions, passwordEnvironment } from '../server/clientPrograms.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
-import { findRelayLog } from '../server/logFiles.ts'
+import { asServer, findRelayLog } from '../server/logFiles.ts'
 import { hasReached } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
@@ -17,15 +17,15 @@ const script = `
 set -e
 base=$1 from=$2 sql=$3 binlog=$4 client=$5
 shift 5
-found=
-for file in "$base".[0-9]*; do [ -f "$file" ] && found=yes; done
+found=$(as_server sh -c '! ls -- "\${0%/*}/" 2>&1 >/dev/null | grep "Permission denied" >&2 || exit
+for file in "$0".[0-9]*; do [ ! -f "$file" ] || echo yes; done' "$base")
 if [ -z "$found" ]; then echo "no relay log"; exit 0; fi
 umask 077
 mkdir -p "$(dirname "$sql")"
 trap 'rm -f "$sql"' EXIT
-errors=$("$binlog" --no-defaults \${from:+--start-position="$from"} "$base".[0-9]* 2>&1 >"$sql") && errors= ||
+errors=$(as_server sh -c 'exec "$@" -- "$0".[0-9]*' "$base" "$binlog" --no-defaults \${from:+--start-position="$from"} 2>&1 >"$sql") && errors= ||
   errors=$(echo "\${errors:-$binlog has failed}" | grep -v "never reached expected GTID" || :)
-case $errors in '' | *'Could not read entry'*) "$client" "$@" --binary-mode <"$sql" ;; esac
+case $errors in '' | *'Could not read entry'*) "$client" "$@" <"$sql" ;; esac
 [ -z "$errors" ] || { echo "$errors" >&2; exit 1; }
 `
 
@@ -37,13 +37,13 @@ export async function applyFiles(pair: Pair, session: Session, state: DatabaseSt
   const base = await findRelayLog(session, state.replica!)
   const sql = host.lasting.path(`mysqlrole-${settings.name}-relay.sql`)
   const { programs } = statementsFor(state.version)
-  const account = accountOptions(settings, state, { socket: settings.socket })
+  const account = loadOptions(settings, state)
   const args = [base, String(row?.['pos'] ?? ''), sql, programs.binlog[0]!, programs.client[0]!, ...account]
   const ran = await host.run({
     resource,
     action: 'start',
-    file: '/bin/sh',
-    args: ['-c', script, 'sh', ...args],
+    file: 'sh',
+    args: ['-c', asServer(pair) + script, 'sh', ...args],
     env: passwordEnvironment(settings),
     timeoutMs: settings.drainTimeoutMs,
   })

@@ -24,6 +24,16 @@ export function accountOptions(
   ]
 }
 
+/**
+ * The options with which the client loads SQL into the server of this node. A server has written that SQL, and the client runs as
+ * root. So it obeys no command in it, such as `system`, and sends no file.
+ */
+export const loadOptions = (settings: MysqlSettings, own: DatabaseState): string[] => [
+  ...accountOptions(settings, own, { socket: settings.socket }),
+  '--binary-mode',
+  '--local-infile=0',
+]
+
 /** Other users can read the arguments of a process, but not its environment. */
 export const passwordEnvironment = ({ password }: MysqlSettings): Record<string, string> =>
   password === undefined ? {} : { MYSQL_PWD: password }

@@ -1,12 +1,13 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../../../common/duration.ts'
 import { againAfterDelay, monotonicClock, ownTime } from '../../../system/clock.ts'
 import { lookUp } from '../../../system/hostNames.ts'
+import { readBytes } from '../../../system/readBytes.ts'
 
 /** One row of a result: numbers, text, or null for unknown values, by the name of the column. */
 export type Row = Readonly<Record<string, unknown>>
@@ -93,11 +94,18 @@ type TlsOptions = import('mysql2').SslOptions
 /** The same object for all connections, because the driver then resumes TLS sessions, which is cheaper. */
 const anyCertificate: TlsOptions = { rejectUnauthorized: false }
 
+/** The files often lie in the data folder, where the account of the server could put a pipe. */
+function pemIn(path: string): string {
+  const file = readBytes(path, 2 ** 20)
+  if (file.is !== 'read') throw new Error(`${path}: ${file.is === 'missing' ? 'it does not exist' : file.why}`)
+  return file.bytes.toString()
+}
+
 function tlsOptions({ tls = {}, socket }: DatabaseAddress): TlsOptions {
   const files = Object.entries(tls).filter((entry): entry is [string, string] => entry[1] !== undefined)
   if (files.length === 0) return anyCertificate
   try {
-    const contents = Object.fromEntries(files.map(([name, path]) => [name, readFileSync(path, 'utf8')]))
+    const contents = Object.fromEntries(files.map(([name, path]) => [name, pemIn(path)]))
     return { ...contents, rejectUnauthorized: tls.ca !== undefined && socket === undefined }
   } catch (error) {
     // Not `silent`: this says nothing about the server, which may be alive.
@@ -164,6 +172,7 @@ const logIn: OpenDatabase = async (address, withinMs) => {
     connectTimeout: 0, // none: that of `limited` leaves out delays of this process, and has a clearer message
     dateStrings: true,
     supportBigNumbers: true,
+    disableEval: true, // or the driver would compile code from the names of columns, which the server chooses
   })
   if (!ssl.rejectUnauthorized) preferTls(connection, ssl)
   const streamOf = (): Socket | undefined => (connection as { readonly stream?: Socket }).stream

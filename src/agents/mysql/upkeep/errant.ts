@@ -8,7 +8,7 @@ import type { SavedTransactions } from '../pair/memory.ts'
 import { execute, executeSlowly, type Pair, readOthers, recorded, withDatabaseOf, withOwn } from '../pair/pair.ts'
 import { errantIn, findPrimary } from '../pair/promotionRule.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
-import { withNextLogNumber } from '../server/logFiles.ts'
+import { asServer, withNextLogNumber } from '../server/logFiles.ts'
 import { formatGtids, type Gtids, includesAll, parseGtids, subtract } from '../sql/gtids.ts'
 import type { Session } from '../sql/session.ts'
 import { type Flavour, statementsFor } from '../sql/statements.ts'
@@ -19,7 +19,7 @@ binlog=$1 file=$2
 shift 2
 umask 077
 mkdir -p "$(dirname "$file")"
-"$binlog" --no-defaults "$@" >"$file.new" || { code=$?; rm -f "$file.new"; exit $code; }
+as_server "$binlog" --no-defaults "$@" >"$file.new" || { code=$?; rm -f "$file.new"; exit $code; }
 mv "$file.new" "$file"
 `
 
@@ -43,12 +43,12 @@ export async function saveErrant(
   const files = logs.map(log => join(folder, String(log['Log_name'])))
   const program = programs.binlog[0]!
   // --verbose adds the rows as comments, so that an operator can read them.
-  const args = ['--verbose', ...selectionOf(own.flavour, gtids), ...files]
+  const args = ['--verbose', ...selectionOf(own.flavour, gtids), '--', ...files]
   const ran = await host.run({
     resource,
     action: 'keep-errant',
-    file: '/bin/sh',
-    args: ['-c', script, 'sh', program, file, ...args],
+    file: 'sh',
+    args: ['-c', asServer(pair) + script, 'sh', program, file, ...args],
     timeoutMs: 120_000,
   })
   return ran.ok ? { file } : { unsaved: explain({ ...ran, command: program }) }

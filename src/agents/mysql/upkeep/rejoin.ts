@@ -10,7 +10,7 @@ import type { DataProblem } from '../../base/agent.ts'
 import { unconfirmedFrom } from '../pair/inherited.ts'
 import type { Pair } from '../pair/pair.ts'
 import { findPrimary, type Situation } from '../pair/promotionRule.ts'
-import { accountOptions } from '../server/clientPrograms.ts'
+import { loadOptions } from '../server/clientPrograms.ts'
 import { type DatabaseState, type LogPosition, readState } from '../server/databaseState.ts'
 import type { Watch } from '../server/holdUps.ts'
 import { keepLog, limitMs, runScript } from '../server/logFiles.ts'
@@ -20,9 +20,9 @@ import { statementsFor } from '../sql/statements.ts'
 import { rewriteHistory } from './errant.ts'
 import { hasWholeRows, readLogTail } from './logTail.ts'
 
-const writeUndo = '"$1" --no-defaults --flashback --verbose --start-position="$2" "$3" >"$4"'
+const writeUndo = 'as_server "$1" --no-defaults --flashback --verbose --start-position="$2" -- "$3" >"$4"'
 
-const applyUndo = 'file=$1; shift; "$@" --binary-mode --init-command="SET sql_log_bin=0" <"$file"'
+const applyUndo = 'file=$1; shift; "$@" --init-command="SET sql_log_bin=0" <"$file"'
 
 /** Tries once, after the transactions have been saved. The next check makes the database a replica. */
 export async function rejoinIfUnconfirmed(
@@ -96,11 +96,7 @@ export async function takeBackUnconfirmed(
     await host.lasting.write(undoneFile(pair), `${host.lasting.read(undoneFile(pair)) ?? ''}${file}\n`)
     // From here on the rows and the GTIDs disagree. After an interruption, only a new copy helps.
     await memory.remember({ role: 'rebuilding' })
-    const failure = await runScript(pair, client[0]!, applyUndo, [
-      path,
-      client[0]!,
-      ...accountOptions(settings, own, { socket: settings.socket }),
-    ])
+    const failure = await runScript(pair, client[0]!, applyUndo, [path, client[0]!, ...loadOptions(settings, own)])
     if (failure !== undefined) return failure
   } finally {
     host.lasting.remove(undo)

@@ -32,8 +32,9 @@ async function demoteWhileWaiting({
       if (address.socket === undefined && !isReplaced) throw new DatabaseError('silent', 'no answer')
       return { query, close: () => undefined }
     },
-    read: (path: string) => files[path],
+    read: (path: string) => (path.startsWith('/proc/') ? files[path] : expect.unreachable(`root reads ${path}`)),
     async run({ args }: { args: string[] }) {
+      if (args.at(-1) === '/run/db.pid') return { ok: true, output: files['/run/db.pid'] ?? '' }
       killed.push(args.at(-1)!)
       delete files[`/proc/${args.at(-1)}/cmdline`]
       return { ok: true }
