@@ -3,7 +3,7 @@
  * key of the cluster, so nobody else can try passwords against it.
  */
 import { createHash, createHmac } from 'node:crypto'
-import type { Stats } from 'node:fs'
+import { constants, type Stats } from 'node:fs'
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import type { Host } from '../agents/base/host.ts'
@@ -26,6 +26,7 @@ import { type Group, isService, type NodeId, type Resource } from '../common/typ
 import { isPrintable } from '../common/untrustedText.ts'
 import type { Settings } from '../config/settings.ts'
 import { hasData, isStorage } from '../resources/safetyClass.ts'
+import { followOwnLinks, inFolderOf, openHeld } from '../system/heldFiles.ts'
 import { ownInstaller } from '../system/installAdvice.ts'
 
 /** Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, and `choice PATH` with `choiceIn`. */
@@ -91,6 +92,25 @@ async function accessTo({ mode, uid, gid }: Stats): Promise<string> {
   return `${mode & 0o777} ${await nameIn('/etc/passwd', uid)} ${await nameIn('/etc/group', gid)}`
 }
 
+/** The account of a service may own its settings, and may have replaced the file since it was looked at. */
+async function textOf(path: string): Promise<string> {
+  const file = await openHeld(path, constants.O_RDONLY)
+  try {
+    return (await file.stat()).isFile() ? await file.readFile('latin1') : ''
+  } finally {
+    await file.close()
+  }
+}
+
+/** Another link could lead to a file that the account which has made it may not read. */
+function isOwnLink(path: string): boolean {
+  try {
+    return Boolean(followOwnLinks(path))
+  } catch {
+    return false
+  }
+}
+
 const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '/var/lib/rpm/rpmdb.sqlite-wal']
 
 /** Returns a function that takes the inventory. It reads again only what has changed. Empty if there is nothing to compare. */
@@ -116,7 +136,7 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
     const stamp = await stampOf(path)
     const before = known.get(path)
     if (before && before.stamp === stamp) return before
-    const lines = facts.size > mostBytes ? [`${facts.size}`] : (await readFile(path, 'latin1')).split('\n')
+    const lines = facts.size > mostBytes ? [`${facts.size}`] : (await textOf(path)).split('\n')
     const now = hash(`${path} ${await accessTo(facts)}\n${lines.filter(line => !meaningless.test(line)).join('\n')}`)
     const choice = choiceIn(path, Buffer.from(lines.join('\n'), 'latin1').toString())
     const isFit = choice !== undefined && choice.length <= longestPath && isPrintable(choice)
@@ -136,14 +156,15 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
         const to = await readlink(path)
         into.set(`file ${path}`, hash(`link ${to}`))
         const target = resolve(dirname(path), to)
-        if (/^\/etc\/(?!alternatives\/)/.test(target)) await walk(target, into)
+        if (/^\/etc\/(?!alternatives\/)/.test(target) && isOwnLink(path)) await walk(target, into)
       } else if (facts.isFile()) {
         const found = await readOne(path, facts)
         into.set(`file ${path}`, found.hash)
         if (found.choice !== undefined) into.set(`choice ${path}`, found.choice)
       } else if (facts.isDirectory()) {
         if (!paths.includes(path)) into.set(`file ${path}`, 'folder')
-        for (const name of (await readdir(path)).sort()) await walk(`${path}/${name}`, into)
+        for (const name of (await inFolderOf(`${path}/.`, held => readdir(held))).sort())
+          await walk(`${path}/${name}`, into)
       }
     } catch (error) {
       if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) into.set('key', unreadable)

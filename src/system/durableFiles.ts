@@ -2,6 +2,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import * as promises from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { inFolderOf } from './heldFiles.ts'
 import { readIfThere } from './optionalFiles.ts'
 
 type Files = Pick<typeof promises, 'open' | 'rename' | 'rm'>
@@ -48,7 +49,10 @@ export function replaceNow(path: string, text: string, mode: number): void {
 }
 
 /** For a file that is written often, may be lost in a crash, and lies in a folder of another user. All may read it. */
-export async function replaceShared(path: string, text: string): Promise<void> {
+export const replaceShared = (path: string, text: string): Promise<void> =>
+  inFolderOf(path, held => replaceByName(held, text))
+
+async function replaceByName(path: string, text: string): Promise<void> {
   const next = `${path}.new`
   try {
     await promises.rm(next, { force: true })

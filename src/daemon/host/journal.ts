@@ -1,12 +1,12 @@
 /** The log of the manager, in the format of Heartbeat: `logfile`, `debugfile`, `logfacility`, and standard output. */
 import type { ChildProcess } from 'node:child_process'
-import { appendFileSync } from 'node:fs'
-import { appendFile } from 'node:fs/promises'
+import { closeSync, constants, writeFileSync } from 'node:fs'
 import { printable } from '../../common/untrustedText.ts'
 import type { Logging } from '../../config/settings.ts'
 import { withShortNames } from '../../config/shortNames.ts'
 import type { Level, Line } from '../../core/noteText.ts'
 import { nowMs, withTimeLimit } from '../../system/clock.ts'
+import { openHeld, openHeldNow } from '../../system/heldFiles.ts'
 import { startProcess } from '../../system/program.ts'
 
 const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, WARN: 4, ERROR: 3, CRIT: 2 }
@@ -163,6 +163,21 @@ const writeLimitMs = 5_000
 /** The most text that waits for one log file while the disk hangs. Further lines are lost. */
 const waitingMax = 1024 * 1024
 const mode = 0o640
+const toAppend = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT
+
+async function append(path: string, text: string): Promise<void> {
+  const file = await openHeld(path, toAppend, mode)
+  await file.writeFile(text).finally(() => file.close())
+}
+
+function appendNow(path: string, text: string): void {
+  const file = openHeldNow(path, toAppend, mode)
+  try {
+    writeFileSync(file, text)
+  } finally {
+    closeSync(file)
+  }
+}
 
 export function openLogFiles({ failed, worked }: LogFileEvents): LogFiles {
   const waiting = new Map<string, string>()
@@ -174,7 +189,7 @@ export function openLogFiles({ failed, worked }: LogFileEvents): LogFiles {
     for (const [file, text] of waiting) {
       waiting.delete(file)
       sinceMs = nowMs()
-      const work = appendFile(file, text, { mode })
+      const work = append(file, text)
       withTimeLimit(work, writeLimitMs, 'the disk does not answer').then(
         () => worked(file),
         (error: Error) => failed(file, error.message),
@@ -198,7 +213,7 @@ export function openLogFiles({ failed, worked }: LogFileEvents): LogFiles {
       for (const [file, text] of waiting) {
         waiting.delete(file)
         try {
-          appendFileSync(file, text, { mode })
+          appendNow(file, text)
           worked(file)
         } catch (error) {
           failed(file, (error as Error).message)

@@ -4,6 +4,7 @@ import type { Level } from '../../core/noteText.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { replaceShared } from '../../system/durableFiles.ts'
+import { inFolderOf } from '../../system/heldFiles.ts'
 import { metricsText } from '../../views/metrics.ts'
 
 /** The file that the `metrics` line in ha.cf names. The textfile collector of node_exporter reads it. */
@@ -40,7 +41,8 @@ export function keepMetricsFile(status: () => Promise<Status>, say: (level: Leve
   }
 
   /** Removes a metrics file that is no longer written. Otherwise node_exporter would report its old figures for ever. */
-  const remove = (former: string): void => void rm(former, { force: true }).catch(() => undefined)
+  const remove = (former: string): void =>
+    void inFolderOf(former, held => rm(held, { force: true })).catch(() => undefined)
 
   /** Logs when writes of the metrics file begin to fail, and when they work again. `now`: the error of the latest write. */
   function tell(now: string | undefined): void {
