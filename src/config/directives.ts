@@ -179,7 +179,7 @@ const table = {
   ),
   respawn: line(
     'USER PROGRAM ARGUMENT ...',
-    'run this program as USER while tandemd runs, and start it again if it ends.\n\nIf the program is ipfail of Heartbeat, Tandem does not run it, but does its work itself: it moves groups away from a node that reaches fewer ping nodes than another node.',
+    'run this program as USER while tandemd runs, and start it again if it ends. If USER is root, only root may be able to change the program and its folders.\n\nIf the program is ipfail of Heartbeat, Tandem does not run it, but does its work itself: it moves groups away from a node that reaches fewer ping nodes than another node.',
   ),
   alert: line(
     'mail|program|mon ADDRESS|PROGRAM ...',
