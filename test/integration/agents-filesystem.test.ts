@@ -221,7 +221,7 @@ describe('a disk that stops answering', needs(loop, fuse, 'e2fsprogs'), () => {
     const bound = bind([hanging.device, point, 'ext4'], { timeouts: limits })
     // The disk answers until mount begins. A blkid that hangs before does not claim the device, so a stop may then succeed.
     const run: Host['run'] = request => {
-      if (request.args[1] !== 'mount') return host.run(request)
+      if (request.file !== 'mount') return host.run(request)
       execFileSync('blockdev', ['--flushbufs', hanging.device])
       hanging.hang()
       return host.run({ ...request, timeoutMs: 3_000 })

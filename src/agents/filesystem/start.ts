@@ -50,7 +50,7 @@ export async function startFilesystem(
   const obstacle =
     hasBlockDevice(spec) && state.siblings.length === 0 ? await prepareDevice(operation, plan.source) : undefined
   if (obstacle) return typeof obstacle === 'string' ? failed(obstacle) : obstacle
-  return outcomeOf(operation, plan.source, await mount(operation, plan))
+  return outcomeOf(operation, plan.source, await mount(operation, plan, state))
 }
 
 export function planStart(spec: MountSpec, state: MountState): StartPlan {
@@ -101,16 +101,22 @@ function wrongSource(spec: MountSpec, kind: string | undefined): string | undefi
   return kind === 'block' ? undefined : `${name} is not a block device`
 }
 
-async function mount(operation: FilesystemOperation, plan: Extract<StartPlan, { type: 'mount' }>): Promise<Ran> {
+async function mount(
+  operation: FilesystemOperation,
+  plan: Extract<StartPlan, { type: 'mount' }>,
+  { paths }: MountState,
+): Promise<Ran> {
   const { spec } = operation
+  // What only root can change is still as it was, and a take-over should not wait for a second look.
+  const how = { isOpen: paths?.directory.isOpen ?? paths?.source?.isOpen }
   if (plan.makeDirectory) {
-    const made = await runForStart(operation, 'mkdir', ['-p', '--', spec.directory])
+    const made = await runForStart(operation, 'mkdir', ['-p', '--', spec.directory], how)
     if (!made.ok) return made
     operation.host.note(`${operation.resource}: ${spec.directory} did not exist and was created as a mount point`)
   }
   const type = spec.fstype === undefined ? [] : ['-t', spec.fstype]
   const options = spec.options.length === 0 ? [] : ['-o', spec.options.join(',')]
-  return runForStart(operation, 'mount', [...type, ...options, '--', plan.source, spec.directory])
+  return runForStart(operation, 'mount', [...type, ...options, '--', plan.source, spec.directory], how)
 }
 
 /** Whether the start has succeeded. The list of mounts decides that, not the exit code of mount. */
@@ -242,7 +248,7 @@ async function contentOf(
   operation: FilesystemOperation,
   device: string,
 ): Promise<{ readonly type: string; readonly usage: string } | { readonly hangs: string }> {
-  const ran = await runForStart(operation, 'blkid', ['-p', '-o', 'export', device], 'all limits')
+  const ran = await runForStart(operation, 'blkid', ['-p', '-o', 'export', device], { keeps: 'all limits' })
   if (ran.end.by === 'timeout') return { hangs: `${explain(ran)}; ${device} does not answer` }
   const value = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(ran.output)?.[1] ?? ''
   return { type: value('TYPE'), usage: value('USAGE') }
@@ -252,13 +258,13 @@ async function runForStart(
   { host, resource, untilMs, hung }: FilesystemOperation,
   file: string,
   args: readonly string[],
-  keeps?: RunRequest['keeps'],
+  { keeps, isOpen }: Pick<RunRequest, 'keeps'> & { readonly isOpen?: boolean | undefined } = {},
 ): Promise<Ran> {
   const timeoutMs = Math.max(1_000, untilMs - ownMs(host.clock))
   // fsck needs time to leave the disk in order after SIGTERM.
   const graceMs = file.startsWith('fsck') ? 5_000 : 1_000
   const request = { resource, action: 'start', file, args, timeoutMs, graceMs, keeps }
-  const ran = await (file === 'mount' || file === 'mkdir' ? runAtMountPoint(host, request) : host.run(request))
+  const ran = await (isOpen ? runAtMountPoint(host, request) : host.run(request))
   if (ran.end.by === 'timeout') hung()
   return ran
 }
