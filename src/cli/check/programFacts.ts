@@ -3,7 +3,9 @@ import type { Host } from '../../agents/base/host.ts'
 import { isProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isPrintable } from '../../common/untrustedText.ts'
+import { writableByOthers } from '../../config/permissions.ts'
 import type { Settings } from '../../config/settings.ts'
+import { ownedOf } from '../../system/owners.ts'
 import { filesHere } from '../../system/program.ts'
 
 /** Stands in place of the checksum of a program that a node does not have. */
@@ -35,18 +37,19 @@ export async function programFacts(
   return { programs: await checksums(host, [...paths]), programUses }
 }
 
+/** The files of a service name these paths, so root reads only its own programs. */
+const isProgramOfRoot = (path: string): boolean =>
+  ((ownedOf(path)[0]?.mode ?? 0) & 0o100) !== 0 && writableByOthers(ownedOf(path), 'all').length === 0
+
 /** Leaves out a file that exists but cannot be read. */
 async function checksums(host: Host, paths: readonly string[]): Promise<Record<string, string>> {
-  if (paths.length === 0) return {}
-  const args = ['--', ...paths]
-  const { output } = await host.run({
-    resource: 'facts',
-    action: 'ready',
-    file: 'sha256sum',
-    args,
-    timeoutMs: 10_000,
-    user: process.geteuid?.() === 0 ? 'nobody' : undefined, // the files of a service name these paths
-  })
+  const sumsOf = async (some: readonly string[], user?: string): Promise<string> => {
+    const request = { resource: 'facts', action: 'ready', file: 'sha256sum', timeoutMs: 10_000, user } as const
+    return some.length === 0 ? '' : (await host.run({ ...request, args: ['--', ...some] })).output
+  }
+  const foreign = new Set(process.geteuid?.() === 0 ? paths.filter(path => !isProgramOfRoot(path)) : [])
+  const own = paths.filter(path => !foreign.has(path))
+  const output = `${await sumsOf(own)}\n${await sumsOf([...foreign], 'nobody')}`
   const sums = new Map([...output.matchAll(/^([0-9a-f]{64}) {2}(.+)$/gm)].map(([, sum, path]) => [path!, sum!]))
   return Object.fromEntries(
     paths.flatMap(path => {

@@ -9,6 +9,7 @@ import { systemd } from '../../../src/agents/systemd/systemd.ts'
 import { look } from '../../../src/cli/check/live.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
 import { installed } from '../../madeUpHost/host.ts'
+import { needs } from '../../needs.ts'
 import { type } from '../fake.ts'
 
 installed({})
@@ -40,13 +41,22 @@ async function factsOf(node: string, change: (facts: Record<string, unknown>) =>
 
 describe('tandem check --live', () => {
   test('looks here for the programs that the other node needs', async () => {
+    write('check_both', '#!/bin/sh\n', 0o750)
     const facts = await factsOf('beta', one => {
-      one['programs'] = { [`${dir}/check_own`]: '1', [`${dir}/nodeinfo`]: '2' }
-      one['programUses'] = { [`${dir}/check_own`]: '3 services use it', [`${dir}/nodeinfo`]: '1 host uses it' }
+      one['programs'] = { [`${dir}/check_own`]: '1', [`${dir}/check_both`]: '2' }
+      one['programUses'] = { [`${dir}/check_own`]: '3 services use it', [`${dir}/check_both`]: '1 host uses it' }
     })
     const { out } = await tandem('check', '--live', '--facts', facts)
     expect(out).toContain(`warning: ${dir}/check_own is installed on beta but not on alpha; 3 services use it\n`)
-    expect(out).toContain(`note: alpha and beta have different versions of ${dir}/nodeinfo\n`)
+    expect(out).toContain(`note: alpha and beta have different versions of ${dir}/check_both\n`)
+  })
+
+  test('does not read a secret of root that the other node calls a program', needs('root'), async () => {
+    const facts = await factsOf('beta', one => {
+      one['programs'] = { [`${dir}/authkeys`]: '1' }
+      one['programUses'] = { [`${dir}/authkeys`]: '1 host uses it' }
+    })
+    expect((await tandem('check', '--live', '--facts', facts)).out).not.toContain('different versions')
   })
 
   test('does not compare with a node that only votes', async () => {
