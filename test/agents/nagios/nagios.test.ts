@@ -40,6 +40,11 @@ command_file=/rw/nagios.cmd
       statusEveryMs: 60_000,
     })
   })
+  test('a value with very many blanks is read in linear time', () => {
+    const text = `temp_file=x${' '.repeat(2_000_000)}x\nstatus_file=/s\n`
+    expect(readMainConfig(text, path)).toMatchObject({ statusFile: '/s' })
+  })
+
   test('without status_file it cannot be used', () => expect(readMainConfig('log_file=/l\n', path)).toBeUndefined())
 })
 
