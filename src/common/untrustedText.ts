@@ -14,12 +14,12 @@ export const isPasswordName = (name: string): boolean =>
 /**
  * Replaces keys and passwords by asterisks. A key is any run of 48 or more hexadecimal digits: an operator may have pasted one from
  * authkeys into another file. A password is the value in `password=secret`, but not in `password=@/FILE`;
- * or that of a URL.
+ * or that of a URL. The hash of the fence lines depends on the result, so it must not change; config/hider.ts hides more.
  */
 export const withoutKeys = (text: string): string =>
   text
     .replace(/[0-9a-f]{48,}/gi, key => '*'.repeat(key.length))
-    .replace(/\S+/g, word => withoutLogin(word, password => '*'.repeat(password.length)))
+    .replace(/\S+/g, withoutLogin)
     .replace(/(?<![\w-])([\w-]+)=(?!@\/)(\S+)/g, (all, name: string, value: string) =>
       isPasswordName(name) ? `${name}=${'*'.repeat(value.length)}` : all,
     )
@@ -30,24 +30,13 @@ export const withoutKeys = (text: string): string =>
  */
 export const isShellSafe = (word: string): boolean => /^[\w/][\w@%+=:,./-]*$/.test(word)
 
-/**
- * Hides the keys and passwords in the name of a resource, also their length: `db::password=***`. A password reaches to the end of
- * the name, because it may contain `::` itself. The password of a URL is hidden too.
- */
-export function withoutPasswords(name: string): string {
-  const text = name.replace(/[0-9a-f]{48,}/gi, '***')
-  const hidden = withoutLogin(text, () => '***')
-  const first = [...hidden.matchAll(/(?<![\w-])([\w-]+)=(?!@\/)/g)].find(([, key]) => isPasswordName(key!))
-  return first === undefined ? hidden : `${hidden.slice(0, first.index + first[0].length)}***`
-}
-
 /** Replaces the password of a URL. It reaches to the last `@`, because people write `@` and `/` in it without `%`. */
-function withoutLogin(text: string, instead: (password: string) => string): string {
+function withoutLogin(text: string): string {
   const end = text.lastIndexOf('@')
   const user = end < 0 ? null : /:\/\/[^:/[]*:/.exec(text.slice(0, end))
   if (user === null) return text
   const from = user.index + user[0].length
-  return text.slice(0, from) + instead(text.slice(from, end)) + text.slice(end)
+  return text.slice(0, from) + '*'.repeat(end - from) + text.slice(end)
 }
 
 /** Turns untrusted text into one printable line: control characters and runs of white space become one space. */
@@ -55,3 +44,7 @@ export const clean = (text: string): string =>
   printable(text, ' ')
     .replace(/[\t ]+/g, ' ')
     .trim()
+
+/** Shortens a line. Half a secret would not be recognised and hidden later, so the cut is between words if there are several. */
+export const cutBetweenWords = (line: string, most: number): string =>
+  line.length <= most ? line : line.slice(0, most + 1).replace(/[ ",][^ ",]*$|.$/, '')

@@ -1,6 +1,5 @@
 /** Reads agents.ini: how each resource is monitored, started and stopped. The file is optional. */
 import { isHealthCheck, type Resource } from '../common/types.ts'
-import { withoutPasswords } from '../common/untrustedText.ts'
 import { type IniKey, isDefault, meantSection, type Pieces, piecesOf, readIni } from './agentsIniSections.ts'
 import { doubtAbout, oddCharacterOf } from './agentsIniValues.ts'
 import { oddCharacterIn, perhapsMeant, sayOdd } from './characters.ts'
@@ -34,6 +33,7 @@ import {
 } from './operations.ts'
 import { checkSecretFile } from './permissions.ts'
 import { closestWord, type Diagnostics, type ProblemText, wholeFile } from './problem.ts'
+import { shownName } from './secretParts.ts'
 
 export interface AgentsIniContext {
   /** The resources of all groups. */
@@ -157,7 +157,7 @@ function reportSharedNames(
     if (bearers.length < 2) continue
     diagnostics.error('HA415', at, {
       text: `${bearers.length} resources have the name "${name}"`,
-      why: `it would stand for ${bearers.map(withoutPasswords).join(' and ')}`,
+      why: `it would stand for ${bearers.map(shownName).join(' and ')}`,
       fix: 'give each resource a name of its own, in a section that matches only that resource',
     })
   }

@@ -4,6 +4,7 @@ import type { HostFacts } from './inputs.ts'
 import type { Word } from './lines.ts'
 import { writableByOthers } from './permissions.ts'
 import { closestWord, type Diagnostics, rangeOf } from './problem.ts'
+import { shownCommand } from './secretParts.ts'
 import type { AlertWay } from './settings.ts'
 
 /** The programs that send mail: `server` through the mail server of this host, `relay` through the relay that the line names. */
@@ -125,8 +126,8 @@ function checkProgram(way: AlertWay, { values }: Entry, host: HostFacts, diagnos
 export const programOf = (way: AlertWay): string =>
   way.kind === 'mail' ? mailPrograms[way.relay === undefined ? 'server' : 'relay'] : way.program
 
-/** The line as in ha.cf, without the word `alert`. */
+/** The line as in ha.cf, without the word `alert` and the arguments of a program. */
 export const sayAlert = (way: AlertWay): string =>
   way.kind === 'mail'
     ? `mail ${way.to.join(' ')}${way.relay === undefined ? '' : ` via ${way.relay}`}`
-    : [way.kind, way.program, ...way.args].join(' ')
+    : `${way.kind} ${shownCommand(way.program, way.args)}`

@@ -2,6 +2,7 @@
 import { isIpv4 } from '../common/addresses.ts'
 import { withoutCheckSecrets } from './checkSecrets.ts'
 import { closestWord, type ProblemText } from './problem.ts'
+import { shownValue } from './secretParts.ts'
 
 /** `shown` stands for the check in the status and the log. It has no password, query or argument, which might be secret. */
 export type CheckTarget = { readonly shown: string } & (
@@ -145,7 +146,7 @@ function readPlace(text: string, scheme: string): Read {
       'neither an address nor a host name',
       `write for example ${form('127.0.0.1')}`,
     )
-  if (!isTcp) return { value: { by: 'http', url: url.href, shown: `${url.origin}${url.pathname}` } }
+  if (!isTcp) return { value: { by: 'http', url: url.href, shown: shownValue(`${url.origin}${url.pathname}`) } }
   const shown = `tcp://${host}:${port}`
   if (place !== authority || !/^\/?$/.test(path))
     return bad('more than a host and a port after tcp://', 'such a check only connects', `write check = ${shown}`)

@@ -1,10 +1,9 @@
 /** Hides what may be secret in a check: the login and the query of a URL, and the arguments of a command. */
 import { isPasswordName } from '../common/untrustedText.ts'
+import { covered, joined, sureParts, withParts } from './secretParts.ts'
 
 /** The keys of agents.ini whose value is a check or a command, as a pattern. */
 export const commandKey = String.raw`check|on_(?:active|waiting|sick|exit)(?:\.[^\s=:]*)?`
-
-const covered = (text: string): string => text.replace(/\S/g, '*')
 
 /**
  * The text after `check =` with asterisks for all that the status would not show, character for character. The text may have any
@@ -19,7 +18,8 @@ export function coveredCheck(text: string): string {
   const [place = ''] = /^(?:\[[\da-f:.]*\]|[\w.-]*)(?::\d+(?=[/?]|\s*$))?(?:\/[\w/.-]*)?/i.exec(rest.slice(from)) ?? []
   // That "@" may be part of a query, of an argument, or of a comment.
   if (/[?\s]/.test(rest.slice(0, from))) return scheme + covered(rest)
-  return scheme + covered(rest.slice(0, from)).replace(/\*$/, '@') + place + covered(rest.slice(from + place.length))
+  const open = withParts(`://${place}`, joined(sureParts(`://${place}`)), covered).slice('://'.length)
+  return scheme + covered(rest.slice(0, from)).replace(/\*$/, '@') + open + covered(rest.slice(from + place.length))
 }
 
 /** For a line of agents.ini that is shown whole, also one that is commented out. The length of a password is hidden too. */

@@ -1,27 +1,27 @@
 /**
  * Finds the group that an operator means. Commands accept its name, or any word of its line in haresources that no other line has.
  */
-import { withoutPasswords } from '../common/untrustedText.ts'
+import { lineOf, type Named, shownNames, withoutNumber } from './hider.ts'
 import { part, type Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
-
-/** A group, either from `Settings` or from the output of `tandem status --json`. */
-type Named = { readonly name: string } & (
-  | { readonly line: readonly string[] }
-  | { readonly resources: readonly { readonly name: string }[] }
-)
-
-const lineOf = (group: Named): readonly string[] =>
-  'line' in group ? group.line : group.resources.map(({ name }) => name)
+import { hiddenMark, shownName } from './secretParts.ts'
 
 /** The groups that `word` can mean. The word is unambiguous if there is exactly one. */
 export function groupsMeant<G extends Named>(word: string, groups: readonly G[]): readonly G[] {
   const exact = groups.filter(({ name }) => name === word)
   if (exact.length > 0) return exact
-  // A status hides the password in a name, and commands must accept the name in either form.
-  const hidden = groups.filter(({ name }) => withoutPasswords(name) === word || name === withoutPasswords(word))
-  if (hidden.length > 0) return hidden
-  return groups.filter(group => lineOf(group).some(resource => wordsOf(resource).includes(word)))
+  const shown = word.includes(hiddenMark) ? shownNames(groups.flatMap(lineOf)) : undefined
+  const named = groups.filter(({ name }) => shown?.get(name) === word)
+  if (named.length > 0) return named
+  // A status has only the names for people, and an earlier release hid less in them. But a mistyped secret means no other group.
+  const bare = withoutNumber(word) === word ? shownName(word) : undefined
+  const isAlike = (name: string): boolean =>
+    (shown !== undefined || name.includes(hiddenMark)) && shownName(withoutNumber(name)) === bare
+  const alike = groups.filter(({ name }) => isAlike(name))
+  if (alike.length > 0) return alike
+  const has = (resource: string): boolean =>
+    wordsOf(resource).includes(word) || shown?.get(resource) === word || isAlike(resource)
+  return groups.filter(group => lineOf(group).some(has))
 }
 
 /** The words that can stand for this resource: all of it, its agent, each argument, and an address without mask and interface. */
@@ -40,7 +40,7 @@ export const wordsOf = (resource: string): readonly string[] => {
  * A short word for the group that fits no other group, such as `10.0.0.9` for `IPaddr2::10.0.0.9/24/eth0`; otherwise its full name.
  */
 export const briefName = ({ name }: Named, groups: readonly Named[]): string =>
-  wordsOf(name).find(word => !/[:/]/.test(word) && groupsMeant(word, groups).length === 1) ?? name
+  wordsOf(name).find(word => !/[:/*]/.test(word) && groupsMeant(word, groups).length === 1) ?? name
 
 /** The group that this word means, or a sentence that says why there is none. */
 export function groupCalled<G extends Named>(word: string, groups: readonly G[]): G | string {

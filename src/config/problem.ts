@@ -65,7 +65,8 @@ const longestMessage = 1_000
 class EndOfCheck extends Error {}
 class TooManyErrors extends EndOfCheck {}
 
-export function newDiagnostics(file: string, isStrict = false): Diagnostics {
+/** @param hide takes the secrets of the files out of a message. */
+export function newDiagnostics(file: string, isStrict = false, hide = (text: string): string => text): Diagnostics {
   const problems: ConfigProblem[] = []
   const notes: ConfigNote[] = []
   const counts = { error: 0, warning: 0, doubt: 0 }
@@ -76,7 +77,7 @@ export function newDiagnostics(file: string, isStrict = false): Diagnostics {
     { text, why, fix }: ProblemText,
     isDoubt?: true,
   ): void => {
-    const message = { text: shown(text), why: shown(why), fix: shown(fix) }
+    const message = { text: shown(hide(text)), why: shown(hide(why)), fix: shown(hide(fix)) }
     problems.push({ file, ...placeOf(at), level, code, ...message, ...(isDoubt && { isDoubt }) })
   }
   return {
@@ -98,7 +99,7 @@ export function newDiagnostics(file: string, isStrict = false): Diagnostics {
       if (++counts.doubt <= mostWarnings) add(isStrict ? 'error' : 'warning', code, at, message, true)
     },
     note(code, at, text) {
-      if (notes.length < mostWarnings) notes.push({ file, ...placeOf(at), code, text })
+      if (notes.length < mostWarnings) notes.push({ file, ...placeOf(at), code, text: hide(text) })
     },
     hasUnlistedWarnings: () => Math.max(counts.warning, counts.doubt) > mostWarnings,
   }

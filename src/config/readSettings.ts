@@ -35,6 +35,7 @@ import { isUnfenced, type Keys, type Settings } from './settings.ts'
 import { shortNamesOf } from './shortNames.ts'
 import { checkShortTimes } from './shortTimes.ts'
 import { checkLineLengths } from './text.ts'
+import { hiderOfFiles } from './writtenSecrets.ts'
 
 export interface Reading {
   /** The settings; undefined if one of the problems is an error. */
@@ -65,11 +66,12 @@ function readFiles(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
 }
 
 function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given?: Keys): Reading {
+  const hide = hiderOfFiles(files)
   const diagnostics = {
-    haCf: newDiagnostics(files.haCf.name, isStrict),
-    haResources: newDiagnostics(files.haResources.name, isStrict),
+    haCf: newDiagnostics(files.haCf.name, isStrict, hide),
+    haResources: newDiagnostics(files.haResources.name, isStrict, hide),
     authKeys: newDiagnostics(files.authKeys.name, isStrict),
-    agentsIni: newDiagnostics(files.agentsIni?.name ?? 'agents.ini', isStrict),
+    agentsIni: newDiagnostics(files.agentsIni?.name ?? 'agents.ini', isStrict, hide),
   }
   const check = <T>(file: keyof typeof diagnostics, read: (of: Diagnostics) => T): T | undefined =>
     untilTooManyErrors(diagnostics[file], () => read(diagnostics[file]))

@@ -3,13 +3,17 @@
  * hidden.
  */
 import { jsonText } from '../common/jsonText.ts'
-import { isPasswordName, printable, withoutKeys } from '../common/untrustedText.ts'
+import { printable, withoutKeys } from '../common/untrustedText.ts'
 import { methods } from './authKeys.ts'
 import { coveredCheck } from './checkSecrets.ts'
+import { coverResources, coverSection, coverSettings } from './coveredLines.ts'
+import type { Hide } from './hider.ts'
 import type { ConfigFiles, SourceFile } from './inputs.ts'
 import { checkKeys, operationKeys } from './operations.ts'
 import { type ConfigNote, type ConfigProblem, closestWord, type TextRange } from './problem.ts'
+import { covered } from './secretParts.ts'
 import { linesOf } from './text.ts'
+import { hiderOfFiles } from './writtenSecrets.ts'
 
 export interface Look {
   readonly format: 'text' | 'json' | 'gcc'
@@ -35,8 +39,9 @@ export function renderProblems(problems: readonly ConfigProblem[], files: Config
   const paint = look.color ? paintWith : plain
   const quoted = Object.values(files).filter((file: SourceFile) => problems.some(one => one.file === file.name))
   const lines = new Map(quoted.map((file: SourceFile) => [file.name, linesOf(file.text ?? '')]))
+  const hide = hiderOfFiles(files)
   const blocks = problems.map(problem =>
-    problemBlock(problem, excerptOf(problem, lines.get(problem.file)?.[problem.line - 1], files), paint),
+    problemBlock(problem, excerptOf(problem, lines.get(problem.file)?.[problem.line - 1], files, hide), paint),
   )
   const noteLines = notes.map(
     note => `${clean(whereOf(note))}: ${paint('dim', `note[${note.code}]: ${clean(note.text)}`)}\n`,
@@ -129,15 +134,24 @@ interface Excerpt {
 const maxWidth = 100
 
 /** Returns undefined if the problem concerns the whole file. */
-function excerptOf(problem: ConfigProblem, line: string | undefined, files: ConfigFiles): Excerpt | undefined {
+function excerptOf(
+  problem: ConfigProblem,
+  line: string | undefined,
+  files: ConfigFiles,
+  hide: Hide,
+): Excerpt | undefined {
   const source = Object.values(files).find((file: SourceFile) => file.name === problem.file)
   if (line === undefined) return undefined
   // Leave out what is far behind the part that is shown. A key that begins in that part is still recognised.
   const bare = line.slice(0, problem.column + 3 * maxWidth)
   // The end of the password of a URL may be in the part that is left out.
   const ended = line.includes('@', bare.length) ? `${bare}@` : bare
-  if (source === files.agentsIni) return cut(withoutKeys(coverValue(ended, problem)), problem)
-  return cut(source === files.authKeys ? coverKeys(bare) : coverPasswords(ended), problem)
+  if (source === files.authKeys) return cut(coverKeys(bare), problem)
+  if (source === files.agentsIni) return cut(withoutKeys(coverValue(coverSection(ended), problem)), problem)
+  // A secret that was broken over two lines is known only from the whole file.
+  const cover = (word: string): string => (word.includes('*') || hide(` ${word}`) === ` ${word}` ? word : covered(word))
+  const text = source === files.haCf ? coverSettings(ended) : coverResources(ended)
+  return cut(text.replace(/\S+/g, cover), problem)
 }
 
 /**
@@ -172,24 +186,6 @@ function cut(line: string, { column, endColumn }: TextRange): Excerpt {
   return { text: shown, indent: shown.slice(0, before).replace(/[^\t]/g, ' '), width }
 }
 
-/**
- * Replaces the passwords in a line of ha.cf by asterisks. In `stonith_host HOST TYPE ...` all words after TYPE are hidden. In a
- * fence line the loose words after `password=` are hidden too, because the operator might have typed a blank in or before the
- * password.
- */
-function coverPasswords(line: string): string {
-  const [beforePassword = ''] = /^\s*stonith_host\s+\S+\s+\S+\s/i.exec(line) ?? []
-  if (beforePassword) return beforePassword + covered(line.slice(beforePassword.length))
-  let isPassword = false
-  return withoutKeys(line).replace(/\S+/g, word => {
-    const [name = word, value = ''] = word.split('=')
-    if (isPasswordName(name)) isPassword = !value.startsWith('@/')
-    else if (word === '+' || (name !== '' && value !== '')) isPassword = false
-    else if (isPassword && word !== '=') return covered(word)
-    return word
-  })
-}
-
 /** Shows only `auth NUMBER` and `NUMBER METHOD` of a line of authkeys. All other words may be keys, even in a comment. */
 function coverKeys(line: string): string {
   const [first = '', second = ''] = line.match(/\S+/g) ?? []
@@ -202,5 +198,3 @@ const begins = (word: string): boolean => isNumber(word) || isLike(word, ['auth'
 const follows = (first: string, word: string): boolean => (isNumber(first) ? isLike(word, methods) : isNumber(word))
 const isNumber = (word: string): boolean => /^\d{1,2}$/.test(word)
 const isLike = (word: string, known: readonly string[]): boolean => closestWord(word, known) !== undefined
-
-const covered = (text: string): string => text.replace(/\S/g, '*')

@@ -1,9 +1,9 @@
 /** Splits a resource of haresources into its agent and arguments, and reports errors in its notation. */
 
 import { isIpv6 } from '../common/addresses.ts'
-import { withoutPasswords } from '../common/untrustedText.ts'
 import { part, splitWord, type Word } from './lines.ts'
 import type { Diagnostics } from './problem.ts'
+import { secretParts } from './secretParts.ts'
 
 export interface ResourceWord {
   /** The whole word. */
@@ -86,7 +86,9 @@ function checkCharacters(word: Word, diagnostics: Diagnostics): boolean {
   if (variable) {
     const at = part(word, variable.index, variable.index + variable[0].length)
     const fix = 'write the value; if a script writes this file, check the script'
-    const isSecret = !withoutPasswords(word.text).startsWith(word.text.slice(0, variable.index + 1))
+    const isSecret = secretParts(word.text).some(
+      ({ from, to, isSure }) => variable.index < to && (isSure ? from <= variable.index : from < variable.index),
+    )
     const text = isSecret ? 'the password has a variable' : `${at.text} is a variable`
     diagnostics.error('HA205', at, { text, why: 'Tandem does not replace variables', fix })
     return false

@@ -8,9 +8,9 @@ import {
   resourceIn,
 } from '../common/model.ts'
 import { isHealthCheck, isHook, type Resource } from '../common/types.ts'
-import { withoutPasswords } from '../common/untrustedText.ts'
 import { isStorage } from '../resources/safetyClass.ts'
 import { isForBoard } from './fencePrograms.ts'
+import { lineOf, shownNames } from './hider.ts'
 import { usualOperations } from './operations.ts'
 import type { Settings } from './settings.ts'
 
@@ -35,8 +35,10 @@ const duration = (ms: number | undefined, otherwiseMs: number): Duration => ({
 /** The model of a cluster in which all is well. The groups have the order of `settings.groups`. */
 export function toModel(settings: Settings, measured: Measurements = {}): Model {
   const { nodes, witness, timing, deadpingMs, ipfail, autoFailback, splitPolicy } = settings
-  const [groupName, resourceName] = [uniqueNames(), uniqueNames()]
-  const names = new Map(settings.groups.map(({ name }) => [name, groupName(name)]))
+  const hidden = shownNames(settings.groups.flatMap(lineOf))
+  const shown = (name: string): string => hidden.get(name) ?? name
+  const resourceName = uniqueNames()
+  const names = new Map(settings.groups.map(({ name }) => [name, shown(name)]))
   const groups = settings.groups.map(({ name, homes, resources, noData, sharesDevice }) => ({
     name: names.get(name)!,
     homes,
@@ -44,7 +46,7 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
     resources: resources
       .filter(one => !isHook(one))
       .map(one =>
-        resourceOf(settings, one, isHealthCheck(one) ? withoutPasswords(one.name) : resourceName(one.name), measured),
+        resourceOf(settings, one, isHealthCheck(one) ? shown(one.name) : resourceName(shown(one.name)), measured),
       ),
     ...(noData && { noData }),
     ...(sharesDevice && { sharesDevice: sharesDevice.map(one => names.get(one)!) }),
@@ -80,11 +82,10 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
   }
 }
 
-/** Returns a function that hides the passwords in a name. A name that it has returned before gets a number: `MailTo::root#2`. */
+/** Returns a function that gives a number to a name that it has returned before: `MailTo::root#2`. */
 function uniqueNames(): (name: string) => string {
   const counts = new Map<string, number>()
-  return written => {
-    const name = withoutPasswords(written)
+  return name => {
     const count = (counts.get(name) ?? 0) + 1
     counts.set(name, count)
     return count === 1 ? name : `${name}#${count}`

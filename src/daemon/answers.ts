@@ -1,20 +1,26 @@
 /** Answers the requests on the control sockets: some itself, the others through the features. */
-import { withGroupName } from '../config/groupNames.ts'
-import { answerWith, type FenceRequest, type RequestHandlers, type Tell } from '../protocol/requests.ts'
+import { groupsMeant, withGroupName } from '../config/groupNames.ts'
+import { type Hide, hiddenIn, lineOf, type Named } from '../config/hider.ts'
+import {
+  answerWith,
+  type ControlRequest,
+  type FenceRequest,
+  type RequestHandlers,
+  type Tell,
+} from '../protocol/requests.ts'
 import { ownRound } from '../system/clock.ts'
-import type { Responder } from './control/sockets.ts'
+import type { Client, Responder } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { type Present, warningsAgeMs } from './present.ts'
 import type { Reloader } from './reloader.ts'
 import { parameterOf } from './state/settingsFor.ts'
-import { withHiddenPasswords } from './status/hiddenPasswords.ts'
 
 export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloader): Partial<RequestHandlers> {
   const fence = (request: FenceRequest, tell: Tell) => present.node!.fence(request, note => tell({ note }))
   return {
-    async status() {
+    async status({ group }) {
       await present.fileWarnings!.refresh(warningsAgeMs.asked)
-      return { status: withHiddenPasswords(await status(), present.settings.groups) }
+      return { status: await status(), ...(group !== undefined && { group }) }
     },
     parameter: ({ name }) => ({ value: parameterOf(present.settings, name) }),
     order(request, tell) {
@@ -31,11 +37,41 @@ export function ownAnswers(present: Present, { status }: Daemon, reloader: Reloa
   }
 }
 
-export function responder(present: Present, own: Partial<RequestHandlers>, features: readonly Feature[]): Responder {
+/** No answer has a secret, whoever asks. */
+export function responder(
+  present: Present,
+  own: Partial<RequestHandlers>,
+  features: readonly Feature[],
+  hide: Daemon['hide'],
+): Responder {
   const answers: RequestHandlers = Object.assign({}, own, ...features.map(feature => feature.answers))
-  return async (request, tell) => {
+
+  /** Only root may name a group by a secret. For a reader, the answer would tell whether a guess is right. */
+  function withShownGroup(request: ControlRequest, client: Client): ControlRequest {
+    const { groups } = present.settings
+    const named = <T extends { readonly group?: string }>(about: T): T => {
+      const known = client === 'root' ? groups : groups.map(one => shownGroup(one, hide()))
+      const found = withGroupName(about, known)
+      return client === 'root' && found.group !== undefined ? { ...found, group: hide()(found.group) } : found
+    }
+    if (request.verb === 'records') return { ...request, query: named(request.query) }
+    if (request.verb !== 'status') return request
+    return groupsMeant(request.group ?? '', groups).length === 1 && client === 'root'
+      ? named(request)
+      : { verb: 'status' }
+  }
+
+  return async (request, tell, client) => {
     if (present.node === undefined) throw new Error('tandemd is still starting; try again')
     await ownRound()
-    return answerWith(answers, request, tell)
+    try {
+      const answer = await answerWith(answers, withShownGroup(request, client), line => tell(hiddenIn(line, hide())))
+      return hiddenIn(answer, hide())
+    } catch (error) {
+      const { message } = error as Error
+      throw new Error(hide()(message))
+    }
   }
 }
+
+const shownGroup = (group: Named, hide: Hide): Named => ({ name: hide(group.name), line: lineOf(group).map(hide) })

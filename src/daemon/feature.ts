@@ -18,6 +18,7 @@ import type { OperatorFencingOptions } from './fencing/operatorFencing.ts'
 import type { OrderTarget } from './fencing/proofs.ts'
 import type { HeartbeatClient } from './heartbeat/heartbeatClient.ts'
 import type { Journal } from './host/journal.ts'
+import type { Secrets } from './host/secrets.ts'
 import type { NetworkWatch } from './network/networkWatch.ts'
 import type { Dirs } from './startup.ts'
 
@@ -25,6 +26,8 @@ import type { Dirs } from './startup.ts'
 export interface Daemon {
   readonly dirs: Dirs
   readonly say: Journal['say']
+  /** The log and the answers on the sockets hide secrets by themselves. A feature needs this for all else that it sends or writes. */
+  readonly hide: Secrets['hide']
   /** A reload replaces the settings and the node, so ask again after each `await`. */
   readonly settings: () => Settings
   readonly node: () => RunningNode

@@ -49,7 +49,7 @@ export async function openManager(
   service: Service,
   openFeatures: (daemon: Daemon) => Promise<readonly Feature[]>,
 ): Promise<Manager> {
-  const { dirs, journal, stateFile, first, initial, copy } = startup
+  const { dirs, journal, secrets, stateFile, first, initial, copy } = startup
   const present: Present = { settings: initial.settings, notInForce: startup.notInForce }
   const inform = (text: string): void => journal.say('info', text)
   const daemon = daemonOf(startup, present)
@@ -67,9 +67,9 @@ export async function openManager(
   const { reload, applyChanged, isReloading } = reloader
   let isTakenBack = initial.takenBack !== undefined
   present.files = initial.from === 'new' ? first.files : copy.read()?.files
-  const respond = responder(present, ownAnswers(present, daemon, reloader), features)
+  const respond = responder(present, ownAnswers(present, daemon, reloader), features, secrets.hide)
   const sockets = await openControl(dirs.runDir, respond).catch((error: Error) => fail(error.message, 1))
-  const heldFile = keepHeldFile(dirs.runDir)
+  const heldFile = keepHeldFile(dirs.runDir, text => secrets.hide()(text))
   const onSystemdUnits = shutdownOrderOf(startup)
   const respawned = keepRespawning(dirs.runDir, journal)
   const state = () => present.node?.state()
@@ -177,6 +177,7 @@ export async function openManager(
     })
     isTakenBack = takenBack !== undefined
     journal.use(settings.logging)
+    secrets.use(settings)
     if (takenBack === undefined) inform('configuration reloaded')
     milestone(
       takenBack ? 'old-files' : 'reloaded',

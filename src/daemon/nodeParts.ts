@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { hasAddresses } from '../common/lease.ts'
 import type { GroupName, NodeFlag, NodeId } from '../common/types.ts'
+import { hiddenIn } from '../config/hider.ts'
 import type { Settings } from '../config/settings.ts'
 import { skipUntilMs } from '../core/batching.ts'
 import type { ClusterConfig, Event, Saved } from '../core/events.ts'
@@ -115,7 +116,8 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
   const questions = openHolderQuestions({
     clock: monotonicClock,
     state,
-    lookHere: resources.whyNoUmount,
+    // The answer travels in the heartbeats.
+    lookHere: async groups => hiddenIn(await resources.whyNoUmount(groups), startup.secrets.hide()),
     expectHere: resources.expect,
     publish: heartbeat.publish,
     say: warn,

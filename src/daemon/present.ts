@@ -22,12 +22,13 @@ export interface Present {
 /** How old the last check of the warnings about the files may be: for an operator's question, and for regular readers. */
 export const warningsAgeMs = { asked: 5_000, regular: 60_000 } as const
 
-export function daemonOf({ dirs, journal }: Startup, present: Present): Daemon {
+export function daemonOf({ dirs, journal, secrets }: Startup, present: Present): Daemon {
   /** The status that is being built. All who ask meanwhile share it, so that many questions do not add up to a long delay. */
   let coming: { readonly of: Node; readonly status: Promise<Status> } | undefined
   return {
     dirs,
     say: journal.say,
+    hide: secrets.hide,
     settings: () => present.settings,
     node: () => present.node!,
     status() {

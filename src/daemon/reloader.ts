@@ -211,7 +211,8 @@ export function newReloader(
   function followPeers(): void {
     if (last === undefined || present.node === undefined || isApplying) return
     const [c, { notices }, own] = [present.node.state(), present.node, last.notice()]
-    if (own !== undefined) tellTakenBack(notices, c, own)
+    // Heartbeats are not encrypted, and a witness gets them too.
+    if (own !== undefined) tellTakenBack(notices, c, { ...own, why: startup.secrets.hide()(own.why) })
     for (const { node, report } of c.members.peers.values()) {
       if (report === undefined || report.groupsDigest === c.config.groupsDigest) continue
       const notice = takenBackBy(notices, node)

@@ -20,6 +20,7 @@ import { attempt, fail } from './host/fatal.ts'
 import { holdsResources } from './host/held.ts'
 import { type Journal, openJournal } from './host/journal.ts'
 import { type readOptions, version } from './host/options.ts'
+import { keepSecrets, type Secrets } from './host/secrets.ts'
 import { readInChild } from './reload/reader.ts'
 import { savedOf } from './state/savedState.ts'
 import { openStateFile } from './state/stateFile.ts'
@@ -51,7 +52,9 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
 
   const beatProgram = options['beat-dir'] === undefined ? attempt(heartbeatProgram) : undefined
   attempt(() => mkdirSync(dirs.runDir, { recursive: true, mode: 0o755 }))
-  const journal = openLog(initial.settings)
+  const secrets = keepSecrets(initial.settings)
+  secrets.add([...(first.settings?.groups ?? []), ...(initial.formerGroups ?? [])])
+  const journal = openLog(initial.settings, secrets)
   const notInForce = {
     new: () => undefined,
     old: () => oldFilesProblem(first.problems),
@@ -65,6 +68,7 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
   return {
     dirs,
     journal,
+    secrets,
     stateFile,
     /** The path of the heartbeat program; undefined: tandemd is a systemd unit, and systemd starts the heartbeat process. */
     beatProgram,
@@ -74,18 +78,22 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
     notInForce,
     copy,
     /** Reads the files again, or checks these texts, or the files in another folder. */
-    read: (isStrict: boolean, texts?: ConfigFiles, configDir = dirs.configDir) =>
-      readInChild({ configDir, node: options.node, isStrict, ...(texts && { texts }) }),
+    async read(isStrict: boolean, texts?: ConfigFiles, configDir = dirs.configDir) {
+      const read = await readInChild({ configDir, node: options.node, isStrict, ...(texts && { texts }) })
+      if ('settings' in read && read.settings !== undefined) secrets.add(read.settings.groups)
+      return read
+    },
   }
 }
 
-function openLog({ self, logging }: Settings): Journal {
+function openLog({ self, logging }: Settings, secrets: Secrets): Journal {
   const journal = openJournal(
     self,
     process.pid,
     () => new Date(),
     text => process.stdout.write(text),
     flush => setImmediate(flush),
+    text => secrets.hide()(text),
   )
   process.on('exit', () => journal.flush()) // also after a crash: the last log lines show its cause
   journal.use(logging)

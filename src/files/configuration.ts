@@ -5,10 +5,12 @@ import { existsSync, readFileSync } from 'node:fs'
 import { mkdir, open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { adviseIn, typed } from '../common/advice.ts'
+import { type Hide, hideNothing } from '../config/hider.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from '../config/inputs.ts'
 import type { ConfigProblem } from '../config/problem.ts'
 import { checkSettings, type Reading, readSettings } from '../config/readSettings.ts'
 import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
+import { hiderOfFiles } from '../config/writtenSecrets.ts'
 import type { Saved } from '../core/events.ts'
 import { carriedHalts, stopsInForce, wouldStart } from '../core/newFiles.ts'
 import { carriedFailures } from '../core/newLines.ts'
@@ -290,6 +292,12 @@ export function filesCopy(stateDir: string): FilesCopy {
       return work
     },
   }
+}
+
+/** Hides the secrets of the files with which this node ran last. */
+export function storedHider(stateDir: string): Hide {
+  const stored = filesCopy(stateDir).read()
+  return stored === undefined ? hideNothing : hiderOfFiles(stored.files)
 }
 
 async function writeSynced(path: string, text: string): Promise<void> {

@@ -7,6 +7,7 @@ import { appendFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as pause } from 'node:timers/promises'
+import { type Hide, hiddenIn, hideNothing } from '../config/hider.ts'
 import { type HistoryRecord, matches, parseRecord, type RecordQuery } from '../protocol/record.ts'
 import { nowMs, withTimeLimit } from '../system/clock.ts'
 
@@ -31,6 +32,8 @@ export interface RecordsOptions {
   readonly delayMs?: number
   /** Called once with the reason when records can no longer be written, and once with undefined when they can again. */
   readonly tell?: (why: string | undefined) => void
+  /** Each record passes it before it is written, and after it is read. */
+  readonly hide?: () => Hide
 }
 
 /** Records that cannot be written are kept in memory, up to this number. Then the oldest are dropped. */
@@ -43,7 +46,7 @@ const hangs = 'the disk does not answer'
 
 /** Opens the history. Never rejects: if the folder cannot be written, the records stay in memory. */
 export async function openRecords(stateDir: string, options: RecordsOptions = {}): Promise<Records> {
-  const { maxBytes = 1024 * 1024, delayMs = 20, tell = () => undefined } = options
+  const { maxBytes = 1024 * 1024, delayMs = 20, tell = () => undefined, hide = () => hideNothing } = options
   const files = recordPaths(stateDir)
   const waiting: HistoryRecord[] = []
   const ready = await prepare(stateDir)
@@ -67,7 +70,7 @@ export async function openRecords(stateDir: string, options: RecordsOptions = {}
   async function write(): Promise<void> {
     const batch = waiting.slice()
     if (batch.length === 0) return
-    const text = linesOf(batch)
+    const text = linesOf(hiddenIn(batch, hide()))
     writingSinceMs = nowMs()
     try {
       if ((await sizeOf(files.current)) + text.length > maxBytes) await rotate(stateDir, text)
@@ -94,7 +97,7 @@ export async function openRecords(stateDir: string, options: RecordsOptions = {}
       schedule(delayMs)
     },
     list(query) {
-      const found = work.then(write).then(() => readRecords(stateDir, query, waiting)) // queued, so no file is renamed meanwhile
+      const found = work.then(write).then(() => readRecords(stateDir, query, waiting, hide())) // queued, so no file is renamed meanwhile
       work = found.then(nothing, nothing)
       return withTimeLimit(found, readLimitMs, hangs)
     },
@@ -106,7 +109,7 @@ export async function openRecords(stateDir: string, options: RecordsOptions = {}
       if (waiting.length === 0) return undefined
       if (nowMs() - writingSinceMs > hangsAfterMs) return hangs
       try {
-        appendFileSync(files.current, (torn ? '\n' : '') + linesOf(waiting), { mode: 0o640 })
+        appendFileSync(files.current, (torn ? '\n' : '') + linesOf(hiddenIn(waiting, hide())), { mode: 0o640 })
         waiting.length = 0
         return undefined
       } catch (error) {
@@ -221,11 +224,15 @@ export async function readRecords(
   stateDir: string,
   query: RecordQuery,
   waiting: readonly HistoryRecord[] = [],
+  hide: Hide = hideNothing,
 ): Promise<FoundRecords> {
   const newest: HistoryRecord[] = []
   let skipped = 0
   const seen = new Set<string>()
-  const take = (record: HistoryRecord): boolean => {
+  const { group: _, ...forAnyGroup } = query
+  const take = (found: HistoryRecord): boolean => {
+    if (!matches(found, forAnyGroup)) return true
+    const record = hiddenIn(found, hide)
     const { boot, atMs, code, text } = record
     const key = `${boot} ${atMs} ${code} ${text}`
     if (seen.has(key)) return true // skip a duplicate: tandemd can write a record twice while it exits

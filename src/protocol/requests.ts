@@ -117,7 +117,12 @@ function row<const Verb extends string, Fields extends v.ObjectEntries, Answer>(
 }
 
 const table = [
-  row('status', {}, { from: 'reader', limitMs: () => 5_000, answer: shape<{ status: Status }>() }),
+  // `group`: a word that means a group. If root asks, the answer has the name of that group in the status, which hides secrets.
+  row(
+    'status',
+    { group: optional(v.string()) },
+    { from: 'reader', limitMs: () => 5_000, answer: shape<{ status: Status; group?: string }>() },
+  ),
   // All that the web page shows.
   row(
     'overview',

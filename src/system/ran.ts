@@ -1,6 +1,7 @@
 /** How a program has ended, and that as a sentence. */
 import { exactSeconds } from '../common/duration.ts'
 import type { Package } from '../common/packages.ts'
+import { cutBetweenWords } from '../common/untrustedText.ts'
 import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
@@ -42,5 +43,5 @@ export function explain({ command, end, output, fault }: Ran): string {
 /** The last non-empty line of an output, cut to 200 characters. */
 export function lastLine(output: string): string {
   const lines = output.split('\n').map(line => line.replace(/[^\x20-\x7e\u00a0-\uffff]/g, ' ').trim())
-  return (lines.findLast(line => line !== '') ?? '').slice(0, 200)
+  return cutBetweenWords(lines.findLast(line => line !== '') ?? '', 200)
 }

@@ -94,6 +94,13 @@ test.each([
   ['ha.cf', 'fence beta fence_ipmilan hexadecimal_kg=SECRET'],
   ['agents.ini', 'community = a SECRET'],
   ['agents.ini', 'options = user=ha password=a SECRET'],
+  ['haresources', 'alpha db::admin::SECRET'],
+  ['haresources', '#alpha ocf::own:db::url=db://h/?SECRET'],
+  ['ha.cf', 'respawn root /bin/daemon --login SECRET'],
+  ['ha.cf', '# alert program /bin/tell SECRET'],
+  ['ha.cf', 'stonith_host alpha apc host me SECRET'],
+  ['agents.ini', '[db::admin::SECRET]'],
+  ['agents.ini', 'check = http://web/hooks/xSECRET7a/up'],
 ])('the difference of %s shows no secret', async (name, line) => {
   const fileOf = (text: string) => withText({ base64: '', mode: 0o600 }, text)
   expect(await differenceOf(name, fileOf('old\n'), fileOf(`${line}\n`))).toMatch(/^(?!.*SECRET).+$/s)

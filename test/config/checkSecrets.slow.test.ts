@@ -1,11 +1,11 @@
 /** Generated lines with a password in a check: no output shows a part of it, and none is misread without a word. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { withoutPasswords } from '../../src/common/untrustedText.ts'
 import { withoutCheckSecrets } from '../../src/config/checkSecrets.ts'
 import { sayOperations } from '../../src/config/operations.ts'
 import { checkSettings } from '../../src/config/readSettings.ts'
 import { renderProblems } from '../../src/config/render.ts'
+import { shownName } from '../../src/config/secretParts.ts'
 import { runs } from '../size.ts'
 import { anyHost, filesOf, read } from './reading.ts'
 
@@ -90,7 +90,7 @@ test('the password in the URL of webui:: is hidden too', () =>
       const name = `webui::apache2::http://${user}:${secret}@127.0.0.1/`
       const files = filesOf({ haResources: `gamma ${name}\n`, agentsIni: `[${name}x]\n` })
       const shown = renderProblems(checkSettings(files, anyHost).problems, files, { format: 'text', color: false })
-      expect(withoutPasswords(name) + shown).not.toMatch(trace)
+      expect(shownName(name) + shown).not.toMatch(trace)
     }),
     { numRuns: runs(5_000) },
   ))

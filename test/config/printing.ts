@@ -263,7 +263,9 @@ function printHaCf({
     ...(logging.debugfile ? [`debugfile ${logging.debugfile}`] : []),
     `logfacility ${logging.facility ?? 'none'}`,
     ...respawn.map(({ user, program, args }) => ['respawn', user, program, ...args].join(' ')),
-    ...rest.alerts.map(way => `alert ${sayAlert(way)}`),
+    ...rest.alerts.map(
+      way => `alert ${way.kind === 'mail' ? sayAlert(way) : [way.kind, way.program, ...way.args].join(' ')}`,
+    ),
     ...[...rest.fences].flatMap(([node, ways]) => ways.map(way => `fence ${node} ${way.map(printDevice).join(' + ')}`)),
     ...rest.pings.map(printPing),
     `deadping ${writeDuration(rest.deadpingMs)}`,

@@ -1,6 +1,6 @@
 /** The model of a cluster: its networks and times, and that it contains no secret. */
 import { expect, test } from 'vitest'
-import { withoutPasswords } from '../../src/common/untrustedText.ts'
+import { shownName } from '../../src/config/secretParts.ts'
 import { newJobTimes } from '../../src/daemon/resources/jobTimes.ts'
 import { modelFromText } from '../../src/forecast/modelFromText.ts'
 import type { HistoryRecord } from '../../src/protocol/record.ts'
@@ -14,7 +14,7 @@ test.each([
   [`api::${'5c'.repeat(32)}`, 'api::***'],
   ['db::password=@/etc/db.key', 'db::password=@/etc/db.key'],
   ['Filesystem::/dev/drbd0::/srv::ext4', 'Filesystem::/dev/drbd0::/srv::ext4'],
-])('%s is shown as %s', (name, shown) => expect(withoutPasswords(name)).toBe(shown))
+])('%s is shown as %s', (name, shown) => expect(shownName(name)).toBe(shown))
 
 test('no password gets into the model, and resources that differ only in it stay apart', () => {
   const fences = ['alpha', 'beta'].map(

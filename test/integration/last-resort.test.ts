@@ -17,6 +17,7 @@ import { tmpdir, uptime } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { LastStop } from '../../src/agents/base/agent.ts'
+import { hiderOf } from '../../src/config/hider.ts'
 import { type HeldGroups, keepHeldFile } from '../../src/daemon/host/held.ts'
 import { aliveFileWriter } from '../../src/daemon/host/service.ts'
 import { startTimeOf } from '../../src/system/processes.ts'
@@ -128,6 +129,20 @@ describe('the last-resort stop', () => {
     const text = readFileSync(join(folder, 'held'), 'utf8')
     expect(text).toContain('timing 200 9000')
     expect(text).toContain('%2Fdisk stop')
+  })
+
+  test('gives a script its secret, and does not print it', async () => {
+    const group = 'db::admin::hunter2'
+    const word = keepHeldFile(folder, hiderOf({ resources: [group, 'app::password=hunter3'] }))
+    const stop = stopOf(program('db', `echo "$@" >>"${folder}/log"`), 'admin', 'hunter2', 'stop')
+    word.tell({ ...holding({ [group]: [stop] }), untouched: [name('app::password=hunter3')] })
+    word.close()
+    state('failed')
+    const { text } = await run()
+    expect(log()).toEqual(['admin hunter2 stop'])
+    expect(text).toContain(`db::admin::***: ${folder}/bin/db admin *** stop: stopped`)
+    expect(text).toContain('were not stopped: app::password=***.')
+    expect(text).not.toContain('hunter')
   })
 
   test('does nothing if no group is held', async () => {

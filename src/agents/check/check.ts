@@ -3,7 +3,7 @@ import { exactSeconds, seconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { clean, withoutKeys } from '../../common/untrustedText.ts'
 import type { Check, CheckCommand } from '../../config/check.ts'
-import { secretsIn } from '../../config/checkSecrets.ts'
+import { withoutArguments } from '../../config/hider.ts'
 import type { Operations } from '../../config/operations.ts'
 import { type Clock, ownMs, ownTime } from '../../system/clock.ts'
 import { pathOf } from '../../system/program.ts'
@@ -87,8 +87,7 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
 }
 
-const withoutSecrets = ({ args }: CheckCommand, output: string): string =>
-  secretsIn(args).reduce((said, secret) => said.replaceAll(secret, '***'), output)
+const withoutSecrets = ({ args }: CheckCommand, output: string): string => withoutArguments(output, args)
 
 /** What a command of agents.ini has done, without its arguments and the passwords among them. */
 export function whyFailed(command: CheckCommand, ran: Ran): string {

@@ -1,6 +1,6 @@
 /** The agent for a web server: its systemd unit must run, and it must answer a request for one URL as expected. */
-import { withoutPasswords } from '../../common/untrustedText.ts'
 import { isStatusList } from '../../config/check.ts'
+import { shownValue } from '../../config/secretParts.ts'
 import type { Agent, BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, type Hindrance, isProblem, type ResourceProblem, turnedAway } from '../base/results.ts'
@@ -42,7 +42,7 @@ export const webui: Agent = {
   service: { usual: {}, unitOf: (_, [unit = '']) => unit.replace(/\.service$/, '') },
   inPacemaker: ({ args: [unit = '', ...url] }) => ({
     parts: [{ unit }],
-    note: `Pacemaker checks only the unit, not whether ${withoutPasswords(url.join('::'))} answers.`,
+    note: `Pacemaker checks only the unit, not whether ${shownValue(url.join('::'))} answers.`,
   }),
   bind(args, context) {
     const settings = readSettings(args, context)
@@ -73,7 +73,7 @@ function readSettings(args: readonly string[], { resource, operations }: BindCon
   if (word === '' || text === '') return problem(`${resource} needs a unit and a URL; write ${usage}`)
   const unit = unitName(word)
   if (isProblem(unit)) return unit
-  const shown = withoutPasswords(text)
+  const shown = shownValue(text)
   const url = URL.canParse(text) ? new URL(text) : undefined
   if (url === undefined || !/^https?:$/.test(url.protocol))
     return problem(`${resource}: "${shown}" is not a URL; write a complete one, such as http://127.0.0.1/nagios/`)

@@ -16,7 +16,9 @@ import { jsonText } from '../../common/jsonText.ts'
 import { isHealthCheck, isHook } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { checkForms } from '../../config/check.ts'
-import { logName } from '../../system/logs.ts'
+import { type Hide, hiddenIn, hiderOf, withoutNumber } from '../../config/hider.ts'
+import { secretParts, shownName } from '../../config/secretParts.ts'
+import { fileName, logName } from '../../system/logs.ts'
 import { programFault, sayFault } from '../../system/programFault.ts'
 import { lastLine } from '../../system/ran.ts'
 import { runner } from '../../system/runner.ts'
@@ -43,7 +45,8 @@ export interface AgentTestOptions {
  */
 export async function agentTest(text: string, options: AgentTestOptions, terminal: Terminal): Promise<ExitCode> {
   const typed = readTyped(text, options.configDir)
-  const fail = failOn(terminal)
+  const hide = hiderOf({ others: [text.trim()] })
+  const fail = (code: ExitCode, why: string): ExitCode => failOn(terminal)(code, hide(why))
   if ('problem' in typed) return fail(exit.usage, typed.problem)
   if (isHook(typed.resource)) {
     const fix = 'run its commands by hand, or type: tandem drill'
@@ -59,7 +62,7 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   const fault = typed.bound.from?.startsWith('/') ? programFault(typed.bound.from) : undefined
   if (fault) terminal.err(`tandem: ${sayFault(fault)}\n`)
   const layout = layoutOf(terminal, options.color)
-  const output = join(options.runDir, 'agents', logName(typed.resource.name, '*'))
+  const output = join(options.runDir, 'agents', logPattern(typed.resource.name))
   if (!options.json) terminal.out(renderPlan(typed, output, layout))
   const obstacle = isOnlyCheck ? undefined : await obstacleFor(typed, options)
   if (obstacle !== undefined) return fail(exit.refused, obstacle)
@@ -69,7 +72,7 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   }
   if (process.getuid?.() !== 0) return fail(exit.refused, 'only root can start and stop resources: run this with sudo')
   if (!options.json) terminal.out(headingOf(layout))
-  const verdict = await runTest(typed, options, layout, terminal)
+  const verdict = hiddenIn(await runTest(typed, options, layout, terminal, hide), hide)
   terminal.out(options.json ? asJson(typed, output, verdict) : renderVerdict(verdict, output, layout))
   if (verdict.endedBy === 'runs-already')
     return fail(
@@ -80,12 +83,20 @@ export async function agentTest(text: string, options: AgentTestOptions, termina
   return verdict.endedBy === 'interrupted' ? exit.refused : exit.done
 }
 
+/** The files with the output of the agent, for a shell. Their names have the secrets of the resource. */
+function logPattern(resource: string): string {
+  const [first] = secretParts(resource)
+  return first === undefined ? logName(resource, '*') : `${fileName(resource.slice(0, first.from))}*.log`
+}
+
 /** Why the resource must not be tested now, and what to type instead. */
 async function obstacleFor({ resource, group }: TypedResource, options: AgentTestOptions): Promise<string | undefined> {
-  const { name } = resource
+  const name = shownName(resource.name) // as in the status
   const read = await readStatus(options.runDir)
   if (!read.ok && read.code !== exit.notRunning) return `cannot ask the daemon whether it controls ${name}: ${read.why}`
-  const held = read.ok ? read.status.groups.find(({ line }) => line.some(one => controlsSame(one, name))) : undefined
+  const held = read.ok
+    ? read.status.groups.find(({ line }) => line.some(one => controlsSame(withoutNumber(one), name)))
+    : undefined
   const alone =
     'stop tandemd on all nodes (systemctl stop tandemd), check that the resource runs on none of them, test it with --accept-two-holders, and start tandemd again on all nodes'
   if (held) {
@@ -102,6 +113,7 @@ async function runTest(
   options: AgentTestOptions,
   layout: Layout,
   terminal: Terminal,
+  hide: Hide,
 ): Promise<ContractResult> {
   const interruption = new AbortController()
   terminal.whenInterrupted(() => {
@@ -115,7 +127,8 @@ async function runTest(
     if (terminal.isTty && !options.json) terminal.out(beginningOf(step, layout))
   }
   const end = (trial: StepResult): void => {
-    if (!options.json) terminal.out(`${terminal.isTty ? '\r\u001b[K' : ''}${renderTrial(trial, layout)}`)
+    if (!options.json)
+      terminal.out(`${terminal.isTty ? '\r\u001b[K' : ''}${renderTrial(hiddenIn(trial, hide), layout)}`)
   }
   try {
     // The daemon may run the check of a `healthy::` resource at the same time.
@@ -134,7 +147,7 @@ async function runTest(
     )
   } finally {
     host.close()
-    for (const note of notes) terminal.err(`tandem: ${note}\n`)
+    for (const note of notes) terminal.err(`tandem: ${hide(note)}\n`)
   }
 }
 
@@ -146,7 +159,7 @@ function asJson(
   const { startMs, stopMs, monitorMs } = bound.timeouts
   const about = {
     schema: 'tandem/agent-test/v1',
-    resource: resource.name,
+    resource: shownName(resource.name),
     kind: bound.kind,
     ...(bound.from === undefined ? {} : { from: bound.from }),
     limits: { startS: startMs / 1_000, stopS: stopMs / 1_000, monitorS: monitorMs / 1_000 },
@@ -175,7 +188,7 @@ function renderPlan({ resource, bound, operations }: TypedResource, output: stri
   const { startMs, stopMs, monitorMs } = bound.timeouts
   const limits = `start ${span(startMs / 1_000)}, stop ${span(stopMs / 1_000)}, monitor ${span(monitorMs / 1_000)}`
   const rows: readonly (readonly [string, string])[] = [
-    ['resource', resource.name],
+    ['resource', shownName(resource.name)],
     ['agent', kindText(bound.kind, bound.from)],
     ...(operations.check ? ([['check', operations.check.target.shown]] as const) : []),
     [

@@ -6,10 +6,12 @@ import type { Group, GroupName, NodeId, Resource } from '../../common/types.ts'
 import { readAgentsIni } from '../../config/agentsIni.ts'
 import { piecesOf } from '../../config/agentsIniSections.ts'
 import { readHaResources } from '../../config/haResources.ts'
+import { hiderOf } from '../../config/hider.ts'
 import type { ConfigFiles, HostFacts } from '../../config/inputs.ts'
 import { type Operations, usualOperations } from '../../config/operations.ts'
 import { type ConfigProblem, newDiagnostics, untilTooManyErrors } from '../../config/problem.ts'
 import { readSettings } from '../../config/readSettings.ts'
+import { shownName } from '../../config/secretParts.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
 import { filesHere } from '../../system/program.ts'
 
@@ -29,7 +31,8 @@ const self = 'node' as NodeId
 /** Parses one resource from the command line, such as `IPaddr2::10.0.0.9/24/eth0`, and finds its agent. */
 export function readTyped(text: string, configDir: string): TypedResource | { readonly problem: string } {
   const host = { ...hostFacts(configDir, () => undefined), hindrance: () => undefined }
-  const about = newDiagnostics('')
+  const hide = hiderOf({ others: text.trim().split(/\s+/) })
+  const about = newDiagnostics('', false, hide)
   const context = { nodes: [self], spares: [], host, taken: nothingTaken }
   const [group] = untilTooManyErrors(about, () => readHaResources(`${self} ${text.trim()}`, context, about)) ?? []
   const wrong = about.problems.find(({ level }) => level === 'error')
@@ -37,8 +40,11 @@ export function readTyped(text: string, configDir: string): TypedResource | { re
   const [resource, surplus] = group?.resources ?? []
   if (!resource) return { problem: 'no resource given; write one as in haresources, such as IPaddr2::10.0.0.9/24/eth0' }
   if (surplus)
-    return { problem: `give one resource only; arguments follow "::", as in ${resource.name}::${surplus.name}` }
-  return bindTyped(resource, configDir, host)
+    return {
+      problem: `give one resource only; arguments follow "::", as in ${shownName(`${resource.name}::${surplus.name}`)}`,
+    }
+  const typed = bindTyped(resource, configDir, host)
+  return 'problem' in typed ? { problem: hide(typed.problem) } : typed
 }
 
 function bindTyped(

@@ -10,6 +10,7 @@ import { earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
 import { sayDuration as say } from '../../common/duration.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
+import { hiderFor } from '../../config/hider.ts'
 import type { HostFacts } from '../../config/inputs.ts'
 import { sayOperations, usualOperations } from '../../config/operations.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
@@ -73,6 +74,7 @@ function factsFor(configDir: string, node: string | undefined): HostFacts {
 /** Summarises the settings in a few lines, so that an operator can compare them with what was intended. */
 export function describeSettings(settings: Settings): string {
   const { links, timing, groups, pings, spares, failbackDelayMs } = settings
+  const hide = hiderFor(settings)
   const rows: readonly (readonly [string, string])[] = [
     ['nodes', describeNodes(settings)],
     ['links', links.map(link => (link.kind === 'mcast' ? link.name : `${link.name} port ${link.port}`)).join(', ')],
@@ -110,7 +112,7 @@ export function describeSettings(settings: Settings): string {
     ...settings.alerts.map((way, at) => [at === 0 ? 'messages' : '', sayAlert(way)] as const),
     ...groups.flatMap(group => describeGroup(group, settings)),
   ]
-  return rows.map(([title, text]) => `  ${title.padEnd(12)} ${text}\n`).join('')
+  return rows.map(([title, text]) => `  ${title.padEnd(12)} ${hide(text)}\n`).join('')
 }
 
 function describeNodes({ self, nodes, witness, groups }: Settings): string {

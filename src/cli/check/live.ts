@@ -11,12 +11,14 @@ import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { type GroupName, isHealthCheck, type NodeId, type Resource, type Status } from '../../common/types.ts'
+import { hiddenIn, hiderFor } from '../../config/hider.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { shortTurnProblems } from '../../daemon/fencing/turnAdvice.ts'
 import { shortagesHere } from '../../daemon/resources/readiness.ts'
 import { newStopTimes, stopQuery } from '../../daemon/resources/stopTimes.ts'
 import { readRecords } from '../../files/recordFiles.ts'
+import { withWrittenNames } from '../../files/recordNames.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
@@ -67,7 +69,7 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
     const note = '\nthis host was not checked, because the files have errors: correct them first\n'
     return { output: `${output}${options.format === 'text' ? note : ''}`, exitCode, settings }
   }
-  const live = await checkLive(settings, options)
+  const live = hiddenIn(await checkLive(settings, options), hiderFor(settings))
   const levels = [...live.resources, { findings: live.host }, ...live.compared].flatMap(({ findings }) =>
     findings.map(({ level }) => level),
   )
@@ -81,7 +83,7 @@ export async function addLiveChecks(checked: CheckResult, options: LiveOptions):
 
 /** Collects what `tandem facts` prints about this node: user IDs, package versions and so on. */
 export const factsHere = (settings: Settings, configDir: string, runDir: string): Promise<Facts> =>
-  withHost(runDir, host => gatherFacts(host, settings, configDir))
+  withHost(runDir, async host => hiddenIn(await gatherFacts(host, settings, configDir), hiderFor(settings)))
 
 export async function withHost<T>(runDir: string, use: (host: Host) => Promise<T>): Promise<T> {
   const host = createHost({ runDir, leaseSeconds: 0, report: () => {} })
@@ -163,7 +165,7 @@ export async function look(bound: Bound, host: Host): Promise<Pick<ResourceResul
 async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly Finding[]> {
   const times = newStopTimes()
   const found = await readRecords(stateDir, stopQuery).catch(() => undefined)
-  for (const record of found?.records ?? []) times.add(record)
+  for (const record of withWrittenNames(found?.records ?? [], settings.groups)) times.add(record)
   return times.problems(settings).map(findingOf)
 }
 

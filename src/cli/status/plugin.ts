@@ -26,8 +26,8 @@ export async function pluginCommand(
   { runDir, group }: { readonly runDir: string; readonly group?: string | undefined },
   terminal: Pick<Terminal, 'out'>,
 ): Promise<number> {
-  const read = await readStatus(runDir)
-  const [state, output] = read.ok ? pluginOutput(read.status, group) : withoutStatus(read)
+  const read = await readStatus(runDir, group)
+  const [state, output] = read.ok ? pluginOutput(read.status, read.group ?? group) : withoutStatus(read)
   terminal.out(output)
   return pluginCodes[state]
 }

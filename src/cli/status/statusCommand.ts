@@ -22,7 +22,7 @@ export interface StatusOptions {
 }
 
 type Read =
-  | { readonly ok: true; readonly status: Status }
+  | { readonly ok: true; readonly status: Status; readonly group?: string }
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
 const homeAndClear = '\u001b[H\u001b[J'
@@ -40,10 +40,10 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
   if (options.here && options.group === undefined)
     return fail(exit.usage, '--here needs a group, as in: tandem status GROUP --here')
   if (options.watch) return watch(options, terminal)
-  const read = await readStatus(options.runDir)
+  const read = await readStatus(options.runDir, options.group)
   if (!read.ok) return fail(read.code, read.why)
   const status = read.status
-  const group = groupOf(options, status)
+  const group = groupOf(options, read)
   if (typeof group === 'string') return fail(exit.usage, group)
   if (options.here && group !== undefined) {
     if (group.runsHere === undefined && group.on.includes(status.node)) return fail(exit.failed, otherVersion)
@@ -58,8 +58,8 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
 }
 
 /** Finds the group named on the command line; undefined if none is named. Returns an error message unless exactly one matches. */
-const groupOf = ({ group }: StatusOptions, { groups }: Status): GroupStatus | string | undefined =>
-  group === undefined ? undefined : groupCalled(group, groups)
+const groupOf = ({ group }: StatusOptions, read: Read & { ok: true }): GroupStatus | string | undefined =>
+  group === undefined ? undefined : groupCalled(read.group ?? group, read.status.groups)
 
 /** `tandem names`: prints the names of the groups or nodes, one on each line. The bash completion uses them. */
 export async function namesCommand(what: string, runDir: string, terminal: Terminal): Promise<number> {
@@ -71,12 +71,15 @@ export async function namesCommand(what: string, runDir: string, terminal: Termi
   return exit.done
 }
 
-/** The status of the daemon, or the reason why there is none. */
-export async function readStatus(runDir: string): Promise<Read> {
-  const reply = await ask(runDir, { verb: 'status' })
+/**
+ * The status of the daemon, or the reason why there is none.
+ * @param word it may mean a group by a secret, which the status lacks. Then the result has the name of that group.
+ */
+export async function readStatus(runDir: string, word?: string): Promise<Read> {
+  const reply = await ask(runDir, { verb: 'status', ...(word !== undefined && { group: word }) })
   if (!reply.ok) return { ...reply, code: reply.code === exit.timedOut ? exit.failed : reply.code }
-  const { status, text } = reply.answer
-  if (isStatus(status)) return { ok: true, status }
+  const { status, group, text } = reply.answer
+  if (isStatus(status)) return { ok: true, status, ...(group !== undefined && { group }) }
   return { ok: false, code: exit.failed, why: text ?? otherVersion }
 }
 
@@ -99,9 +102,9 @@ const pageHeight = (terminal: Terminal): number =>
 async function watch(options: StatusOptions, terminal: Terminal): Promise<number> {
   const interrupted = new Promise<'interrupted'>(resolve => terminal.whenInterrupted(() => resolve('interrupted')))
   for (;;) {
-    const read = await Promise.race([readStatus(options.runDir), interrupted])
+    const read = await Promise.race([readStatus(options.runDir, options.group), interrupted])
     if (read === 'interrupted') break
-    const group = read.ok ? groupOf(options, read.status) : undefined
+    const group = read.ok ? groupOf(options, read) : undefined
     if (typeof group === 'string') return failOn(terminal)(exit.usage, group)
     const shown = { ...options, group: group?.name }
     if (options.json) showJson(read, shown, terminal)

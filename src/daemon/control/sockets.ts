@@ -14,8 +14,10 @@ import { monotonicClock, ownTime } from '../../system/clock.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 import { runBriefly } from '../../system/program.ts'
 
+export type Client = 'reader' | 'root'
+
 /** Answers one request. Resolves to the last line of the response, without `done`. */
-export type Responder = (request: ControlRequest, tell: Tell) => Promise<object>
+export type Responder = (request: ControlRequest, tell: Tell, client: Client) => Promise<object>
 
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
@@ -105,7 +107,7 @@ async function listen(path: string, mode: number, serveClient: (socket: Socket) 
   return server
 }
 
-function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: 'reader' | 'root'): void {
+function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: Client): void {
   let busy = false
   let cancelLimit = ownTime(monotonicClock).after(requestMs, () => socket.destroy())
   socket.on('error', () => socket.destroy())
@@ -124,7 +126,7 @@ function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limi
     if (!parsed.success) return end({ code: 2, text: `invalid request: ${parsed.issues[0].message}` })
     if (client === 'reader' && terms?.from !== 'reader')
       return end({ code: 4, text: 'this socket is read-only; use control.sock as root' })
-    respond(parsed.output, line => writeJsonLine(socket, line)).then(end, (error: Error) =>
+    respond(parsed.output, line => writeJsonLine(socket, line), client).then(end, (error: Error) =>
       end({ code: 1, text: error.message }),
     )
   }

@@ -10,6 +10,7 @@ import type { HoldLimit } from '../../beat/lines.ts'
 import { watchdogMs } from '../../beat/serviceManager.ts'
 import { lastStopsMs, slowRestartMs } from '../../common/lease.ts'
 import type { GroupName, Timing } from '../../common/types.ts'
+import { type Hide, hideNothing } from '../../config/hider.ts'
 import { holdingTimes } from '../../core/changedFiles.ts'
 import { takenAtMs } from '../../core/heldAddresses.ts'
 import { type Cluster, peerReports } from '../../core/state.ts'
@@ -116,12 +117,15 @@ export function holdLimit(c: Cluster): HoldLimit {
 export const holdsResources = (runDir: string): boolean => existsSync(join(runDir, 'held'))
 
 export const heldGroups = (runDir: string): readonly string[] =>
-  [...readText(join(runDir, 'held')).matchAll(/^(?:group|untouched) (\S+)$/gm)].map(([, name]) =>
+  [...readText(join(runDir, 'held')).matchAll(/^(?:group|untouched) (\S+)/gm)].map(([, name]) =>
     decodeURIComponent(name!),
   )
 
 /** Keeps the file `held` up to date. */
-export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; close(): void } {
+export function keepHeldFile(
+  runDir: string,
+  hide: Hide = hideNothing,
+): { tell(held: HeldGroups): void; close(): void } {
   const path = join(runDir, 'held')
   let told: string | undefined
   let latest: HeldGroups | undefined
@@ -135,7 +139,7 @@ export function keepHeldFile(runDir: string): { tell(held: HeldGroups): void; cl
     if (latest === undefined) return
     try {
       if (latest.groups.length + latest.untouched.length === 0) return rmSync(path, { force: true })
-      replaceNow(path, heldFileText(latest, startTimeOf, mayReuse), 0o600)
+      replaceNow(path, heldFileText(latest, startTimeOf, mayReuse, hide), 0o600)
     } catch {
       timer = setTimeout(write, againMs).unref()
     }
@@ -168,16 +172,27 @@ export function heldFileText(
   { timing, graceMs, hangLimitMs, restartLimitMs, beatPid, groups, untouched, lastStops }: HeldGroups,
   startTimeOf: (pid: number) => string,
   mayReuse = false,
+  hide: Hide = hideNothing,
 ): string {
   // 0: the grace has no end. After a downgrade, the script of 0.2.0 reads this: it ignores further words, but no further line.
   const limits = [Number.isFinite(graceMs) ? graceMs : 0, hangLimitMs, watchdogMs(timing), restartLimitMs]
   const lines = [
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...limits],
     ...(beatPid === undefined ? [] : [['beat', beatPid, startTimeOf(beatPid)]]),
-    ...untouched.map(group => ['untouched', group]),
+    ...untouched.map(group => ['untouched', group, ...shownWords([group], hide)]),
   ]
-  const stops = groups.map(group => lineOf(['group', group]) + lastStops(group, mayReuse).map(stopLine).join(''))
+  const stops = groups.map(group => {
+    const all = lastStops(group, mayReuse)
+    const calls = all.map(stop => (stop.by === 'program' ? [stop.file, ...stop.args].join(' ') : '-'))
+    return lineOf(['group', group, ...shownWords([group, ...calls], hide)]) + all.map(stopLine).join('')
+  })
   return lines.map(lineOf).join('') + stops.join('')
+}
+
+/** What `bin/last-resort` prints in place of these texts, if one has a secret. */
+function shownWords(texts: readonly string[], hide: Hide): readonly string[] {
+  const shown = texts.map(hide)
+  return shown.some((text, at) => text !== texts[at]) ? shown : []
 }
 
 const lineOf = (words: readonly (string | number)[]): string => `${words.map(encodeURIComponent).join(' ')}\n`

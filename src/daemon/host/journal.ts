@@ -2,6 +2,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants, writeFileSync } from 'node:fs'
 import { printable } from '../../common/untrustedText.ts'
+import { type Hide, hideNothing } from '../../config/hider.ts'
 import type { Logging } from '../../config/settings.ts'
 import { withShortNames } from '../../config/shortNames.ts'
 import type { Level, Line } from '../../core/noteText.ts'
@@ -38,6 +39,7 @@ export function openJournal(
   now: () => Date,
   out: (text: string) => void,
   defer: (flush: () => void) => void = flush => flush(),
+  hide: Hide = hideNothing,
 ): Journal {
   const waiting: Entry[] = []
   let logging: Logging = { logfile: undefined, debugfile: undefined, facility: undefined }
@@ -78,7 +80,11 @@ export function openJournal(
   }
 
   const put = ({ date, level, text: told }: Entry): void => {
-    const text = printable(told.trim().replace(/\s*\n\s*/g, ' | '))
+    const text = printable(
+      hide(told)
+        .trim()
+        .replace(/\s*\n\s*/g, ' | '),
+    )
     show(date, level, text)
     const line = lineOf(date, node, pid, level, text, false)
     append(logging.debugfile, line)

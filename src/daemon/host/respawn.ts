@@ -5,6 +5,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { shownCommand } from '../../config/secretParts.ts'
 import type { Respawn } from '../../config/settings.ts'
 import { readText } from '../../system/optionalFiles.ts'
 import { signalGroup, startTimeOf } from '../../system/processes.ts'
@@ -45,7 +46,7 @@ export function keepRespawning(runDir: string, journal: Pick<Journal, 'say'>): R
     })
     children.set(name, child)
     savePids()
-    journal.say('info', `Starting "${[program, ...args].join(' ')}" as ${user}`)
+    journal.say('info', `Starting "${shownCommand(program, args)}" as ${user}`)
     const end = (what: string, again: boolean): void => {
       if (children.get(name) !== child) return
       children.delete(name)

@@ -1,6 +1,7 @@
 /** The parts of the settings that the core, the heartbeat process and `cl_status hbparameter` need. */
 
 import type { BeatSettings } from '../../beat/lines.ts'
+import { coverSettings, withoutLengths } from '../../config/coveredLines.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { ClusterConfig } from '../../core/events.ts'
 import { version } from '../host/options.ts'
@@ -61,5 +62,7 @@ export function parameterOf(settings: Settings, name: string): string | undefine
     auto_failback: settings.autoFailback ? 'on' : 'off',
     hbversion: version,
   }
-  return settings.directives.get(name) ?? defaults[name]
+  const written = settings.directives.get(name)
+  if (written === undefined) return defaults[name]
+  return withoutLengths(coverSettings(`${name} ${written}`)).slice(name.length + 1)
 }

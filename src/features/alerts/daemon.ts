@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { adviseIn, typed } from '../../common/advice.ts'
 import type { NodeId } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
+import { hiddenIn } from '../../config/hider.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Notices } from '../../daemon/control/notices.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
-import { withHiddenPasswords } from '../../daemon/status/hiddenPasswords.ts'
 import type { Outcome } from '../../protocol/requests.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
@@ -21,7 +21,7 @@ import { firstAccepted, openSend } from './send.ts'
 const lookEveryMs = 2_000
 
 export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature {
-  const { dirs, settings, node } = daemon
+  const { dirs, hide, settings, node } = daemon
   const say = (text: string): void => daemon.say('WARN', text)
   const file = openAlertFile(join(dirs.stateDir, 'alerts.json'), say)
   const send = openSend(join(dirs.runDir, 'alerts'), clock)
@@ -70,17 +70,17 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   }
 
   function look(): void {
-    const { self, alerts, groups } = settings()
+    const { self, alerts } = settings()
     const c = node().state()
     if (alerts.length === 0 || c.leaving !== undefined) return notices?.post('errors', [])
     if (clock.nowMs() >= testAtMs) void lookCloser()
     const quick = node().quickStatus()
-    const problems = withHiddenPasswords([...quick.problems.filter(one => !needsTest(one.code)), ...tested], groups)
+    const problems = hiddenIn([...quick.problems.filter(one => !needsTest(one.code)), ...tested], hide())
     const status = { ...quick, problems }
     notices?.post('errors', errorCodes(status))
     const errorsOn = (other: NodeId): readonly string[] => (canSend(c, other) && notices?.of(other, 'errors')) || []
     for (const { by, ...news } of watch.look(c, status, clock.nowMs(), localTime(), errorsOn))
-      outbox.add({ message: newMessage(withHiddenPasswords(news, groups)), ...(by !== self && { by }) })
+      outbox.add({ message: newMessage(hiddenIn(news, hide())), ...(by !== self && { by }) })
     const successor = firstSender(c)
     if (successor === self) outbox.takeOver(other => isDead(c, other))
   }

@@ -8,6 +8,7 @@ import { bridgeMs } from '../../common/lease.ts'
 import { isFailure } from '../../common/reasons.ts'
 import { ordersOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import { cutBetweenWords } from '../../common/untrustedText.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
@@ -430,7 +431,7 @@ function bodyOf(happened: readonly string[], status: Status, when: string, fixes
 
 /** Formats a list for an alert message: indents the lines, drops duplicates, and shortens long lines and long lists. */
 function listed(lines: readonly string[]): readonly string[] {
-  const different = [...new Set(lines)].map(line => `  ${line.replace(/\s+/g, ' ').slice(0, 500)}`)
+  const different = [...new Set(lines)].map(line => `  ${cutBetweenWords(line.replace(/\s+/g, ' '), 500)}`)
   const more = different.length - linesMax
   return more > 0 ? [...different.slice(0, linesMax), `  and ${more} more`] : different
 }

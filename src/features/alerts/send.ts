@@ -1,6 +1,7 @@
 /** Sends one message, by mail or with the programs that the `alert` lines of ha.cf name. */
 import { printable } from '../../common/untrustedText.ts'
 import { programOf, sayAlert } from '../../config/alerts.ts'
+import { withoutArguments } from '../../config/hider.ts'
 import type { AlertWay } from '../../config/settings.ts'
 import type { Clock } from '../../system/clock.ts'
 import { pathOf } from '../../system/program.ts'
@@ -30,7 +31,9 @@ export function openSend(logDir: string, clock: Clock): Send {
           file: pathOf(program.file),
           timeoutMs: wayLimitMs,
         })
-        return ran.ok ? undefined : explain({ ...ran, command: `alert ${sayAlert(way)}` })
+        if (ran.ok) return undefined
+        const output = withoutArguments(ran.output, way.kind === 'mail' ? [] : way.args)
+        return explain({ ...ran, command: `alert ${sayAlert(way)}`, output })
       } catch (error) {
         return `alert ${sayAlert(way)}: ${(error as Error).message}` // for example, the run folder is full
       }

@@ -6,6 +6,7 @@ import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { shownName } from '../../config/secretParts.ts'
 import { recordsMax } from '../../protocol/record.ts'
 import { type Phase, type Timeline, timelineOf } from '../../protocol/timeline.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
@@ -114,8 +115,11 @@ export async function timelineCommand(name: string, options: ReadOptions, termin
   const found = await findRecords(options, { group, limit: recordsRead, debug: true })
   if (!found.ok) return fail(found.code, found.why)
   reportSource(found, options, terminal)
-  const timeline = timelineOf(found.records, event)
-  if (timeline === undefined) return fail(exit.usage, `no event ${event} in the records; ${eventsText}`)
+  // The records have the name for people, however the group was typed.
+  const own = found.records.find(record => record.move !== undefined)?.group ?? shownName(group)
+  const shown = own + event.slice(group.length)
+  const timeline = timelineOf(found.records, shown)
+  if (timeline === undefined) return fail(exit.usage, `no event ${shown} in the records; ${eventsText}`)
   const { width } = layoutOf(terminal, options.color)
   terminal.out(options.format === 'json' ? jsonText(timeline) : renderTimeline(timeline, width))
   return exit.done

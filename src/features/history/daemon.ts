@@ -1,9 +1,9 @@
 /** Records what this node decides and does, for `tandem history`, `explain` and `timeline`, and for features that learn from it. */
-import { withGroupName } from '../../config/groupNames.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
 import { attempt } from '../../daemon/host/fatal.ts'
 import { openRecords } from '../../files/recordFiles.ts'
-import type { HistoryRecord } from '../../protocol/record.ts'
+import { withoutFormerSecrets, withWrittenNames } from '../../files/recordNames.ts'
+import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import { clocks, nowMs } from '../../system/clock.ts'
 import { newRecentHistory, type RecentHistory, recentCodes } from './recentHistory.ts'
 import { newRecorder, newStamp } from './recorder.ts'
@@ -30,14 +30,17 @@ const pastQuery = {
   limit: 5_000,
 }
 
-export async function historyFeature({ dirs, say, settings }: Daemon): Promise<HistoryFeature> {
+export async function historyFeature({ dirs, say, hide, settings }: Daemon): Promise<HistoryFeature> {
   const unwritable = (why: string): string =>
     `the history in ${dirs.stateDir} cannot be written (${why}): new records are kept only in memory; check that disk`
   const records = await openRecords(dirs.stateDir, {
+    hide,
     tell: why => (why === undefined ? say('info', 'the history can be written again') : say('ERROR', unwritable(why))),
   })
-  const past = records.list(pastQuery).then(
-    found => found.records,
+  const list = (query: RecordQuery) =>
+    records.list(query).then(found => ({ ...found, records: withoutFormerSecrets(found.records) }))
+  const past = list(pastQuery).then(
+    found => withWrittenNames(found.records, settings().groups),
     () => [], // a history that cannot be read counts as empty
   )
   const recent = newRecentHistory()
@@ -59,7 +62,7 @@ export async function historyFeature({ dirs, say, settings }: Daemon): Promise<H
   const stamp = newStamp(settings().self, attempt(() => clocks().boot).slice(0, 8), () => new Date())
 
   return {
-    answers: { records: ({ query }) => records.list(withGroupName(query, settings().groups)) },
+    answers: { records: ({ query }) => list(query) },
     join() {
       const recorder = newRecorder(stamp, once.add)
       return {

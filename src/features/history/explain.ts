@@ -8,6 +8,7 @@ import type { Epoch, GroupName } from '../../common/types.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { groupsMeant } from '../../config/groupNames.ts'
+import { shownName } from '../../config/secretParts.ts'
 import { eventId, type NodeView } from '../../core/note.ts'
 import type { HistoryRecord, MoveRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus } from '../../protocol/status.ts'
@@ -44,10 +45,17 @@ const addressesShown = 6
 export async function explainCommand(name: string, options: ReadOptions, terminal: Terminal): Promise<ExitCode> {
   const fail = failOn(terminal)
   const isLast = name === 'last'
-  const [found, status] = await Promise.all([findMoves(isLast ? undefined : name, options), readStatus(options.runDir)])
+  const [found, status] = await Promise.all([
+    findMoves(isLast ? undefined : name, options),
+    readStatus(options.runDir, name),
+  ])
   if (!found.ok) return fail(found.code, found.why)
   const groups = status.ok ? status.status.groups : []
-  const group = isLast ? (found.records.at(-1)?.group ?? groups[0]?.name) : (groupsMeant(name, groups)[0]?.name ?? name)
+  // Without a daemon, only the records know the name for people.
+  const word = status.ok ? (status.group ?? name) : (found.records.at(-1)?.group ?? name)
+  const group = isLast
+    ? (found.records.at(-1)?.group ?? groups[0]?.name)
+    : (groupsMeant(word, groups)[0]?.name ?? shownName(word))
   if (group === undefined)
     return fail(
       exit.failed,

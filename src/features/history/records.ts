@@ -5,7 +5,9 @@ import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { hiddenIn } from '../../config/hider.ts'
 import { readRecords, recordPaths } from '../../files/recordFiles.ts'
+import { withoutFormerSecrets } from '../../files/recordNames.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
@@ -54,8 +56,10 @@ export async function findRecords({ runDir, stateDir }: Folders, query: RecordQu
   }
   if (reply.code !== exit.notRunning) return { ...reply, code: reply.code === exit.timedOut ? exit.failed : reply.code }
   try {
-    const { records, skipped } = await readRecords(stateDir, query)
-    return { ok: true, records, skipped, source: 'files' }
+    // Loaded only when needed, because the code that reads the files is a large part of the program.
+    const hide = (await import('../../files/configuration.ts')).storedHider(stateDir)
+    const { records, skipped } = await readRecords(stateDir, hiddenIn(query, hide), [], hide)
+    return { ok: true, records: withoutFormerSecrets(records), skipped, source: 'files' }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     if (code === 'EACCES' || code === 'EPERM')

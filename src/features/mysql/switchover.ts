@@ -14,8 +14,9 @@ import { readStatus } from '../../cli/status/statusCommand.ts'
 import { withFix } from '../../common/advice.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
-import type { Group, NodeId } from '../../common/types.ts'
+import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { groupCalled } from '../../config/groupNames.ts'
+import { hiderFor } from '../../config/hider.ts'
 import { usualOperations } from '../../config/operations.ts'
 import { readSettings } from '../../config/readSettings.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -46,8 +47,10 @@ export async function switchover(
   const here = { ...folders, node: read.status.node }
   const settings = readOwnSettings(here)
   if (typeof settings === 'string') return fail(exit.usage, settings)
-  const group = groupCalled(word, settings.groups)
-  if (typeof group === 'string') return fail(exit.usage, group)
+  const hide = hiderFor(settings)
+  const meant = groupCalled(word, settings.groups)
+  if (typeof meant === 'string') return fail(exit.usage, hide(meant))
+  const group = shownGroup(meant, settings)
   const { name } = group
   const on = read.status.groups.find(one => one.name === name)?.on ?? []
   if (on.length !== 1) {
@@ -60,7 +63,7 @@ export async function switchover(
   const [from] = on as [string]
   const target = targetOf(group, from, flags.to)
   if ('problem' in target) return fail(exit.refused, target.problem)
-  const resources = pairsOf(settings).filter(one => one.group.name === name)
+  const resources = pairsOf(settings).filter(one => one.group === meant)
   const found = resources.map(({ resource }) => findPair(resource.name, here, terminal))
   const wrong = found.find(one => typeof one === 'string')
   if (typeof wrong === 'string') return fail(exit.usage, wrong)
@@ -221,8 +224,9 @@ export function findPair(name: string | undefined, folders: Folders, terminal: T
   const settings = readOwnSettings(folders)
   if (typeof settings === 'string') return settings
   const all = pairsOf(settings)
-  const found =
-    name === undefined ? all : all.filter(({ group, resource }) => group.name === name || resource.name === name)
+  const isMeant = ({ group, resource }: (typeof all)[number]): boolean =>
+    name === undefined || [group.name, shownGroup(group, settings).name, resource.name].some(one => one === name)
+  const found = all.filter(isMeant)
   const names = all.map(({ resource }) => resource.name).join(', ')
   if (all.length === 0) return 'haresources has no mysqlrole resource'
   if (found.length === 0) return `haresources has no mysqlrole resource "${name}"; it has ${names}`
@@ -233,10 +237,16 @@ export function findPair(name: string | undefined, folders: Folders, terminal: T
   if (isProblem(own)) return own.problem
   const host = hostOf(folders, terminal)
   return {
-    group,
+    group: shownGroup(group, settings),
     pair: { host, resource: resource.name, node: settings.self, settings: own, memory: memoryFiles(host, own.name) },
   }
 }
+
+/** With the name that the status has. The daemon takes that name in orders too. */
+const shownGroup = (group: Group, settings: Settings): Group => ({
+  ...group,
+  name: hiderFor(settings)(group.name) as GroupName,
+})
 
 const pairsOf = ({ groups }: Settings) =>
   groups.flatMap(group =>

@@ -5,7 +5,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Cluster } from '../../core/state.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
-import { withHiddenPasswords } from '../../daemon/status/hiddenPasswords.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import type { TimingFeature } from '../timing/daemon.ts'
 
@@ -18,7 +17,7 @@ const waitMs = (keepaliveMs: number): number => Math.min(1_000, Math.max(400, 0.
 const partsOf = (c: Cluster): readonly unknown[] => [c.groups, c.members.peers, c.standing, c.standby, c.suspension]
 
 export function pageFeature(daemon: Daemon, { recent }: HistoryFeature, { curves }: TimingFeature): Feature {
-  const { status, settings, node } = daemon
+  const { status, node } = daemon
   let revision = 0
   let parts: readonly unknown[] = []
   const waiting = new Set<() => void>()
@@ -61,7 +60,7 @@ export function pageFeature(daemon: Daemon, { recent }: HistoryFeature, { curves
           ...(lastMove && { lastMove }),
           checking: checking(node().state()),
         }
-        return { overview: withHiddenPasswords(overview, settings().groups) }
+        return { overview }
       },
     },
   }

@@ -1,9 +1,10 @@
 /** Turns the options of `tandem simulate` into actions, and says what is wrong with a name that the cluster does not have. */
 import { isCheck, type Model } from '../../common/model.ts'
-import { withoutPasswords } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { groupsMeant, wordsOf } from '../../config/groupNames.ts'
+import { withoutNumber } from '../../config/hider.ts'
 import { closestWord } from '../../config/problem.ts'
+import { shownName } from '../../config/secretParts.ts'
 import { groupWith, isDirectCable } from '../../forecast/parts.ts'
 import type { Action } from '../../forecast/types.ts'
 
@@ -40,7 +41,7 @@ export function failuresOf(model: Model, flags: FailureFlags): readonly Action[]
 
 function unknown(what: string, word: string, known: readonly string[], others: string): string {
   const meant = closestWord(word, known)
-  return `there is no ${what} "${withoutPasswords(word)}"; ${meant === undefined ? others : `did you mean "${meant}"?`}`
+  return `there is no ${what} "${shownName(word)}"; ${meant === undefined ? others : `did you mean "${meant}"?`}`
 }
 
 /** As in ha.cf, upper case does not matter, and a node with a domain can be named without it. */
@@ -101,7 +102,7 @@ function cutOf(model: Model, word: string): Read {
 /** Accepts the name of a resource, a word of it that no other resource has, or a group with only one resource besides addresses. */
 function resourceOf(model: Model, typed: string, verb: (typeof ways)[keyof typeof ways]): Read {
   const { groups, present } = model
-  const word = withoutPasswords(typed)
+  const word = withoutNumber(typed) === typed ? shownName(typed) : typed
   const all = [...new Map(groups.flatMap(({ resources }) => resources.map(one => [one.name, one]))).values()]
   const ofGroup = groupsMeant(word, groups).flatMap(({ resources }) => resources)
   const meant = [

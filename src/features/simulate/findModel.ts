@@ -4,7 +4,7 @@ import { agentFacts } from '../../agents/builtins.ts'
 import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Duration, Model } from '../../common/model.ts'
-import { withoutPasswords } from '../../common/untrustedText.ts'
+import { type Hide, hiderFor } from '../../config/hider.ts'
 import type { SourceFile } from '../../config/inputs.ts'
 import { readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
@@ -68,7 +68,10 @@ export async function findModel(options: ModelOptions, color: boolean): Promise<
 
   const isSameCluster =
     running?.cluster === settings.clusterName && running.nodes.some(name => settings.nodes.some(one => one === name))
-  const model = toModel(settings, isSameCluster ? measurementsOf(running) : { deviceOf: deviceFinder() })
+  const model = toModel(
+    settings,
+    isSameCluster ? measurementsOf(running, hiderFor(settings)) : { deviceOf: deviceFinder() },
+  )
   const skipped = isIniSkipped ? ' This user cannot read agents.ini, so its defaults are used.' : ''
   const doubts = problems.some(({ isDoubt }) => isDoubt) ? ' They have doubtful lines; type: tandem check' : ''
   const source = `The settings are those in ${configDir}.${skipped}${doubts}`
@@ -105,11 +108,11 @@ function withState(
 }
 
 /** What the daemon has measured, for a model that is built from the files. */
-function measurementsOf({ groups, fences, networks }: Model): Measurements {
+function measurementsOf({ groups, fences, networks }: Model, hide: Hide): Measurements {
   const resources = new Map(groups.flatMap(group => group.resources).map(resource => [resource.name, resource]))
   const known = (duration: Duration | undefined): number | undefined => (duration?.measured ? duration.ms : undefined)
   return {
-    jobMs: (resource, op) => known(resources.get(withoutPasswords(resource))?.[op]),
+    jobMs: (resource, op) => known(resources.get(hide(resource))?.[op]),
     fenceMs: (node, step) => known(fences.find(fence => fence.node === node)?.[step]),
     deviceOf: deviceFinder(),
     isOnNetwork: (node, device) => networks.find(({ name }) => name === device)?.nodes.includes(node),

@@ -2,8 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPasswordName, withoutPasswords } from '../../common/untrustedText.ts'
+import { isPasswordName } from '../../common/untrustedText.ts'
 import { withoutCheckSecrets } from '../../config/checkSecrets.ts'
+import { coverResources, coverSection, coverSettings, withoutLengths } from '../../config/coveredLines.ts'
+import { shownValue } from '../../config/secretParts.ts'
 import { isScript, type SharedFile, textOf } from '../../files/sharedFiles.ts'
 import { runProgram } from '../../remote/remote.ts'
 
@@ -14,16 +16,29 @@ const isSecretName = (name: string): boolean => isPasswordName(name) || /key/i.t
 
 /** Replaces each secret by asterisks, up to the end of its line: a secret may contain blanks. `@/FILE` only names a file, and stays. */
 function hideInLine(written: string): string {
-  const line = withoutCheckSecrets(written).replace(/\S+/g, word =>
-    word.includes('://') ? withoutPasswords(word) : word,
-  )
+  const line = withoutCheckSecrets(written).replace(/\S+/g, word => (word.includes('://') ? shownValue(word) : word))
   const setting = [...line.matchAll(/(?<![\w-])([\w-]+)[ \t]*=[ \t]*(?![ \t]|@\/)/g)].find(([, name]) =>
     isSecretName(name!),
   )
   return setting === undefined ? line : `${line.slice(0, setting.index + setting[0].length)}***`
 }
 
-const withoutSecrets = (text: string): string => text.split('\n').map(hideInLine).join('\n')
+const covers = new Map([
+  ['ha.cf', coverSettings],
+  ['haresources', coverResources],
+  ['agents.ini', coverSection],
+])
+
+function withoutSecrets(name: string, text: string): string {
+  const cover = (line: string): string => {
+    const covered = covers.get(name)?.(line) ?? line
+    return covered === line ? line : withoutLengths(covered)
+  }
+  return text
+    .split('\n')
+    .map(line => hideInLine(cover(line)))
+    .join('\n')
+}
 
 /** The lines that differ, indented: `-` marks those of `from`, `+` those of `to`. */
 export async function differenceOf(
@@ -37,7 +52,7 @@ export async function differenceOf(
   const isShown = isScript(name) || ['ha.cf', 'haresources', 'agents.ini'].includes(name)
   if (!isShown) return note('the contents are not shown, because they may be secret')
   if (textOf(from) === textOf(to)) return note('only the line ends or the encoding differ')
-  const lines = await differingLines(withoutSecrets(textOf(from)), withoutSecrets(textOf(to)))
+  const lines = await differingLines(withoutSecrets(name, textOf(from)), withoutSecrets(name, textOf(to)))
   if (lines.length === 0)
     return note('the difference is not shown, because it is in or after a password, or in binary data')
   const shown = lines.slice(0, mostLines).map(line => `    ${line}\n`)

@@ -1,7 +1,7 @@
 /** The commands of pcs for the `fence` lines of ha.cf. They contain no password. */
 import { basename } from 'node:path'
 import type { NodeId } from '../../common/types.ts'
-import { isPasswordName } from '../../common/untrustedText.ts'
+import { shownValue } from '../../config/secretParts.ts'
 import type { FenceDevice } from '../../config/settings.ts'
 import type { Export } from './groups.ts'
 import { comment, heading, note, pcs, placeholder } from './shell.ts'
@@ -50,7 +50,7 @@ function deviceCommands(
     const isFile = value.startsWith('@')
     // The fence programs can read their password from the output of a command. So it stays in its file.
     if (isFile && (name === 'password' || name === 'passwd')) return `password_script=head -n 1 ${value.slice(1)}`
-    return `${name}=${isFile || isPasswordName(name) ? placeholder : value}`
+    return isFile ? `${name}=${placeholder}` : shownValue(`${name}=${value}`, placeholder)
   })
   const isElsewhere = program.includes('/') && !/^\/usr\/sbin\/fence_[^/]+$/.test(program)
   const agent = basename(program).replace(/^(fence_)?/, 'fence_')

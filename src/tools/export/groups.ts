@@ -1,13 +1,14 @@
 /** The commands of pcs for one line of haresources: its resources, their order, and the nodes that may run them. */
 
 import { timeoutsFor } from '../../agents/base/agent.ts'
-import type { Group } from '../../common/types.ts'
-import { withoutPasswords } from '../../common/untrustedText.ts'
+import type { Group, Resource } from '../../common/types.ts'
 import { briefName } from '../../config/groupNames.ts'
+import type { Named } from '../../config/hider.ts'
 import { agentIntervalMs, type Operations, usualOperations } from '../../config/operations.ts'
+import { secretParts, shownName, withParts } from '../../config/secretParts.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Primitive, type Surroundings, type Translation, translateResource } from './agents.ts'
-import { heading, note, pairs, pcs, time } from './shell.ts'
+import { heading, note, pairs, pcs, placeholder, time } from './shell.ts'
 
 export interface Export extends Pick<Surroundings, 'configDir' | 'files'> {
   readonly settings: Settings
@@ -28,21 +29,21 @@ interface Part {
 
 export function groupCommands(group: Group, around: Export): readonly string[] {
   const { settings, idOf } = around
-  const lines = [heading(`Group ${group.name}`)]
+  const lines = [heading(`Group ${shownName(group.name)}`)]
   const parts: Part[] = []
-  const name = group.name === group.resources[0]?.name ? `group-${briefName(group, settings.groups)}` : group.name
+  const name =
+    group.name === group.resources[0]?.name
+      ? `group-${briefName(shownGroup(group), settings.groups.map(shownGroup))}`
+      : group.name
   const groupId = idOf(name)
-  for (const resource of group.resources) {
-    const operations = settings.operations.get(resource.name) ?? usualOperations
+  for (const written of group.resources) {
+    const operations = settings.operations.get(written.name) ?? usualOperations
+    const resource = withPlaceholders(written)
     const found = translateResource(resource, { ...around, group, operations })
     if (found.note !== undefined) lines.push(note(found.note))
     if (operations.check && found.primitives.length > 0) {
       const { shown } = operations.check.target
-      lines.push(
-        note(
-          `The check of ${withoutPasswords(resource.name)} (${shown}) is not carried over: Pacemaker asks only the agent.`,
-        ),
-      )
+      lines.push(note(`The check of ${resource.name} (${shown}) is not carried over: Pacemaker asks only the agent.`))
     }
     for (const primitive of found.primitives) {
       const id = idOf(primitive.name === groupId ? `${primitive.name}-service` : primitive.name)
@@ -68,6 +69,24 @@ export function groupCommands(group: Group, around: Export): readonly string[] {
     }
   }
   return [...lines, ...chainCommands(parts), ...placeCommands(group, parts, settings)]
+}
+
+const shownGroup = ({ name, resources }: Group): Named => ({
+  name: shownName(name),
+  line: resources.map(one => shownName(one.name)),
+})
+
+function withPlaceholders(resource: Resource): Resource {
+  const { name, agent, args } = resource
+  if (secretParts(name).length === 0) return resource
+  const without = (word: string): string => withParts(word, secretParts(word), () => placeholder)
+  const argumentsOf = (word: string): readonly string[] => without(word).split(/(?:::)+/)
+  // Unlike in a message, the parameters after a password stay, because the agent needs them.
+  const words =
+    agent === 'ocf'
+      ? args.map((arg, at) => (at === 0 ? arg : argumentsOf(`ocf::TYPE::${arg}`)[2]!))
+      : argumentsOf(name).slice(1)
+  return { ...resource, name: without(name), args: words }
 }
 
 function operationWords(

@@ -8,6 +8,7 @@ import type { Finding } from '../../cli/check/differences.ts'
 import { look, withHost } from '../../cli/check/live.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Group, Resource, Status } from '../../common/types.ts'
+import { hiddenIn, hiderFor } from '../../config/hider.ts'
 import type { Settings } from '../../config/settings.ts'
 import { filesHere } from '../../system/program.ts'
 
@@ -43,25 +44,26 @@ export const checkGroups = (settings: Settings): Promise<readonly GroupReport[]>
           group.resources.map(resource => checkResource(resource.name, agentOf(resource, group, settings), host)),
         ),
       })),
-    ),
+    ).then(reports => hiddenIn(reports, hiderFor(settings))),
   )
 
-/** Stops those of the groups that might run here, each from its last resource to its first. Returns their names. Throws if a stop fails. */
+/** Stops those of the groups that might run here, each from its last resource to its first. Returns their names for people. Throws if a stop fails. */
 export const stopGroups = (groups: readonly Group[], settings: Settings): Promise<readonly string[]> =>
   withHost(usualFolders.runDir, async host => {
+    const hide = hiderFor(settings)
     const stopIfActive = async (group: Group): Promise<readonly string[]> => {
       const agents = group.resources.flatMap(resource => {
         const agent = agentOf(resource, group, settings)
-        if (isProblem(agent)) throw new Error(agent.problem)
+        if (isProblem(agent)) throw new Error(hide(agent.problem))
         return agent
       })
       const seen = await Promise.all(agents.map(agent => agent.monitor(host)))
       if (seen.every(({ status }) => status === 'stopped')) return []
       for (const agent of agents.toReversed()) {
         const outcome = await agent.stop(host)
-        if (!outcome.ok) throw new Error(`${agent.resource} does not stop: ${outcome.why}`)
+        if (!outcome.ok) throw new Error(hide(`${agent.resource} does not stop: ${outcome.why}`))
       }
-      return [group.name]
+      return [hide(group.name)]
     }
     return (await Promise.all(groups.map(stopIfActive))).flat()
   })
