@@ -28,6 +28,18 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run
 
+  # Fails for an advisory about a library that is bundled into the programs. The tools of the build are only listed.
+  audit:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: npm audit --package-lock-only --audit-level=none
+      - run: npm audit --package-lock-only --omit=dev
+
   suites:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
