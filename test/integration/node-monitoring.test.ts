@@ -3,9 +3,11 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import type { Verb } from '../../src/protocol/requests.ts'
 import { peek } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
+  calls,
   configure,
   killAll,
   launcher,
@@ -33,10 +35,14 @@ async function reload(more = ''): Promise<void> {
   expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
 }
 
-/** Runs the plugin without root rights, as Nagios does: as the user `daemon`, which exists on every Debian. */
+/** The user `daemon`, which exists on every Debian. */
+const member = { uid: 1, gid: 1, encoding: 'utf8' } as const
+const asMember = (words: string) =>
+  spawnSync(launcher(lab, 'tandem'), ['--run-dir', alpha.runDir, ...words.split(' ')], member)
+
+/** Runs the plugin without root rights, as Nagios does. */
 function plugin(): { readonly code: number | null; readonly out: string } {
-  const words = ['--run-dir', alpha.runDir, 'status', '--plugin']
-  const { status, stdout } = spawnSync(launcher(lab, 'tandem'), words, { uid: 1, gid: 1, encoding: 'utf8' })
+  const { status, stdout } = asMember('status --plugin')
   return { code: status, out: stdout }
 }
 
@@ -45,6 +51,41 @@ test('the plugin works for a user of status_group, and tells others what is miss
   await reload()
   await until('the plugin', patienceMs, () => plugin().code === 0)
   expect(plugin().out).toMatch(/^TANDEM OK - all well: svc::web runs on alpha \| nodes_heard=2;/)
+})
+
+test('a member of status_group can read, and can change nothing', async () => {
+  await reload()
+  await until('the plugin', patienceMs, () => plugin().code === 0)
+  for (const words of ['status', 'history', 'explain svc::web']) expect(asMember(words).status, words).toBe(0)
+  for (const words of ['standby', 'move svc::web --to beta', 'stop svc::web --reason x', 'reload', 'alert test'])
+    expect(asMember(words), words).toMatchObject({ status: 4, stderr: expect.stringContaining('no permission') })
+
+  // The member need not use the command, and may write to the socket that it can open.
+  const [reason, id] = ['test', '1']
+  const changing: Record<
+    Exclude<Verb, 'status' | 'overview' | 'parameter' | 'model' | 'timing' | 'records'>,
+    object
+  > = {
+    order: { order: { verb: 'standby' }, wait: false, timeoutMs: 0 },
+    'go-alone': { name: 'r0' },
+    'fence-peer': { env: {} },
+    reload: {},
+    'reload-result': { id },
+    'reload-undo': { id, why: reason },
+    'reload-plan': {},
+    'alert-test': {},
+    'fence-test': {},
+    'fence-off': { node: 'beta', reason },
+    'fence-prove': { node: 'beta' },
+    drill: { step: 'run' },
+  }
+  const send = `const socket = net.connect(process.argv[1]); socket.write(process.argv[2] + '\\n'); socket.pipe(process.stdout)`
+  for (const [verb, fields] of Object.entries(changing)) {
+    const words = ['-e', send, join(alpha.runDir, 'monitor.sock'), JSON.stringify({ verb, ...fields })]
+    const { stdout } = spawnSync(process.execPath, words, member)
+    expect(JSON.parse(stdout), verb).toMatchObject({ code: 4, text: expect.stringContaining('read-only') })
+  }
+  expect(calls(alpha)).toEqual(['start web'])
 })
 
 test('the metrics are in the file that ha.cf names, and a full disk causes one warning and nothing else', async () => {
