@@ -80,9 +80,9 @@ export const isStartConf = (path: string): boolean => path.endsWith('/start.conf
 /** What a file of settings says about the data that its database serves; undefined: nothing. */
 export function choiceIn(path: string, text: string): string | undefined {
   if (isStartConf(path))
-    return /^\s*auto\b/m.test(text) ? 'auto' : /^\s*(manual|disabled)\b/m.test(text) ? 'manual' : undefined
+    return /^[ \t]*auto\b/m.test(text) ? 'auto' : /^[ \t]*(manual|disabled)\b/m.test(text) ? 'manual' : undefined
   const [, key, folder] = [...text.matchAll(/^[ \t]*(data_directory|datadir)[ \t=]+['"]?([^'"#\n]*)/gm)].at(-1) ?? []
-  return key && `${key} = ${folder!.replace(/[\s/]+$/, '')}`
+  return key && `${key} = ${folder!.replace(/(?<![\s/])[\s/]+$/, '')}`
 }
 
 /** Debian keeps a password of each database server in this file. */

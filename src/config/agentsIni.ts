@@ -203,7 +203,7 @@ const keysFor = (pieces: Pieces, { agentKeys }: AgentsIniContext): readonly Agen
  * Whether the value of this key is a password. An unknown key counts if it looks like a misspelt password key, such as `passwrd`.
  */
 function isSecret({ key, value }: IniKey, pieces: Pieces, context: AgentsIniContext): boolean {
-  if (key.text === 'check') return /^https?:\/\/[^/@]*:[^/@]+@/i.test(value.text)
+  if (key.text === 'check') return /^https?:\/\/[^/@:]*:[^/@]+@/i.test(value.text)
   const known = keysFor(pieces, context).find(({ name }) => name === key.text)
   return known ? known.kind === 'secret' : /pass|secret|token/i.test(key.text)
 }

@@ -13,7 +13,7 @@ import { oddCharacterIn, sayOdd } from './characters.ts'
 import { takesCommand } from './hooks.ts'
 import { type Word, wordAt } from './lines.ts'
 import { checkKeys, operationKeys } from './operations.ts'
-import { closestWord, type Diagnostics } from './problem.ts'
+import { closestWord, type Diagnostics, longestSuggestion } from './problem.ts'
 import { addressAgents, bareAddress, readBareIpv6, splitArgs } from './resourceWord.ts'
 import { linesOf } from './text.ts'
 
@@ -152,10 +152,10 @@ export function meantSection(name: string, resources: readonly string[]): string
   return closestWord(name, ['default', ...resources.flatMap(beginnings)])
 }
 
-/** All names of sections that cover this resource, the shortest first. */
+/** The names of sections that cover this resource, the shortest first, as far as `closestWord` could choose them. */
 function beginnings(resource: string): string[] {
-  const parts = splitArgs(wordAt(resource, 1, 1)).map(word => word.text)
-  const whole = parts.map((_, index) => parts.slice(0, index + 1).join('::'))
+  const ends = splitArgs(wordAt(resource, 1, 1)).map(({ endColumn }) => endColumn - 1)
+  const whole = ends.filter(end => end <= longestSuggestion).map(end => resource.slice(0, end))
   const slash = resource.indexOf('/', resource.indexOf(']') + 1)
   return piecesOf(resource)[0] === 'IPaddr2' && slash > 0 ? [...whole, resource.slice(0, slash)] : whole
 }

@@ -164,8 +164,8 @@ function isDecodable(login: string): boolean {
   }
 }
 
-/** One piece of a word: text in single quotes, text in double quotes, a character after a backslash, or any other character. */
-const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\])/gs
+/** One piece of a word: text in single quotes, text in double quotes, a character after a backslash, or other characters. */
+const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs
 const word = new RegExp(`(?:${piece.source})+`, 'gs')
 
 /** Where the comment after a check begins, or -1. A `#` or `;` between the quotes of an argument begins none. */
@@ -211,9 +211,9 @@ function unexpanded(program: string, args: readonly (readonly RegExpMatchArray[]
     const bare = pieces.map(([, , , , plain]) => plain ?? '_').join('')
     const quoted = pieces.map(([, , double = '']) => double.replace(/\\./g, '')).join(' ')
     const isPath = /^[/~]/.test(unquoted(pieces[0]!)) && !bare.includes('=')
-    const [pattern] = (bare.includes('://') ? null : /^~(?=[\w-]*(\/|$))|\*|\{(?=[^}]*,.*\})/.exec(bare)) ?? []
+    const [pattern] = (bare.includes('://') ? null : /^~(?=[\w-]*(\/|$))|\*|\{(?=[^{},]*,[^{}]*\})/.exec(bare)) ?? []
     const [weak] =
-      (isPath ? /\?|\[(?=.+\])/.exec(bare) : null) ?? (isShell ? null : /\$(?=[\w({])|`/.exec(quoted)) ?? []
+      (isPath ? /\?|\[(?=[^[]+\])/.exec(bare) : null) ?? (isShell ? null : /\$(?=[\w({])|`/.exec(quoted)) ?? []
     const sign = pattern ?? weak
     if (sign === undefined) return []
     return { sign, isSure: sign === '~' || (isPath && /[*?[{]/.test(sign) && !takesPatterns.test(program)) }

@@ -38,7 +38,7 @@ const beforeHost = String.raw`:\/\/(?:[^\s/]*@)?|\s@|\s-h\s*|\s-[HI]\s+|\b(?:hos
 const clients = /(?:^|[\s/])(?:curl|wget|nc|ncat|netcat|telnet|ping6?|fping|ssh|showmount|rpcinfo)\s/
 /** These name a site or a sender, not the host that is asked. */
 const noTargets =
-  /\b(?:Host|Referer|Origin|X-[\w-]+):\s*\S+|\s(?:-servername|--header|--interface|--bind-address)[=\s]\S+/gi
+  /(?<![\w-])(?:Host|Referer|Origin|X-[\w-]+):\s*\S+|\s(?:-servername|--header|--interface|--bind-address)[=\s]\S+/gi
 
 function hostsInCommand(whole: string): readonly AskedHost[] {
   const line = whole.replace(noTargets, ' ').replace(/(\s--(?:resolve|connect-to)\s)[\w.-]*:\d*:/g, '$1tcp:')

@@ -161,7 +161,7 @@ export type ProgramFacts = Pick<HostFacts, 'programAt' | 'programFault' | 'hasUs
  */
 export function reportPrograms(all: readonly Covered[], host: ProgramFacts, diagnostics: Diagnostics): void {
   const folders = all.flatMap(({ resource }) =>
-    resource.args.flatMap(arg => /^(?:\w+=)?(\/.+?)\/*$/.exec(arg)?.[1] ?? []),
+    resource.args.flatMap(arg => /^(?:\w+=)?(\/.*[^/])/.exec(arg)?.[1] ?? []),
   )
   const programs = new Map<IniKey, CheckCommand>()
   const users = new Set<IniKey>()

@@ -40,7 +40,7 @@ export const wordsOf = (resource: string): readonly string[] => {
  * A short word for the group that fits no other group, such as `10.0.0.9` for `IPaddr2::10.0.0.9/24/eth0`; otherwise its full name.
  */
 export const briefName = ({ name }: Named, groups: readonly Named[]): string =>
-  wordsOf(name).find(word => !/[:/*]/.test(word) && groupsMeant(word, groups).length === 1) ?? name
+  [...new Set(wordsOf(name))].find(word => !/[:/*]/.test(word) && groupsMeant(word, groups).length === 1) ?? name
 
 /** The group that this word means, or a sentence that says why there is none. */
 export function groupCalled<G extends Named>(word: string, groups: readonly G[]): G | string {

@@ -336,13 +336,18 @@ export const codes = {
 
 export type Code = keyof typeof codes
 
+const comparedLength = 40
+const mostEdits = 3
+/** `closestWord` returns no longer word. */
+export const longestSuggestion = comparedLength + mostEdits
+
 /**
  * Returns the known word that is closest to a misspelt one. Undefined if it needs more than 3 edits, or more than 2 per 5 letters.
  */
 export function closestWord(word: string, known: Iterable<string>): string | undefined {
-  const wanted = word.toLowerCase().slice(0, 40)
+  const wanted = word.toLowerCase().slice(0, comparedLength)
   let best: string | undefined
-  let bestDistance = 4
+  let bestDistance = mostEdits + 1
   for (const candidate of known) {
     if (Math.abs(candidate.length - wanted.length) >= bestDistance) continue
     const distance = edits(wanted, candidate.toLowerCase())

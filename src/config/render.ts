@@ -171,7 +171,7 @@ function coverValue(line: string, { column }: TextRange): string {
   const names = [...operationKeys, ...checkKeys].map(({ name }) => name)
   const isLikeCheck = /^check/i.test(key) && !names.includes(key) // such as `check_url`
   const common = !isLikeCheck && (closestWord(key, names) ?? 'check') !== 'check'
-  if (common || column > valueAt) return line.replace(/(?<=\bcheck\s*=\s*)\S.*|\w+:\/\/.*/i, coveredCheck)
+  if (common || column > valueAt) return line.replace(/(?=\S)(?<=\bcheck\s*=\s*).+|\b\w+:\/\/.*/i, coveredCheck)
   const from = valueAt < line.length ? valueAt : section.length
   return line.slice(0, from) + covered(line.slice(from))
 }

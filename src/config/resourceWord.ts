@@ -123,7 +123,7 @@ export function readBareIpv6(word: Word): ResourceWord | undefined {
   const at = agent === undefined ? word : part(word, agent.length + 2)
   const [address = ''] = at.text.split('/')
   if (!isIpv6(address)) return undefined
-  const looksLikeAddress = agent !== undefined || /^::|^[0-9a-f]*\d[0-9a-f]*:|^[0-9a-f]+:[0-9a-f]/i.test(address)
+  const looksLikeAddress = agent !== undefined || /^::|^[a-f]*\d[0-9a-f]*:|^[0-9a-f]+:[0-9a-f]/i.test(address)
   if (!looksLikeAddress) return undefined
   return { word, agent: agent === undefined ? { ...word, text: 'IPaddr' } : part(word, 0, agent.length), args: [at] }
 }

@@ -8,7 +8,7 @@ export const shortNamesOf = (operations: ReadonlyMap<string, Operations>): Short
   new Map([...operations].flatMap(([resource, { shortName }]) => (shortName ? [[resource, shortName] as const] : [])))
 
 /** Matches something to type or to write, up to the end of its clause; or else one word without the punctuation around it. */
-const pieces = /(?<!\S)(?:type\b[^;:]*:|write |tandem )[^;]*|[^\s(]\S*?(?=[:;,)]*(?:\s|$))/g
+const pieces = /(?<!\S)(?:type\b[^;:]{0,300}:|write |tandem )[^;]*|[^\s(](?:\S*[^\s:;,)])?/g
 
 /**
  * Puts the short names into a sentence, but not into its commands. A resource without arguments, such as `nginx`, may also be a word

@@ -217,10 +217,12 @@ export function addressInHosts(hosts: string, host: string): string | undefined 
  * balancer have the service address there.
  */
 export function givesAtBoot(text: string, address: string): boolean {
-  const stanzas = text.split(/^(?=\s*(?:iface|auto|allow-\S+|mapping|source\S*)\s)/m)
+  const stanzas = text.split(/^(?=[ \t]*(?:iface|auto|allow-\S+|mapping|source\S*)\s)/m)
   return stanzas
     .filter(stanza => /^\s*iface\s+(?!lo\b)/.test(stanza))
-    .some(stanza => [...stanza.matchAll(/^\s*address\s+([^\s/]+)/gm)].some(([, at = '']) => comparable(at) === address))
+    .some(stanza =>
+      [...stanza.matchAll(/^[ \t]*address\s+([^\s/]+)/gm)].some(([, at = '']) => comparable(at) === address),
+    )
 }
 
 /** The routers in the output of `ip route`, normalized by `comparable`. */

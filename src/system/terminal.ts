@@ -59,7 +59,7 @@ export const failOn =
   }
 
 /** Finds the command in advice such as `type there: tandem clear web`. */
-const commands = /\b(?:type|then)\b[^:;]*: ([^;,()]*[^;,()\s])/g
+const commands = /\b(?:type|then)\b[^:;]{0,300}: ([^;,()]*[^;,()\s])/g
 const joint = '\u00a0'
 
 /**

@@ -39,7 +39,8 @@ export function answerReader(): readonly [Readonly<AnswerSoFar>, (bytes: string)
       unread = unread.trimStart()
       const [, digits] = /^HTTP\/\d(?:\.\d)?[ \t]+([1-9]\d\d)\s/i.exec(unread) ?? []
       if (digits !== undefined) return Number(digits)
-      if (!'HTTP/'.startsWith(unread.slice(0, 5).toUpperCase()) || /\n|.{32}/.test(unread)) return undefined
+      if (!'HTTP/'.startsWith(unread.slice(0, 5).toUpperCase()) || unread.length >= 32 || unread.includes('\n'))
+        return undefined
     }
   }
 

@@ -63,7 +63,15 @@ async function askStatus(host: Host, script: Script, judge: (ran: Ran) => Seen):
   const noStatus: Seen = { status: 'unknown', why: `${script.file} does not know the argument "status"`, blind: true }
   if (lacksStatus(beginningOf(script.file))) return noStatus
   const ran = await runScript(host, script, 'monitor')
-  return ran.end.by === 'exit' && /^\W*usage\b.*\bstart\b/ims.test(ran.output) ? noStatus : judge(ran)
+  return ran.end.by === 'exit' && showsUsage(ran.output) ? noStatus : judge(ran)
+}
+
+export const showsUsage = (output: string): boolean => follows(output, /^[^\w\n\r]*usage\b/im, /\bstart\b/i)
+
+/** One pattern with `.*` between the two would search the rest again after each match of the first. */
+function follows(text: string, first: RegExp, second: RegExp): boolean {
+  const found = first.exec(text)
+  return found !== null && second.test(text.slice(found.index + found[0].length))
 }
 
 /**
@@ -76,7 +84,7 @@ export function lacksStatus(text: string): boolean {
   const code = lines.filter(line => !/^\s*#/.test(line)).join('\n')
   // To see whether the script passes arguments on, ignore code that only tests or prints them, such as `case "$1" in` or `echo $1`.
   const rest = code.replace(/\bcase\s+\S+\s+in\b|\[\s[^\]\n]*\]|\b(echo|printf|logger)\b[^;&|\n]*/g, '')
-  const includesFiles = /^\s*(\.|source)\s/m.test(code)
+  const includesFiles = /^[ \t]*(\.|source)\s/m.test(code)
   return !/status/i.test(code) && !/\$\{?[@*1-9]/.test(rest) && !(includesFiles && !/\bcase\b|\[\s/.test(code))
 }
 
@@ -223,7 +231,7 @@ export function judgeByText(ran: Ran): Seen {
   if (ran.end.by !== 'exit') return { status: 'unknown', why: explain(ran) }
   const output = ran.output.replace(refusalLine, '')
   const why = refusalLine.exec(ran.output)?.[1]
-  if (/[Nn][Oo][Tt] .*[Rr]unning/s.test(output)) return { status: 'stopped', plain: true }
+  if (follows(output, /not /i, /[Rr]unning/)) return { status: 'stopped', plain: true }
   if (/[Rr]unning/.test(output) || output.includes('OK'))
     return { status: 'running', ...(why && { why: clean(why), advice: thenCheck('correct that on each node') }) }
   return { status: 'stopped', ...(/\b(stopped|inactive|down|dead)\b/i.test(output) && { plain: true }) }

@@ -83,7 +83,7 @@ export function openJournal(
     const text = printable(
       hide(told)
         .trim()
-        .replace(/\s*\n\s*/g, ' | '),
+        .replace(/(?<!\s)\s*\n\s*/g, ' | '),
     )
     show(date, level, text)
     const line = lineOf(date, node, pid, level, text, false)
