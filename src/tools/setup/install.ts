@@ -6,7 +6,7 @@ import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { OwnPackage } from './ownPackage.ts'
 import { hasState } from './record.ts'
-import { type Problem, type Step, script, undoneBy, withArgs } from './steps.ts'
+import { type Problem, printedLines, type Step, undoneBy, withArgs } from './steps.ts'
 
 export interface Wanted {
   /** The package of Tandem, unless the node has this version already. */
@@ -18,8 +18,8 @@ export interface Wanted {
 }
 
 interface Tool {
-  /** Finds out whether the node can get the packages, and installs nothing. */
-  readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<Problem>
+  /** Finds out whether the node can get the packages, and installs nothing. Returns the names of all that it would get, or the problem. */
+  readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<string[] | string>
   /** What to do about a problem that `check` has found. */
   readonly advise: (problem: string, node: string) => string
   /** Notes what is installed now. Returns the function that gives a script to remove what was added since, or the problem. */
@@ -42,9 +42,10 @@ export async function installSteps(
   const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
   if (names.length === 0) return []
   const tool = tools[installer]
-  const problem = await tool.check(remote, wanted, isDryRun)
-  if (problem !== undefined)
-    return `${installer} cannot install ${listed(names)} on ${remote.name}:\n${problem}\n${tool.advise(problem, remote.name)}`
+  const all = await tool.check(remote, wanted, isDryRun)
+  if (typeof all === 'string')
+    return `${installer} cannot install ${listed(names)} on ${remote.name}:\n${all}\n${tool.advise(all, remote.name)}`
+  const more = [...new Set(all)].filter(name => name !== 'tandem' && !others.includes(name)).sort()
   // Only the names of what this step has added. Until a later undo, the administrator may install more.
   let removeAdded = ':'
   const run = async (): Promise<Problem> => {
@@ -58,6 +59,7 @@ export async function installSteps(
     {
       node: remote.name,
       says: `install ${listed(names)} with ${installer}`,
+      details: more.length === 0 ? undefined : `(that also installs or upgrades ${listed(more)})`,
       run,
       ...undoneBy(remote, () => removeAdded),
     },
@@ -71,10 +73,10 @@ function withPackages(
   ending: string,
   text: string,
   options: readonly string[],
-): Promise<Problem> {
+): Promise<string[] | string> {
   const file = `"$dir/tandem.${ending}"`
   const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
-  return script(remote, `${own ? receive : ''}\n${text}`, [...options, ...others], {
+  return printedLines(remote, `${own ? receive : ''}\n${text}`, [...options, ...others], {
     ...(own && { input: own.content }),
     timeoutMs: installMs,
   })
@@ -83,9 +85,18 @@ function withPackages(
 const privateNode = (kind: string): string =>
   `give --package a package with a private Node.js; "npm run ${kind} -- --node BINARY" builds one.`
 
+/** The table of dnf has a row for each package. A long name has a line to itself. */
+const namesBy =
+  (pattern: RegExp) =>
+  (lines: string[] | string): string[] | string =>
+    typeof lines === 'string' ? lines : lines.flatMap(line => pattern.exec(line)?.[1] ?? [])
+
+const problemIn = (lines: string[] | string): Problem => (typeof lines === 'string' ? lines : undefined)
+
 const tools: Readonly<Record<Installer, Tool>> = {
   apt: {
-    check: (remote, wanted, isDryRun) => apt(remote, wanted, ['--simulate'], !isDryRun),
+    check: (remote, wanted, isDryRun) =>
+      apt(remote, wanted, ['--simulate'], !isDryRun).then(namesBy(/^Inst ([^\s:]+)/)),
     advise: (problem, node) =>
       /Depends: nodejs \(>=(?!.*not installable)/.test(problem)
         ? `The Node.js of ${node} is too old. Install a newer one there, or ${privateNode('deb')}`
@@ -94,10 +105,10 @@ const tools: Readonly<Record<Installer, Tool>> = {
       const before = await packageStates(remote)
       return before === undefined ? 'dpkg cannot list the installed packages' : () => removeAddedDebs(remote, before)
     },
-    install: (remote, wanted) => apt(remote, wanted, [], true),
+    install: (remote, wanted) => apt(remote, wanted, [], true).then(problemIn),
   },
   dnf: {
-    check: (remote, wanted) => dnf(remote, wanted, '--assumeno'),
+    check: (remote, wanted) => dnf(remote, wanted, '--assumeno').then(namesBy(/^ (\w\S*)(?: +\w+ +\d\S*-\S+ |$)/)),
     advise(problem, node) {
       if (/nodejs >=/.test(problem))
         return `The Node.js of ${node} is too old. On RHEL 9, type there: dnf module enable nodejs:22\nOr ${privateNode('rpm')}`
@@ -109,19 +120,24 @@ const tools: Readonly<Record<Installer, Tool>> = {
       const hadState = await hasState(remote, usualFolders.stateDir)
       return before === undefined ? cannotListRpms : () => removeAddedRpms(remote, before, hadState)
     },
-    install: (remote, wanted) => dnf(remote, wanted, '--assumeyes'),
+    install: (remote, wanted) => dnf(remote, wanted, '--assumeyes').then(problemIn),
   },
 }
 
 const aptGet = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=120'
 
 /** The lists of a new machine are often empty or old. `mayUpdate` allows fetching them after a failure. */
-function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpdate: boolean): Promise<Problem> {
+function apt(
+  remote: Remote,
+  wanted: Wanted,
+  options: readonly string[],
+  mayUpdate: boolean,
+): Promise<string[] | string> {
   const exact = wanted.isExact ? ' --no-install-recommends' : ''
   const install = `${aptGet} --no-remove --allow-downgrades${exact} install "$@" </dev/null`
   const first = mayUpdate ? `${install} 2>/dev/null && exit; ${aptGet} update >/dev/null 2>&1 || true` : ''
   // apt prints the unmet dependencies on stdout.
-  const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }`
+  const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }; printf '%s\\n' "$said"`
   return withPackages(remote, wanted, 'deb', `${first}\n${last}`, options)
 }
 
@@ -143,9 +159,9 @@ async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, strin
 }
 
 /** With --assumeno, dnf fails even if it has found all packages. It then says that the operation was aborted. */
-function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<Problem> {
+function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<string[] | string> {
   const text = `said=$(dnf install "$@" 2>&1 </dev/null) && exit
-case "$1 $said" in '--assumeno '*'Operation aborted'*) exit 0 ;; esac
+case "$1 $said" in '--assumeno '*'Operation aborted'*) printf '%s\\n' "$said"; exit 0 ;; esac
 why=$(printf '%s\\n' "$said" | grep -E '^(Error: .|No match|Failed|Package .* not signed)|^ +(- |file |installing )' | head -5)
 printf '%s\\n' "\${why:-$said}" >&2; exit 1`
   return withPackages(remote, wanted, 'rpm', text, [answer])

@@ -37,6 +37,17 @@ export async function planInstall(
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
   if (typeof own === 'string') return own
   const names = [...others, ...(await missingPackages(machine, programs))]
-  const wanted = { own: own?.version === machine.version ? undefined : own, others: names, isExact }
-  return installSteps(machine, wanted, flags.dryRun === true)
+  // It recommends a mail server.
+  const alone: string[] = isExact || machine.installer !== 'apt' ? [] : names.filter(name => name === 'drbd-utils')
+  const rest = names.filter(name => !alone.includes(name))
+  const steps: Step[] = []
+  for (const wanted of [
+    { own: own?.version === machine.version ? undefined : own, others: rest, isExact },
+    { own: undefined, others: alone, isExact: true },
+  ]) {
+    const planned = await installSteps(machine, wanted, flags.dryRun === true)
+    if (typeof planned === 'string') return planned
+    steps.push(...planned)
+  }
+  return steps
 }

@@ -24,6 +24,8 @@ export interface Step {
   readonly node: string
   /** What the step does, as in `install the package nginx`. */
   readonly says: string
+  /** More about it, which only the plan shows. */
+  readonly details?: string | undefined
   /** A step that can take long ends early after `interrupt`. */
   readonly run: (interrupt?: AbortSignal) => Promise<Problem>
   /** Missing if the step changes nothing. */
@@ -91,7 +93,8 @@ export function renderSteps(steps: readonly Step[]): string {
   const linesOf = (node: string): string[] =>
     steps
       .filter(step => step.node === node)
-      .flatMap(({ says }) => wrap(says, 90).map((line, at) => `  ${at === 0 ? '-' : ' '} ${line}\n`))
+      .map(({ says, details }) => [...wrap(says, 90), ...wrap(details ?? '', 90)])
+      .flatMap(lines => lines.map((line, at) => `  ${at === 0 ? '-' : ' '} ${line}\n`))
   return [...new Set(steps.map(({ node }) => node))].map(node => `On ${node}:\n${linesOf(node).join('')}`).join('')
 }
 

@@ -63,6 +63,22 @@ describe('the answer of dnf --assumeno', () => {
   test('is good if dnf only has not gone on', async () =>
     expect(await plan('Operation aborted.\\n')).toMatchObject([{ says: 'install httpd with dnf' }]))
 
+  test('names the further packages for the plan', async () => {
+    const table = [
+      ' Package   Arch     Version          Repository   Size',
+      'Installing:',
+      ' httpd     x86_64   2.4.62-1.el9     appstream    45 k',
+      'Installing weak dependencies:',
+      ' mod_lua   x86_64   1:2.4.62-1.el9   appstream    59 k',
+      ' apr-util-openssl',
+      '           x86_64   1.6.1-23.el9     appstream    14 k',
+      'Install  3 Packages',
+    ]
+    expect(await plan(`${table.join('\\n')}\\nOperation aborted.\\n`)).toMatchObject([
+      { details: '(that also installs or upgrades apr-util-openssl and mod_lua)' },
+    ])
+  })
+
   test.each([
     [
       'Error: \\n Problem: conflicting requests\\n  - nothing provides nodejs >= 1:18.19 needed by tandem-0.1.0-1.noarch\\n',

@@ -5,7 +5,7 @@ import type { Remote } from '../../../src/remote/remote.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
 import { planInstall } from '../../../src/tools/setup/prepare.ts'
 import { programsOn } from '../../../src/tools/setup/programs.ts'
-import type { Step } from '../../../src/tools/setup/steps.ts'
+import { renderSteps, type Step } from '../../../src/tools/setup/steps.ts'
 
 /** It has Tandem and these programs, and can install everything. */
 function machine(programs: readonly string[], installer: Installer = 'apt'): Machine {
@@ -26,6 +26,24 @@ test.each([
 ] as const)('setup on a machine with %j and %s', async (has, installer, says) => {
   const one = machine(has, installer)
   expect(said(await planInstall(one, one, {}, ['ping', 'nft'], ['nginx']))).toBe(says)
+})
+
+test('the plan names each package that apt would add, and DRBD comes without the mail server that it recommends', async () => {
+  const run: Remote['run'] = async argv => {
+    const recommended = argv.join(' ').includes('--no-install-recommends') ? [] : ['postfix']
+    const names = argv.includes('drbd-utils') ? ['drbd-utils', ...recommended] : ['rsync', 'libpopt0:amd64']
+    return {
+      code: argv[1] === '-c' ? 127 : 0,
+      stdout: names.map(name => `Inst ${name} (1.0 Debian)\n`).join(''),
+      stderr: '',
+    }
+  }
+  const one = { ...machine([]), remote: { name: 'beta', run } } as Machine
+  expect(renderSteps((await planInstall(one, one, {}, ['drbdadm', 'rsync'])) as Step[])).toBe(`On beta:
+  - install rsync with apt
+    (that also installs or upgrades libpopt0)
+  - install drbd-utils with apt
+`)
 })
 
 test('a new node gets the programs that this node has', async () => {
