@@ -187,6 +187,9 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
     expect(said).toMatch(/Clients cannot use shop for about \d+ s.*after a pause of.*beta has a full copy/s)
     expect(said).toMatch(/not tried on beta. To try it, type:\s+tandem setup beta --prove\n$/)
     expect(said).not.toContain('beta can take over')
+    const resource = await alpha.sh('stat -c %a /etc/drbd.d/r0.res; cat /etc/drbd.d/r0.res')
+    expect(await beta.sh('stat -c %a /etc/drbd.d/r0.res; cat /etc/drbd.d/r0.res')).toBe(resource)
+    expect(said).not.toContain(/^600\n.*shared-secret "(\w{48})"/s.exec(resource)![1])
     await expectPair()
     expect(await beta.sh('cat /etc/ha.d/haresources')).toBe(
       'alpha name=main drbddisk::r0 Filesystem::/dev/drbd0::/srv/shop::ext4 shop 10.0.0.100/24/eth0',

@@ -48,7 +48,7 @@ export interface Resource {
 /** @param settings `volume` is the disk of a second volume; `connection-mesh` the name of a third host, which has no disk. */
 export function resourceFile({ isNine, hasHandler, network = 0 }: Resource, settings: Settings<'drbd'> = {}): string {
   const ends = guests.map(host => ({ host, disk: '/dev/ubdb', address: addressOf(host, network) }))
-  let text = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, ends }, hasHandler)
+  let text = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, secret: 'of-the-laboratory', ends }, hasHandler)
   const { volume, 'connection-mesh': host, ...options } = settings
   for (const [key, value] of Object.entries(options)) {
     const section = /quorum/.test(key) ? 'options' : /rate/.test(key) ? 'disk' : 'net'

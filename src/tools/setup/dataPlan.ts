@@ -444,7 +444,7 @@ async function planDisk(
   return {
     resources: [`drbddisk::${resource.name}`, `Filesystem::${deviceOf(resource)}::${folders.mount}::ext4`],
     programs: ['drbdadm', 'rsync', 'mkfs.ext4'] as const,
-    shown: [{ path: fileOf(resource), text: resourceText(resource, asksTandem), mode: '644' }],
+    shown: [{ path: fileOf(resource), text: resourceText({ ...resource, secret: '***' }, asksTandem), mode: '644' }],
     first,
     prepare: [
       moveAsideStep(there, disk, false),

@@ -37,7 +37,10 @@ export interface NewDisk {
 const staging = `${workDir}/disk`
 
 const writeResource = ({ remote }: Machine, resource: DrbdResource, asksTandem: boolean): Promise<Problem> =>
-  writeFiles(remote, [{ path: fileOf(resource), text: resourceText(resource, asksTandem), mode: '644' }])
+  writeFiles(remote, [{ path: fileOf(resource), text: resourceText(resource, asksTandem), mode: '600' }])
+
+/** After a failure, drbdadm prints the options that it has passed on. */
+const withoutSecret = (problem: Problem, { secret }: DrbdResource): Problem => problem?.replaceAll(secret, '***')
 
 /** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
 export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
@@ -56,7 +59,7 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
       return (
         (erases === '' ? undefined : await script(remote, shell('erase-disk'), [disk.device])) ??
         (await writeResource(machine, resource, false)) ??
-        script(remote, shell('make-resource'), [resource.name], patient)
+        withoutSecret(await script(remote, shell('make-resource'), [resource.name], patient), resource)
       )
     },
     ...undoneBy(remote, shell('remove-resource'), [resource.name, fileOf(resource), disk.path, `${disk.bytes}`, uuid]),
@@ -128,7 +131,8 @@ export const handlerStep = (machine: Machine, { resource }: NewDisk): Step => ({
   node: machine.name,
   says: `let ${resource.name} ask Tandem before it writes without the other node`,
   run: async () =>
-    (await writeResource(machine, resource, true)) ?? script(machine.remote, 'drbdadm adjust "$1"', [resource.name]),
+    (await writeResource(machine, resource, true)) ??
+    withoutSecret(await script(machine.remote, 'drbdadm adjust "$1"', [resource.name]), resource),
 })
 
 /** If the other copy had missed the last writes, it could still count as up to date. */

@@ -1,4 +1,5 @@
 /** The new DRBD resource: a name, a device and a port that are free on both machines, and its file. */
+import { randomBytes } from 'node:crypto'
 import { installCommand } from '../../common/packages.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair } from './networks.ts'
@@ -9,6 +10,8 @@ export interface DrbdResource {
   readonly minor: number
   readonly port: number
   readonly isNine: boolean
+  /** With it each node proves who it is when they connect. Only the file of the resource has it. */
+  readonly secret: string
   /** In the order of the pair. `host` is what `uname -n` prints, with its capitals. */
   readonly ends: readonly { readonly host: string; readonly disk: string; readonly address: string }[]
 }
@@ -58,13 +61,14 @@ export async function chooseResource(
     minor: firstFree(0, number => `(drbd|minor\\s+)${number}`),
     port: firstFree(7788, number => `[: ]${number}`),
     isNine: !own.startsWith('8'),
+    secret: randomBytes(24).toString('hex'), // DRBD takes at most 63 characters
     ends: seen.map(([host = ''], at) => ({ host, disk: disks[at]!, address: network[at]!.address })),
   }
 }
 
 /** @param asksTandem whether DRBD stops writing when it loses the other node, until the handler of Tandem allows it. */
 export function resourceText(resource: DrbdResource, asksTandem: boolean): string {
-  const { name, port, isNine, ends } = resource
+  const { name, port, isNine, secret, ends } = resource
   const fencing = asksTandem
     ? ['fencing resource-and-stonith;  # without the other node, write only if the handler allows it']
     : []
@@ -82,6 +86,7 @@ export function resourceText(resource: DrbdResource, asksTandem: boolean): strin
     ...section('net', [
       'protocol C;  # a write is confirmed only when both disks have it',
       'verify-alg crc32c;  # for "drbdadm verify"',
+      `cram-hmac-alg sha256; shared-secret "${secret}";  # only a host with this secret may connect`,
       ...(isNine ? fencing : []),
       'ping-int 1; ping-timeout 40; timeout 50;  # give a busy or paused node 4 s',
       '# After a split brain, an administrator decides which changes are discarded.',
@@ -90,5 +95,5 @@ export function resourceText(resource: DrbdResource, asksTandem: boolean): strin
     ...section('handlers', asksTandem ? ['fence-peer "/usr/bin/tandem-drbd-fence";'] : []),
     ...ends.map(({ host, disk, address }) => `on ${host} { disk "${disk}"; address ${place(address)}:${port}; }`),
   ])
-  return `# Written by tandem setup. Keep it equal on both nodes.\n${lines.join('\n')}\n`
+  return `# Written by tandem setup. Keep it equal on both nodes, and readable only by root.\n${lines.join('\n')}\n`
 }

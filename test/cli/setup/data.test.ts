@@ -1,5 +1,6 @@
 /** The decisions of `tandem setup` for a pair with data that need no machine. */
 import { describe, expect, test } from 'vitest'
+import { readResources } from '../../../src/agents/drbd/config.ts'
 import { adviceFor, readConfig } from '../../../src/agents/drbd/readiness.ts'
 import { askForData, whyNotForData } from '../../../src/tools/setup/dataAnswers.ts'
 import { settingsFile } from '../../../src/tools/setup/database.ts'
@@ -90,6 +91,16 @@ describe('the DRBD resource', () => {
       port: 7790,
       isNine: true,
     })
+  })
+
+  test('gets a new shared secret', async () => {
+    const [first, second] = [await choose(() => 'version 8.4.11'), await choose(() => 'version 8.4.11')]
+    const { options } = readResources(resourceText(first, true)).get('r0')
+    expect([options.get('net.cram-hmac-alg'), options.get('net.shared-secret')]).toEqual([
+      'sha256',
+      expect.stringMatching(/^[0-9a-f]{48}$/),
+    ])
+    expect(second.secret).not.toBe(first.secret)
   })
 
   test('needs one kind of module on both', async () => {
