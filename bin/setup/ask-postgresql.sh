@@ -2,5 +2,5 @@
 . ./lib-postgresql.sh
 for pid in $(servers "$@"); do
   choose "$pid"
-  echo "$PGPORT $(stat -c %U "/proc/$pid") $(program_of "$pid")"
+  say "$PGPORT $account" "$(program_of "$pid")"
 done

@@ -13,11 +13,11 @@ values() { printf '%s\n' "$said" | sed -nE "/^($1)\\t./ { s/^\\w+\\t(FILE:)?//; 
 
 look() {
   said=$(sql -e 'SHOW GLOBAL VARIABLES' 2>/dev/null </dev/null) || return
-  cd "$(values datadir)" || return
+  cd -- "$(values datadir)" || return
   {
     values "${data_folders:?}|innodb_directories"
     # MariaDB notes in a file .isl where a table with DATA DIRECTORY is.
-    { values "${data_files:?}|innodb_data_file_path"; find . -maxdepth 2 -name '*.isl' -exec awk 1 {} + 2>/dev/null || :; } | sed -n 's,/[^/]*$,,p'
+    { values "${data_files:?}|innodb_data_file_path"; with_rights_of "$account" find . -maxdepth 2 -name '*.isl' -type f -exec awk 1 {} + 2>/dev/null || :; } | sed -n 's,/[^/]*$,,p'
     find . -maxdepth 1 -type l -xtype d
   } | sort -u | while read -r path; do on_disk "$path"; done | sort -u
   values 'ssl_(cert|key|ca|crl)|file_key_management_file(name|key)|init_file' | while read -r path; do on_both "$path"; done

@@ -1,6 +1,7 @@
 # PATTERN UNIT...: prints what starts these units, and the jobs whose text or script matches the pattern.
 #   unit NAME
 #   job USER DOES PLACE     DOES is `writes` if the job has a statement of SQL that changes data, otherwise `uses`
+. ./lib-trust.sh
 pattern=$1; shift
 if [ $# -gt 0 ]; then
   own=$(systemctl show --value -p Names,ConsistsOf -- "$@" 2>/dev/null | tr -s ' ' '\n' | grep .) || :
@@ -12,26 +13,26 @@ if [ $# -gt 0 ]; then
   done | grep -vxF -e "$own" -e '' | grep -v '\.target$' | sort -u | sed 's/^/unit /'
 fi
 
-# Prints its input, and the scripts that it names. Those of packages know their business.
+# USER: prints its input, and the scripts that it names, as that account finds them. Those of packages know their business.
 with_scripts() {
   text=$(grep -v '^[[:space:]]*#') || :
   printf '%s\n' "$text"
   printf '%s\n' "$text" | grep -oE '/[[:alnum:]_./+-]+' | grep -vE '^/(s?bin|lib|usr/(s?bin|lib|share)|dev|proc)/' | sort -u |
     while read -r file; do
-      if [ -f "$file" ] && { [ "$(head -c 2 "$file")" = '#!' ] || [ "${file##*.}" = sql ]; }; then
-        head -c 100000 "$file" | grep -av '^[[:space:]]*#' || :
+      if [ -f "$file" ] && { [ "${file##*.}" = sql ] || [ "$(read_as "$1" "$file" 2>/dev/null | head -c 2)" = '#!' ]; }; then
+        read_as "$1" "$file" 2>/dev/null | head -c 100000 | grep -av '^[[:space:]]*#' || :
       fi
     done
 }
 
 # USER PLACE. A job that looks for the service address runs on one node only.
 judge() {
-  text=$(with_scripts)
+  text=$(with_scripts "$1")
   printf '%s\n' "$text" | grep -qaE -- "$pattern" || return 0
   ! printf '%s\n' "$text" | grep -qaE 'ip (-o )?addr(ess)? show to ' || return 0
   does=uses
   ! printf '%s\n' "$text" | grep -qaiE '\b((insert|replace) +(ignore +)?into|update +[^ ]+ +set|delete +from|(truncate|optimize|analyze|create|drop|alter) +table|call +[^ ]+\(|flush +(privileges|tables|hosts|status)|grant +.* +on +.* +to)' || does=writes
-  echo "job $1 $does $2"
+  say job "$1 $does $2"
 }
 
 for file in /etc/crontab /etc/cron.d/* /var/spool/cron/crontabs/* /var/spool/cron/*; do

@@ -1,3 +1,4 @@
+. ./lib-trust.sh
 . ./lib-processes.sh
 
 # UNIT...: prints the process of each PostgreSQL server.
@@ -6,10 +7,14 @@ servers() { for pid in $(main_processes "$@"); do [ ! -e "/proc/$pid/cwd/postmas
 # PID: from now on, `client` reaches that server.
 choose() {
   server=$1
-  PGPORT=$(sed -n 4p "/proc/$1/cwd/postmaster.pid")
-  PGHOST=$(sed -n 5p "/proc/$1/cwd/postmaster.pid")
+  account=$(account_of "$1") || exit
+  noted=$(cd -P "/proc/$1/cwd" && read_as "$account" postmaster.pid | head -c 8192) || :
+  PGPORT=$(printf '%s\n' "$noted" | sed -n 4p)
+  PGHOST=$(printf '%s\n' "$noted" | sed -n 5p)
   PGHOST=${PGHOST:-127.0.0.1}
-  PGOPTIONS='-c statement_timeout=0 -c default_transaction_read_only=off -c client_min_messages=error'
+  case $PGPORT in '' | *[!0-9]* | ??????*) distrust "$(readlink "/proc/$1/cwd")/postmaster.pid" 'has no port in its line 4; restart the server' ;; esac
+  # With another search path, a function of any role could take the place of a built-in one, and would run as the superuser.
+  PGOPTIONS='-c search_path=pg_catalog,pg_temp -c statement_timeout=0 -c default_transaction_read_only=off -c client_min_messages=error'
   export PGPORT PGHOST PGOPTIONS
 }
 
@@ -24,7 +29,7 @@ choose_by_port() {
 # PROGRAM ARGUMENT...: runs a client of the version of the server, as its user.
 client() {
   name=$(dirname "$(program_of "$server")")/$1; shift
-  as_user_of "$server" "$name" "$@"
+  as_account "$account" "$name" "$@"
 }
 
 # Runs its input in $PGDATABASE. The database postgres may have been dropped.

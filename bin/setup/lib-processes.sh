@@ -13,11 +13,5 @@ main_processes() {
   done
 }
 
-# PID. The file may have been replaced by an upgrade.
-program_of() { readlink "/proc/$1/exe" | sed 's/ (deleted)$//'; }
-
-# PID PROGRAM...: runs the program as the user of that process. runuser would write two lines to the log each time.
-as_user_of() {
-  account=$(getent passwd "$(stat -c %u "/proc/$1")"); shift
-  (cd /; HOME=$(echo "$account" | cut -d: -f6) setpriv --reuid "${account%%:*}" --regid "$(echo "$account" | cut -d: -f4)" --init-groups "$@")
-}
+# PID. The file may have been replaced by an upgrade. The account of the process has chosen its name.
+program_of() { readlink -n "/proc/$1/exe" | tr '[:cntrl:]' '?' | sed 's/ (deleted)$//'; }

@@ -1,3 +1,4 @@
+. ./lib-trust.sh
 . ./lib-work.sh
 . ./no-users.sh
 
@@ -6,7 +7,7 @@ sum_of() {
   format=$1; shift
   for path; do
     [ ! -d "$path$ending" ] || path=$path$ending
-    [ ! -d "$path" ] || find "$path" -ignore_readdir_race -mindepth 1 \( -type d -printf '%P\n' -o -printf "$format\\n" \)
+    (! enter "$path" || find . -ignore_readdir_race -mindepth 1 \( -type d -printf '%P\n' -o -printf "$format\\n" \))
   done | sort | cksum
 }
 

@@ -6,4 +6,5 @@ until_connected 60 "$name" "$port"
 drbdadm primary --force "$name"
 mkfs.ext4 -q -E nodiscard "$@" "$device" </dev/null
 mkdir -p $staging
-mount -t ext4 "$device" $staging
+# The copy brings the links of the data here, and root must not write through them.
+mount -t ext4 -o nosymfollow "$device" $staging

@@ -1,9 +1,13 @@
-# Takes PATH MODE OWNER GROUP of each folder, the outer ones first, and makes those that are missing.
+# 'USER...', and PATH MODE OWNER GROUP RIGHT of each folder, the outer ones first: makes those that are missing. With the right `own`,
+# one of the accounts may have chosen the name, so it must be able to make that folder here too.
+. ./lib-trust.sh
+users=$1; shift
 while [ $# -gt 0 ]; do
-  if [ ! -e "$1" ] && [ ! -L "$1" ]; then
-    mkdir -m "$2" "$1"
-    ! getent passwd "$3" >/dev/null || chown "$3" "$1"
-    ! getent group "$4" >/dev/null || chgrp "$4" "$1"
+  if ! is_there "$1"; then
+    # shellcheck disable=SC2086
+    [ "$5" != own ] || (reach "$1" && may_replace $users) ||
+      distrust "$1" 'is named by the service, whose account could make it on the other machine, but not on this one; make it by hand'
+    put_folder "$1" "$2" "$3" "$4"
   fi
-  shift 4
+  shift 5
 done

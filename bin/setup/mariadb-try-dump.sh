@@ -1,3 +1,4 @@
 # Takes options of the dump program.
 . ./lib-mariadb.sh
-connect "$(command -v mariadb-dump || command -v mysqldump)" "$@" >/dev/null
+dump=$(roots_program mariadb-dump mysqldump)
+connect "$dump" "$@" >/dev/null

@@ -1,8 +1,8 @@
 # USER, and paths: prints those that the user may read, as `r PATH`, and the folders in which it may write, as `w PATH`.
+. ./lib-trust.sh
 user=$1; shift
-cd /
 # shellcheck disable=SC2016
-setpriv --reuid "$user" --regid "$(id -g "$user")" --init-groups sh -c '
+with_rights_of "$user" sh -pc '
   for path; do
-    if [ -d "$path" ]; then [ ! -w "$path" ] || echo "w $path"; elif [ -r "$path" ]; then echo "r $path"; fi
+    if [ -d "$path" ]; then [ ! -w "$path" ] || printf "w %s\n" "$path"; elif [ -r "$path" ]; then printf "r %s\n" "$path"; fi
   done' sh "$@"

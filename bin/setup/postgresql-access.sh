@@ -1,7 +1,12 @@
-# `add` or `remove`, and the file pg_hba.conf: lets the test client in, or takes that back. The file may be on the other node now.
+# `add` or `remove`, USER FILE FOLDER UNIT...: lets the test client into that pg_hba.conf, or takes that back. The file may be on the
+# other node now. FOLDER has the usual settings.
 . ./lib-postgresql.sh
-verb=$1 file=$2; shift 2
-[ -f "$file" ] || exit 0
-sed -i --follow-symlinks '/^host tandem_drill tandem_drill /d' "$file"
-[ "$verb" = remove ] || sed -i --follow-symlinks '1i host tandem_drill tandem_drill all md5 # during the test move of tandem setup' "$file"
+verb=$1
+[ -e "$3" ] || exit 0
+file=$(reported_file "$2" "$3" "$4"); shift 4
+rules() {
+  [ "$verb" = remove ] || echo 'host tandem_drill tandem_drill all md5 # during the test move of tandem setup'
+  sed '/^host tandem_drill tandem_drill /d'
+}
+filter_file "$file" '' rules
 for pid in $(servers "$@"); do kill -HUP "$pid"; done

@@ -1,8 +1,10 @@
 # The undo of unpack-settings. Takes ENDING PATH..., and after `--` the paths that were not there.
+. ./lib-trust.sh
 ending=$1; shift
 while [ "$1" != -- ]; do
-  if [ -e "$1$ending" ] || [ -L "$1$ending" ]; then rm -rf "$1"; mv -T "$1$ending" "$1"; fi
+  if is_there "$1$ending"; then remove "$1"; rename "$1" "$ending" ''; fi
   shift
 done
-rm -rf "$@"
+shift
+for path; do remove "$path"; done
 systemctl daemon-reload

@@ -1,11 +1,39 @@
-# ENDING PATH...: takes a tar archive in base64 as input. What is there stays, with the ending.
-ending=$1; shift
-umask 022
-for path; do if [ -e "$path" ] || [ -L "$path" ]; then mv -T "$path" "$path$ending"; fi; done
-base64 -d | tar --acls -xzpPf -
-# Debian keeps a password of each database server in this file.
-for path; do [ ! -e "$path$ending/debian.cnf" ] || cp -p "$path$ending/debian.cnf" "$path/"; done
+# ENDING 'USER...', and PATH RIGHT of each path: takes the output of pack-settings as input. What is there stays, with the ending.
+# The right is `all` for a path that root has named. Any other replaces only what one of the accounts could; with `add`, it may also be new
+# in a folder of root. Prints `kept PATH` for each path that is left as it is, although it differs.
+. ./lib-archives.sh
+ending=$1 users=$2; shift 2
+base64 -d | tar -C "$archives" -xzf - --warning=no-timestamp
+
+# PATH ARCHIVE, after `reach`.
+is_equal() (
+  mkdir "$2.d" && cd "$2.d" && tar -xf "$2" --warning=no-timestamp "$leaf" || exit
+  if [ -L "$leaf" ]; then [ "$(readlink "$leaf")" = "$(readlink "$1")" ]
+  else [ -f "$leaf" ] && [ "$(sha256sum <"$leaf")" = "$(read_file "$1" 2>/dev/null | sha256sum)" ]
+  fi
+)
+
+# PATH RIGHT ARCHIVE
+place() (
+  if [ "$2" != own ]; then reach "$1" make; elif ! reach "$1"; then say kept "$1"; exit; fi
+  # shellcheck disable=SC2086
+  [ "$2" = all ] || { [ "$2" = add ] && ! is_there "$leaf"; } || may_replace $users || { is_equal "$1" "$3" || say kept "$1"; exit; }
+  open_draft
+  tar --acls -xpf "$3" --warning=no-timestamp "$leaf"
+  # Debian keeps a password of each database server in this file.
+  if is_folder "$leaf" && [ -f "$1/debian.cnf" ]; then pack "$1/debian.cnf" | tar -C "$leaf" -xpf -; fi
+  rename "$1" '' "$ending"
+  publish "$leaf"
+)
+
+nth=0 for_run=''
+while [ $# -gt 0 ]; do
+  nth=$((nth + 1))
+  place "$1" "$2" "$archives/$nth.tar"
+  case $1 in /etc/tmpfiles.d/*) for_run="$for_run $1" ;; esac
+  shift 2
+done
 sync
 systemctl daemon-reload
 # The folders below /run.
-for path; do case $path in /etc/tmpfiles.d/*) systemd-tmpfiles --create "$path" ;; esac; done
+for path in $for_run; do systemd-tmpfiles --create "$path"; done

@@ -268,7 +268,7 @@ describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () =>
         'n1',
         `cat >/usr/local/bin/mv <<'END'; chmod +x /usr/local/bin/mv
 #!/bin/sh
-case $* in '-T /var/lib/postgresql '*) systemctl restart app-Wants; sleep 3; touch /root/restarted ;; esac
+case $* in '-T ./postgresql '*) systemctl restart app-Wants; sleep 3; touch /root/restarted ;; esac
 exec /usr/bin/mv "$@"
 END`,
       )

@@ -123,7 +123,7 @@ const readBackStep = ([here]: Pair, { units, group }: Outline, mount: string): S
     if ((await script(here.remote, 'mountpoint -q "$1"', [mount])) !== undefined) return undefined
     const survey = await surveyServices(here, units, group)
     if (typeof survey === 'string') return survey
-    const real = await printedLines(here.remote, 'for path; do realpath -m "$path"; done', survey.data)
+    const real = await printedLines(here.remote, 'for path; do realpath -m -- "$path"; done', survey.data)
     if (typeof real === 'string') return real
     const outside = real.find(path => !isWithin(path, mount))
     return outside === undefined

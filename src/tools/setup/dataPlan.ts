@@ -64,7 +64,7 @@ import { copySettingsSteps, type Edit, editSteps } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
 import { filesStep, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
-import { joinSurveys, type Survey, surveyUnits } from './survey.ts'
+import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
 
@@ -178,7 +178,13 @@ export async function planData(
     path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
   )
   const further = needs.files.filter(file => !usual.some(path => isWithin(file, path)))
-  const copy = await copySettingsSteps(pair, [...usual, ...further], { ...tools, given: tools.copyConfig, ending })
+  const copy = await copySettingsSteps(pair, [...usual, ...further], {
+    ...tools,
+    given: tools.copyConfig,
+    ending,
+    accounts: accountsOf(asked.all),
+    reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
+  })
   if (typeof copy === 'string') return copy
   const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
   if (typeof changes === 'string') return changes
@@ -330,7 +336,7 @@ async function planEdits(
 ): Promise<Step[] | string> {
   const planned = await Promise.all(
     edits.map(async edit => {
-      const [real = ''] = [await printedLines(pair[0].remote, 'realpath -m "$1"', edit.files.slice(0, 1))].flat()
+      const [real = ''] = [await printedLines(pair[0].remote, 'realpath -m -- "$1"', edit.files.slice(0, 1))].flat()
       const isMoving = moving.some(folder => isWithin(real, folder))
       return editSteps(isMoving ? [pair[0]] : pair.toReversed(), pair[0], edit, ending)
     }),
@@ -363,9 +369,9 @@ async function planChanges(
 /** The usual speed of the last copy, in bytes a millisecond. */
 const copySpeed = 50_000
 
-/** A folder that has another owner, such as /var/log, has other files too. */
+/** A folder that has another owner, such as /var/log, has other files too. And no word of a service moves a folder of root. */
 const belongsTo = (users: readonly string[], path: string, { folders }: Paths): boolean =>
-  !ofSystem.test(path) && folders.some(folder => folder.path === path && users.includes(folder.owner))
+  !ofSystem.test(path) && folders.some(folder => folder.path === path && accountsOf({ users }).includes(folder.owner))
 
 /** The usual folder of a service may be a link, or unused. Then the disk goes where the data are. */
 function mountFor(
@@ -379,7 +385,8 @@ function mountFor(
   const [main] = moved.data.map(paths.real)
   const real = paths.real(typed)
   const chosen = recipe.folders === undefined && main !== undefined && !isWithin(main, real) ? main : real
-  return typeof readMount(chosen) === 'string' ? typed : chosen
+  const isNamed = chosen === real || belongsTo(moved.users, chosen, paths)
+  return isNamed && typeof readMount(chosen) !== 'string' ? chosen : typed
 }
 
 async function planDisk(
@@ -399,11 +406,14 @@ async function planDisk(
     tools.warn(`the data are in ${mount}, so the disk is mounted there, and not on ${wanted.mount}`)
   const real = outermost(moved.data.map(paths.real))
   const usual = recipes.flatMap(({ folders = [] }) => folders).map(paths.real)
+  const reported = real.filter(path => belongsTo(moved.users, path, paths) && !usual.includes(path))
   const folders = await findFolders(
     pair,
     mount,
     {
-      moving: [...usual, ...real.filter(path => belongsTo(moved.users, path, paths))],
+      moving: [...usual, ...reported],
+      reported: reported.filter(path => path !== wanted.mount),
+      ofRoot: recipes.flatMap(({ ofRoot }) => ofRoot ?? []),
       inside: [...real, ...moved.served],
     },
     tools.warn,
@@ -488,6 +498,8 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   )
     return `beside a disk, a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
   const [datadir = '', ...others] = server.survey.data.map(paths.real)
+  if (server.user !== 'root' && !belongsTo([server.user], datadir, paths))
+    return `the database server of ${here.name} names ${datadir} as its datadir, but that is not a folder of its own that belongs to ${server.user}\nGive that folder to ${server.user}, or move the data to one.`
   const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
   const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
   if (folders.some(path => moving.some(folder => isWithin(path, folder))))

@@ -41,8 +41,18 @@ import {
   whyReplica,
 } from './mariadb.ts'
 import type { Pair } from './networks.ts'
-import { shell } from './shell.ts'
-import { type NewFile, type Problem, patient, printedLines, type Step, script, undoneBy, writeFiles } from './steps.ts'
+import { shell, withTrust } from './shell.ts'
+import {
+  type NewFile,
+  type Problem,
+  patient,
+  printedLines,
+  restoreLine,
+  type Step,
+  script,
+  undoneBy,
+  writeFiles,
+} from './steps.ts'
 import { type Survey, timeZone } from './survey.ts'
 import { newPassword } from './writers.ts'
 
@@ -107,9 +117,7 @@ const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
 
 /** The agent finds these obstacles too, but only when no undo is possible any more. */
 async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
-  const print =
-    'command -v my_print_defaults >/dev/null || exit 0; my_print_defaults --mysqld 2>/dev/null || my_print_defaults mysqld server'
-  const options = await printedLines(remote, print)
+  const options = await printedLines(remote, shell('mariadb-options'))
   if (typeof options === 'string') return `cannot read the option files of the database server of ${name}: ${options}`
   const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
   if (filter !== undefined)
@@ -122,11 +130,14 @@ const debianCnf = '/etc/mysql/debian.cnf'
 
 /** Whether the scripts of Debian log in to this server with a password, as on Ubuntu and on old installations. */
 export const hasDebianPassword = async ({ remote }: Machine): Promise<boolean> =>
-  (await script(remote, `grep -qs '^ *password *= *[^ ]' ${debianCnf}`)) === undefined
+  (await script(remote, withTrust(`read_file ${debianCnf} | grep -q '^ *password *= *[^ ]'`))) === undefined
 
 /** Whether root logs in with a password from its own files. */
 export const hasRootPassword = async ({ remote }: Machine): Promise<boolean> =>
-  (await script(remote, `${shell('lib-mariadb')}\n[ -z "$login" ]; login=--no-defaults; ! sql -e 'DO 1'`)) === undefined
+  (await script(
+    remote,
+    `${shell('lib-mariadb')}\ncase $login in --no-defaults | *debian.cnf) exit 1 ;; esac; login=--no-defaults; ! sql -e 'DO 1'`,
+  )) === undefined
 
 export const loginFiles = (ofDebian = false, ofRoot = false): string[] => [
   ...(ofDebian ? [debianCnf] : []),
@@ -137,10 +148,12 @@ export const loginFilesStep = ([here, there]: Pair, paths: readonly string[]): S
   node: there.name,
   says: `copy ${listed(paths)} from ${here.name}, because its accounts now count on both machines; an old file stays with the ending .old`,
   async run() {
-    const receive =
-      'umask 077; [ ! -e "$1" ] || [ -e "$1.old" ] || cp -p "$1" "$1.old"; base64 -d >"$1.new"; sync "$1.new"; mv "$1.new" "$1"'
+    const send = withTrust('[ -e "$1" ] || exit 0; (reach_file "$1"); read_file "$1" | base64')
+    const receive = withTrust(
+      '[ ! -e "$1" ] || [ -e "$1.old" ] || read_file "$1" | put_file "$1.old" 600; base64 -d | put_file "$1" 600',
+    )
     for (const path of paths) {
-      const lines = await printedLines(here.remote, '[ ! -e "$1" ] || base64 "$1"', [path])
+      const lines = await printedLines(here.remote, send, [path])
       if (typeof lines === 'string') return lines
       const problem =
         lines.length === 0 ? undefined : await script(there.remote, receive, [path], { input: lines.join('\n') })
@@ -225,7 +238,7 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
     port: running.survey.ports[0]!,
     socket: setting('socket'),
     serverId,
-    otherId: Math.max(serverId, ...replicas.map(row => Number(row.split('\t')[0]))) + 1,
+    otherId: Math.max(serverId, ...replicas.map(row => Number.parseInt(row, 10) || 0)) + 1,
     hasBinlog: setting('log_bin') === 'ON',
   }
   // The other machine gets the same command line, and needs another server_id.
@@ -331,14 +344,13 @@ export function firstSettingsSteps({ remote, name }: Machine, server: Server, at
   const [path, text] = [server.lastFile, firstSettings(server, at)]
   if (text === undefined) return []
   const run = (): Promise<Problem> => writeFiles(remote, [{ path, text, mode: '644' }])
-  return [{ node: name, says: `make ${path}`, run, ...undoneBy(remote, 'rm -f "$1"', [path]) }]
+  return [{ node: name, says: `make ${path}`, run, ...undoneBy(remote, withTrust(restoreLine(path, undefined))) }]
 }
 
 export function restartStep(machine: Machine, server: Server, at: number): Step {
   const { remote, name } = machine
   const file = settingsFile(server, at)
-  const first = firstSettings(server, at)
-  const remove = first === undefined ? 'rm -f "$2"' : `printf %s ${shellWord(first)} >"$2"`
+  const restore = restoreLine(file.path, firstSettings(server, at))
   return {
     node: name,
     says: `write ${file.path}, and restart ${server.unit} read-only`,
@@ -352,7 +364,7 @@ export function restartStep(machine: Machine, server: Server, at: number): Step 
       if (wrong.length === 0) return undefined
       return `the server runs without ${listed(wrong)}; another option file overrides ${file.path}, or the server does not read it`
     },
-    ...undoneBy(remote, `${remove}; systemctl restart "$1"`, [server.unit, file.path]),
+    ...undoneBy(remote, withTrust(`${restore}; systemctl restart "$1"`), [server.unit]),
   }
 }
 
@@ -413,7 +425,8 @@ export const reachStep = ([here, there]: Pair, { port }: Server, address: string
   run: () =>
     script(
       there.remote,
-      `"$(command -v mariadb || command -v mysql)" --defaults-file=${credentialsPath} --loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key --connect-timeout=20 --host="$1" --port="$2" -e 'DO 1'`,
+      withTrust(`client=$(roots_program mariadb mysql)
+"$client" --defaults-file=${credentialsPath} --local-infile=0 --loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key --connect-timeout=20 --host="$1" --port="$2" -e 'DO 1'`),
       [address, `${port}`],
     ),
 })

@@ -10,7 +10,7 @@ import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResourc
 import { type Folders, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import { workDir } from './record.ts'
-import { shell } from './shell.ts'
+import { shell, withTrust } from './shell.ts'
 import {
   endless,
   type Problem,
@@ -119,7 +119,7 @@ export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy
     run: async () =>
       (await script(remote, shell('note-originals'), originals(disk), endless)) ??
       (await script(remote, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)], endless)) ??
-      script(remote, [shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n'), originals(disk)),
+      script(remote, withTrust([shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n')), originals(disk)),
   }
 }
 

@@ -3,7 +3,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Pair } from './networks.ts'
 import { shell } from './shell.ts'
-import { endless, type Problem, printedLines } from './steps.ts'
+import { endless, type Problem, printedLines, valuesOf } from './steps.ts'
 
 export interface Folders {
   readonly mount: string
@@ -40,18 +40,27 @@ export interface Wanted {
   readonly moving: readonly string[]
   /** Real paths with data that are not the service's own, so that the administrator must choose the mount point. */
   readonly inside: readonly string[]
+  /** Those of `moving` that only a service names. */
+  readonly reported: readonly string[]
+  /** Folders that root will make and use below the mount point, as in `the list of the NFS clients`. */
+  readonly ofRoot: readonly string[]
 }
 
 /** Returns the folders, or the problem. */
 export async function findFolders(
   pair: Pair,
   mount: string,
-  { moving, inside }: Wanted,
+  wanted: Wanted,
   warn: (text: string) => void,
 ): Promise<Folders | string> {
   const [here] = pair
+  const { moving, inside } = wanted
   const outside = outermost(moving).filter(path => !isWithin(path, mount) && !isWithin(mount, path))
-  const linked = await printedLines(here.remote, 'for path; do [ ! -e "$path" ] || echo "$path"; done', outside)
+  const linked = await printedLines(
+    here.remote,
+    'for path; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done',
+    outside,
+  )
   if (typeof linked === 'string') return linked
   const all = [mount, ...linked]
   for (const { remote, name } of pair) {
@@ -59,7 +68,10 @@ export async function findFolders(
     if (found.length > 0) return `on ${name}, ${typeof found === 'string' ? found : found[0]}`
   }
   const leftOut =
-    (await whyNameIsTaken(pair, mount, linked)) ?? whyLeftOut(all, inside) ?? (await whyLinksLeave(pair, all, warn))
+    (await whyNameIsTaken(pair, mount, linked)) ??
+    whyLeftOut(all, inside) ??
+    (await whyExposed(pair, mount, linked, wanted)) ??
+    (await whyLinksLeave(pair, all, warn))
   if (leftOut !== undefined) return leftOut
   const beganMs = performance.now()
   const lines = await printedLines(here.remote, shell('measure-folders'), all, endless)
@@ -89,6 +101,42 @@ async function whyNameIsTaken([here]: Pair, mount: string, linked: readonly stri
   return at < 0
     ? undefined
     : `${linked[at]} would be copied to ${places[at]}, but that name is taken\nRename one of the two, or name another folder with --mount.`
+}
+
+/** Whoever can change the mount point could replace all that lies below it. And an account must not get a folder of another one moved aside. */
+async function whyExposed(
+  pair: Pair,
+  mount: string,
+  linked: readonly string[],
+  { reported, ofRoot }: Wanted,
+): Promise<Problem> {
+  const looks = await Promise.all(
+    pair.map(({ remote }) => printedLines(remote, shell('look-at-owners'), [mount, ...linked])),
+  )
+  const problem = looks.find(lines => typeof lines === 'string')
+  if (problem !== undefined) return problem
+  const [own = [], theirs = []] = (looks as string[][]).map(lines =>
+    valuesOf(lines, 'owner').map(line => {
+      const [uid = '', name = '', ...path] = line.split(' ')
+      return { uid, name, path: path.join(' ') }
+    }),
+  )
+  const below = [...own.filter(({ path }) => path !== mount), ...ofRoot.map(path => ({ uid: '0', name: 'root', path }))]
+  for (const [at, lines] of (looks as string[][]).entries())
+    for (const line of valuesOf(lines, 'changer')) {
+      const [uid, place] = line.split(/ (.*)/)
+      // The disk brings the mount point of this host.
+      const exposed = at === 1 && place === mount ? undefined : below.find(one => one.uid !== uid)
+      if (exposed)
+        return `${exposed.path} belongs to ${exposed.name}, and would lie below ${mount}; but on ${pair[at]!.name}, another account can change ${place}, and could replace it there\nName a folder that only root can change, such as: --mount /srv/data`
+    }
+  const other = theirs.find(
+    ({ path, name }) => reported.includes(path) && own.some(one => one.path === path && one.name !== name),
+  )
+  return (
+    other &&
+    `the service keeps data in ${other.path}, but on ${pair[1].name} that folder belongs to ${other.name}, so it is not moved aside\nMove it away there.`
+  )
 }
 
 /** Data outside the moving folders would stay behind at a take-over. */

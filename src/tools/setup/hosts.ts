@@ -26,7 +26,7 @@ export function hostsSteps({ remote, hosts }: Machine, node: string, address: st
 export function clientHostsSteps([here, there]: Pair, names: readonly string[]): Step[] {
   const patterns = names
     .filter(name => /[a-z]/i.test(name))
-    .map(name => new RegExp(`^${name.replace(/[^\w*]/g, '\\$&').replaceAll('*', '.*')}$`, 'i'))
+    .map(name => new RegExp(`^${name.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '.*')}$`, 'i'))
   const isClient = (name: string): boolean =>
     ![here.name, there.name].includes(name) && patterns.some(pattern => pattern.test(name))
   return here.hosts.split('\n').flatMap(line => {

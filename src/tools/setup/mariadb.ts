@@ -2,10 +2,11 @@
 import { posix } from 'node:path'
 import { tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
-import { shell } from './shell.ts'
+import { shell, withTrust } from './shell.ts'
 import { type Problem, patient, printedLines, valuesOf } from './steps.ts'
 import { type Client, joinSurveys, pathsIn, type Survey, timeZone, toStart } from './survey.ts'
 
@@ -82,6 +83,20 @@ function placeOfSettings(lines: readonly string[]): Pick<RunningServer, 'lastFil
   return { lastFile, include: [append([top], [`!include ${lastFile}`])] }
 }
 
+/** These values go into option files, agents.ini and commands. */
+function whyNotPlain(variables: Variables, port: number): Problem {
+  if (!Number.isInteger(port) || port < 1 || port > 65_535) return 'a port that is not a number from 1 to 65535'
+  const forms = {
+    datadir: /^\/[^\\]*$/,
+    server_id: /^\d+$/,
+    socket: /^[\w./+@~-]*$/,
+    log_bin_basename: /^[^\\#'"]*$/,
+    log_bin_index: /^[^\\#'"]*$/,
+  }
+  const [name] = Object.entries(forms).find(([key, form]) => !form.test(variables.get(key) ?? '')) ?? []
+  return name && `${name} = ${shellWord(variables.get(name) ?? '')}, which cannot be written into a file of settings`
+}
+
 /** Returns the server, or the problem. */
 export async function askServer(machine: Machine, unit: string): Promise<RunningServer | string> {
   const { remote } = machine
@@ -93,6 +108,10 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
   if (typeof variables === 'string') return variables
   const setting = (name: string): string => variables.get(name) ?? ''
   const datadir = setting('datadir')
+  const port = Number(setting('port')) || Number(valuesOf(lines, 'port').at(-1) ?? 3306)
+  const odd = whyNotPlain(variables, port)
+  if (odd !== undefined)
+    return `the database server of ${machine.name} reports ${odd}; correct that, and restart ${unit}`
   const inData = (path: string): string => posix.resolve(datadir, path)
   const flavour = flavourOf(setting('version'))
   // Old versions, and MySQL without its performance schema, lack these tables.
@@ -103,7 +122,6 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
   const paths = [...variables].flatMap(([name, value]) =>
     pathsIn(value.replace(/^FILE:/, '')).map(path => ({ name, path })),
   )
-  const port = Number(setting('port')) || Number(valuesOf(lines, 'port').at(-1) ?? 3306)
   const survey = joinSurveys([
     {
       data: [
@@ -120,6 +138,7 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
         ...[program, ...valuesOf(lines, 'option-file'), ...valuesOf(lines, 'option-folder')],
         ...paths.flatMap(({ name, path }) => (isOutput(name) ? [] : path)),
       ],
+      ofRoot: valuesOf(lines, 'of-root'),
       folders: paths.flatMap(({ name, path }) => (isOutput(name) ? path : [])),
       trees: [setting('plugin_dir')],
       users: [user],
@@ -127,7 +146,7 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       alike: ['', 'SYSTEM'].includes(setting('time_zone')) ? [timeZone] : [],
       ports: [port],
       logs: ['', 'stderr'].includes(setting('log_error')) ? [] : [inData(setting('log_error'))],
-      clients: [address => clientOf(address, port)],
+      clients: [address => clientOf(address, port, user)],
     },
   ])
   const fixed = [
@@ -145,10 +164,15 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
     name => `${name} = ${setting(name)}`,
   )
   const changed = await whyNextStartDiffers(server, kept)
-  const obstacles =
-    changed === undefined
+  const obstacles = [
+    ...valuesOf(lines, 'stray').map(
+      word =>
+        `the database server of ${machine.name} runs with ${word}, which its unit does not have, so root does not use that file\nWrite it into ExecStart of ${unit}, and restart that.`,
+    ),
+    ...(changed === undefined
       ? []
-      : [`${changed}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]
+      : [`${changed}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]),
+  ]
   return { ...server, survey: { ...survey, obstacles } }
 }
 
@@ -194,7 +218,7 @@ async function whyNextStartDiffers(
 }
 
 /** It uses an ordinary account, because a privileged one could write to a read-only server. */
-function clientOf(address: string, port: number): Client {
+function clientOf(address: string, port: number, user: string): Client {
   const sql = (statements: string): string => `(${shell('mariadb-sql')}) <<END\n${statements}\nEND`
   const drop = `DROP USER IF EXISTS tandem_drill@'%'; DROP DATABASE IF EXISTS tandem_drill;`
   // Each of the two clients ignores the options of the other.
@@ -205,7 +229,8 @@ function clientOf(address: string, port: number): Client {
     prepare: sql(`${drop}
 CREATE DATABASE tandem_drill; CREATE TABLE tandem_drill.writes (id BIGINT PRIMARY KEY) ENGINE = InnoDB;
 CREATE USER tandem_drill@'%' IDENTIFIED BY '$password'; GRANT INSERT ON tandem_drill.writes TO tandem_drill@'%';`),
-    write: `MYSQL_PWD=$password "$(command -v mariadb || command -v mysql)" --no-defaults ${anyServer} --protocol=tcp --host=${address} --port=${port} --connect-timeout=3 --user=tandem_drill -e "INSERT INTO tandem_drill.writes VALUES ($1); COMMIT"`,
+    write: withTrust(`export MYSQL_PWD="$password"
+as_account ${shellWord(user)} "$(command -v mariadb || command -v mysql)" --no-defaults ${anyServer} --protocol=tcp --host=${address} --port=${port} --connect-timeout=3 --user=tandem_drill -e "INSERT INTO tandem_drill.writes VALUES ($1); COMMIT"`),
     read: sql('SELECT id FROM tandem_drill.writes'),
     remove: sql(drop),
   }

@@ -1,13 +1,14 @@
 /** What the services need outside their data, by their own word: packages, files, folders, groups and locales. Gives them to the other machine. */
+import { isPrintable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { isWithin, outermost } from './folders.ts'
 import { clientHostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import { missingOn } from './serviceSettings.ts'
+import { missingOn, type Right } from './serviceSettings.ts'
 import { shell } from './shell.ts'
-import { type Problem, patient, printedLines, type Step, script } from './steps.ts'
-import type { Survey } from './survey.ts'
+import { type Problem, patient, printedLines, type Step, script, valuesOf } from './steps.ts'
+import { accountsOf, type Survey } from './survey.ts'
 
 interface Folder {
   readonly path: string
@@ -28,21 +29,29 @@ interface File {
 /** What this host has at the paths of a survey. */
 export interface Paths {
   real(path: string): string
+  /** Whether no account but root has chosen the way to this file, link or folder. */
+  isOfRoot(path: string): boolean
   /** The outer ones first. */
   readonly folders: readonly Folder[]
   /** Files and links, each with its package if it has one. */
   readonly files: readonly File[]
 }
 
-/** Returns the paths, or the problem. */
+/**
+ * Returns the paths, or the problem.
+ * @param more folders that root names.
+ */
 export async function lookAtPaths(
   { remote }: Machine,
   survey: Survey,
   more: readonly string[],
 ): Promise<Paths | string> {
   const isOfHost = (path: string): boolean => /^\/(dev|proc|sys)(\/|$)/.test(path)
+  const namedByRoot = new Set([...survey.ofRoot, ...more])
   const asked = (kind: string, paths: readonly string[]): string[] =>
-    paths.filter(path => path.startsWith('/') && !isOfHost(path)).map(path => `${kind} ${path}\n`)
+    paths
+      .filter(path => path.startsWith('/') && !isOfHost(path) && isPrintable(path) && !path.includes('\t'))
+      .map(path => `${kind} ${namedByRoot.has(path) ? 'root' : 'service'} ${path}\n`)
   const { named, trees, folders, data } = survey
   const input = [
     ...asked('named', named),
@@ -54,7 +63,9 @@ export async function lookAtPaths(
   const rows = (kind: string): string[][] =>
     lines.flatMap(line => (line.startsWith(`${kind}\t`) ? [line.split('\t').slice(1)] : []))
   const [reals, packages] = ['real', 'package'].map(kind => new Map(rows(kind) as [string, string][]))
+  const ofRoot = new Set(rows('root').flat())
   return {
+    isOfRoot: path => ofRoot.has(path),
     real: path => reals!.get(path) ?? path,
     folders: rows('folder').map(([path = '', mode = '', owner = '', group = '', type = '']) => ({
       path,
@@ -79,6 +90,8 @@ export interface Needs {
   readonly locales: readonly string[]
   /** Files and links to copy, besides the usual settings. */
   readonly files: readonly string[]
+  /** Those of them that an account may have chosen. */
+  readonly reported: ReadonlyMap<string, Right>
   /** On the other machine, after its packages and before its settings. */
   readonly steps: readonly Step[]
   /** After its settings. */
@@ -115,11 +128,19 @@ export async function findNeeds(
   const [here, there] = pair
   const stays = ({ path }: { readonly path: string }): boolean => !moving.some(folder => isWithin(path, folder))
   const all = paths.files.filter(stays)
-  const own = all.filter(isCopied)
+  const accounts = accountsOf(survey)
+  const unsure = [...all.filter(isCopied), ...paths.folders.filter(stays)].flatMap(({ path }) =>
+    paths.isOfRoot(path) ? [] : path,
+  )
+  const rights = await rightsTo(here, accounts, unsure)
+  if (typeof rights === 'string') return rights
+  const isAllowed = ({ path }: { readonly path: string }): boolean => paths.isOfRoot(path) || rights.has(path)
+  const own = all.filter(isCopied).filter(isAllowed)
+  const unread = all.filter(file => isCopied(file) && !isAllowed(file) && survey.named.includes(file.path))
   const large = own.find(({ bytes }) => bytes > mostBytes)
   if (large && (await missingOn(there, [large.path])).length > 0)
     return `the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
-  const folders = paths.folders.filter(stays)
+  const folders = paths.folders.filter(stays).filter(isAllowed)
   const missing =
     folders.length === 0
       ? []
@@ -153,16 +174,38 @@ export async function findNeeds(
     packages: [...new Set([...all.flatMap(({ from }) => from ?? []), ...certificate])],
     locales: locales.packages,
     files,
-    warnings: unlike.flat(),
+    reported: new Map(
+      files.flatMap(path => (paths.isOfRoot(path) ? [] : [[path, rights.get(path) ?? 'add'] as const])),
+    ),
+    warnings: [
+      ...unlike.flat(),
+      ...unread.map(
+        ({ path }) =>
+          `the service names ${path}, which ${listed(accounts)} cannot read, so that is no reason to copy it`,
+      ),
+    ],
     steps: [
       ...clientHostsSteps(pair, survey.clientNames),
       ...locales.steps,
       ...access.steps,
-      ...(lacking.length === 0 ? [] : [foldersStep(there, lacking)]),
+      ...(lacking.length === 0 ? [] : [foldersStep(there, lacking, accounts, rights)]),
     ],
     check: access.check,
     sameData: survey.data.length === 0 ? [] : [sameDataStep(pair, survey.data, paths, moving)],
   }
+}
+
+/** Only the paths that one of the accounts can read or find on this host get a right. Or the problem. */
+async function rightsTo(
+  { remote }: Machine,
+  accounts: readonly string[],
+  paths: readonly string[],
+): Promise<ReadonlyMap<string, Right> | string> {
+  const input = paths.map(path => `${path}\n`).join('')
+  const lines = input === '' ? [] : await printedLines(remote, shell('may-see'), accounts, { ...patient, input })
+  if (typeof lines === 'string') return lines
+  const chosen = new Set(valuesOf(lines, 'adds'))
+  return new Map(valuesOf(lines, 'sees').map(path => [path, chosen.has(path) ? 'own' : 'add']))
 }
 
 async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[]> {
@@ -197,14 +240,19 @@ async function filesThatMake({ remote }: Machine, folders: readonly string[]): P
   return typeof files === 'string' ? [] : files
 }
 
-function foldersStep({ remote, name }: Machine, folders: readonly Folder[]): Step {
-  const args = folders.flatMap(({ path, mode, owner, group }) => [path, mode, owner, group])
+function foldersStep(
+  { remote, name }: Machine,
+  folders: readonly Folder[],
+  accounts: readonly string[],
+  rights: ReadonlyMap<string, Right>,
+): Step {
+  const args = folders.flatMap(({ path, mode, owner, group }) => [path, mode, owner, group, rights.get(path) ?? 'all'])
   // Packages make most of these.
   const own = outermost(folders.map(({ path }) => path)).filter(path => !/^\/(usr\/(lib|share)|run|etc)\//.test(path))
   return {
     node: name,
     says: `make the folders of the service that are still missing${own.length === 0 ? '' : `, such as ${listed(own)}`}`,
-    run: () => script(remote, shell('make-folders'), args),
+    run: () => script(remote, shell('make-folders'), [accounts.join(' '), ...args]),
   }
 }
 
@@ -217,7 +265,9 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
   ]
   const lackedBy = async ({ remote }: Machine): Promise<string[] | string> => {
     const has = names.length === 0 ? [] : await printedLines(remote, 'locale -a')
-    return typeof has === 'string' ? has : names.filter(name => !has.map(sameLocale).includes(sameLocale(name)))
+    return typeof has === 'string'
+      ? has
+      : names.filter(name => !/^[\w.@-]+$/.test(name) || !has.map(sameLocale).includes(sameLocale(name)))
   }
   const [[unknown], missing] = [[await lackedBy(here)].flat(), await lackedBy(there)]
   if (unknown !== undefined)

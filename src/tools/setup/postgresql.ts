@@ -2,16 +2,17 @@
 import { posix } from 'node:path'
 import * as v from 'valibot'
 import { shellWord } from '../../common/shellWord.ts'
+import { printable } from '../../common/untrustedText.ts'
 import type { Machine } from './machine.ts'
-import { append } from './serviceSettings.ts'
-import { shell } from './shell.ts'
-import { type Problem, patient, printedLines, valuesOf, withArgs } from './steps.ts'
+import { append, type Edit } from './serviceSettings.ts'
+import { shell, withTrust } from './shell.ts'
+import { type Problem, patient, printedLines, withArgs } from './steps.ts'
 import { type Client, joinSurveys, pathsIn, type Survey, toStart } from './survey.ts'
 
 interface Server {
   readonly machine: Machine
   readonly units: readonly string[]
-  readonly port: string
+  readonly port: number
   readonly user: string
   readonly program: string
 }
@@ -36,7 +37,11 @@ const forCheck = {
 
 const lineOf = (name: string): string => `${name} = ${needed[name] === '*' ? "'*'" : needed[name]}`
 
-const Text = v.nullish(v.string(), '')
+/** Any role may have chosen a name or a value. */
+const Text = v.pipe(
+  v.nullish(v.string(), ''),
+  v.transform(text => printable(text)),
+)
 const rows = <Entries extends v.ObjectEntries>(entries: Entries) => v.nullish(v.array(v.object(entries)), [])
 const texts = v.nullish(v.array(Text), [])
 
@@ -45,7 +50,7 @@ const Facts = v.object({
   /** The lines of its files as they are now, in the order in which they count. */
   lines: rows({ name: Text, setting: Text, sourcefile: Text, sourceline: v.nullish(v.number()), error: Text }),
   rules: rows({ file_name: Text, line_number: v.nullish(v.number()), address: Text, error: Text }),
-  databases: rows({ datname: Text, datcollate: Text, datctype: Text, datallowconn: v.boolean() }),
+  databases: rows({ datname: v.string(), datcollate: Text, datctype: Text, datallowconn: v.boolean() }),
   /** NAME=VALUE of ALTER ROLE and ALTER DATABASE. */
   ofRoles: texts,
   tablespaces: texts,
@@ -72,23 +77,35 @@ SELECT jsonb_build_object(
   'accessFile', current_setting('hba_file'))`
 
 /** The locales of the C library that columns and indexes use, the libraries of functions outside the usual folder, and an unlogged table. */
-const databaseQuery = `SELECT DISTINCT 'locale ' || unnest(ARRAY[collcollate::text, collctype::text]) FROM pg_collation
-  WHERE collprovider = 'c' AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass AND deptype <> 'p');
-SELECT DISTINCT 'library ' || probin FROM pg_proc WHERE probin LIKE '/%';
-SELECT 'unlogged ' || oid::regclass FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' LIMIT 1`
+const OfDatabase = v.object({ locales: texts, libraries: texts, unlogged: texts })
+
+const databaseQuery = `SELECT jsonb_build_object(
+  'locales', (SELECT jsonb_agg(DISTINCT one) FROM pg_collation, unnest(ARRAY[collcollate::text, collctype::text]) one
+    WHERE collprovider = 'c' AND oid IN (SELECT refobjid FROM pg_depend WHERE refclassid = 'pg_collation'::regclass AND deptype <> 'p')),
+  'libraries', (SELECT jsonb_agg(DISTINCT probin) FROM pg_proc WHERE probin LIKE '/%'),
+  'unlogged', (SELECT jsonb_build_array(relname) FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' LIMIT 1))`
 
 const sqlScript = ({ port, units }: Server, database = ''): string =>
-  withArgs(shell('postgresql-sql'), [database, port, ...units])
+  withArgs(shell('postgresql-sql'), [database, `${port}`, ...units])
 
 const query = (server: Server, input: string, database?: string): Promise<string[] | string> =>
   printedLines(server.machine.remote, sqlScript(server, database), [], { ...patient, input })
+
+function readAnswer<Schema extends v.GenericSchema>(
+  schema: Schema,
+  lines: readonly string[],
+): v.InferOutput<Schema> | string {
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), lines.join('\n'))
+  return read.success
+    ? read.output
+    : `PostgreSQL has given an answer that cannot be read: ${printable(read.issues[0].message)}`
+}
 
 async function factsOf(server: Server): Promise<Facts | string> {
   const lines = await query(server, factsQuery)
   if (typeof lines === 'string')
     return `${server.user} cannot log in to PostgreSQL on port ${server.port} of ${server.machine.name}: ${lines}\nWrite "local all ${server.user} peer" at the top of its pg_hba.conf and reload it, or write the password into ~${server.user}/.pgpass.`
-  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), Facts), lines.join('\n'))
-  return read.success ? read.output : `PostgreSQL has given an answer that cannot be read: ${read.issues[0].message}`
+  return readAnswer(Facts, lines)
 }
 
 /** The settings on which the plan depends. */
@@ -141,22 +158,27 @@ async function whyNextStartDiffers(server: Server): Promise<Problem> {
   return obstacleIn(facts)
 }
 
+/** On Debian. Root may own the files there. */
+const usualSettings = '/etc/postgresql'
+
 function clientOf(server: Server, accessFile: string, address: string): Client {
   const sql = (statements: string, database?: string): string =>
     `(${sqlScript(server, database)}\n) <<END\n${statements}\nEND`
   const drop = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'tandem_drill';
 DROP DATABASE IF EXISTS tandem_drill; DROP ROLE IF EXISTS tandem_drill;`
-  const access = (verb: string): string => withArgs(shell('postgresql-access'), [verb, accessFile, ...server.units])
+  const access = (verb: string): string =>
+    withArgs(shell('postgresql-access'), [verb, server.user, accessFile, usualSettings, ...server.units])
   const psql = shellWord(posix.join(posix.dirname(server.program), 'psql'))
   return {
-    where: `to PostgreSQL${server.port === '5432' ? '' : ` on port ${server.port}`}`,
+    where: `to PostgreSQL${server.port === 5432 ? '' : ` on port ${server.port}`}`,
     isRemote: true,
     prepare: sql(`${drop}
 CREATE ROLE tandem_drill LOGIN PASSWORD '$password'; CREATE DATABASE tandem_drill TEMPLATE template0;
 \\connect tandem_drill
 CREATE TABLE public.writes (id bigint); GRANT INSERT ON public.writes TO tandem_drill;`),
     access: { add: access('add'), remove: access('remove') },
-    write: `PGPASSWORD=$password PGCONNECT_TIMEOUT=3 ${psql} -Xqw -h ${address} -p ${server.port} -U tandem_drill -c "INSERT INTO public.writes VALUES ($1)" tandem_drill`,
+    write: withTrust(`export PGPASSWORD="$password" PGCONNECT_TIMEOUT=3 PGOPTIONS='-c search_path=pg_catalog,pg_temp'
+as_account ${shellWord(server.user)} ${psql} -Xqw -h ${address} -p ${server.port} -U tandem_drill -c "INSERT INTO public.writes VALUES ($1)" tandem_drill`),
     read: sql('SELECT id FROM public.writes', 'tandem_drill'),
     remove: sql(drop),
   }
@@ -167,30 +189,33 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
   if (typeof facts === 'string') return facts
   const title = `PostgreSQL on port ${server.port} of ${server.machine.name}`
   const obstacle = obstacleIn(facts)
-  const ofDatabases: string[] = []
+  const ofDatabases: v.InferOutput<typeof OfDatabase>[] = []
   for (const { datname } of facts.databases.filter(one => one.datallowconn)) {
     const lines = await query(server, databaseQuery, datname)
-    if (typeof lines === 'string') return `${title} cannot be asked about its database ${datname}: ${lines}`
-    ofDatabases.push(...lines)
+    const answer = typeof lines === 'string' ? lines : readAnswer(OfDatabase, lines)
+    if (typeof answer === 'string')
+      return `${title} cannot be asked about its database ${printable(datname)}: ${answer}`
+    ofDatabases.push(answer)
   }
   const values = new Map(facts.settings.map(({ name, setting }) => [name, setting]))
   const current = (name: string): string => values.get(name) ?? ''
   const data = current('data_directory')
   const inData = (path: string): string => posix.resolve(data, path)
   const ofRoles = facts.ofRoles.map(one => one.split(/=(.*)/s) as [string, string])
-  const all = [...values, ...facts.lines.map(({ name, setting }) => [name, setting] as const), ...ofRoles]
+  // The settings of a role or database choose no path. Those of this session are among `settings`.
+  const ofServer = [...facts.settings.filter(({ source }) => !/^(database|user|global)/.test(source)), ...facts.lines]
+  const all = ofServer.map(({ name, setting }) => [name, setting] as const)
   const isOutput = (name: string): boolean => /^(external_pid_file|log_directory|stats_temp_directory)$/.test(name)
   // The server reads these only with ssl = on.
   const isUsed = (name: string): boolean => !isOutput(name) && (!name.startsWith('ssl_') || isOn(current('ssl')))
   const accessFiles = [
     ...new Set([facts.accessFile, current('ident_file'), ...facts.rules.map(one => one.file_name)]),
   ].filter(Boolean)
-  const ofFiles = await printedLines(
-    server.machine.remote,
-    `for file; do sed -nE "s/#.*//; s/^[[:space:]]*include_dir[ =]*'([^']+)'.*/\\1/p; s/.*[[:space:],]@([^[:space:],]+).*/\\1/p" "$file" |
-      while read -r path; do (cd "\${file%/*}/"; realpath -sm "$path"); done; done`,
-    [current('config_file'), ...accessFiles],
-  )
+  const ofFiles = await printedLines(server.machine.remote, shell('postgresql-includes'), [
+    server.user,
+    current('config_file'),
+    ...accessFiles,
+  ])
   if (typeof ofFiles === 'string') return ofFiles
   const logs = isOn(current('logging_collector')) ? [inData(current('log_directory'))] : []
   const automatic = `${data}/postgresql.auto.conf`
@@ -206,7 +231,11 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
     : []
   const ofArchivers = await printedLines(server.machine.remote, 'for name; do command -v "$name" || :; done', archivers)
   if (typeof ofArchivers === 'string') return ofArchivers
-  const told = (key: string): string[] => valuesOf(ofDatabases, key)
+  const told = (key: keyof (typeof ofDatabases)[number]): string[] => ofDatabases.flatMap(one => one[key])
+  const edit = (file: string, names: readonly string[]): Edit => ({
+    ...append([file], names.map(lineOf)),
+    reported: { user: server.user, usual: usualSettings },
+  })
   return {
     data: [data, `${data}/pg_wal`, ...facts.tablespaces.filter(Boolean).map(inData)],
     named: [
@@ -218,7 +247,7 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
         ...facts.lines.map(one => one.sourcefile).filter(Boolean),
       ],
       ...all.flatMap(([name, value]) => (isUsed(name) ? pathsIn(value) : [])),
-      ...told('library').flatMap(path => [path, `${path}.so`]),
+      ...told('libraries').flatMap(path => [path, `${path}.so`]),
       ...['environment', 'pg_ctl.conf', 'start.conf'].map(file =>
         posix.join(posix.dirname(current('config_file')), file),
       ),
@@ -227,12 +256,12 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
     trees: [...facts.folders, ...archivers.flatMap(name => [`/etc/${name}`, `/etc/${name}.conf`])],
     locales: [
       ...facts.databases.flatMap(one => [one.datcollate, one.datctype]),
-      ...all.flatMap(([name, value]) => (name.startsWith('lc_') ? value : [])),
-      ...told('locale'),
+      ...[...all, ...ofRoles].flatMap(([name, value = '']) => (name.startsWith('lc_') ? value : [])),
+      ...told('locales'),
     ],
     users: [server.user],
     clientNames: facts.rules.map(({ address }) => address.replace(/^\./, '*.')),
-    ports: [Number(server.port)],
+    ports: [server.port],
     logs: [...logs, '/var/log/postgresql'],
     obstacles: obstacle === undefined ? [] : [`${title} ${obstacle}`],
     warnings: [
@@ -250,8 +279,8 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
     ],
     // What ALTER SYSTEM has written counts last.
     edits: [
-      append([current('config_file')], Object.keys(needed).map(lineOf)),
-      ...(overridden.length > 0 ? [append([automatic], overridden.map(lineOf))] : []),
+      edit(current('config_file'), Object.keys(needed)),
+      ...(overridden.length > 0 ? [edit(automatic, overridden)] : []),
     ],
     readBack: [() => whyNextStartDiffers(server)],
     lacks: Object.keys(needed)
@@ -270,7 +299,7 @@ export async function surveyPostgresql(machine: Machine, units: readonly string[
   ]
   for (const line of lines) {
     const [port = '', user = '', ...program] = line.split(' ')
-    const part = await surveyServer({ machine, units, port, user, program: program.join(' ') })
+    const part = await surveyServer({ machine, units, port: Number(port), user, program: program.join(' ') })
     if (typeof part === 'string') return part
     parts.push(part)
   }

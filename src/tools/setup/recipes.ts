@@ -23,8 +23,10 @@ export interface Recipe {
   readonly isBinary?: true
   /** Its client programs, as a pattern for `grep -E`. */
   readonly programs?: string
-  /** A script that runs after the last copy, with the folder of the new file system as $1. */
+  /** A script that runs after the last copy, with the folder of the new file system as $1, and with lib-trust.sh. */
   readonly afterCopy?: string
+  /** What `afterCopy` makes there for a program of root. */
+  readonly ofRoot?: string
   /** What the administrator must still do. */
   readonly note?: string
 }
@@ -67,7 +69,7 @@ const nagios: Recipe = {
     const lines = await printedLines(remote, shell('ask-nagios'), [], patient)
     if (typeof lines === 'string') return lines
     return {
-      ...Object.fromEntries(['served', 'named', 'trees', 'folders'].map(key => [key, valuesOf(lines, key)])),
+      ...Object.fromEntries(['served', 'named', 'trees', 'folders', 'ofRoot'].map(key => [key, valuesOf(lines, key)])),
       users: ['nagios'],
       alike: [timeZone],
       edits: [
@@ -86,7 +88,8 @@ const apache: Recipe = {
   units: unitsOf.apache,
   async survey({ remote }) {
     const lines = await printedLines(remote, shell('ask-apache'), [], patient)
-    return typeof lines === 'string' ? lines : { named: valuesOf(lines, 'named'), folders: valuesOf(lines, 'folder') }
+    if (typeof lines === 'string') return lines
+    return { named: valuesOf(lines, 'named'), folders: valuesOf(lines, 'folder'), ofRoot: valuesOf(lines, 'ofRoot') }
   },
 }
 
@@ -140,6 +143,7 @@ const nfs: Recipe = {
         'all clients must mount the exports again afterwards, through the service address; NFSv3 is switched off',
       ],
       named: ['/etc/idmapd.conf'],
+      ofRoot: ['/etc/idmapd.conf'],
       ports: [2049],
       checks: [{ unit, script: 'check-nfs', args: [] }],
       files: [
@@ -168,8 +172,9 @@ ExecStart=/usr/bin/unshare --uts /bin/sh -c 'hostname ${hostNameFor(group)} && e
   },
   programs: 'exportfs',
   // With SELinux the folder would get the label of the export, which nfsdcld may not use.
-  afterCopy: `install -d -m 700 "$1/.nfs-clients"
+  afterCopy: `put_folder "$1/.nfs-clients" 700 root root
 ! selinuxenabled 2>/dev/null || chcon --reference=/var/lib/nfs "$1/.nfs-clients"`,
+  ofRoot: 'the list of the NFS clients',
   note: 'Clients must mount the service address, with NFSv4 and the options hard,timeo=100.',
 }
 

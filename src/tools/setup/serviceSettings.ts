@@ -1,19 +1,13 @@
 /** The settings of the services: compares them between the machines, copies them, and changes them as a recipe says. */
 import { fileOfEachHost } from '../../common/serviceFiles.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import type { Ask } from './questions.ts'
 import { shell } from './shell.ts'
-import { printedLines, type Step, script, undoneBy, withArgs } from './steps.ts'
-
-/** Each line has a fact, two blanks and a path: a checksum, the target of a link, a folder, or who may read a secret. */
-const listing = `for path; do
-  [ -e "$path" ] || [ -L "$path" ] || continue
-  find "$path" -type f ! -name ${fileOfEachHost} -exec sha256sum {} + -o -type l -printf '%l  %p\\n'
-  find "$path" -type d ! -path "$path" -printf 'folder  %p\\n' -o -type f ! -name ${fileOfEachHost} ! -perm -o=r -printf '%m %u %g  %p\\n'
-done`
+import { patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
 
@@ -22,11 +16,20 @@ const isBelow = (path: string) => (file: string) => `${file}/`.startsWith(`${pat
 const some = (files: readonly string[]): string =>
   listed(files.length > 5 ? [...files.slice(0, 4), `${files.length - 4} more`] : files)
 
+/**
+ * What root may do on the other machine with a path that a service has reported. `own`: only what one of its accounts could do there.
+ * `add`: it may also make the path where that is missing, because on this host only root can have made it.
+ */
+export type Right = 'own' | 'add'
+
 export interface CopyWishes {
   /** The option `--copy-config`. */
   readonly given: string | undefined
   /** What is replaced stays under its name with this ending. */
   readonly ending: string
+  readonly accounts: readonly string[]
+  /** The paths that an account may have chosen; root has named all others. */
+  readonly reported: ReadonlyMap<string, Right>
   readonly ask: Ask
   readonly warn: (text: string) => void
 }
@@ -35,13 +38,13 @@ export interface CopyWishes {
 export async function copySettingsSteps(
   pair: Pair,
   paths: readonly string[],
-  { given, ending, ask, warn }: CopyWishes,
+  wishes: CopyWishes,
 ): Promise<Step[] | string> {
+  const { given, ask, warn } = wishes
   const [here, there] = pair
-  const [own, theirs] = await Promise.all([
-    printedLines(here.remote, listing, paths),
-    printedLines(there.remote, listing, paths),
-  ])
+  const list = ({ remote }: Machine) =>
+    printedLines(remote, shell('list-settings'), [fileOfEachHost, ...paths], patient)
+  const [own, theirs] = await Promise.all([list(here), list(there)])
   if (typeof own === 'string') return own
   if (typeof theirs === 'string') return theirs
   const onlyIn = (lines: readonly string[], others: ReadonlySet<string>) => lines.filter(line => !others.has(line))
@@ -64,36 +67,52 @@ export async function copySettingsSteps(
   }
   for (const file of await filesWithOwnAddress(here, copied))
     warn(`${file} names an address of ${here.name}; see that the service can start with its copy on ${there.name}`)
-  return [copyStep(pair, copied, ending)]
+  return [copyStep(pair, copied, wishes)]
 }
 
 async function filesWithOwnAddress({ remote, interfaces }: Machine, paths: readonly string[]): Promise<string[]> {
   const addresses = interfaces.filter(({ device }) => device !== 'lo').flatMap(one => one.addresses)
   const input = addresses.map(({ address }) => `${address}\n`).join('')
-  const files = await printedLines(remote, 'grep -rIlwFf - -- "$@" || :', paths, { input })
-  return typeof files === 'string' ? [] : files
+  const files = await printedLines(remote, shell('search-settings'), [fileOfEachHost, ...paths], { ...patient, input })
+  return typeof files === 'string' ? [] : files.map(pathIn)
 }
 
-function copyStep([here, there]: Pair, paths: readonly string[], ending: string): Step {
-  const pack = `archive=$(mktemp); trap 'rm "$archive"' EXIT; tar --acls -czPf "$archive" --exclude=${fileOfEachHost} -- "$@"; base64 "$archive"`
+function copyStep(
+  [here, there]: Pair,
+  paths: readonly string[],
+  { ending, accounts, reported, warn }: CopyWishes,
+): Step {
   let added: readonly string[] = []
   return {
     node: there.name,
     says: `copy ${listed(paths)} from ${here.name}; keep what is there, with the ending ${ending}`,
     async run() {
-      const packed = await here.remote.run(['sh', '-ec', pack, 'sh', ...paths])
-      if (packed.code !== 0) return failureOf(packed)
+      const packed = await here.remote.run(
+        ['sh', '-ec', shell('pack-settings'), 'sh', fileOfEachHost, ...paths],
+        patient,
+      )
+      if (packed.code !== 0) return clean(failureOf(packed))
       const missing = await missingOn(there, paths)
       if (typeof missing === 'string') return missing
       added = missing
-      return script(there.remote, shell('unpack-settings'), [ending, ...paths], { input: packed.stdout })
+      const args = [ending, accounts.join(' '), ...paths.flatMap(path => [path, reported.get(path) ?? 'all'])]
+      const lines = await printedLines(there.remote, shell('unpack-settings'), args, {
+        ...patient,
+        input: packed.stdout,
+      })
+      if (typeof lines === 'string') return lines
+      for (const path of valuesOf(lines, 'kept'))
+        warn(
+          `${path} is not copied to ${there.name}: only the service names it, and ${listed(accounts)} could not replace it there. If the service needs it, copy it yourself`,
+        )
+      return undefined
     },
     ...undoneBy(there.remote, () => withArgs(shell('put-settings-back'), [ending, ...paths, '--', ...added])),
   }
 }
 
 export const missingOn = ({ remote }: Machine, paths: readonly string[]): Promise<string[] | string> =>
-  printedLines(remote, 'for path; do [ -e "$path" ] || [ -L "$path" ] || echo "$path"; done', paths)
+  printedLines(remote, 'for path; do [ -e "$path" ] || [ -L "$path" ] || printf "%s\\n" "$path"; done', paths)
 
 /** A change of settings that exist. */
 export interface Edit {
@@ -102,6 +121,8 @@ export interface Edit {
   readonly says: string
   /** A program for sed(1). */
   readonly sed: string
+  /** If the service has named the files: its account, and the folder of its usual settings. */
+  readonly reported?: { readonly user: string; readonly usual: string }
 }
 
 export const append = (files: readonly string[], lines: readonly string[]): Edit => ({
@@ -117,16 +138,18 @@ export async function editSteps(
   edit: Edit,
   ending: string,
 ): Promise<Step[] | string> {
-  const files = await printedLines(here.remote, 'for file; do [ ! -f "$file" ] || echo "$file"; done', edit.files)
+  const files = await printedLines(
+    here.remote,
+    'for file; do [ ! -f "$file" ] || printf "%s\\n" "$file"; done',
+    edit.files,
+  )
   if (typeof files === 'string') return files
   // The copy of the settings may have kept a file under the plain ending.
-  const own = `${ending}.unedited`
-  const undo =
-    'ending=$1; shift; for file; do if [ -e "$file$ending" ]; then cat "$file$ending" >"$file"; sync "$file"; rm "$file$ending"; fi; done'
+  const args = [`${ending}.unedited`, edit.sed, edit.reported?.user ?? '', edit.reported?.usual ?? '', ...files]
   return (files.length === 0 ? [] : machines).map(({ remote, name }) => ({
     node: name,
     says: `${edit.says} ${listed(files)}`,
-    run: () => script(remote, shell('edit-files'), [own, edit.sed, ...files]),
-    ...undoneBy(remote, undo, [own, ...files]),
+    run: () => script(remote, shell('edit-files'), ['edit', ...args]),
+    ...undoneBy(remote, shell('edit-files'), ['undo', ...args]),
   }))
 }

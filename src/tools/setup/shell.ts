@@ -20,3 +20,6 @@ export function shell(name: string, included: Set<string> = new Set()): string {
   included.add(name)
   return text.replace(/^\. \.\/(\S+)\.sh\n/gm, (_, other: string) => shell(other, included))
 }
+
+/** A short script that may use the functions of lib-trust.sh. */
+export const withTrust = (text: string): string => `${shell('lib-trust')}${text}`

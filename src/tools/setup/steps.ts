@@ -2,10 +2,11 @@
 import { basename, dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { shellWord } from '../../common/shellWord.ts'
+import { printable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
-import { shell } from './shell.ts'
+import { shell, withTrust } from './shell.ts'
 
 /** What has gone wrong, and what to type. Undefined: nothing. */
 export type Problem = string | undefined
@@ -65,7 +66,10 @@ export async function script(
   return typeof lines === 'string' ? lines : undefined
 }
 
-/** Runs a script as `script` does. Returns the lines that it prints, without empty ones, or the problem. */
+/**
+ * Runs a script as `script` does. Returns the lines that it prints, without empty ones, or the problem. Neither has control characters,
+ * because a service may have chosen the text.
+ */
 export async function printedLines(
   remote: Remote,
   text: string,
@@ -73,9 +77,10 @@ export async function printedLines(
   options: RunOptions = {},
 ): Promise<string[] | string> {
   const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
-  if (result.code === 0) return result.stdout.split('\n').filter(line => line !== '')
+  const linesOf = (said: string): string[] => said.split('\n').map(line => printable(line.replace(/\r$/, '')))
+  if (result.code === 0) return linesOf(result.stdout).filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
-  return isComplete ? result.stderr.trim().split('\n').slice(-5).join('\n') : failureOf(result)
+  return isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result))
 }
 
 /** The values of the lines `KEY VALUE` with this key. */
@@ -142,8 +147,8 @@ async function undo(steps: readonly Step[], terminal: Terminal): Promise<string>
 
 /** The content of each text file on the node, undefined for a missing one; or the problem. */
 export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[] | string> {
-  const each = `for path; do if [ -e "$path" ]; then printf +; cat -- "$path"; fi; printf '\\0'; done`
-  const result = await remote.run(['sh', '-ec', each, 'sh', ...paths])
+  const each = `for path; do if [ -e "$path" ]; then printf +; read_file "$path"; fi; printf '\\0'; done`
+  const result = await remote.run(['sh', '-ec', withTrust(each), 'sh', ...paths])
   if (result.code !== 0) return `cannot read files on ${remote.name}: ${failureOf(result)}`
   return result.stdout.split('\0', paths.length).map(text => (text === '' ? undefined : text.slice(1)))
 }
@@ -160,6 +165,10 @@ export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<P
   return script(remote, shell('write-files'), args, { input: files.map(({ text }) => text).join('') })
 }
 
+/** For `withTrust`: gives a file its former text, or removes it if it had none. */
+export const restoreLine = (path: string, text: string | undefined): string =>
+  text === undefined ? `remove ${shellWord(path)}` : `filter_file ${shellWord(path)} '' printf %s ${shellWord(text)}`
+
 /**
  * Writes files to disk. The undo brings back the files that were there.
  * @param before their texts now, by path.
@@ -170,15 +179,12 @@ export function writeStep(
   filesNow: () => readonly NewFile[],
   before: ReadonlyMap<string, string | undefined>,
 ): Step {
-  const restore = ({ path }: NewFile): string => {
-    const text = before.get(path)
-    return text === undefined ? `rm -f ${shellWord(path)}` : `printf %s ${shellWord(text)} >${shellWord(path)}`
-  }
+  const restore = ({ path }: NewFile): string => restoreLine(path, before.get(path))
   return {
     node: remote.name,
     says,
     run: () => writeFiles(remote, filesNow()),
-    ...undoneBy(remote, filesNow().toReversed().map(restore).join('\n')),
+    ...undoneBy(remote, withTrust(filesNow().toReversed().map(restore).join('\n'))),
   }
 }
 

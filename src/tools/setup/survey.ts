@@ -27,7 +27,7 @@ interface UnitCheck {
   readonly unit: string
   readonly script: string
   readonly args: readonly string[]
-  /** Variables for the script, besides `mount` and `address`. */
+  /** Variables for the script, besides `address`. They are also what the check of an earlier release needs. */
   readonly variables?: Readonly<Record<string, string>>
 }
 
@@ -39,6 +39,11 @@ export interface Survey {
   readonly served: readonly string[]
   /** The files and folders that its settings name: further settings, keys, programs, and places for logs and sockets. */
   readonly named: readonly string[]
+  /**
+   * Those of `named`, `folders` and `trees` that a file of root names. An account may have chosen each other path, so root does with it
+   * only what that account could.
+   */
+  readonly ofRoot: readonly string[]
   /** Only the folder is needed, as that of a log. */
   readonly folders: readonly string[]
   /** The folders from which it loads extensions. */
@@ -82,6 +87,7 @@ const nothing: Survey = {
     data: [],
     served: [],
     named: [],
+    ofRoot: [],
     folders: [],
     trees: [],
     locales: [],
@@ -105,7 +111,13 @@ export const joinSurveys = (parts: readonly Partial<Survey>[]): Survey =>
 
 /** The full paths in a value or a command. A path with a placeholder, such as /backup/%f, ends before that. */
 export const pathsIn = (text: string): string[] =>
-  [...text.matchAll(/(?<![\w./%-])(?<!\w{3}:)\/[\w./+@~-]+/g)].map(([path]) => path.replace(/(.)\/+$/, '$1'))
+  [...text.matchAll(/(?<![\w./%-])(?<!\w{3}:)\/[\w./+@~-]+/g)].map(([path]) => path.replace(/(?<!\/)\/+$/, '') || '/')
+
+/** The accounts whose rights limit what root does with the paths that the services report. */
+export function accountsOf({ users }: Pick<Survey, 'users'>): string[] {
+  const accounts = users.filter(name => name !== 'root' && name !== '0')
+  return accounts.length > 0 ? accounts : ['nobody']
+}
 
 export const timeZone: Survey['alike'][number] = {
   script: `realpath -m /etc/localtime | sed -n 's,.*/zoneinfo/,,p' | sed 's,^Etc/,,'`,
@@ -124,6 +136,7 @@ export async function surveyUnits({ remote }: Machine, units: readonly string[])
   const named = valuesOf(lines, 'named').filter(path => !/^\/(run|etc\/systemd\/system\.control)\//.test(path))
   return {
     named,
+    ofRoot: named,
     users: valuesOf(lines, 'user'),
     listens: valuesOf(lines, 'listens'),
     profiles: valuesOf(lines, 'profile'),

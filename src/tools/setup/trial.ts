@@ -24,7 +24,7 @@ import { findInstalled, unitOf } from './services.ts'
 import { shell } from './shell.ts'
 import { askStatus, untilStatus, waitStep } from './start.ts'
 import { type Problem, patient, printedLines, runSteps, type Step, script } from './steps.ts'
-import { joinSurveys, type Survey } from './survey.ts'
+import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { fileClient, type Writer } from './writers.ts'
 
 export const toProve = (hosts: SetupRecord['hosts']): string => `tandem setup ${shellWord(hosts[0]!.target)} --prove`
@@ -176,7 +176,14 @@ export async function runTrial(
   const all = [...units, ...(database?.unit ? [database.unit] : [])].join(' ')
   const words = interrupt.aborted
     ? []
-    : [await printedLines(there.remote, shell('last-words'), [since, all, ...survey.logs])].flat()
+    : [
+        await printedLines(there.remote, shell('last-words'), [
+          since,
+          all,
+          accountsOf(survey).join(' '),
+          ...survey.logs,
+        ]),
+      ].flat()
   return [
     why,
     ...(words.length === 0 ? [] : [`The service has said on ${there.name}:`, ...words.map(line => `  ${clean(line)}`)]),

@@ -2,21 +2,23 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { tenths } from '../../common/duration.ts'
+import { shellWord } from '../../common/shellWord.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { longestGapMs } from '../../features/drill/clientProbe.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
+import { shell } from './shell.ts'
 import { type Problem, patient, printedLines, type Step, script, undoneBy } from './steps.ts'
 import type { Client } from './survey.ts'
 
-/** The folder exists only on the replicated disk, so a write cannot land below the empty mount point. */
 export function fileClient(mount: string): Client {
-  const folder = `${mount}/.tandem-drill`
+  const call = (verb: string): string => `set -- ${verb} ${shellWord(mount)} "$@"\n${shell('file-client')}`
   return {
     where: `to ${mount}`,
     isRemote: false,
-    prepare: `mkdir -p ${folder}; : >${folder}/writes; sync -f ${folder}`,
-    write: `echo "$1" | dd of=${folder}/writes oflag=append conv=notrunc,nocreat,fsync status=none`,
-    read: `cat ${folder}/writes`,
-    remove: `rm -rf ${folder}`,
+    prepare: call('prepare'),
+    write: call('write'),
+    read: call('read'),
+    remove: call('remove'),
   }
 }
 
@@ -72,7 +74,7 @@ export function keepWriting(nodes: readonly Remote[], address: string, client: C
       } else
         failures.set(
           remote.name,
-          result.stderr.trim().replace(/^.*unknown (option|variable).*\n/gm, '') || failureOf(result),
+          clean(result.stderr.trim().replace(/^.*unknown (option|variable).*\n/gm, '') || failureOf(result)),
         )
       // On a slow host, the client would otherwise take the processor from the service.
       const tookMs = performance.now() - beganMs

@@ -7,6 +7,7 @@ import { settingsFile } from '../../../src/tools/setup/database.ts'
 import { chooseResource, resourceText } from '../../../src/tools/setup/drbdResource.ts'
 import { asker } from '../../../src/tools/setup/questions.ts'
 import { wordsOnDisk } from '../../../src/tools/setup/recipes.ts'
+import { pathsIn } from '../../../src/tools/setup/survey.ts'
 import { haCfFor } from '../../../src/tools/setup/texts.ts'
 import { compareVersions } from '../../../src/tools/setup/versions.ts'
 import { judgeWrites } from '../../../src/tools/setup/writers.ts'
@@ -128,6 +129,23 @@ test.each([
   ['nullmailer apache2 nagios4', 'nullmailer nagios webui::apache2::http://127.0.0.1/nagios4/'],
   ['nagios nginx', 'nagios nginx'],
 ])('on a disk, the services %s become %s', (typed, words) => expect(wordsOnDisk(typed, 'apt')).toBe(words))
+
+describe('the paths in a value', () => {
+  test('lose the slashes at their end, and end before a placeholder', () =>
+    expect(pathsIn('cp %p /backup/wal/%f; /usr/bin/x // a/b https://host/c /d//e//')).toEqual([
+      '/backup/wal',
+      '/usr/bin/x',
+      '/',
+      '/d//e',
+    ]))
+
+  test('are found in less than 2 s among 200 000 slashes', () => {
+    const path = `/a${'/'.repeat(200_000)}b`
+    const before = process.cpuUsage()
+    expect(pathsIn(path)).toEqual([path])
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(2_000)
+  })
+})
 
 describe('the versions', () => {
   const compare = (alpha: string, beta: string) =>
