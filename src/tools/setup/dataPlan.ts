@@ -263,7 +263,7 @@ function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): 
 
 /**
  * The sections of agents.ini, and the scripts of their checks. Those lie in resource.d, because `tandem push` and `tandem node replace`
- * copy that folder. A check is patient, because its failure restarts the service.
+ * copy that folder, and only call the check in the package. A check is patient, because its failure restarts the service.
  */
 function sectionsFor(
   { answers }: Site,
@@ -294,9 +294,9 @@ function sectionsFor(
   if (owner !== undefined && paths.length > 0)
     sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
   const files = [...new Map(own.map(one => [one.script, one.variables]))].map(([name, variables]): NewFile => {
-    const all = Object.entries({ address: answers.address.address, ...variables })
+    const all = Object.entries({ address: answers.address.address, ...variables, check: name })
     const head = all.map(([key, value]) => `${key}=${shellWord(value)}\n`).join('')
-    return { path: pathOf(name), text: `#!/bin/sh -e\n${head}${shell(name)}`, mode: '755' }
+    return { path: pathOf(name), text: `#!/bin/sh -e\n${head}${shell('call-check')}`, mode: '755' }
   })
   return { text: [...sections.values()].map(text => `${text}\n`).join('\n') || undefined, files }
 }
