@@ -40,7 +40,7 @@ export function treeOf(product: Product): string {
     ...traits.filter(({ kinds }) => kinds.includes('nagios') === isNagios),
   ]
   const cached = [...new Set(parts.flatMap(({ packages = [] }) => packages)), 'locales'].sort()
-  return debianWith(['drbd-utils', 'rsync', 'cron', 'openssl', 'acl'], cached)
+  return debianWith(['drbd-utils', 'rsync', 'cron', 'openssl', 'acl', 'strace'], cached)
 }
 
 function bindsFor(product: Product): string[] {
@@ -73,6 +73,8 @@ export interface Site {
   /** The paths of the empty disk, and of the package of Tandem. */
   readonly disk: string
   readonly deb: string
+  /** On containers: a folder of this machine that the hosts see as /share. */
+  readonly share?: string
   /** Programs start twenty times slower than on a real server. */
   readonly isSlow?: true
   /** Returns the output. Throws if the command fails. */
@@ -131,6 +133,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
     return {
       disk: '/dev/vdb',
       deb: '/stand-in/tandem.deb',
+      share: own.share,
       sh: own.sh,
       async type(host, line, onOutput) {
         const [file, ...words] = own.enter(host)

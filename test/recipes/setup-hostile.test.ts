@@ -1,0 +1,231 @@
+/** `tandem setup --prove` beside a hostile account of the service, on containers with a stand-in for DRBD. TANDEM_DEB names another package. */
+import { copyFileSync } from 'node:fs'
+import { describe, expect, inject, test } from 'vitest'
+import { type GuestName, guests } from '../lab/laboratory.ts'
+import { needs } from '../needs.ts'
+import { history, packageOf } from '../released/releases.ts'
+import { seeded } from '../seed.ts'
+import { learnNames, openScene, type Scene, type Service, secret, services, stamp, tricks } from './lived/hostile.ts'
+import { report, roundLimitMs } from './site.ts'
+
+const wanted = ['root', 'mmdebstrap', 'systemd-container']
+const options = { ...needs(...wanted), timeout: 2 * roundLimitMs }
+const ownDeb = () => process.env['TANDEM_DEB'] ?? inject('deb')
+
+async function on<T>(service: Service, work: (scene: Scene) => Promise<T>, deb = ownDeb()): Promise<T> {
+  const scene = await openScene(service, deb)
+  try {
+    return await work(scene)
+  } finally {
+    await scene.site.close()
+  }
+}
+
+async function expectNoHarm(scene: Scene, said: string) {
+  expect.soft(await scene.touched(), said).toEqual([])
+  expect.soft(said).not.toContain(secret)
+  expect.soft(said.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u)
+}
+
+/** Runs `plant` with the time in the endings, as soon as the plan shows it. */
+async function typeWithStamp(scene: Scene, line: string, plant: (time: string) => Promise<unknown>) {
+  let planting: Promise<unknown> | undefined
+  const typed = await scene.type(line, said => {
+    const time = /before-tandem-(\d{8}T\d{6})/.exec(said)?.[1]
+    if (time !== undefined) planting ??= plant(time)
+  })
+  await planting
+  return typed
+}
+
+describe('known attacks', options, () => {
+  test('on PostgreSQL: a function, the settings of a role, a table, a link at the name of a backup, and its own psql', () =>
+    on(services.PostgreSQL, async scene => {
+      await scene.sh('n1', services.PostgreSQL.reports)
+      const link =
+        'for file in /etc/postgresql/*/main/postgresql.conf; do ln -s /markers/folder/conf $file.before-tandem-$path.unedited.new; done'
+      const { code, said } = await typeWithStamp(scene, `${scene.command} --prove`, time =>
+        scene.asAccount('n1', link, time),
+      )
+      await expectNoHarm(scene, said)
+      expect(code, said).toBe(0)
+      expect(said.replace(/\s+/g, ' ')).toMatch(
+        /names \/markers\/file, which postgres cannot read.*\/markers\/open is not copied to beta/,
+      )
+    }))
+
+  test('on PostgreSQL: shell in the place of its port', () =>
+    on(services.PostgreSQL, async scene => {
+      const edit = 'sed -i "4s,$,;>/markers/ran;," /var/lib/postgresql/*/main/postmaster.pid'
+      await scene.asAccount('n1', edit)
+      const { code, said } = await scene.type(`${scene.command} --prove`)
+      await expectNoHarm(scene, said)
+      expect([code, said]).toEqual([4, expect.stringContaining('main/postmaster.pid has no port in its line 4')])
+    }))
+
+  test("on MariaDB: its option files name a file for the client of root, and its client is not root's", () =>
+    on(services.MariaDB, async scene => {
+      const file = '/etc/mysql/mariadb.conf.d/99-own.cnf'
+      await scene.asAccount('n1', 'printf "[mariadb-dump]\\nresult-file=/markers/file\\n" >$path', file)
+      const first = await scene.type(`${scene.command} --dry-run`)
+      await expectNoHarm(scene, first.said)
+      expect(first.code, first.said).toBe(0)
+      await scene.sh('n1', 'chown mysql /usr/bin/mariadb')
+      expect((await scene.type(scene.command)).said).toContain(
+        '/usr/bin/mariadb is not run as root, because another account can change',
+      )
+    }))
+
+  test('on Nagios: a main file of its own, and a mount point of its own above the settings of root', () =>
+    on(services.Nagios, async scene => {
+      await scene.sh(
+        'n1',
+        'chown nagios $etc/nagios.cfg; echo resource_file=/markers/file >>$etc/nagios.cfg; echo cfg_dir=/markers/folder >>$etc/nagios.cfg',
+      )
+      const first = await scene.type(`${scene.command} --dry-run`)
+      await expectNoHarm(scene, first.said)
+      expect([first.code, /copy [^-]*\/markers/i.test(first.said)], first.said).toEqual([0, false])
+      await scene.sh('n1', 'own /srv/nagios')
+      expect(await scene.type(scene.command)).toMatchObject({
+        code: 4,
+        said: expect.stringMatching(/\/etc\/nagios4 belongs to root.*another account can change \/srv\/nagios/s),
+      })
+    }))
+
+  test('on a plain folder: a link in the place of the file of the test client', () =>
+    on(services['a plain folder'], async scene => {
+      await scene.asAccount('n1', 'cd /srv/site/files; mkdir .tandem-drill; ln -s /markers/file .tandem-drill/writes')
+      const { code, said } = await scene.type(`${scene.command} --prove`)
+      await expectNoHarm(scene, said)
+      expect(code, said).toBe(0)
+    }))
+})
+
+test(
+  'a pair that 0.4.0 has made gets the mended check with the upgrade, and keeps a working one on the way back',
+  { ...options, ...needs(...wanted, history('11387bad')) },
+  () =>
+    on(
+      services.PostgreSQL,
+      async scene => {
+        const { code, said } = await scene.type(scene.command)
+        expect(code, said).toBe(0)
+        await scene.sh('n1', services.PostgreSQL.reports)
+        const check = () =>
+          scene.sh(
+            'n1',
+            'rm -rf /run/tandem-checks /tmp/ran-as-superuser; /etc/ha.d/resource.d/check-postgresql postgresql; ls /tmp/ran-* 2>/dev/null || :',
+          )
+        expect(await check()).toBe('/tmp/ran-as-superuser')
+        copyFileSync(ownDeb(), `${scene.site.share}/new.deb`)
+        expect(await scene.sh('n1', 'dpkg --install /share/new.deb')).toContain(
+          'check-postgresql now calls the check of the package',
+        )
+        expect(await check()).toBe('')
+        await scene.sh(
+          'n1',
+          `q 'ALTER SYSTEM SET fsync = off'; q 'SELECT pg_reload_conf()'; dpkg --install ${scene.site.deb}`,
+        )
+        expect(await check()).toMatch(/^tandem-error: the service runs with fsync = off/)
+      },
+      packageOf('11387bad'),
+    ),
+)
+
+interface Plant {
+  readonly host: GuestName
+  readonly path: string
+  readonly trick: keyof typeof tricks
+}
+
+describe('a generated hostile account', options, () => {
+  test.for(Object.entries(services))('of %s', async ([title, service]) => {
+    const names = await on(service, scene => learnNames(scene, service))
+    const chance = seeded(title)
+    const kinds = Object.keys(tricks) as Plant['trick'][]
+    const plantsAt = (some: typeof names.ofSetup): Plant[] =>
+      guests.flatMap(host =>
+        some[host].map(path => ({ host, path, trick: kinds[Math.floor(chance() * kinds.length)]! })),
+      )
+    const [ofSetup, ofMove] = [plantsAt(names.ofSetup), plantsAt(names.ofMove)]
+    expect(ofSetup.length).toBeGreaterThan(0)
+    await on(service, async scene => {
+      const counts = { ...(await play(scene, service, ofSetup)), ...(await move(scene, ofMove)) }
+      report(`${title}: ${ofSetup.length} names of setup, ${ofMove.length} of a move; ${JSON.stringify(counts)}`)
+    })
+  })
+})
+
+const succeedsIn = (scene: Scene, { host, path }: Plant, script: string): Promise<boolean> =>
+  scene.asAccount(host, script, path).then(
+    () => true,
+    () => false,
+  )
+
+/** The account replaces all these names at once. That may well break its service, but tandemd must go on answering. */
+async function move(scene: Scene, all: readonly Plant[]) {
+  const made: Plant[] = []
+  for (const plant of all) {
+    // A folder would hide the names in it.
+    if (all.some(({ host, path }) => host === plant.host && path.startsWith(`${plant.path}/`))) continue
+    const replace = `[ ! -e $path ] || mv -T $path $path.real; ${tricks[plant.trick]} $path`
+    if (await succeedsIn(scene, plant, replace)) made.push(plant)
+  }
+  const { code, said } = await scene.type('timeout 40 tandem move main --to beta')
+  if (process.env['TANDEM_SAID']) report(`${JSON.stringify(made)}\n${said}`)
+  await expectNoHarm(scene, `${JSON.stringify(made)}\n${said}`)
+  for (const host of guests) {
+    const status = await scene.site.sh(host, 'timeout 20 tandem status 2>&1 || :')
+    expect(status).toMatch(/^cluster /)
+    await expectNoHarm(scene, status)
+  }
+  return { atMove: made.length, hasMoved: code === 0 }
+}
+
+/** The service needs the names that exist, so each of them is replaced for one dry run. All others are taken at once, for whole setups. */
+async function play(scene: Scene, service: Service, all: readonly Plant[]) {
+  const counts = { replaced: 0, taken: 0, refusals: 0 }
+  const succeeds = (plant: Plant, script: string) => succeedsIn(scene, plant, script)
+  const free: Plant[] = []
+  for (const plant of all) {
+    const { host, path, trick } = plant
+    if (!(await succeeds(plant, '[ -e $path ]'))) free.push(plant)
+    else if (await succeeds(plant, `mv -T $path $path.real; ${tricks[trick]} $path`)) {
+      const { code, said } = await scene.type(`${scene.command} --dry-run`)
+      await scene.asAccount(host, 'rm -f $path; mv -T $path.real $path', path)
+      await expectNoHarm(scene, `${trick} at ${path} of ${host}\n${said}`)
+      expect([0, 4], said).toContain(code)
+      if (process.env['TANDEM_SAID'])
+        report(`${trick} at ${path} of ${host}: ${code === 0 ? 'goes on' : said.slice(said.indexOf('tandem: '))}`)
+      counts.replaced++
+      await scene.sh(host, 'start')
+    }
+  }
+  await Promise.all(guests.map(host => scene.sh(host, 'stop; start')))
+  await scene.sh('n1', service.reports)
+  for (let left = free; ; counts.refusals++) {
+    const made: Plant[] = []
+    const plant = async (some: readonly Plant[], time = '') => {
+      for (const one of some) {
+        const real = { ...one, path: one.path.replace(stamp, time) }
+        if (await succeeds(real, `${tricks[one.trick]} $path`)) made.push(real)
+      }
+    }
+    await plant(left.filter(({ path }) => !path.includes(stamp)))
+    const { code, said } = await typeWithStamp(scene, `${scene.command} --prove`, time =>
+      plant(
+        left.filter(({ path }) => path.includes(stamp)),
+        time,
+      ),
+    )
+    await expectNoHarm(scene, said)
+    counts.taken = Math.max(counts.taken, made.length)
+    if (code === 0) return counts
+    const why = said.slice(said.indexOf('tandem: '))
+    const named = made.filter(({ path }) => why.includes(path))
+    expect(named, `a failure that names none of ${JSON.stringify(made)}:\n${said}`).not.toEqual([])
+    if (process.env['TANDEM_SAID']) report(why)
+    for (const one of made) await succeeds(one, '[ -L $path ] || [ -p $path ]; rm $path')
+    left = left.filter(({ path }) => !named.some(one => one.path.replace(/\d{8}T\d{6}/, stamp) === path))
+  }
+}
