@@ -2,7 +2,7 @@
 # work then reaches only what the account could reach by itself.
 package Account;
 use strict;
-BEGIN { require(__FILE__ =~ s/Account\.pm$/Way.pm/r) }
+use Way;
 
 sub NOBODY () { 65534 }
 

@@ -34,7 +34,7 @@ sub writers {
 
 # In a folder of an account, the name of a link may belong to another link by now.
 sub target_of_held {
-  require(__FILE__ =~ s/Way\.pm$/Linux.pm/r);
+  require Linux;
   Linux::find_calls();
   return Linux::read_link($_[0]);
 }

@@ -15,7 +15,7 @@ export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'owne
 
 /** The line with which a Perl program loads a module of bin/modules. */
 export const perlModule = (name: 'Way' | 'Account'): string =>
-  `require '${ownProgram(`modules/${name}.pm`).replace(/['\\]/g, '\\$&')}';`
+  `BEGIN { unshift @INC, '${ownProgram('modules').replace(/['\\]/g, '\\$&')}' } use ${name};`
 
 /**
  * Runs a small Perl program, for system calls that might block: a separate process can hang without blocking the manager.

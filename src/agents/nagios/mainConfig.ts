@@ -108,7 +108,7 @@ my %is_wanted = map { $_ => 1 } @names;
 open_as_owner($config) or die "$config: $!\n";
 my %last = map { $_->[0] => $_ } grep { $is_wanted{$_->[0]} } main_settings($config) or die "it has no settings of the daemon\n";
 my @lines = map { "$_->[0]=" . ($_->[0] =~ /_(file|socket)$/ && $_->[1] ne '' ? absolute($_) : $_->[1]) } values %last;
-my $text = join '', map { "$_\n" } @lines, map { "read $_" } our @files_read;
+my $text = join '', map { "$_\n" } @lines, map { "read $_" } @files_read;
 # The manager reads only the end of a long output, and a name could begin a line of its own.
 die "its settings are too long, or the name of a file has a line break\n" if length $text > 60000 or grep { /\n/ } @lines, @files_read;
 print $text;
