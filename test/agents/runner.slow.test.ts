@@ -9,7 +9,10 @@ import { runBriefly } from '../../src/system/program.ts'
 import { endEarlier, type RunProgram, runner } from '../../src/system/runner.ts'
 import { eventually } from '../eventually.ts'
 import { statOf } from '../hosts/processes.ts'
+import { installed } from '../madeUpHost/host.ts'
 import { fakeClock } from './fakes.ts'
+
+installed({}) // the runner looks at the folders on the way to /bin/sh
 
 let dir: string
 beforeEach(() => {

@@ -10,6 +10,7 @@ import type { Settings } from '../../src/config/settings.ts'
 import type { Event, OrderAnswer, Trials } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import type { Handover } from '../../src/daemon/change.ts'
+import { keepSecrets } from '../../src/daemon/host/secrets.ts'
 import type { Present } from '../../src/daemon/present.ts'
 import { savedForNext, stopRemoved } from '../../src/daemon/reload/reload.ts'
 import { newReloader } from '../../src/daemon/reloader.ts'
@@ -146,6 +147,7 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
   const startup = {
     journal: { say: (_, text: string) => world.log(`${host.node}: ${text}`) },
     stateFile: { save: async () => {} },
+    secrets: keepSecrets(present.settings),
     read: (_isStrict: boolean) =>
       pause(clock, 100).then(() => ({
         settings: read(disk.text),

@@ -165,9 +165,9 @@ describe('a command', () => {
   test('runs as its user, with the groups and the home of that user', needs('root', 'util-linux'), async () => {
     const [, , , , , home] = execFileSync('getent', ['passwd', 'nobody'], { encoding: 'utf8' }).split(':')
     const id = execFileSync('id', ['nobody'], { encoding: 'utf8' }).trim()
-    const says = `command sh -c 'echo $(id) $HOME $USER $LOGNAME $LC_ALL "$0"; exit 1' 'a  $b'`
+    const says = `command sh -c 'echo $(id) $HOME $USER $LOGNAME $LC_ALL "$0"; exit 1' '/a  $b'`
     expect(await ask(says, { check_user: 'nobody' })).toBe(
-      `sh: exit code 1, it said: ${id} ${home} nobody nobody C a $b`,
+      `sh: exit code 1, it said: ${id} ${home} nobody nobody C /a $b`,
     )
     expect(await ask('command true', { check_user: 'no-such-user' })).toMatch(/there is no user no-such-user$/)
   })

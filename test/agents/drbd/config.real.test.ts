@@ -42,7 +42,8 @@ describe('the configuration of DRBD 9', needsDrbdadm(), () => {
     const file = configFile(`common { ${careful} }\nresource r0 { ${oneVolume} ${threeHosts()} ${mesh} }`)
     const { host, drbd, finish } = fakeHost({ version: 9 })
     drbd.answers.set('drbdadm dump', () => runDrbdadm(file, ['dump', 'all']))
-    const found = await finish(bindDrbd(['r0']).advice!({ ...host, exists: () => true }))
+    const bound = bindDrbd(['r0'], { homes: ['alpha', 'beta'] as NodeId[] })
+    const found = await finish(bound.advice!({ ...host, exists: () => true }))
     expect(found.at(-1)!.text).toMatch(/^drbd\.service connects DRBD at a boot.*systemctl disable drbd/)
   })
 
