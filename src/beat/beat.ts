@@ -349,6 +349,6 @@ function activate(settings: BeatSettings): Active | string {
 }
 
 function configOf(settings: BeatSettings, realtime: boolean): BeatConfig {
-  const { self, nodes, timing, links, gen, genGuessed, leaseLeftMs } = settings
-  return { self, nodes, timing, links: links.map(link => link.name), gen, genGuessed, realtime, leaseLeftMs }
+  const { self, nodes, witness, timing, links, gen, genGuessed, leaseLeftMs } = settings
+  return { self, nodes, witness, timing, links: links.map(link => link.name), gen, genGuessed, realtime, leaseLeftMs }
 }

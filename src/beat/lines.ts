@@ -39,6 +39,7 @@ export interface BeatSettings {
   readonly clusterName: string
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
+  readonly witness?: NodeId | undefined
   readonly timing: Timing
   /** See `BeatConfig`. */
   readonly leaseLeftMs?: number | undefined

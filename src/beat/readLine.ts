@@ -93,6 +93,7 @@ const settingsChecks: FieldChecks<BeatSettings> = {
   clusterName: isText,
   self: isText,
   nodes: isList(isText, mostNodes),
+  witness: isMissingOr(isText),
   timing: hasFields<Omit<Timing, 'initdeadMs'>>({
     keepaliveMs: isPositive,
     warntimeMs: isPositive,

@@ -126,7 +126,7 @@ function differencesOf(
   const { timing } = c.config
   for (const peer of c.members.peers.values()) {
     const { node, report, health } = peer
-    if (report === undefined || (health !== 'up' && health !== 'late')) continue
+    if (report === undefined || node === c.config.witness || (health !== 'up' && health !== 'late')) continue
     const { saidAtMs } = c.members.traces.get(node)! // rule: comparison-needs-recent-report
     const put = (key: string, is: Difference['is'], waitMs: number): void => {
       const contrast = aged(before.get(key), is, saidAtMs, waitMs, oldAfterMs(waitMs, timing), nowMs)

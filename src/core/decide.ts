@@ -184,6 +184,8 @@ function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
   return [...c.config.groups].sort((a, b) => urgency(a) - urgency(b)).map(({ name }) => name)
 }
 
+const awaited: readonly string[] = ['deaf', 'promised', 'unchecked']
+
 /**
  * True if the start of the group waits until a peer acknowledges one of our heartbeats, or has been up for some time. `decide` must then run at each heartbeat,
  * even if nothing else has changed.
@@ -194,7 +196,9 @@ const awaitsEcho = (c: Cluster, group: Group): boolean => {
     assignment.owner === c.config.self &&
     run.job === undefined &&
     run.up < group.resources.length &&
-    obstacles(c, group).some(({ code }) => code === 'deaf' || code === 'promised' || code === 'unchecked')
+    obstacles(c, group).some(
+      ({ code, node }) => awaited.includes(code) || (code === 'doubtful' && node === c.config.witness),
+    )
   )
 }
 

@@ -27,7 +27,7 @@ import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
 import { learnFinding } from './recordKeeping.ts'
 import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
-import { comparable, isOtherList } from './silence.ts'
+import { admitted, isOtherList } from './silence.ts'
 import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
 import { endAcceptance } from './starting.ts'
 import { type Cluster, groupOf, neverAsked, note, type Outside, withGroup } from './state.ts'
@@ -49,20 +49,18 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       ]
     }
     case 'heard': {
-      const before = c.members.peers.get(event.heard.from)
-      const report = keptReport(before?.report, reportHeard(c, before, event.heard))
-      const [members, changes] = hear(
-        c.members,
-        report === event.heard.report ? event.heard : { ...event.heard, report },
-      )
+      const heard = withReport(event.heard, admitted(c, event.heard))
+      const before = c.members.peers.get(heard.from)
+      const report = keptReport(before?.report, reportHeard(before, heard))
+      const [members, changes] = hear(c.members, withReport(heard, report))
       if (members === c.members) return [c, []]
-      const after = members.peers.get(event.heard.from)
-      if (after === before) return [learnSuspension({ ...c, members }, event.heard), notes(changes)]
+      const after = members.peers.get(heard.from)
+      if (after === before) return [learnSuspension({ ...c, members }, heard), notes(changes)]
       const [merged, more] =
-        report === before?.report ? [c, []] : merge({ ...c, members }, event.heard.from, before, report, nowMs)
-      const differs = configNotes(c, event.heard.from, before?.report, report, before?.gen === 0)
+        report === before?.report ? [c, []] : merge({ ...c, members }, heard.from, before, report, nowMs)
+      const differs = configNotes(c, heard.from, before?.report, report, before?.gen === 0)
       const next = endAcceptance({ ...merged, members }, after!) // rule: acceptance-ends-when-peer-is-heard
-      return [learnSuspension(next, event.heard), [...notes(changes), ...differs, ...more]]
+      return [learnSuspension(next, heard), [...notes(changes), ...differs, ...more]]
     }
     case 'unproven':
       return [{ ...c, members: hearUnproven(c.members, event.peer, event.atMs, event.nodes) }, []]
@@ -170,9 +168,11 @@ const runsElsewhere = (c: Cluster, name: GroupName): boolean =>
       health !== 'dead' && ['starting', 'running', 'stuck'].includes(report?.claims.get(name)?.state ?? 'stopped'),
   )
 
+const withReport = (heard: Heard, report: Report): Heard => (report === heard.report ? heard : { ...heard, report })
+
 /** The report of a peer, with the end times of its suspension converted to the clock of this node. */
-function reportHeard(c: Cluster, before: Peer | undefined, heard: Heard): Report {
-  const report = comparable(c, heard)
+function reportHeard(before: Peer | undefined, heard: Heard): Report {
+  const { report } = heard
   return report.suspension === undefined ? report : { ...report, suspension: heardSuspension(before, heard) }
 }
 

@@ -23,6 +23,7 @@ import { isInMaintenance } from './suspension.ts'
 interface NewFiles {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
+  readonly witness?: NodeId | undefined
   readonly groups: readonly Group[]
   /** These are the former files, after a change that has failed. They may lack a whole group that the change has started. */
   readonly isWayBack?: boolean
@@ -42,8 +43,11 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
   if (gone.length > 0) return `${gone.join('; ')}; tandem status shows what to do`
   for (const peer of c.members.peers.values()) {
     const { node, health, left } = peer
-    if (!next.nodes.includes(node) && health !== 'dead' && !left && !isBystander(c, peer))
+    if (health === 'dead' || left || isBystander(c, peer)) continue
+    if (!next.nodes.includes(node))
       return `${node} is running, and the new ha.cf does not list it; to remove it from the cluster, type: tandem node remove ${node}`
+    if (node === next.witness && peer.report?.claims.size !== 0)
+      return `the new ha.cf calls ${node} the witness, but ${node} still runs as a node; first type there: tandem standby; then here: tandem push`
   }
   const related = relations(c.config.groups, next.groups)
   for (const group of c.config.groups) {
@@ -57,16 +61,16 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
 }
 
 /**
- * True if that peer is the witness or in standby, and neither runs nor owns a group. It may be dropped from ha.cf while it runs: it
- * starts nothing, and the nodes that still list it need it for their majority.
+ * True if that peer is the witness, or is in standby and neither runs nor owns a group. It may be dropped from ha.cf while it runs, or
+ * become the witness: it starts nothing, and the nodes that still list it need it for their majority.
  */
 const isBystander = ({ groups, config }: Cluster, { node, health, isReportOld, report }: Peer): boolean =>
-  health === 'up' &&
-  !isReportOld &&
-  report !== undefined &&
-  (report.standby || node === config.witness) &&
-  [...report.claims.values()].every(({ state }) => state === 'stopped') &&
-  [...groups.values()].every(({ assignment }) => assignment.owner !== node)
+  node === config.witness ||
+  (health === 'up' &&
+    !isReportOld &&
+    report?.standby === true &&
+    [...report.claims.values()].every(({ state }) => state === 'stopped') &&
+    [...groups.values()].every(({ assignment }) => assignment.owner !== node))
 
 /**
  * Why this node refuses new files that drop resources of a group that runs here; undefined: it accepts them. If the whole line of

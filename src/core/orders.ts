@@ -32,7 +32,7 @@ import {
   whyOtherFiles,
   whyOtherLine,
 } from './refusals.ts'
-import { inScope, onOtherNodes, otherNodes } from './rightNode.ts'
+import { inScope, onOtherNodes, whyNoOrders } from './rightNode.ts'
 import { sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
 import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
@@ -58,14 +58,6 @@ function withOtherNodes(c: Cluster, order: Order, answer: OrderAnswer): OrderAns
   const lines = answer.ok ? onOtherNodes(c, order, answer.groups) : []
   if (!answer.ok || lines.length === 0) return answer
   return { ...answer, warning: [answer.warning ?? [], lines].flat().join('\n') }
-}
-
-function whyNoOrders(c: Cluster): string | undefined {
-  const there = `give the order on ${otherNodes(c) || 'another node'}`
-  if (c.leaving !== undefined) return `this node is shutting down; ${there}`
-  return c.config.self === c.config.witness
-    ? `this node is the witness: it votes and runs no groups; ${there}`
-    : undefined
 }
 
 const fencedNotes = (order: Order): readonly Effect[] =>

@@ -77,3 +77,12 @@ const uncleared = (c: Cluster, { node, report }: Peer, only: GroupName | undefin
     const what = claim && toClear(claim, name, node)
     return what ? `${what}; after the repair, type on ${node}: tandem clear ${shellWord(name)}` : []
   })
+
+/** Why this node takes no order at all. */
+export function whyNoOrders(c: Cluster): string | undefined {
+  const there = `give the order on ${otherNodes(c) || 'another node'}`
+  if (c.leaving !== undefined) return `this node is shutting down; ${there}`
+  return c.config.self === c.config.witness
+    ? `this node is the witness: it votes and runs no groups; ${there}`
+    : undefined
+}

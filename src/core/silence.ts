@@ -9,6 +9,7 @@ import { hasOnlyLeases, leaseMs, silentAfterMs } from '../common/lease.ts'
 import { confirmAdvice, silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { deadtimeOf, type Heard, hasOtherVersion, type Peer, warntimeOf } from '../membership/membership.ts'
+import { witnessReport } from '../membership/witness.ts'
 import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { Risk } from './events.ts'
@@ -144,11 +145,14 @@ export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
 
-/** Returns the report of a peer. The witness has no haresources, so if it sends or receives, the hash of groups is set to ours. */
-export function comparable({ config }: Cluster, { from, report }: Heard): Report {
+/**
+ * What counts of the report of a peer. `tandem-beat` has dropped what a witness may not say, unless it is of an earlier release.
+ * The witness has no haresources, so if it sends or receives, the hash of groups is set to ours.
+ */
+export function admitted({ config, lastReport }: Cluster, { from, report }: Heard): Report {
   const { self, witness, groupsDigest } = config
-  const hasNone = self === witness || (from === witness && report.claims.size === 0)
-  return hasNone ? { ...report, groupsDigest } : report
+  if (from === witness) return { ...witnessReport(report, witness, lastReport), groupsDigest }
+  return self === witness ? { ...report, groupsDigest } : report
 }
 
 /**

@@ -116,7 +116,7 @@ const constraints: readonly Constraint[] = [
   {
     code: 'doubtful',
     always: true,
-    when: ({ peer, isReleased }) => peer.isReportOld && !isReleased, // rule: no-start-on-old-report
+    when: ({ c, peer, isReleased }) => peer.isReportOld && !isReleased && !isOverdueWitness(c, peer), // rule: no-start-on-old-report
     says: (_, node) => `this node was paused, restarted or cut off; it waits for the next heartbeat of ${node}`,
     passes: true,
   },
@@ -336,6 +336,12 @@ function isFrozenOut({ c, group, claim }: Case): boolean {
   const hasDisk =
     mayWriteAlone(c, group) && c.groups.get(group.name)!.run.up > resources.indexOf(recordedResource(group)!)
   return hasDisk && resources.filter(isStorage).every(one => isFencedByRecord(one, group, c.config))
+}
+
+/** A witness that acknowledges no heartbeat holds up a start no longer than a silent one. */
+function isOverdueWitness({ config, members }: Cluster, peer: Peer): boolean {
+  const waitedMs = members.readMarkAtMs - Math.max(members.bornAtMs, members.wokeAtMs)
+  return peer.node === config.witness && peer.health === 'up' && waitedMs >= deadtimeOf(members, peer) // rule: deaf-witness-delays-start-once
 }
 
 const isAccepted = ({ c, group, peer }: Case, damage: Risk): boolean =>

@@ -9,7 +9,7 @@
  *
  * Until a suspension ends, no node takes groups from a silent node. If operators end it early, a silent node that has not confirmed
  * the early end is still protected until the planned end. So a node that is cut off may keep its groups until the earliest end that
- * another node has reported, minus the time that it needs to stop them.
+ * another node has reported, minus the time that it needs to stop them. A witness takes nothing over, so its word does not count.
  */
 import { stopMarginMs } from '../common/lease.ts'
 import { disarmOf, maintainedAt, maintenanceOf, maintenancesOf, withEnds } from '../common/suspension.ts'
@@ -19,7 +19,7 @@ import { compareEpochs, sameEpoch } from '../resources/epoch.ts'
 import type { Effect, OwnSuspension } from './events.ts'
 import type { Note } from './note.ts'
 import { type Cluster, noEffects } from './state.ts'
-import { knowsWeStart } from './votes.ts'
+import { knowsWeStart, partners } from './votes.ts'
 
 /** The latest planned end of all `disarm` and `maintenance` orders so far. An unreachable node may rely on them until then. */
 export const boundEndAfter = (was: OwnSuspension | undefined): number =>
@@ -109,11 +109,12 @@ export function keepPromises(was: Cluster, c: Cluster): Cluster {
 }
 
 /** The nodes that have not yet confirmed saving the newest `disarm` or `maintenance` order. This node may be one of them. */
-export function unconfirmed({ suspension, disk, members, config }: Cluster): readonly NodeId[] {
+export function unconfirmed(c: Cluster): readonly NodeId[] {
+  const { suspension, disk, config } = c
   if (suspension === undefined) return []
   const { suspension: kept } = disk.saved
   const here = kept !== undefined && sameEpoch(kept.epoch, suspension.epoch)
-  const others = [...members.peers.values()].filter(peer => !hasConfirmed(suspension, peer))
+  const others = partners(c).filter(peer => !hasConfirmed(suspension, peer))
   return [...(here ? [] : [config.self]), ...others.map(({ node }) => node)]
 }
 
@@ -129,10 +130,10 @@ export const mayKeepUntilMs = (c: Cluster, group: GroupName): number =>
  * any node has confirmed, minus the time that this node needs to stop the groups.
  */
 function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number): number {
-  const { suspension, members, config } = c
+  const { suspension, config } = c
   if (suspension === undefined) return Number.NEGATIVE_INFINITY
   let untilMs = endOf(suspension) // rule: own-end-limits-suspension
-  for (const peer of members.peers.values()) untilMs = Math.min(untilMs, promiseOf(peer, suspension, endOf))
+  for (const peer of partners(c)) untilMs = Math.min(untilMs, promiseOf(peer, suspension, endOf))
   return untilMs - releaseMs(config.timing) // rule: release-before-suspension-ends
 }
 

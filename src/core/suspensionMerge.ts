@@ -13,6 +13,7 @@ import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
 import type { OwnSuspension } from './events.ts'
 import type { Cluster } from './state.ts'
 import { boundEndAfter, isOther, knowsEachEnd } from './suspension.ts'
+import { partners } from './votes.ts'
 
 /** The subject of `tandem disarm`. No group has this name. */
 export const failOver = '' as GroupName
@@ -77,11 +78,12 @@ export function following(c: Cluster, epoch: Epoch, subjects: Subjects, heard?: 
   }
 }
 
+/** A witness only repeats what it hears. The nodes would not learn of an epoch that it has made, and number theirs below it. */
+const isWitness = ({ config }: Cluster): boolean => config.self === config.witness
+
 /** The same orders under a new epoch, without those that are over. */
-const repeated = (c: Cluster, nowMs: number): Cluster => ({
-  ...c,
-  suspension: following(c, nextEpoch(c), subjectsOf(c.suspension, nowMs)),
-})
+const repeated = (c: Cluster, nowMs: number): Cluster =>
+  isWitness(c) ? c : { ...c, suspension: following(c, nextEpoch(c), subjectsOf(c.suspension, nowMs)) }
 
 /**
  * A node without the details takes the latest end for that of all groups. So an earlier end must reach it like an order: until it
@@ -92,7 +94,7 @@ export function announceEnds(c: Cluster): Cluster {
   const nowMs = members.readMarkAtMs
   if (suspension?.details === undefined || suspension.maintainedEndMs <= nowMs) return c
   if (suspension.details.orders.every(order => isDisarm(order) || order.endMs > nowMs)) return c
-  const isKnown = [...members.peers.values()].every(peer => knowsEachEnd(suspension, peer))
+  const isKnown = partners(c).every(peer => knowsEachEnd(suspension, peer))
   return isKnown ? c : repeated(c, nowMs) // rule: earlier-end-is-announced
 }
 
@@ -174,6 +176,7 @@ function merge(c: Cluster, told: Told): OwnSuspension {
   const { earliest: theirs, atMs } = told
   const own = c.suspension
   if (own === undefined) return adopted(c, theirs, atMs)
+  if (isWitness(c)) return compareEpochs(theirs.epoch, own.epoch) > 0 ? adopted(c, theirs, atMs) : own
   const [ours, reported] = [subjectsOf(own, atMs), subjectsOf(theirs, atMs)]
   const merged: Subjects = new Map()
   let isNews = compareEpochs(theirs.epoch, own.epoch) < 0

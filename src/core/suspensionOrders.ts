@@ -5,6 +5,7 @@ import { disarmOf, maintenancesOf } from '../common/suspension.ts'
 import type { GroupName, Next, NodeId, SuspendingOrder } from '../common/types.ts'
 import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder, Typed } from './events.ts'
 import type { Note } from './note.ts'
+import { whyNoOrders } from './rightNode.ts'
 import type { Cluster } from './state.ts'
 import { releaseMs } from './suspension.ts'
 import { failOver, following, nextEpoch, subjectsOf } from './suspensionMerge.ts'
@@ -41,7 +42,8 @@ export function obeySuspension(
 
 /** The state of `disarm` and `maintenance` after the order. Undefined: no change. A string: why the order is refused. */
 function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): OwnSuspension | string | undefined {
-  if (c.leaving !== undefined) return 'this node is shutting down; give the order on another node'
+  const against = whyNoOrders(c)
+  if (against !== undefined) return against
   if (!c.disk.writable) return 'the state folder of this node cannot be written; repair that first'
   const named = order.verb === 'disarm' || order.verb === 'arm' ? [failOver] : namedGroups(c, order.group)
   if (typeof named === 'string') return named

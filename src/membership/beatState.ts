@@ -10,6 +10,7 @@ export interface BeatConfig {
   readonly self: NodeId
   /** All nodes including this one, in any order. */
   readonly nodes: readonly NodeId[]
+  readonly witness?: NodeId | undefined
   readonly timing: Timing
   readonly links: readonly LinkName[]
   /** Counts the starts of the heartbeat process on this node. Saved to disk before the first heartbeat. */

@@ -14,8 +14,11 @@ import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs
 import { hasRecords } from './records.ts'
 import { reply, sendHeartbeat } from './sending.ts'
 import { candidateAfter, isSettled, judge } from './session.ts'
+import { witnessDatagram } from './witness.ts'
 
-export function receive(step: Step, datagram: Datagram, link: LinkName): void {
+export function receive(step: Step, told: Datagram, link: LinkName): void {
+  const { witness, timing } = step.config
+  const datagram = told.from === witness ? witnessDatagram(told, timing, step.state.report) : told
   const index = step.state.peers.findIndex(peer => peer.name === datagram.from)
   const peer = step.state.peers[index]
   if (peer !== undefined && hasRecords(datagram.report)) step.state.hasHeardKeeper = true

@@ -16,7 +16,12 @@ afterEach(() => {
   rmSync(dir, { recursive: true })
 })
 
-async function interrupted(files: FileSet, reload: () => readonly object[] = () => [], isTakenBack = false) {
+async function interrupted(
+  files: FileSet,
+  reload: () => readonly object[] = () => [],
+  isTakenBack = false,
+  witness = '',
+) {
   const nodes = ['alpha', 'beta']
   const digests = { nodeCount: 2, configDigest: 2, groupsDigest: 1 }
   const alpha = { node: 'alpha', health: 'up', boot: 'first', report: { ...digests, nodes } }
@@ -25,7 +30,7 @@ async function interrupted(files: FileSet, reload: () => readonly object[] = () 
   const watch = watchChanges({
     configDir: dir,
     stateDir: dir,
-    settings: () => ({ nodes, configDigest: 1, groupsDigest: 1 }) as never,
+    settings: () => ({ nodes, witness, configDigest: 1, groupsDigest: 1 }) as never,
     state: () => ({ members: { peers: new Map([['alpha', alpha]]) } }) as never,
     reload: async () => ({ problems: reload() as never }),
     isTakenBack: () => isTakenBack,
@@ -47,6 +52,13 @@ test('beta leaves the change to the command, until alpha has restarted, also if 
 
 test('beta does not try again what it has taken back', async () => {
   const { alpha, said } = await interrupted({}, undefined, true)
+  alpha.boot = 'second'
+  await vi.advanceTimersByTimeAsync(200_000)
+  expect(said).toEqual([])
+})
+
+test('beta does not follow a witness', async () => {
+  const { alpha, said } = await interrupted({}, undefined, false, 'alpha')
   alpha.boot = 'second'
   await vi.advanceTimersByTimeAsync(200_000)
   expect(said).toEqual([])

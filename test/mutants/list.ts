@@ -19,6 +19,7 @@ import { retryMutants } from './retries.ts'
 import { sharedDeviceMutants } from './sharedDevices.ts'
 import { silentAddressMutants } from './silentAddresses.ts'
 import { versionMutants } from './versions.ts'
+import { witnessMutants } from './witness.ts'
 
 export interface Mutant {
   /** What the changed code does wrong. */
@@ -56,6 +57,7 @@ export const mutants: readonly Mutant[] = [
   ...restoreMutants,
   ...sharedDeviceMutants,
   ...silentAddressMutants,
+  ...witnessMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
     rule: 'fence-lines-are-a-promise',

@@ -23,6 +23,7 @@ import {
   setTools,
   unplug,
 } from './hostFaults.ts'
+import type { lies } from './lies.ts'
 import { holdToPromises } from './promises.ts'
 import { setChecks } from './sickness.ts'
 import type { SimulatedWorld } from './world.ts'
@@ -185,6 +186,11 @@ const actions: Readonly<Record<string, Action>> = {
   /** `older NODE`: its heartbeats lack records and the flag of the long grace, as those of release 0.2.0 do. `older NODE no` ends that. */
   older(world, [name, is]) {
     world.older[is === 'no' ? 'delete' : 'add'](name as NodeId)
+    return true
+  },
+  /** `lie NODE LIE`: from now on its heartbeats say what `lies.ts` has under that name. */
+  lie(world, [name, lie]) {
+    world.liars.set(name as NodeId, lie as keyof typeof lies)
     return true
   },
   pause(world, [what, name]) {

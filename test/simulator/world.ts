@@ -16,6 +16,7 @@ import type { Host, Manager, OutsideEffect, SentDatagram, World } from '../../sr
 import { VirtualTime } from '../../src/forecast/hosts/virtualTime.ts'
 import { edited } from './editedFiles.ts'
 import { Law } from './law.ts'
+import { lies } from './lies.ts'
 import { PowerSwitches } from './powerSwitches.ts'
 import { startData } from './writes/kinds.ts'
 import type { Replication } from './writes/replication.ts'
@@ -54,6 +55,7 @@ export class SimulatedWorld extends VirtualTime implements World {
   readonly restores = new Restores(this)
   readonly unreplicated = new Map<Host, Set<Replication>>()
   readonly older = new Set<NodeId>()
+  readonly liars = new Map<NodeId, keyof typeof lies>()
   private readonly byName: Map<NodeId, SimulatedHost>
 
   constructor(setting: Setting) {
@@ -72,7 +74,8 @@ export class SimulatedWorld extends VirtualTime implements World {
       setting.seed,
       setting.links,
       (delayMs, run) => this.after(delayMs, run),
-      (to, link, sent) => receive(this.host(to as NodeId), link as LinkName, this.asRead(to as NodeId, sent)),
+      (to, link, sent) =>
+        receive(this.host(to as NodeId), link as LinkName, this.asRead(to as NodeId, this.asTold(to as NodeId, sent))),
     )
     this.rules = new Law(this)
     this.data = startData(this)
@@ -84,6 +87,14 @@ export class SimulatedWorld extends VirtualTime implements World {
     )
     if (data !== undefined && job.op === 'start') data.beginStart(host, manager, job)
     else runJob(host, manager, job)
+  }
+
+  private asTold(to: NodeId, sent: SentDatagram): SentDatagram {
+    const lie = this.liars.get(sent.datagram.from)
+    if (lie === undefined) return sent
+    const { beat } = this.host(to)
+    if (beat?.state.report === undefined) return sent
+    return { codebook: beat.codebook, datagram: { ...sent.datagram, ...lies[lie](sent.datagram, beat.state.report) } }
   }
 
   /** An older node neither writes nor reads the flag of the long grace, records, or the end of each group's maintenance. */

@@ -51,7 +51,7 @@ export async function peersLostBy(
   state: () => Cluster,
 ): Promise<readonly NodeId[]> {
   // A silent peer may still be alive, and the trial would not notice that the new settings cut it off.
-  while (hasSilentPeer(state())) await sleep(20)
+  while (hasSilentPeer(state(), next)) await sleep(20)
   const { members } = state()
   const before = [...members.peers.values()].filter(
     ({ node, health, isReportOld }) => next.nodes.includes(node) && (health === 'up' || isReportOld),
@@ -94,12 +94,17 @@ async function untilRenewed(state: () => Cluster, sinceMs: number): Promise<void
   while (isOwed(state()) && nowMs() < untilMs) await sleep(20)
 }
 
-/** Whether a peer that is not dead has missed a heartbeat. The silence of a trial would add to that, and could reach deadtime. */
-const hasSilentPeer = ({ members: { peers, traces, readMarkAtMs } }: Cluster): boolean =>
-  [...peers.values()].some(
-    ({ node, health, keepaliveMs }) =>
-      health === 'late' || (health === 'up' && readMarkAtMs - traces.get(node)!.heartbeatAtMs > 1.5 * keepaliveMs),
-  )
+/**
+ * Whether a peer that is not dead has missed a heartbeat. The silence of a trial would add to that, and could reach deadtime. A
+ * witness that is being removed must not hold that up.
+ */
+const hasSilentPeer = ({ config, members: { peers, traces, readMarkAtMs } }: Cluster, next: Settings): boolean =>
+  [...peers.values()]
+    .filter(({ node }) => node !== config.witness || next.nodes.includes(node))
+    .some(
+      ({ node, health, keepaliveMs }) =>
+        health === 'late' || (health === 'up' && readMarkAtMs - traces.get(node)!.heartbeatAtMs > 1.5 * keepaliveMs),
+    )
 
 /**
  * Called when the old settings are back, for the peers that fell silent under the new ones. Resolves to true if one of them is

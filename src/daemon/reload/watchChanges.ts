@@ -2,7 +2,8 @@
  * The part of tandemd in a change of the files: it notes their versions, reports an unfinished change, and catches up with one.
  *
  * A command can end between the reloads of two nodes, because one of them dies. Each node has the checked files by then. So if a
- * peer already uses the new files, this node installs them too, and the nodes do not keep different settings.
+ * peer already uses the new files, this node installs them too, and the nodes do not keep different settings. The word
+ * of a witness is not enough for that.
  */
 import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -96,7 +97,8 @@ export function watchChanges({
     if (change?.prepared === undefined || !isDueHere(change) || isTakenBack()) return
     const { files, from, digests } = change.prepared
     if (sameDigests({ ...settings(), nodeCount: settings().nodes.length }, digests)) return
-    const [ahead] = [...peersUp()].find(([node, theirs]) => node !== change.node && sameDigests(theirs, digests)) ?? []
+    const leads = (node: string): boolean => node !== change.node && node !== settings().witness
+    const [ahead] = [...peersUp()].find(([node, theirs]) => leads(node) && sameDigests(theirs, digests)) ?? []
     if (ahead === undefined || editedSince(configDir, from, files) !== undefined) return
     due = { id: change.id, atMs: performance.now() + againMs }
     say('info', `${ahead} uses the files of the interrupted change "${change.name}"; this node installs them too`)

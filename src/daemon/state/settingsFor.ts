@@ -30,11 +30,12 @@ export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig 
 
 /** What tandemd sends to the heartbeat process, which does not read the configuration files itself. */
 export function heartbeatSettings(settings: Settings, gen: number, genGuessed: boolean): BeatSettings {
-  const { clusterName, self, nodes, timing, links, keys, groups } = settings
+  const { clusterName, self, nodes, witness, timing, links, keys, groups } = settings
   return {
     clusterName,
     self,
     nodes,
+    witness,
     timing,
     links,
     gen,

@@ -235,9 +235,9 @@ export class SimulatedHost implements Host {
   }
 
   private beatConfig(gen: number, genGuessed: boolean): BeatConfig {
-    const { nodes, timing } = this.files
+    const { nodes, witness, timing } = this.files
     const links = this.world.setting.links as readonly LinkName[]
     const leaseLeftMs = Math.max(bridgeMs, timing.deadtimeMs, this.manager?.cluster.known.deadtimeMs ?? 0)
-    return { self: this.node, nodes, timing, links, gen, genGuessed, realtime: true, leaseLeftMs }
+    return { self: this.node, nodes, witness, timing, links, gen, genGuessed, realtime: true, leaseLeftMs }
   }
 }

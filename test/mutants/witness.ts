@@ -1,0 +1,20 @@
+/** Mutants for what the nodes take from a witness. */
+import type { Mutant } from './list.ts'
+
+export const witnessMutants: readonly Mutant[] = [
+  { name: 'a witness can stop a group', rule: 'witness-claims-nothing', part: 'noClaims', becomes: 'told.claims' },
+  { name: 'a witness can disarm', rule: 'witness-suspends-nothing', part: 'undefined', becomes: 'told.suspension' },
+  { name: 'a witness can hold back each start', rule: 'witness-holds-back-no-start', part: 'true', becomes: 'false' },
+  { name: 'a witness can make a ballot', rule: 'witness-makes-no-record', becomes: '' },
+  {
+    name: 'a witness can use up the ballots',
+    rule: 'witness-leaves-room-to-count',
+    part: 'highestNews',
+    becomes: 'told',
+  },
+  {
+    name: 'a witness that acknowledges nothing prevents each start',
+    rule: 'deaf-witness-delays-start-once',
+    becomes: 'return false',
+  },
+]
