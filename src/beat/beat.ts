@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../common/digest.ts'
+import { isWitnessKey, keyNumberOf, witnessKeyId } from '../common/keyIds.ts'
 import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat, reportsOf } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
@@ -13,8 +14,9 @@ import { ownGraceMs } from '../membership/grace.ts'
 import { beatStep, nextBeatMs } from '../membership/heartbeat.ts'
 import { decode, encode, keyIdOf, newRoom, type SaidSender, saidSender, saidVersions } from '../membership/packet.ts'
 import type { ReportCache } from '../membership/report.ts'
+import { withOwnKey } from '../membership/witness.ts'
 import { newLoadLimit, startAlarm } from './eventLoop.ts'
-import { readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
+import { isForOther, readKeys, type SigningKeys, selfTest, selfTestDatagram, signed, verified } from './keys.ts'
 import { type LeaseSocket, openLeaseSocket } from './leaseSocket.ts'
 import {
   type BeatSettings,
@@ -64,6 +66,7 @@ interface Source extends Pick<Datagram, 'boot' | 'seq'> {
   readonly address: string
 }
 
+const unknownNode = { refused: 'unknown-node' } as const
 const statsEveryMs = 5_000
 const collectEveryMs = 60_000
 /** Garbage collection takes about 5 ms. It starts only if nothing is due within this time. */
@@ -82,6 +85,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   const sources = new Map<NodeId, Map<LinkName, Source>>()
   let collectedMs = nowMs()
   let ending = false
+  /** The witness signs with a key of its own, so it cannot check what is signed with the key of the nodes. */
+  let witnessNeedsCopies = false
   let lineOf = newLines()
   let queue = newLineQueue()
   /** The last report from the current connection to the manager. */
@@ -123,14 +128,16 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     if (effect.type === 'tell') tell(lineOf(effect.line))
     else if (effect.type === 'exit') shutDown()
     else if (effect.type !== 'send') lease?.tell(effect)
-    else if (active !== undefined) {
-      const { datagram } = effect
-      active.lastSent = {
-        datagram,
-        bytes: signed(active.keys, encode(active.book, active.keys.send, datagram, unsigned)),
-      }
-      links.send(active.lastSent.bytes)
-    }
+    else if (active !== undefined) send(active, effect.datagram)
+  }
+
+  function send(by: Active, datagram: Datagram): void {
+    const { book, keys } = by
+    const signedWith = (id: number): Buffer => signed({ ...keys, send: id }, encode(book, id, datagram, unsigned))
+    by.lastSent = { datagram, bytes: signedWith(keys.send) }
+    links.send(by.lastSent.bytes)
+    const copyId = witnessKeyId(keys.send)
+    if (witnessNeedsCopies && copyId !== keys.send && keys.secrets.has(copyId)) links.send(signedWith(copyId))
   }
 
   function onTimer(): void {
@@ -170,20 +177,37 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     const { lastSent, lastRead } = active
     if (lastSent?.bytes.equals(datagram)) return post({ type: 'datagram', datagram: lastSent.datagram, link })
     if (lastRead?.bytes.equals(datagram)) return accept(lastRead.datagram, link, address)
-    const bytes = verified(active.keys, datagram)
-    const result = 'refused' in bytes ? bytes : decode(active.book, bytes, active.reportCache)
+    const { book, keys, settings } = active
+    const keyId = keyIdOf(datagram) ?? 0
+    const isByWitnessKey = isWitnessKey(keyId)
+    const sender = isByWitnessKey || settings.self === settings.witness ? saidSender(book, datagram)?.from : undefined
+    if (isForOther(keys, settings, keyId, sender)) return
+    // A new witness starts before the nodes list it, and they cannot know its key without its name.
+    const isNewWitness = isByWitnessKey && settings.witness === undefined && keys.secrets.has(keyNumberOf(keyId))
+    const bytes = isNewWitness ? unknownNode : verified(keys, datagram)
+    const result = 'refused' in bytes ? bytes : decode(book, bytes, active.reportCache)
     if (!('refused' in result)) {
-      active.lastRead = { bytes: datagram, datagram: result }
-      return accept(result, link, address)
+      const isOfWitness = result.from === settings.witness
+      active.lastRead = { bytes: datagram, datagram: isOfWitness && isByWitnessKey ? withOwnKey(result) : result }
+      witnessNeedsCopies ||= isOfWitness && isByWitnessKey
+      accept(active.lastRead.datagram, link, address)
+      if (isOfWitness && !isByWitnessKey && isNewest(result)) witnessNeedsCopies = false
+      return
     }
-    if (!('refused' in bytes)) tellUnreadable(saidSender(active.book, bytes))
+    if (!('refused' in bytes)) tellUnreadable(saidSender(book, bytes))
     const hasOtherKey = result.refused === 'wrong-key' || result.refused === 'unknown-key'
     const isStranger = hasOtherKey && strangers.isStranger(active.book, active.settings.self, datagram, address)
     const mistake = refusals.count(isStranger ? 'wrong-cluster' : result.refused, address)
     if (mistake === undefined) return
     const port = active.settings.links.find(({ name }) => name === link)?.port
-    const header = { keyId: keyIdOf(datagram), version: saidVersions(datagram).version, isStranger, port }
+    const header = { keyId: keyNumberOf(keyId), version: saidVersions(datagram).version, isStranger, port }
     tell({ type: 'trouble', code: mistake, text: refusalText(mistake, address, link, header), link, source: address })
+  }
+
+  /** A recording from the time of one key must not end the copies for the witness. */
+  function isNewest({ from, boot, seq }: Datagram): boolean {
+    const session = state.peers.find(({ name }) => name === from)?.session
+    return session?.boot === boot && session.newest === seq
   }
 
   function accept(datagram: Datagram, link: LinkName, address: string): void {
@@ -222,6 +246,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       realtime,
       renews: true,
       bridgesStops: true,
+      knowsWitness: true,
       watchdog: watchdog.isOpen(),
     })
     post({ type: 'attach' })
@@ -343,7 +368,7 @@ function activate(settings: BeatSettings): Active | string {
   const book = codebook(settings.clusterName, settings.nodes, settings.groups, fnv1a)
   if (!book.indexOf.has(settings.self)) return `the settings do not list this node, ${settings.self}`
   if (settings.keys === undefined) return 'tandemd has sent no keys for signing heartbeats'
-  const keys = readKeys(settings.keys)
+  const keys = readKeys(settings.keys, settings.witness === settings.self ? undefined : settings.witness)
   const failed = selfTest(keys, encode(book, keys.send, selfTestDatagram(settings)))
   return failed === undefined ? { settings, book, keys, reportCache: new Map() } : `self-test failed: ${failed}`
 }

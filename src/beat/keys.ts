@@ -2,11 +2,16 @@
  * Signs and verifies heartbeats: the last 32 bytes of a datagram are an HMAC-SHA256 of all bytes before them, checked before
  * anything is parsed. The datagram names only the number of the key. Algorithm and length are fixed, so a sender cannot choose
  * weaker ones.
+ *
+ * A witness may have only keys of its own, which the nodes compute from theirs. A node accepts such a key from the witness alone.
+ * It sends each heartbeat twice then, once for its partner and once for the witness, and each host skips the copy for the other.
  */
 import { createHmac, createSecretKey, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto'
-import { noNodeFlags, type Report } from '../common/types.ts'
+import { isWitnessKey, keyNumberOf, witnessKeyId } from '../common/keyIds.ts'
+import { type NodeId, noNodeFlags, type Report } from '../common/types.ts'
 import { wire } from '../membership/datagram.ts'
 import { keyIdOf, longestBytes, shortestBytes, tagBytes } from '../membership/packet.ts'
+import { witnessSecret } from '../system/witnessSecret.ts'
 import type { BeatSettings } from './lines.ts'
 
 export interface SigningKeys {
@@ -14,11 +19,32 @@ export interface SigningKeys {
   readonly secrets: ReadonlyMap<number, KeyObject>
 }
 
-export function readKeys({ send, secrets }: NonNullable<BeatSettings['keys']>): SigningKeys {
-  const keys = Object.entries(secrets).map(
-    ([id, hex]) => [Number(id), createSecretKey(Buffer.from(hex, 'hex'))] as const,
-  )
-  return { send, secrets: new Map(keys) }
+/** @param witness only on a node: the host whose keys to add. */
+export function readKeys({ send, secrets }: NonNullable<BeatSettings['keys']>, witness?: NodeId): SigningKeys {
+  const keys = new Map<number, KeyObject>()
+  for (const [id, hex] of Object.entries(secrets)) {
+    const secret = Buffer.from(hex, 'hex')
+    keys.set(Number(id), createSecretKey(secret))
+    if (witness !== undefined) keys.set(witnessKeyId(Number(id)), createSecretKey(witnessSecret(secret, witness)))
+  }
+  return { send, secrets: keys }
+}
+
+/**
+ * Whether a datagram with that key is meant for another host. A node must not look further at one that a witness could have signed
+ * in the name of a node.
+ *
+ * @param sender as the datagram says; undefined: no host of this cluster.
+ */
+export function isForOther(
+  { secrets }: SigningKeys,
+  { self, witness }: Pick<BeatSettings, 'self' | 'witness'>,
+  keyId: number,
+  sender: NodeId | undefined,
+): boolean {
+  if (sender === undefined) return false
+  if (self !== witness) return isWitnessKey(keyId) && sender !== witness
+  return !secrets.has(keyId) && secrets.has(isWitnessKey(keyId) ? keyNumberOf(keyId) : witnessKeyId(keyId))
 }
 
 /** Appends the signature to `bytes`. It signs with key number `send`, so the header in `bytes` must contain that number. */

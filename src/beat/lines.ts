@@ -74,6 +74,8 @@ export type FromBeat =
       readonly renews?: boolean
       /** Its bridge leaves time to stop services after a slow restart. That of release 0.3.0 does not. */
       readonly bridgesStops?: boolean
+      /** It can use the keys of a witness. That of release 0.4.0 cannot. */
+      readonly knowsWitness?: boolean
       /** The watchdog device of this host is open. */
       readonly watchdog?: boolean
     }

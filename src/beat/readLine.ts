@@ -231,6 +231,7 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
     realtime: isBoolean,
     renews: isMissingOr(isBoolean),
     bridgesStops: isMissingOr(isBoolean),
+    knowsWitness: isMissingOr(isBoolean),
     watchdog: isMissingOr(isBoolean),
   },
   gen: { gen: isCounter },

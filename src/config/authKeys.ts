@@ -2,7 +2,9 @@
  * Reads authkeys. `NUMBER METHOD KEY` defines a key, and `auth NUMBER` selects the one that signs heartbeats. Heartbeats signed
  * with any of the keys are accepted. Tandem always signs with HMAC-SHA256, and METHOD only says how KEY is written: as 64
  * hexadecimal digits for `sha256`, as plain text for Heartbeat's `md5` and `sha1`. Messages never contain a key.
+ * The method `witness` marks a key that signs only for the witness (`beat/keys.ts`).
  */
+import { witnessKeyId } from '../common/keyIds.ts'
 import { checkCharacters, checkLineSeparators } from './doubts.ts'
 import type { SourceFile } from './inputs.ts'
 import { type Word, wordsOf } from './lines.ts'
@@ -12,8 +14,9 @@ import type { Keys } from './settings.ts'
 import { linesOf } from './text.ts'
 import { wholeNumber } from './values.ts'
 
-export const methods = ['sha256', 'sha1', 'md5', 'crc'] as const
+export const methods = ['sha256', 'sha1', 'md5', 'crc', 'witness'] as const
 type Method = (typeof methods)[number]
+const isHex = (method: Method): boolean => method === 'sha256' || method === 'witness'
 const minKeyBytes = 16
 const keyNumber = wholeNumber(0, 15)
 const newKey = (number: Word | number): string =>
@@ -27,7 +30,8 @@ interface Line {
   readonly at: Word
 }
 
-export function readAuthKeys(file: SourceFile, allowInsecure: boolean, diagnostics: Diagnostics): Keys {
+/** @param isNode ha.cf is known, and does not call this host the witness. */
+export function readAuthKeys(file: SourceFile, allowInsecure: boolean, diagnostics: Diagnostics, isNode = true): Keys {
   checkKeyFile(file, diagnostics)
   const secrets = new Map<number, Uint8Array>()
   const defined = new Map<number, Word>()
@@ -63,11 +67,23 @@ export function readAuthKeys(file: SourceFile, allowInsecure: boolean, diagnosti
     if (earlier) reportDuplicate(`key ${number}`, earlier, first, diagnostics)
     defined.set(number, first)
     const secret = readKey(first, rest, line, allowInsecure, diagnostics)
-    if (secret) secrets.set(number, secret)
+    const isOfWitness = rest[0]?.text.toLowerCase() === 'witness'
+    if (isOfWitness && isNode) reportWitnessKey(rest[0]!, diagnostics)
+    if (secret === undefined) continue
+    secrets.delete(isOfWitness ? number : witnessKeyId(number))
+    secrets.set(isOfWitness ? witnessKeyId(number) : number, secret)
   }
   checkAuth(send, defined, diagnostics)
-  return { send: send?.number ?? 0, secrets }
+  const number = send?.number ?? 0
+  return { send: secrets.has(witnessKeyId(number)) ? witnessKeyId(number) : number, secrets }
 }
+
+const reportWitnessKey = (at: Word, diagnostics: Diagnostics): void =>
+  diagnostics.error('HA305', at, {
+    text: 'a key of the witness on a node',
+    why: 'it signs only for the host in the witness line of ha.cf',
+    fix: 'copy authkeys from the other node',
+  })
 
 /**
  * Whether a key line has the method `crc`, or a key shorter than 16 bytes. Old files often still have such lines from the examples
@@ -147,7 +163,7 @@ function readKey(
   }
   if (method === 'crc') return readCrc(number, methodWord, allowInsecure, diagnostics)
   if (!key) {
-    const fix = method === 'sha256' ? newKey(number) : `write ${number.text} ${method} KEY`
+    const fix = isHex(method) ? newKey(number) : `write ${number.text} ${method} KEY`
     const isComment = /^\s+#\S/.test(line.slice(methodWord.endColumn - 1))
     const why = isComment ? 'a key cannot begin with "#", which starts a comment' : 'the key is missing'
     diagnostics.error('HA306', methodWord, { text: `${method} without a key`, why, fix })
@@ -161,7 +177,7 @@ function readKey(
       fix: 'remove it',
     })
   }
-  return method === 'sha256'
+  return isHex(method)
     ? readHex(number, key, diagnostics)
     : readText(number, methodWord, method, key, allowInsecure, diagnostics)
 }

@@ -18,7 +18,8 @@ import { mustStopWhenIsolated, readTiming } from './timing.ts'
 import { isReliable, readWatchdog } from './watchdog.ts'
 
 /** The settings that ha.cf contains. */
-export interface HaCf extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest'> {
+export interface HaCf
+  extends Omit<Settings, 'groups' | 'operations' | 'keys' | 'configDigest' | 'groupsDigest' | 'witnessDigest'> {
   /** Whether authkeys may contain `crc` and short keys. */
   readonly allowInsecureAuth: boolean
 }

@@ -163,7 +163,12 @@ function checkProtection(haCf: HaCf, groups: readonly Group[], diagnostics: Diag
 
 const readKeys = (file: SourceFile, haCf: HaCf | undefined, diagnostics: Diagnostics): Keys | undefined =>
   isThere(file, newKeys(file.name), diagnostics)
-    ? readAuthKeys(file, haCf?.allowInsecureAuth ?? false, diagnostics)
+    ? readAuthKeys(
+        file,
+        haCf?.allowInsecureAuth ?? false,
+        diagnostics,
+        haCf !== undefined && haCf.self !== haCf.witness,
+      )
     : undefined
 
 const isWarning = ({ level }: ConfigProblem): boolean => level === 'warning'
@@ -178,8 +183,10 @@ function settle(haCf: HaCf, groups: readonly Group[], keys: Keys, operations: Op
   const rest = { ...ofHaCf, timing, logging: { ...haCf.logging, ...(shortNames.size > 0 && { shortNames }) } }
   const digests = { configDigest: configDigest(haCf, operations), groupsDigest: groupsDigest(haCf, groups, operations) }
   if (haCf.self === haCf.witness) return { ...rest, fences: new Map(), groups, operations, keys, ...digests }
+  const { fencesFailedStop: _stop, ...unfenced } = { ...haCf, fences: new Map() }
   return {
     ...rest,
+    ...(haCf.witness && haCf.fences.size > 0 && { witnessDigest: configDigest(unfenced, operations) }),
     groups: groups.map(group => withLimits(withoutIdleChecks(group, operations), operations)),
     operations,
     keys,

@@ -26,7 +26,7 @@ export function readIpfail(entries: readonly Entry[], pinged: boolean, diagnosti
 
 const nameOf = (program: Word): string => program.text.slice(program.text.lastIndexOf('/') + 1)
 
-const isIpfail = (program: Word | undefined): boolean => program !== undefined && nameOf(program) === 'ipfail'
+export const isIpfail = (program: Word | undefined): boolean => program !== undefined && nameOf(program) === 'ipfail'
 
 export function readRespawns(entries: readonly Entry[], host: HostFacts, diagnostics: Diagnostics): Respawn[] {
   return entries

@@ -30,7 +30,10 @@ type LinkOfKind =
       readonly loop: boolean
     }
 
-/** From authkeys. The key with the number `send` signs heartbeats. Heartbeats signed with any of the keys are accepted. */
+/**
+ * From authkeys. The key with the number `send` signs heartbeats. Heartbeats signed with any of the keys are accepted.
+ * A key of the method `witness` is listed under `witnessKeyId` of its number.
+ */
 export interface Keys {
   readonly send: number
   readonly secrets: ReadonlyMap<number, Uint8Array>
@@ -157,6 +160,8 @@ export interface Settings {
    * unfenced_takeover, failed_stop, ping nodes, spares and fence lines in ha.cf, and the limits for failures in agents.ini.
    */
   readonly configDigest: number
+  /** The `configDigest` of the witness if that is another one, because it gets no `fence` lines. */
+  readonly witnessDigest?: number
   /** A hash of all groups. Nodes compare it, because haresources must be the same on all of them. */
   readonly groupsDigest: number
 }

@@ -395,6 +395,8 @@ export interface ClusterConfig {
   readonly nodes: readonly NodeId[]
   /** The third node beside a pair: it votes and runs no groups. On the witness itself, `groups` is empty. */
   readonly witness?: NodeId | undefined
+  /** The `configDigest` of a witness that lacks the `fence` lines, and nothing else. */
+  readonly witnessDigest?: number | undefined
   readonly timing: Timing
   readonly groups: readonly Group[]
   readonly autoFailback: boolean

@@ -147,12 +147,14 @@ export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): bool
 
 /**
  * What counts of the report of a peer. `tandem-beat` has dropped what a witness may not say, unless it is of an earlier release.
- * The witness has no haresources, so if it sends or receives, the hash of groups is set to ours.
+ * The witness has neither haresources nor `fence` lines, so the hashes that differ for that reason are set to ours.
  */
 export function admitted({ config, lastReport }: Cluster, { from, report }: Heard): Report {
   const { self, witness, groupsDigest } = config
-  if (from === witness) return { ...witnessReport(report, witness, lastReport), groupsDigest }
-  return self === witness ? { ...report, groupsDigest } : report
+  if (from !== witness && self !== witness) return report
+  const isAlike = from === witness ? report.configDigest === config.witnessDigest : report.fences
+  const told = from === witness ? witnessReport(report, witness, lastReport) : report
+  return { ...told, groupsDigest, configDigest: isAlike ? config.configDigest : told.configDigest }
 }
 
 /**

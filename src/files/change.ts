@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { advise } from '../common/advice.ts'
 import type { Folders } from '../common/folders.ts'
+import { keyNumberOf } from '../common/keyIds.ts'
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -36,6 +37,8 @@ export interface Change {
   readonly node?: string | undefined
   /** The number of the new key. */
   readonly key?: number | undefined
+  /** The witness gets a key of its own, and has not been told the new key of the nodes. */
+  readonly witnessKey?: boolean | undefined
   /** The versions that the files of this node have in the new state. */
   readonly wanted?: Versions | undefined
   /** The checked files for this node, and the versions that they replace. Only if heartbeats show whether a node uses them. */
@@ -50,6 +53,7 @@ const StoredChange = v.looseObject({
   ...v.entriesFromList(['id', 'name', 'advice', 'by', 'time'], v.string()),
   node: v.optional(v.string()),
   key: v.optional(v.number()),
+  witnessKey: v.optional(v.boolean()),
   wanted: v.optional(StoredVersions),
   prepared: v.optional(v.looseObject({ files: StoredFiles, from: StoredVersions, digests: StoredDigests })),
 })
@@ -130,7 +134,7 @@ function filesState({ name, wanted, prepared, node }: Change, { self, inUse, pee
 }
 
 function keyState(key: number, { self, keys: { send, secrets } }: ChangeFacts): string {
-  if (send !== key)
-    return `${self} is in the old state: it signs with the old key${secrets.has(key) ? ', and accepts the new one too' : ''}`
+  if (keyNumberOf(send) !== key)
+    return `${self} is in the old state: it signs with the old key${[...secrets.keys()].map(keyNumberOf).includes(key) ? ', and accepts the new one too' : ''}`
   return `${self} is in the new state: it signs with the new key${secrets.size > 1 ? ', and still accepts the old one' : ''}`
 }

@@ -50,7 +50,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     copies: undefined,
     idle: noNodes,
     groupsDigest: own?.groupsDigest ?? 0,
-    splitPolicy: 'take',
+    splitPolicy: 'take' as const,
     fenceTurnMs: undefined,
     pings: 0,
     standby: false,

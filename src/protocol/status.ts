@@ -326,6 +326,7 @@ export const StatusSchema = v.object({
     {
       pid: optional(number()),
       state: oneOf(['up', 'down']),
+      earlier: optional(onlyTrue('It is still of a release before 0.5.0, and needs a restart.')),
       realtime: flag(),
       lateMaxMs: number('Its longest delay in the last hour.'),
       pauses: number(),

@@ -1,8 +1,10 @@
 import { createHmac } from 'node:crypto'
 import { fc, test as property } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
-import { readKeys, selfTest, signed, verified } from '../../src/beat/keys.ts'
+import { isForOther, readKeys, selfTest, signed, verified } from '../../src/beat/keys.ts'
+import type { NodeId } from '../../src/common/types.ts'
 import { longestBytes, shortestBytes, tagBytes } from '../../src/membership/packet.ts'
+import { witnessSecret } from '../../src/system/witnessSecret.ts'
 
 const secret = '0b'.repeat(32)
 const keys = readKeys({ send: 2, secrets: { 1: 'aa'.repeat(32), 2: secret } })
@@ -53,4 +55,34 @@ describe('refused', () => {
 
 test('the self-test passes with valid keys', () => {
   expect(selfTest(keys, made(2))).toBeUndefined()
+})
+
+describe('the key of a witness', () => {
+  const [alpha, beta, gamma] = ['alpha', 'beta', 'gamma'] as NodeId[] as [NodeId, NodeId, NodeId]
+  const ofNode = readKeys({ send: 2, secrets: { 2: secret } }, gamma)
+  const own = witnessSecret(Buffer.from(secret, 'hex'), gamma).toString('hex')
+  const ofWitness = readKeys({ send: 130, secrets: { 130: own } })
+
+  test('is the HMAC of its name, which later releases must compute alike', () => {
+    expect(own).toBe(createHmac('sha256', Buffer.from(secret, 'hex')).update('key of the witness gamma').digest('hex'))
+    expect(verified(ofNode, signed(ofWitness, made(130)))).toEqual(Buffer.from(made(130)))
+  })
+
+  test('does not pass for the key of the nodes', () => {
+    expect(verified(ofNode, signed(ofWitness, made(2)))).toEqual({ refused: 'wrong-key' })
+  })
+
+  test('counts on a node only for the witness, so the copies that the nodes send to it are of no use', () => {
+    const isSkipped = (sender: NodeId) => isForOther(ofNode, { self: alpha, witness: gamma }, 130, sender)
+    expect([alpha, beta, gamma].map(isSkipped)).toEqual([true, true, false])
+  })
+
+  test('a witness skips the copy that it cannot check, but reports an unknown key', () => {
+    const skipped = (its: typeof keys) =>
+      [2, 130, 3].map(id => isForOther(its, { self: gamma, witness: gamma }, id, alpha))
+    expect([skipped(ofWitness), skipped(keys)]).toEqual([
+      [true, false, false],
+      [false, true, false],
+    ])
+  })
 })

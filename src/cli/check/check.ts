@@ -8,6 +8,7 @@ import { ocfPath, parseOcf } from '../../agents/ocf/ocf.ts'
 import { parameterJudge } from '../../agents/ocf/parameters.ts'
 import { earlyContext, meaningOf, resolve } from '../../agents/resolve.ts'
 import { sayDuration as say } from '../../common/duration.ts'
+import { isWitnessKey, keyNumberOf } from '../../common/keyIds.ts'
 import type { Group, NodeId, Resource, SplitPolicy } from '../../common/types.ts'
 import { sayAlert } from '../../config/alerts.ts'
 import { hiderFor } from '../../config/hider.ts'
@@ -172,8 +173,8 @@ function describeUnfenced(settings: Settings): [string, string][] {
 }
 
 function describeKeys({ send, secrets }: Settings['keys']): string {
-  const others = [...secrets.keys()].filter(number => number !== send)
-  return `number ${send} signs heartbeats${others.length > 0 ? `, ${others.join(', ')} accepted too` : ''}`
+  const others = [...secrets.keys()].filter(id => id !== send).map(keyNumberOf)
+  return `number ${keyNumberOf(send)} signs heartbeats${isWitnessKey(send) ? ' for the witness only' : ''}${others.length > 0 ? `, ${others.join(', ')} accepted too` : ''}`
 }
 
 function describeGroup({ name, homes, resources }: Group, { operations }: Settings): [string, string][] {

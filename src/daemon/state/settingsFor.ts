@@ -11,6 +11,7 @@ export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig 
   self: settings.self,
   nodes: settings.nodes,
   witness: settings.witness,
+  witnessDigest: settings.witnessDigest,
   timing: settings.timing,
   groups: settings.groups,
   autoFailback: settings.autoFailback,
