@@ -1,5 +1,6 @@
 /** Runs one command on a node just as `ssh NODE COMMAND` does: as the user of the login, and with the host key checks of ssh. */
 import { shellWord } from '../common/shellWord.ts'
+import { printable } from '../common/untrustedText.ts'
 import { startProcess } from '../system/program.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { notFinished, type Result, runProgram } from './remote.ts'
@@ -23,13 +24,28 @@ export const unattendedSsh = (node: string, words: readonly string[]): { file: s
 export const runBySsh = (node: string, words: readonly string[], input: string): Promise<Result> =>
   runProgram(['ssh', '--', node, commandLine(words)], input)
 
-/** Gives the command our input and our terminal. Returns its exit code, or `notFinished.lost` if ssh has failed. */
-export function showBySsh(node: string, words: readonly string[], terminal: Terminal): Promise<number> {
+/**
+ * Gives the command our input and our terminal. Returns its exit code, or `notFinished.lost` if ssh has failed.
+ *
+ * @param isWitness that host gets neither of them, nor the ssh agent, and can print only plain text.
+ */
+export function showBySsh(
+  node: string,
+  words: readonly string[],
+  terminal: Terminal,
+  isWitness = false,
+): Promise<number> {
+  const hasTty = terminal.isTty && !isWitness
+  const shown = (text: string): string =>
+    isWitness ? text.replace(/[^\r\n]+|\r/g, line => (line === '\r' ? '' : printable(line))) : text
   return new Promise(resolve => {
-    const args = [...(terminal.isTty ? ['-t'] : []), '--', node, commandLine(words)]
-    const child = startProcess('ssh', args, { stdio: terminal.isTty ? 'inherit' : ['inherit', 'pipe', 'pipe'] })
-    child.stdout?.setEncoding('utf8').on('data', terminal.out)
-    child.stderr?.setEncoding('utf8').on('data', terminal.err)
+    const options = isWitness ? ['-T', '-a', '-x', '-o', 'ClearAllForwardings=yes'] : hasTty ? ['-t'] : []
+    const args = [...options, '--', node, commandLine(words)]
+    const child = startProcess('ssh', args, {
+      stdio: hasTty ? 'inherit' : [isWitness ? 'ignore' : 'inherit', 'pipe', 'pipe'],
+    })
+    child.stdout?.setEncoding('utf8').on('data', text => terminal.out(shown(text)))
+    child.stderr?.setEncoding('utf8').on('data', text => terminal.err(shown(text)))
     child.on('error', () => resolve(notFinished.lost))
     child.on('close', code => resolve(code ?? notFinished.lost))
   })

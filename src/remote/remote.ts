@@ -1,5 +1,6 @@
 /** A node on which a command of `tandem` runs programs as root: another node over ssh (connect.ts), or this host. */
 import { hostname } from 'node:os'
+import { printable } from '../common/untrustedText.ts'
 import { fixedPath, startProcess } from '../system/program.ts'
 
 export interface RunOptions {
@@ -41,7 +42,7 @@ export const limited = (argv: readonly string[], timeoutMs: number): string[] =>
 /** Says in one line why a program has failed: the last line that it printed, or its exit code. */
 export function failureOf({ code, stdout, stderr }: Result): string {
   if (code === notFinished.timedOut) return 'it did not finish in time, or was killed'
-  return (stderr.trim() || stdout.trim()).split('\n').at(-1) || `exit code ${code}`
+  return printable((stderr.trim() || stdout.trim()).split('\n').at(-1)!) || `exit code ${code}`
 }
 
 /** This host. The caller must be root. */

@@ -20,6 +20,7 @@ import {
   untilStatus,
   well,
 } from '../integration/nodeLab.ts'
+import { latestRelease, withRelease } from '../released/releases.ts'
 
 export const forCluster = ['root', 'openssh-server']
 
@@ -38,8 +39,13 @@ export interface Typed {
 export interface RunningCluster {
   readonly lab: NodeLab
   readonly observer: Observer
-  /** Switches all hosts off and wipes them. Then starts the nodes that this ha.cf lists, with the group on alpha. */
-  reset(haCf: string): Promise<void>
+  /**
+   * Switches all hosts off and wipes them. Then starts the nodes that this ha.cf lists, with the group on alpha.
+   * @param earlier these hosts get the last release.
+   */
+  reset(haCf: string, earlier?: readonly string[]): Promise<void>
+  /** Gives a host the last release, or the present code. That takes effect at its next boot. */
+  install(name: string, release: 'earlier' | 'present'): void
   /** Switches a host on. tandemd starts if it is enabled. */
   boot(name: string): Promise<void>
   /** Replaces a host by a machine that has only the package. */
@@ -92,10 +98,13 @@ export async function openCluster(): Promise<RunningCluster> {
   const observer = await startObserver(resolve('test/hosts/observer.pl'), client, lab.lan, watched, 694, () => {})
   observer.probe(10, address)
 
+  let withEarlier = new Set<string>()
+
   async function boot(name: string): Promise<void> {
     const node = lab.node(name)
+    const programs = withEarlier.has(name) ? withRelease(lab, latestRelease) : lab
     await powerOn(node)
-    await ownSystem(lab, node)
+    await ownSystem(programs, node)
     const script = `
       mkdir -p /var/lib/tandem /root/.ssh /run/sshd
       mount --bind ${node.stateDir} /var/lib/tandem
@@ -106,7 +115,7 @@ export async function openCluster(): Promise<RunningCluster> {
       cp hosts /etc/hosts; cp key /root/.ssh/id_ed25519; cp key.pub /root/.ssh/authorized_keys
       echo "* $(cat key.pub)" >/root/.ssh/known_hosts
       /usr/sbin/sshd -f /dev/null -h ${lab.dir}/key -o StrictModes=no ${name === 'gamma' ? postQuantum : ''}`
-    await shell(node, script, systemctl(tandemUnits(lab, node)))
+    await shell(node, script, systemctl(tandemUnits(programs, node)))
     await lab.heal(name)
     if (existsSync(join(node.host.dir, 'enabled'))) await shell(node, 'systemctl enable --now tandemd')
   }
@@ -127,7 +136,9 @@ export async function openCluster(): Promise<RunningCluster> {
     lab,
     observer,
     boot,
-    async reset(haCf) {
+    install: (name, release) => void withEarlier[release === 'earlier' ? 'add' : 'delete'](name),
+    async reset(haCf, earlier = []) {
+      withEarlier = new Set(earlier)
       await Promise.all(nodes.map(wipe))
       const members = nodes.filter(({ name }) => haCf.includes(name))
       for (const node of members) {

@@ -50,7 +50,7 @@ describe('a witness', { ...needs(...forCluster), timeout: 180_000 }, () => {
     await type('beta', 'tandem push --yes')
     await cluster.untilWell('alpha', 'beta', 'gamma')
     expect(await type('alpha', 'tandem push --yes')).toContain('Nothing to do')
-    expect(await type('gamma', 'tandem push --yes --overwrite', 4)).toContain('type the command on another node')
+    expect(await type('gamma', 'tandem push --yes --overwrite', 4)).toContain('type the command on alpha or beta')
     await powerLoss(cluster.lab, cluster.lab.node('alpha'))
     await untilStatus(cluster.lab.node('beta'), 'the take-over', runs('web', 'beta'), 60_000)
   })
@@ -111,9 +111,9 @@ describe('a witness', { ...needs(...forCluster), timeout: 180_000 }, () => {
       await type('beta', 'tandem push --yes --overwrite')
     })
 
-    test('gets a new key', async () => {
+    test('gets a key of its own, by which the next commands find its folder', async () => {
       await type('beta', 'tandem key rotate --yes')
-      expect((await on('gamma', `cat ${folder}/web/authkeys`)).trim()).toBe(cluster.read('alpha', 'authkeys').trim())
+      expect(await on('gamma', `cat ${folder}/web/authkeys`)).toMatch(/^auth 2\n2 witness \w{64}\n?$/)
       await untilWell('web')
       expect(await rest()).toBe(before)
     })

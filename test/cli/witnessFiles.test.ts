@@ -2,10 +2,11 @@
 import { expect, test } from 'vitest'
 import { textOf, withText } from '../../src/files/sharedFiles.ts'
 import type { Member } from '../../src/tools/change/member.ts'
-import { followsNodes, witnessFiles } from '../../src/tools/change/witnessFiles.ts'
+import { followsNodes, witnessHaCf } from '../../src/tools/change/witnessFiles.ts'
 import { filesFor } from '../../src/tools/setup/files.ts'
 import type { Network, Pair } from '../../src/tools/setup/networks.ts'
 import { filesForWitness, findWitnessLink } from '../../src/tools/setup/witness.ts'
+import { asWitness, listInstances } from '../../src/tools/setup/witnessHost.ts'
 
 const filesOf = (haCf: string) => ({ 'ha.cf': withText({ base64: '', mode: 0o644 }, haCf) })
 const member = (name: string, addresses: object, haCf = '', more = {}) =>
@@ -16,10 +17,10 @@ const nodesWith = (haCf: string) =>
     return member(name, addresses, haCf, { prefixes: { '10.0.0.1': 24, '10.1.0.1': 24, 'fd00::1': 64 } })
   })
 const copyOf = (lines: string, addresses: object) =>
-  textOf(witnessFiles(member('gamma', addresses), filesOf(lines.replaceAll('; ', '\n')), nodesWith(''))['ha.cf'])
+  textOf(witnessHaCf(member('gamma', addresses), filesOf(lines.replaceAll('; ', '\n'))['ha.cf'], nodesWith('')))
 
 test.each([
-  ['ucast eth0 10.0.0.1 10.0.0.2 10.9.0.3 # all', { eth0: ['10.9.0.3'] }, 'the same'],
+  ['ucast eth0 10.0.0.1 10.0.0.2 10.9.0.3 # all', { eth0: ['10.9.0.3'] }, 'ucast eth0 10.0.0.1 10.0.0.2 10.9.0.3'],
   [
     'ucast eth0 10.0.0.1 10.9.0.3; ucast eth1 10.1.0.1',
     { eth1: ['10.9.0.3'] },
@@ -37,7 +38,7 @@ test.each([
   ['mcast eth0 225.0.0.1 694 1 0; bcast eth1', { eth1: ['10.0.0.3'] }, 'mcast eth1 225.0.0.1 694 1 0'],
   ['mcast eth0 225.0.0.1 694 4 0', { eth0: ['10.9.0.3'] }, 'the same'],
 ])('of "%s", a witness with %j gets %s', (lines, addresses, wanted) => {
-  expect(copyOf(lines, addresses)).toBe((wanted === 'the same' ? lines : wanted).replaceAll('; ', '\n'))
+  expect(copyOf(lines, addresses)).toBe(`${(wanted === 'the same' ? lines : wanted).replaceAll('; ', '\n')}\n`)
 })
 
 test('bcast does not reach a witness behind a router', () => {
@@ -72,5 +73,18 @@ test.each([
   expect(own.map(({ path }) => path)).toEqual([`${folder}/ha.cf`, `${folder}/authkeys`])
   const follows = (text: string) =>
     followsNodes(member('gamma', { ens18: ['10.0.0.3'] }, text, { instance }), nodesWith(haCf!.text))
+  expect(own[1]!.text).toMatch(/^auth 1\n1 witness (?!0{64})[0-9a-f]{64}\n$/)
   expect([follows(own[0]!.text), follows(haCf!.text)]).toEqual([true, false])
+})
+
+test('setup takes no name and no address from a witness that would be more than one word in ha.cf', async () => {
+  const remote = { name: 'gamma', run: async () => ({ code: 0, stdout: 'web; reboot\u001b[31m\n', stderr: '' }) }
+  const addresses = ['10.0.0.3', '10.0.0.3\nrespawn root /bin/true', 'fe80::3%a b'].map(address => ({ address }))
+  const texts = { release: '\u001b[31mdebian', architecture: '', version: '', managers: [] }
+  const machine = { name: 'gamma', remote, interfaces: [{ device: 'eth0', addresses }], ...texts }
+  expect(asWitness({ ...machine, name: 'gamma\nrespawn root /bin/true' } as never)).toContain('hostnamectl')
+  const witness = asWitness(machine as never) as Exclude<ReturnType<typeof asWitness>, string>
+  expect(witness).toMatchObject({ release: '[31mdebian', interfaces: [{ addresses: [{ address: '10.0.0.3' }] }] })
+  expect((await witness.remote.run([])).stdout).toBe('web; reboot?[31m\n')
+  expect(await listInstances(witness.remote)).toContain('rename it')
 })

@@ -1,6 +1,7 @@
 /** `--on NODE`: runs the same command on another node, with the ssh settings and keys of the operator. */
 import { hostname } from 'node:os'
 import { exit } from '../../common/exitCodes.ts'
+import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { failureCode } from './pluginCodes.ts'
@@ -25,6 +26,18 @@ const commandNotFound = 127
 
 const isHere = (node: string): boolean => [hostname(), hostname().split('.')[0]].includes(node.toLowerCase())
 
+/** By ha.cf of this host, if there is one. */
+async function isWitness(host: string): Promise<boolean> {
+  const [{ wordsByLine }, { readText }] = await Promise.all([
+    import('../../config/lines.ts'),
+    import('../../system/optionalFiles.ts'),
+  ])
+  const short = (name: string): string => name.toLowerCase().split('.')[0]!
+  return wordsByLine(readText(`${usualFolders.configDir}/ha.cf`)).some(
+    ([first, name]) => first?.text.toLowerCase() === 'witness' && short(name?.text ?? '') === short(host),
+  )
+}
+
 /** Runs the command on `node` and returns its exit code. @param run runs the command here; used if `node` is this host. */
 export async function runOn(
   node: string,
@@ -39,7 +52,7 @@ export async function runOn(
   }
   const { showBySsh } = await import('../../remote/plainSsh.ts')
   const { notFinished } = await import('../../remote/remote.ts')
-  const code = await showBySsh(node, ['tandem', ...words], terminal)
+  const code = await showBySsh(node, ['tandem', ...words], terminal, await isWitness(node))
   if (code === commandNotFound) {
     terminal.err(`tandem: your login on ${node} does not find the command tandem. Is Tandem installed there?\n`)
     terminal.err(`To let all users find it, type as root on ${node}: ln -s /usr/sbin/tandem /usr/local/bin\n`)

@@ -23,6 +23,7 @@ const aboutPush = `
 The command copies ha.cf, haresources, authkeys and the scripts in resource.d. It checks them on
 each node before it changes any. If a node refuses the reload, all nodes get their old files
 back. It refuses to replace a file that was changed on the other node since it was last equal.
+A witness gets only its key and the lines of ha.cf that it needs.
 
   tandem push --dry-run
   tandem push
@@ -57,7 +58,8 @@ are corrected on all nodes.
 
 const aboutRotate = `
 First all nodes accept the new key, then all sign with it, and then all remove the old one. The
-key is never printed.
+key is never printed. If all hosts run release 0.5.0 or later, a witness gets a key of its own,
+which does not sign for a node.
 `
 
 type Work = (session: Session) => Promise<void>

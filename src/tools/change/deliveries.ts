@@ -14,7 +14,9 @@ import type { Step } from './plan.ts'
 import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 import { refuseUnequalKeys } from './unequalKeys.ts'
-import { followsNodes } from './witnessFiles.ts'
+import { fromWitness } from './witnessAnswers.ts'
+import { followsNodes, leftOnWitness, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
+import { type Occasion, whyOneKey } from './witnessKey.ts'
 
 export interface Delivery {
   readonly to: Member
@@ -28,32 +30,51 @@ export interface Delivery {
 }
 
 export interface Wish {
-  /** The files that each node should have. */
+  /** The files that each node should have. A witness gets a part of them. */
   readonly filesFor: (node: Member) => FileSet
   /** The change that the command itself makes in the files. A node that lacks only this change needs no further proof. */
   readonly edit?: (files: FileSet) => FileSet
-  /** The node that only votes. */
-  readonly witness: string | undefined
+  /** The new machine, if there is one. */
+  readonly joining?: Member
 }
 
 const pick = (files: FileSet, names: readonly string[]): FileSet =>
   Object.fromEntries(names.map(name => [name, files[name] ?? null]))
 
 /** Of these files, those that travel to a node: all but agents.ini and password files, unless they are named. */
-export const travelling = (files: FileSet, named: readonly string[], isWitness: boolean): FileSet =>
+export const travelling = (files: FileSet, named: readonly string[]): FileSet =>
   pick(
     files,
-    Object.keys(files).filter(
-      name =>
-        ['ha.cf', 'authkeys', ...named].includes(name) || (!isWitness && (name === 'haresources' || isScript(name))),
-    ),
+    Object.keys(files).filter(name => ['ha.cf', 'haresources', 'authkeys', ...named].includes(name) || isScript(name)),
   )
+
+const occasionFor = (witness: Member, { joining }: Wish): Occasion => (witness === joining ? 'join' : 'push')
+
+/** What that host gets. */
+export function wantedOn(host: Member, members: readonly Member[], wish: Wish, session: Session): FileSet {
+  const files = wish.filesFor(host)
+  if (!host.isWitness) return files
+  return {
+    'ha.cf': witnessHaCf(host, files['ha.cf']!, members),
+    authkeys: witnessKeyFile(host, members, occasionFor(host, wish), session),
+  }
+}
+
+/** Says which secrets the witness has, or gets. */
+export function noteWitness(members: readonly Member[], wish: Wish, { terminal, configDir }: Session): void {
+  const witness = members.find(({ isWitness }) => isWitness)
+  if (witness === undefined) return
+  const [left, oneKey] = [leftOnWitness(witness, configDir), whyOneKey(witness, members, occasionFor(witness, wish))]
+  if (left) terminal.err(`${left}\n`)
+  if (oneKey) terminal.out(`${oneKey}\n`)
+}
 
 /** Prints the differences and the result of the checks. Rejects if the files must not be delivered. */
 export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, session: Session): Promise<Delivery[]> {
   refuseOldDaemons(nodes)
+  noteWitness(nodes, wish, session)
   const compared = nodes.map(to => {
-    const wanted = wish.filesFor(to)
+    const wanted = wantedOn(to, nodes, wish, session)
     const differing = Object.keys(wanted).filter(name => versionOf(wanted[name]) !== versionOf(to.files[name]))
     return { to, wanted, files: pick(wanted, differing), present: pick(to.files, Object.keys(wanted)) }
   })
@@ -62,18 +83,24 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
   const checks = await Promise.all(compared.map(({ to, files }) => to.ask('check', { files })))
   for (const [at, { to, files }] of compared.entries()) await refuseUnreadable(to, files, checks[at]!, session)
   if (checks.some(({ cutsOff }) => cutsOff)) refuseUnequalKeys(nodes, session)
-  judge(new Map(nodes.map((node, at) => [node.name, checks[at]!])), wish.witness, session)
+  judge(
+    new Map(nodes.map((node, at) => [node.name, checks[at]!])),
+    nodes.find(({ isWitness }) => isWitness)?.name,
+    session,
+  )
+  const isVisible = checks.some(
+    ({ before, digests }, at) => !nodes[at]!.isWitness && before && !sameDigests(before, digests!),
+  )
   return compared.map(({ to, wanted, files, present }, at) => {
     const { digests, refusal } = checks[at]!
-    const isVisible = checks.some(({ before, digests }) => before && !sameDigests(before, digests!))
-    const prepared = isVisible ? { files, from: versionsOf(present), digests: digests! } : undefined
+    const prepared = isVisible && digests ? { files, from: versionsOf(present), digests } : undefined
     return { to, files, present, refusal, record: { wanted: versionsOf(wanted), prepared } }
   })
 }
 
 type Compared = Pick<Delivery, 'to' | 'files'>
 
-async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wish, session: Session): Promise<void> {
+async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, session: Session): Promise<void> {
   const { here } = session
   const fileOn = (node: Member, name: string) => ({ now: versionOf(node.files[name]), past: node.past[name] ?? [] })
   const members = all.map(({ to }) => to)
@@ -84,7 +111,8 @@ async function refuseToOverwrite(all: readonly Compared[], { edit, witness }: Wi
       // An undone `tandem node add` has removed the files of the new machine again, but it remembers that it had them.
       const isNewMachine = !to.files['ha.cf'] && !to.files[name]
       if (lacksOnlyEdit || isNewMachine) continue
-      if (name === 'ha.cf' && to.name === witness && followsNodes(to, members)) continue
+      // No node has ever had the files of a witness, so their versions tell nothing.
+      if (to.isWitness && (name === 'ha.cf' ? followsNodes(to, members) : to.files['ha.cf'])) continue
       const verdict = sinceLastEqual(fileOn(here, name), fileOn(to, name))
       if (verdict === 'unchanged') continue
       if (name === 'authkeys') refuseUnequalKeys(members, session)
@@ -116,8 +144,10 @@ function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined
   const errors = all.flatMap(([node, { errors, invalid }]) =>
     [...errors, ...(invalid ? [invalid] : [])].map(line => `  ${node}: ${line}\n`),
   )
-  if (errors.length > 0)
-    throw new Failure(`the new files have errors:\n${errors.join('')}Nothing was changed.`, exit.failed)
+  if (errors.length > 0) {
+    const byWitness = checks.get(witness ?? '')?.errors.length === errors.length ? ` ${fromWitness(witness!)}` : ''
+    throw new Failure(`the new files have errors:\n${errors.join('')}Nothing was changed.${byWitness}`, exit.failed)
+  }
   for (const [node, { cutsOff }] of all)
     if (cutsOff) throw new Failure(`nothing was changed, because ${node} would lose contact: ${cutsOff}`)
   const [first, ...others] = all.filter(([node]) => node !== witness)

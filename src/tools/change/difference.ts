@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isPasswordName } from '../../common/untrustedText.ts'
+import { isPasswordName, printable } from '../../common/untrustedText.ts'
 import { withoutCheckSecrets } from '../../config/checkSecrets.ts'
 import { coverResources, coverSection, coverSettings, withoutLengths } from '../../config/coveredLines.ts'
 import { shownValue } from '../../config/secretParts.ts'
@@ -65,7 +65,7 @@ async function differingLines(from: string, to: string): Promise<readonly string
     writeFileSync(join(folder, 'from'), from)
     const { stdout } = await runProgram(['diff', '-U0', join(folder, 'from'), '-'], to)
     const lines = stdout.split('\n').slice(2)
-    return lines.filter(line => /^[-+]/.test(line)).map(line => `${line[0]} ${line.slice(1)}`)
+    return lines.filter(line => /^[-+]/.test(line)).map(line => `${line[0]} ${printable(line.slice(1))}`)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

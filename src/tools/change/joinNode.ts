@@ -17,7 +17,7 @@ import { Failure, inSafeOrder, type Member } from './member.ts'
 import { type MachineFlags, meetNewMachine, type NewMachine } from './newMachine.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { passwordFiles, type Session } from './session.ts'
-import { addressesOnLinks, witnessFiles } from './witnessFiles.ts'
+import { addressesOnLinks } from './witnessFiles.ts'
 
 export interface JoinFlags extends MachineFlags {
   readonly witness?: boolean
@@ -55,7 +55,7 @@ export async function addNode(typed: string, flags: JoinFlags, session: Session)
   const newcomer = { name, isWitness: name === witness, fence: flags.fence }
   const withLines = await linesTo(joining, members, witness, session)
   const edit = (haCf: string): string => withLines(withNode(haCf, newcomer, homes))
-  const [own, ...others] = await prepare(joining, members, edit, witness, session)
+  const [own, ...others] = await prepare(joining, members, edit, session)
   // A node refuses to forget a peer that it has never heard until initdead is over.
   const undoMs = settings.timing.initdeadMs + 10_000
   const order = (verb: 'standby' | 'unstandby') => () => joining.ask('order', { verb })
@@ -94,7 +94,8 @@ export async function replaceNode(typed: string, flags: JoinFlags, session: Sess
   if (name === settings.self) throw new Failure(`${name} is this node; type the command on another node of the cluster`)
   const members = inSafeOrder(await session.members(name))
   const change = changeOf('replace', name, flags, session)
-  const listener = members.find(({ status }) => status !== undefined)
+  const running = members.filter(({ status }) => status !== undefined)
+  const listener = running.find(({ isWitness }) => !isWitness) ?? running[0]
   if (!listener) throw new Failure('tandemd runs on no other node; first type here: systemctl start tandemd')
   const joining = await meetNewMachine(name, flags, name === settings.witness ? 'witness' : 'node', session)
   if (joining === undefined) return
@@ -108,7 +109,7 @@ export async function replaceNode(typed: string, flags: JoinFlags, session: Sess
   const hosts = [joining, ...members].map(({ addresses }) => addresses)
   const withLines = await linesTo(joining, members, settings.witness, session)
   const edit = (haCf: string): string => withLines(withoutAddresses(haCf, hosts))
-  const [own, ...others] = await prepare(joining, members, edit, settings.witness, session)
+  const [own, ...others] = await prepare(joining, members, edit, session)
   const changed = others.filter(({ to, files }) => Object.keys(files).length > 0 || !to.isLoaded)
   // A node of a pair that hears no peer starts the groups after initdead. It must be stopped again before that.
   const start = hearing(startStep(joining), name, 0.75 * settings.timing.initdeadMs, listener)
@@ -164,27 +165,18 @@ function prepare(
   joining: Member,
   members: readonly Member[],
   editHaCf: (haCf: string) => string,
-  witness: string | undefined,
   session: Session,
 ): Promise<Delivery[]> {
   const { here, named, settings, configDir, terminal } = session
-  if (here.name === witness) throw new Failure('the witness lacks haresources; type the command on another node')
   const edit = (files: FileSet): FileSet =>
     files['ha.cf'] ? { ...files, 'ha.cf': withText(files['ha.cf'], editHaCf(textOf(files['ha.cf']))) } : files
-  const passwords =
-    joining.name === witness ? [] : passwordFiles(settings, configDir).filter(name => !joining.files[name])
-  function filesFor(node: Member): FileSet {
-    const files = travelling(
-      edit(here.files),
-      node === joining ? [...named, ...passwords] : named,
-      node.name === witness,
-    )
-    return node.name === witness ? witnessFiles(node, files, [joining, ...members]) : files
-  }
+  const passwords = passwordFiles(settings, configDir).filter(name => !joining.files[name])
+  const filesFor = (node: Member): FileSet =>
+    travelling(edit(here.files), node === joining ? [...named, ...passwords] : named)
   const agentsIni = versionOf(filesFor(joining)['agents.ini'] ?? joining.files['agents.ini'])
-  if (here.files['agents.ini'] && agentsIni === 'missing' && joining.name !== witness)
+  if (here.files['agents.ini'] && agentsIni === 'missing' && !joining.isWitness)
     terminal.out(`${joining.name} has no agents.ini. To copy the file of this node, add agents.ini to the command.\n`)
-  return prepareDeliveries([joining, ...members], { filesFor, edit, witness }, session)
+  return prepareDeliveries([joining, ...members], { filesFor, edit, joining }, session)
 }
 
 /** The new machine gets its files from the command alone, so it has nothing to catch up with. */

@@ -45,6 +45,8 @@ export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<Chang
 export interface Member extends Snapshot {
   readonly name: string
   readonly ask: Ask
+  /** By the files of this node, not by its own word. */
+  readonly isWitness?: boolean
   /** On a witness of several clusters: the instance of tandem-witness@.service for this one. */
   readonly instance?: string | undefined
 }
@@ -83,6 +85,11 @@ function answerOf<T>(name: string, outcome: Outcome): T {
 export const groupsOn = ({ name, status }: Member): readonly string[] =>
   status?.groups.filter(({ on }) => on.includes(name)).map(group => group.name) ?? []
 
-/** Nodes without groups come first: if new files do harm, it shows there before it can reach a service. */
+const loadOf = (node: Member): number => (node.isWitness ? -1 : groupsOn(node).length)
+
+/**
+ * Nodes without groups come first: if new files do harm, it shows there before it can reach a service. The witness is the very first,
+ * so that its failure undoes nothing on a node.
+ */
 export const inSafeOrder = (members: readonly Member[]): readonly Member[] =>
-  members.toSorted((a, b) => groupsOn(a).length - groupsOn(b).length || a.name.localeCompare(b.name))
+  members.toSorted((a, b) => loadOf(a) - loadOf(b) || a.name.localeCompare(b.name))

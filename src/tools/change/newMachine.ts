@@ -8,6 +8,7 @@ import { inspect, type Machine, whyNotFree, whyUnlike } from '../setup/machine.t
 import { type PrepareFlags, planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
 import { carryOut, renderSteps } from '../setup/steps.ts'
+import { asWitness, withoutEscapes } from '../setup/witnessHost.ts'
 import { Failure, type Member, notConfirmed, wrongHost } from './member.ts'
 import type { Session } from './session.ts'
 
@@ -32,11 +33,13 @@ export async function meetNewMachine(
   joinsAs: 'node' | 'witness',
   session: Session,
 ): Promise<NewMachine | undefined> {
-  const remote = unlessProblem(await session.logIn(name, flags.host))
-  const [here, there] = (await Promise.all([inspect(thisHost()), inspect(remote)])).map(unlessProblem) as [
+  const login = unlessProblem(await session.logIn(name, flags.host))
+  const remote = joinsAs === 'witness' ? withoutEscapes(login) : login
+  const [here, met] = (await Promise.all([inspect(thisHost()), inspect(remote)])).map(unlessProblem) as [
     Machine,
     Machine,
   ]
+  const there = joinsAs === 'witness' ? unlessProblem(asWitness(met)) : met
   const isInstalled = await hasTandem(remote)
   // Files and a tandemd may be from an interrupted run of this command. The caller judges them.
   const managers = there.managers.filter(unit => unit !== 'tandemd')

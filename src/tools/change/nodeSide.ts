@@ -21,11 +21,17 @@ import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions 
 import { hostFacts } from '../../files/readFiles.ts'
 import { editedSince, type FileSet, readShared, textOf, type Versions, writeShared } from '../../files/sharedFiles.ts'
 import type { ControlRequest, TrialResult } from '../../protocol/requests.ts'
-import type { Status } from '../../protocol/status.ts'
+import type { NodeStatus, Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
 import { instanceFolders, unitOf } from '../setup/witnessHost.ts'
 import { whyNotHeard } from './contact.ts'
 import { nodesIn } from './editNodes.ts'
+
+/** What the commands read of a status. */
+interface KnownStatus extends Pick<Status, 'version' | 'groups'> {
+  readonly beat: Pick<Status['beat'], 'earlier'>
+  readonly nodes: readonly (Pick<NodeStatus, 'name' | 'state'> & Partial<NodeStatus>)[]
+}
 
 export interface Snapshot {
   /** The name that this host has in a cluster. */
@@ -35,10 +41,13 @@ export interface Snapshot {
   readonly files: FileSet
   readonly past: PastVersions
   readonly change: Change | undefined
+  /** Only from a witness, in place of `change`; and the files that it has but does not need. See `witnessAnswers.ts`. */
+  readonly hasChange?: boolean
+  readonly needless?: readonly string[]
   /** A sentence for each of these two records that is damaged. Releases up to 0.3.0 do not send it. */
   readonly unread?: readonly string[]
   /** Undefined if tandemd does not run. */
-  readonly status: Status | undefined
+  readonly status: KnownStatus | undefined
   /** False if the files were edited since the last reload, or that reload was taken back. */
   readonly isLoaded: boolean
   /** The IP addresses of each interface, with or without carrier, under each of its names. */

@@ -20,7 +20,7 @@ export interface Step {
 }
 
 export interface Plan {
-  readonly change: Pick<Change, 'name' | 'advice' | 'node' | 'key'>
+  readonly change: Pick<Change, 'name' | 'advice' | 'node' | 'key' | 'witnessKey'>
   /** The nodes that take part, each with its own part of the record. */
   readonly nodes: ReadonlyMap<Member, Pick<Change, 'wanted' | 'prepared'>>
   /** A phase begins only if the one before is complete on all nodes. If a node is lost, the others still finish the phase. */
@@ -72,7 +72,7 @@ export async function carryOut(plan: Plan, { terminal, flags, here }: Session): 
   }
   for (const [node, { wanted = {} }] of nodes)
     if (progress.lost.size === 0)
-      await unlessLost(node, progress, () => node.ask('end', { id: change.id, equal: wanted }))
+      await unlessLost(node, progress, () => despiteWitness(node, node.ask('end', { id: change.id, equal: wanted })))
   if (progress.lost.size > 0) throw new Failure(lostText(progress), exit.failed)
   terminal.out(`${plan.result}\n`)
 }
@@ -96,6 +96,12 @@ async function unlessLost(node: Member, { lost }: Progress, work: () => Promise<
   return !lost.has(node)
 }
 
+/** The record on a witness only makes a warning there. A witness that refuses to change it must not keep the nodes from ending theirs. */
+const despiteWitness = (node: Member, work: Promise<void>): Promise<void> =>
+  work.catch((error: unknown) => {
+    if (!node.isWitness || error instanceof Lost) throw error
+  })
+
 function lostText({ lost, change }: Progress): string {
   const names = listed([...lost].map(({ name }) => name))
   return `the connection to ${names} is lost, so the change is not finished\nTo see the state, type: tandem status\nWhen ${names} can be reached again, ${change.advice}`
@@ -109,12 +115,12 @@ async function retreat(progress: Progress): Promise<string> {
   try {
     // Withdraw the prepared files first. Otherwise a node could still catch up with a peer that is about to go back.
     for (const [node, { wanted }] of plan.nodes)
-      await unlessLost(node, progress, () => node.ask('begin', { change: { ...change, wanted } }))
+      await unlessLost(node, progress, () => despiteWitness(node, node.ask('begin', { change: { ...change, wanted } })))
     for (const step of begun.toReversed()) await unlessLost(step.on, progress, async () => step.undo?.(change.id))
     if (lost.size > 0) return `The steps were undone on the other nodes, but ${lostText(progress)}`
     // An earlier run of the command may have done steps that this one cannot undo.
     if ([...plan.nodes.keys()].some(node => node.change !== undefined)) return unfinished
-    for (const node of plan.nodes.keys()) await node.ask('end', { id: change.id, equal: {} })
+    for (const node of plan.nodes.keys()) await despiteWitness(node, node.ask('end', { id: change.id, equal: {} }))
     const down = await downSince(plan)
     if (down.length === 0) return 'All steps were undone: the cluster is in the old state.'
     return `All steps were undone, but ${listed(down)} does not run; to see why, type: tandem status`
@@ -128,7 +134,7 @@ async function retreat(progress: Progress): Promise<string> {
 async function downSince({ nodes }: Plan): Promise<readonly string[]> {
   const running = [...nodes.keys()].flatMap(({ status }) => status?.groups.filter(isServing) ?? [])
   const down = new Set(running.map(({ name }) => name))
-  for (const node of [...nodes.keys()].filter(({ status }) => status !== undefined))
+  for (const node of [...nodes.keys()].filter(({ status, isWitness }) => status !== undefined && !isWitness))
     for (const group of (await node.ask('read', { more: [] })).status?.groups ?? [])
       if (!isDown(group) || (group.state === 'starting' && group.why === undefined && group.failedOn.length === 0))
         down.delete(group.name)

@@ -3,14 +3,14 @@ import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { type FileSet, isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
-import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
+import { isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
+import { installStep, noteWitness, prepareDeliveries, travelling, wantedOn } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { Failure, inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { isEarlier, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
-import { hasOwnHaCf, witnessFiles } from './witnessFiles.ts'
+import { fromWitness } from './witnessAnswers.ts'
 
 export async function push(session: Session): Promise<void> {
   const { here, named, settings, terminal } = session
@@ -22,24 +22,19 @@ export async function push(session: Session): Promise<void> {
     )
   const members = await session.members()
   refuseIfBusy(members, 'push')
-  for (const { files } of members) if (files['ha.cf']) refuseOtherNodes(nodesIn(textOf(files['ha.cf'])), session)
+  const nodes = members.filter(({ isWitness }) => !isWitness)
+  for (const { files } of nodes) if (files['ha.cf']) refuseOtherNodes(nodesIn(textOf(files['ha.cf'])), session)
 
-  const { witness } = settings
-  if (here.name === witness && hasOwnHaCf(here, members))
-    throw new Failure(
-      'the ha.cf of this witness does not have the links of the nodes; type the command on another node',
-    )
-  function filesFor(node: Member): FileSet {
-    const files = travelling(here.files, named, node.name === witness)
-    return node.name === witness && node !== here ? witnessFiles(node, files, members) : files
-  }
-  const adapted = members.find(node => versionOf(filesFor(node)['ha.cf']) !== versionOf(here.files['ha.cf']))
-  const apart = adapted ? `, except that the ha.cf of ${adapted.name} has only the lines for this witness` : ''
-  for (const node of members) if (node.name !== witness && here.name !== witness) noteLeftAlone(node, session)
+  const wish = { filesFor: () => travelling(here.files, named) }
+  const apart = settings.witness ? `, except that the witness ${settings.witness} has only what it needs` : ''
+  for (const node of nodes) noteLeftAlone(node, session)
   const needsWork = (node: Member): boolean =>
     node.change !== undefined ||
+    node.hasChange === true ||
     (node.status !== undefined && !node.isLoaded) ||
-    Object.entries(filesFor(node)).some(([name, file]) => versionOf(file) !== versionOf(node.files[name]))
+    Object.entries(wantedOn(node, members, wish, session)).some(
+      ([name, file]) => versionOf(file) !== versionOf(node.files[name]),
+    )
   const names = listed(settings.nodes)
   if (!members.some(needsWork)) {
     const { errors } = await here.ask('check', { files: {} })
@@ -48,14 +43,17 @@ export async function push(session: Session): Promise<void> {
     // The files may have been copied by hand, to a node whose daemon is stopped and would not start with them.
     for (const node of members.filter(one => isEarlier(one, here)))
       await refuseUnreadable(node, {}, await node.ask('check', { files: {} }), session)
+    noteWitness(members, wish, session)
     return terminal.out(`Nothing to do: ${names} use the same files${apart}.\n`)
   }
 
   // This node comes last, because its former files are gone: only tandemd can still return to their lines.
   const order = [...inSafeOrder(members.filter(node => node !== here)), here]
-  const deliveries = await prepareDeliveries(order, { filesFor, witness }, session)
+  const deliveries = await prepareDeliveries(order, wish, session)
   const refusals = deliveries.flatMap(({ to, refusal }) =>
-    refusal && needsWork(to) ? `  ${to.name}: ${clean(refusal)}\n` : [],
+    refusal && needsWork(to)
+      ? `  ${to.name}: ${clean(refusal)}\n${to.isWitness ? `  ${fromWitness(to.name)}\n` : ''}`
+      : [],
   )
   if (refusals.length > 0) throw new Failure(`a reload would be refused:\n${refusals.join('')}Nothing was changed.`)
   const command = ['tandem push', ...named.map(shellWord), ...(session.flags.overwrite ? ['--overwrite'] : [])].join(

@@ -12,8 +12,10 @@ import type { Session } from './session.ts'
 
 const versionOn = ({ version }: Member): string => version ?? '0.1.0'
 
-export const isEarlier = (node: Member, than: Member): boolean =>
-  versionOn(node).localeCompare(versionOn(than), 'en', { numeric: true }) < 0
+export const isBefore = (node: Member, version: string): boolean =>
+  versionOn(node).localeCompare(version, 'en', { numeric: true }) < 0
+
+export const isEarlier = (node: Member, than: Member): boolean => isBefore(node, versionOn(than))
 
 /** A daemon from before an upgrade refuses each reload, although the check of the installed release has passed. */
 export function refuseOldDaemons(nodes: readonly Member[]): void {
@@ -89,17 +91,19 @@ export async function refuseUnreadable(
   node: Member,
   delivered: FileSet,
   theirs: Checked,
-  { here, settings }: Session,
+  { here }: Session,
 ): Promise<void> {
   if (!isEarlier(node, here)) return
-  const files = { 'agents.ini': null, ...node.files, ...delivered }
+  // Of a witness this is only ha.cf, with a text from this node: one that differs is among those delivered.
+  const files = node.isWitness
+    ? { 'agents.ini': null, 'ha.cf': delivered['ha.cf'] ?? node.files['ha.cf']! }
+    : { 'agents.ini': null, ...node.files, ...delivered }
   const ours = await here.ask('check', { files })
   const objections = onlyTheirs(theirs, ours)
-  const hasGroups = ![node.name, here.name].includes(settings.witness ?? '')
   const unknown = objections
     .filter(one => isAboutRelease(one, files))
     .map(({ file, line, text }) => `${file}:${line}: ${text}`)
-  const lines = unknown.length > 0 ? unknown : misread(node, files, theirs, ours, hasGroups)
+  const lines = unknown.length > 0 ? unknown : misread(node, files, theirs, ours, !node.isWitness)
   const [has, own] = [`${node.name} has Tandem ${versionOn(node)}`, `${here.name} (${versionOn(here)})`]
   const advice = `Tandem on ${node.name} first, or leave out these lines until then.`
   if (lines.length > 0)

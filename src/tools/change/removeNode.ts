@@ -30,8 +30,6 @@ export async function removeNode(typed: string, session: Session): Promise<void>
     throw new Failure(
       `without ${name} no node could take over; to put a new machine in its place, type: tandem node replace ${name}`,
     )
-  if (here.name === settings.witness)
-    throw new Failure('the witness lacks haresources; type the command on another node')
   const lost = staying.filter(node => here.status?.nodes.some(one => one.name === node && one.lost))
   const members = inSafeOrder(await session.members(name, ...lost))
   const leaving = name === here.name ? here : await reach(name, members, session)
@@ -45,8 +43,8 @@ export async function removeNode(typed: string, session: Session): Promise<void>
     ...others,
   })
   const { witness } = settings
-  const filesFor = (node: Member): FileSet => travelling(edit(here.files), [], node.name === witness)
-  const deliveries = await prepareDeliveries(members, { filesFor, edit, witness }, session)
+  const filesFor = (): FileSet => travelling(edit(here.files), [])
+  const deliveries = await prepareDeliveries(members, { filesFor, edit }, session)
   const nodes: Plan['nodes'] = new Map([
     ...deliveries.map(({ to, record }) => [to, record] as const),
     ...(leaving ? [[leaving, {}] as const] : []),
@@ -94,7 +92,7 @@ function whyWithoutFiles(error: unknown): string {
 }
 
 function standby(node: Member): Phase {
-  if (node.status === undefined || node.status.nodes.some(({ here, witness }) => here && witness)) return { steps: [] }
+  if (node.status === undefined || node.isWitness) return { steps: [] }
   const groups = groupsOn(node)
   const wasStandby = node.status.nodes.some(({ here, standby }) => here && standby)
   const step = {

@@ -7,13 +7,16 @@ import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
 import { readPresent } from '../../files/configuration.ts'
+import { withText } from '../../files/sharedFiles.ts'
+import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { instanceFolders, instancesFolder, listInstances, newInstance } from '../setup/witnessHost.ts'
+import { instanceFolders, instancesFolder, listInstances, newInstance, withoutEscapes } from '../setup/witnessHost.ts'
 import { askHere, askThere, Failure, type Member, NoFiles, wrongHost } from './member.ts'
 import { keyHashes } from './nodeSide.ts'
+import { askWitness } from './witnessAnswers.ts'
 
 export interface ChangeFlags extends RemoteFlags {
   readonly dryRun: boolean
@@ -51,6 +54,10 @@ export async function openSession(
   const { settings } = readPresent(configDir, undefined)
   if (settings === undefined)
     throw new Failure(`the files in ${configDir} have errors; to see them, type: tandem check`, exit.failed)
+  if (settings.self === settings.witness)
+    throw new Failure(
+      `this node is the witness: it only votes, and changes no files of the nodes; type the command on ${settings.nodes.filter(node => node !== settings.self).join(' or ')}`,
+    )
   const named = files.map(file => nameIn(configDir, file))
   const more = [...named, ...passwordFiles(settings, configDir)]
   const ask = askHere(settings.self, folders)
@@ -77,7 +84,9 @@ export async function openSession(
     if (typeof instances === 'string') throw new Failure(`${name}: ${instances}`, exit.failed)
     if (instances.length === 0) return undefined
     const self = settings!.self
-    const found = await askThere(remote)('findInstances', { instances, node: self, keys: keyHashes(here.files) })
+    const ownKeys = withText(here.files['authkeys']!, witnessAuthKeys(settings!.keys, name))
+    const keys = [...keyHashes(here.files), ...keyHashes({ authkeys: ownKeys })]
+    const found = await askWitness(remote)('findInstances', { instances, node: self, keys })
     const ours = found.filter(one => one !== null)
     if (ours.length > 1)
       throw new Failure(
@@ -95,18 +104,22 @@ export async function openSession(
     )
   }
 
+  /** ha.cf may no longer list a host that is being removed. */
+  const isNode = (name: string): boolean =>
+    settings.nodes.some(node => node === name)
+      ? name !== settings.witness
+      : here.status?.nodes.some(node => node.name === name && !node.witness) === true
+
   async function meet(remote: Remote, joinsAs?: 'node' | 'witness'): Promise<Member> {
     const { name } = remote
-    // ha.cf may no longer list a witness that is being removed.
-    const isNode = joinsAs
-      ? joinsAs === 'node'
-      : settings!.nodes.some(node => node === name && node !== settings!.witness)
-    const instance = isNode ? undefined : await instanceOn(remote, joinsAs === 'witness')
-    const ask = askThere(remote, instance)
-    const snapshot = await ask('read', { more })
+    const isWitness = joinsAs ? joinsAs === 'witness' : !isNode(name)
+    const instance = isWitness ? await instanceOn(withoutEscapes(remote), joinsAs === 'witness') : undefined
+    const ask = isWitness ? askWitness(remote, instance) : askThere(remote)
+    // An earlier release may have given a witness any file that was ever named in a push.
+    const snapshot = await ask('read', { more: isWitness ? [...more, ...Object.keys(here.past)] : more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
     warnOfDamage(name, snapshot.unread)
-    return { ...snapshot, name, ask, instance }
+    return { ...snapshot, name, ask, isWitness, instance }
   }
 
   async function members(...except: readonly string[]): Promise<readonly Member[]> {

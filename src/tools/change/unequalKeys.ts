@@ -4,7 +4,6 @@ import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import { textOf } from '../../files/sharedFiles.ts'
-import { instanceFolders, unitOf } from '../setup/witnessHost.ts'
 import { Failure, type Member } from './member.ts'
 import type { Session } from './session.ts'
 
@@ -42,24 +41,22 @@ function byMerit(members: readonly Member[]): readonly Member[] {
   return [...members].sort(compare)
 }
 
-/** Rejects if two nodes do not fit together, and says which file to copy where. */
+/** Rejects if two nodes do not fit together, and says which file to copy where. The file of a witness is made from theirs. */
 export function refuseUnequalKeys(
   members: readonly Member[],
   { here, configDir }: Session,
   clash = areStrangers,
 ): void {
-  const [good, ...others] = byMerit(members.filter(({ files }) => files['ha.cf'] && files['authkeys']))
+  const [good, ...others] = byMerit(
+    members.filter(({ files, isWitness }) => files['ha.cf'] && files['authkeys'] && !isWitness),
+  )
   const bad = others.filter(node => clash(good!, node))
   if (good === undefined || bad.length === 0) return
-  const fileOn = ({ name, instance }: Member): string => {
-    const path = join(instance === undefined ? configDir : instanceFolders(instance).configDir, 'authkeys')
-    return shellWord(name === here.name ? path : `${name}:${path}`)
-  }
-  const reload = ({ instance }: Member): string =>
-    instance === undefined ? 'tandem reload' : `systemctl restart ${unitOf(instance)}`
+  const path = join(configDir, 'authkeys')
+  const fileOn = ({ name }: Member): string => shellWord(name === here.name ? path : `${name}:${path}`)
   const steps = bad.flatMap(node => [
     `  on ${here.name}: scp -p ${fileOn(good)} ${fileOn(node)}`,
-    ...(node.status === undefined ? [] : [`  on ${node.name}: ${reload(node)}`]),
+    ...(node.status === undefined ? [] : [`  on ${node.name}: tandem reload`]),
   ])
   throw new Failure(
     [

@@ -1,17 +1,24 @@
-/** The files of a witness. Its ha.cf is made from that of the nodes, because it has other interfaces and fewer networks. */
+/** The two files of a witness. They are made from those of the nodes: it has other interfaces, fewer networks, and no secrets. */
+import { isIP } from 'node:net'
+import { join } from 'node:path'
 import { isLinkLocal, subnetContains, unscoped } from '../../common/hostNetwork.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import type { Link } from '../../config/settings.ts'
-import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { linesForWitness, secretLinesIn } from '../../config/witnessLines.ts'
+import { type SharedFile, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
 import { printedLines } from '../setup/steps.ts'
-import { notForInstances } from '../setup/witnessHost.ts'
+import { instanceFolders, notForInstances, unitOf } from '../setup/witnessHost.ts'
 import { type Addresses, hasLinks, withLinksOf, withoutLines } from './editNodes.ts'
 import { Failure, type Member } from './member.ts'
+import type { Session } from './session.ts'
+import { earlierHosts, type Occasion, whyOneKey } from './witnessKey.ts'
 
 /** @param members may include the witness. */
-function haCfFor(witness: Member, haCf: string, members: readonly Member[]): string {
+function withOwnLinks(witness: Member, haCf: string, members: readonly Member[]): string {
   const nodes = members.filter(({ name }) => name !== witness.name)
   const isNear = (device: string, address: string): boolean =>
     nodes.some(({ addresses, prefixes = {} }) =>
@@ -28,13 +35,36 @@ function haCfFor(witness: Member, haCf: string, members: readonly Member[]): str
   return witness.instance === undefined ? text : withoutLines(text, notForInstances)
 }
 
-/** What the witness gets of these files. */
-export function witnessFiles(witness: Member, files: FileSet, members: readonly Member[]): FileSet {
-  // With haresources, an instance does not start.
-  const { haresources: _, ...withoutGroups } = files
-  const haCf = haCfFor(witness, textOf(files['ha.cf']), members)
-  if (!hasLinks(haCf)) throw unreached(witness)
-  return { ...(witness.instance === undefined ? files : withoutGroups), 'ha.cf': withText(files['ha.cf']!, haCf) }
+/** The ha.cf that the witness gets of that of the nodes. */
+export function witnessHaCf(witness: Member, haCf: SharedFile, members: readonly Member[]): SharedFile {
+  const text = linesForWitness(withOwnLinks(witness, textOf(haCf), members), earlierHosts(members).length > 0)
+  if (!hasLinks(text)) throw unreached(witness)
+  return withText(haCf, text)
+}
+
+/** The authkeys that it gets of the file here. */
+export function witnessKeyFile(
+  witness: Member,
+  members: readonly Member[],
+  occasion: Occasion,
+  { here, settings }: Session,
+): SharedFile {
+  const file = here.files['authkeys']!
+  return whyOneKey(witness, members, occasion) ? file : withText(file, witnessAuthKeys(settings.keys, witness.name))
+}
+
+/** The warning about what an earlier release has given to the witness; undefined: nothing is left of it. */
+export function leftOnWitness({ name, files, needless = [], instance }: Member, configDir: string): string | undefined {
+  const lines = secretLinesIn(textOf(files['ha.cf'])).map(word => (word === '#' ? 'comments' : `"${word}" lines`))
+  const places = [...needless, ...(lines.length > 0 ? [`the ${listed(lines)} of ha.cf`] : [])]
+  if (places.length === 0) return undefined
+  const folder = instance === undefined ? configDir : instanceFolders(instance).configDir
+  const paths = needless.map(file => shellWord(join(folder, file))).join(' ')
+  const reload = instance === undefined ? 'tandem reload' : `systemctl reload ${unitOf(instance)}`
+  return [
+    `warning: the witness ${name} has what only the nodes need: ${listed(places)}. Change the passwords in them.`,
+    ...(paths ? [`To remove the files, type on ${name}: rm ${paths} && ${reload}`] : []),
+  ].join('\n')
 }
 
 function unreached({ name, addresses }: Member): Failure {
@@ -52,24 +82,19 @@ const meaning = (haCf: string): string =>
 /** Whether the ha.cf of the witness has nothing of its own. Its version cannot tell, because no node has had that. */
 export function followsNodes(witness: Member, members: readonly Member[]): boolean {
   // An unfinished change may have reached all nodes, but not the witness.
-  if (witness.change !== undefined && witness.past['ha.cf']?.[0] === versionOf(witness.files['ha.cf'])) return true
+  if (witness.hasChange && witness.past['ha.cf']?.[0] === versionOf(witness.files['ha.cf'])) return true
   const own = meaning(textOf(witness.files['ha.cf']))
-  return members.some(
-    node => node !== witness && meaning(haCfFor(witness, textOf(node.files['ha.cf']), members)) === own,
-  )
-}
-
-/** Whether the nodes need another ha.cf than the witness. */
-export const hasOwnHaCf = (witness: Member, members: readonly Member[]): boolean =>
-  members.some(({ name, files }) => {
-    const haCf = textOf(files['ha.cf'])
-    return name !== witness.name && haCfFor(witness, haCf, members) !== haCf
+  return members.some(node => {
+    const whole = withOwnLinks(witness, textOf(node.files['ha.cf']), members)
+    // An earlier release has given it all lines.
+    return node !== witness && [whole, linesForWitness(whole), linesForWitness(whole, true)].map(meaning).includes(own)
   })
+}
 
 async function routeTo(remote: Remote, address: string) {
   const lines = await printedLines(remote, 'ip -o route get "$1"', [address])
   const [, device, source] = (typeof lines !== 'string' && / dev (\S+).* src (\S+)/.exec(lines[0] ?? '')) || []
-  return { device, source }
+  return { device, source: isIP(source ?? '') === 0 || source!.includes('%') ? undefined : source }
 }
 
 /**

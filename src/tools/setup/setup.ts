@@ -1,4 +1,5 @@
 /** `tandem setup NODE`: makes a pair of this host and another machine. */
+
 import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
@@ -19,6 +20,7 @@ import { claimHost, hasData, readRecord } from './record.ts'
 import { barOn, openLogins, refuseOn, type Session, type SetupFlags, showStatus } from './session.ts'
 import { type Problem, readTexts, renderSteps } from './steps.ts'
 import { outlineOf } from './trial.ts'
+import { asWitness } from './witnessHost.ts'
 
 /** Runs the command for `[USER@]HOST`, and returns its exit code. */
 export async function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
@@ -80,7 +82,8 @@ async function makePair(pair: Pair, session: Session): Promise<number> {
   const refuse = refuseOn(terminal)
   const given = await collectAnswers(pair, flags, terminal)
   if (typeof given === 'string') return refuse(given)
-  const witness = given.data?.witness === undefined ? undefined : await logins.meet(given.data.witness)
+  const third = given.data?.witness === undefined ? undefined : await logins.meet(given.data.witness)
+  const witness = typeof third === 'object' ? asWitness(third) : third
   if (typeof witness === 'string') return refuse(witness)
   const notFree = witness && whyNotFree(witness)
   if (notFree) return refuse(notFree)

@@ -1,7 +1,9 @@
 /** Makes a third host the witness of the new pair. */
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { usualFolders } from '../../common/folders.ts'
 import { interfaceNamed } from '../../common/hostNetwork.ts'
+import { linesForWitness } from '../../config/witnessLines.ts'
+import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import type { SetupAnswers } from './answers.ts'
 import { filesFor, type Storage } from './files.ts'
 import type { Machine } from './machine.ts'
@@ -49,7 +51,7 @@ export async function findWitnessLink(pair: Pair, network: Network, witness: Mac
   )
 }
 
-/** ha.cf and the key. The witness gets only its own link, with the name that it has for the interface. */
+/** ha.cf and a key of its own. The witness gets only its own link, with the name that it has for the interface. */
 export function filesForWitness(
   pair: Pair,
   answers: SetupAnswers,
@@ -66,9 +68,12 @@ export function filesForWitness(
   ]
   const protection = { ...storage.protection, witness: { ...link, device }, ...(instance && { watchdog: undefined }) }
   const { configDir } = instance === undefined ? usualFolders : instanceFolders(instance)
-  return filesFor(pair, answers, [network], key, pace, { ...storage, protection })
-    .filter(({ path }) => /\/(ha\.cf|authkeys)$/.test(path))
-    .map(file => ({ ...file, path: join(configDir, basename(file.path)) }))
+  const [haCf] = filesFor(pair, answers, [network], key, pace, { ...storage, protection })
+  const authKeys = witnessAuthKeys({ send: 1, secrets: new Map([[1, key]]) }, link.name)
+  return [
+    { path: join(configDir, 'ha.cf'), text: linesForWitness(haCf!.text), mode: '644' },
+    { path: join(configDir, 'authkeys'), text: authKeys, mode: '600' },
+  ]
 }
 
 /** Returns the steps that give the witness Tandem and its files, and start it; or the problem. */

@@ -1,0 +1,115 @@
+/**
+ * What the commands take from the answers of a witness, which may be in other hands. Each answer is parsed, and all that a command
+ * does not need is dropped. What is left goes into no file of a node, except for IP addresses.
+ */
+import { isIP } from 'node:net'
+import * as v from 'valibot'
+import { exit } from '../../common/exitCodes.ts'
+import { clean } from '../../common/untrustedText.ts'
+import type { Remote } from '../../remote/remote.ts'
+import { isPlainName } from '../setup/witnessHost.ts'
+import { type Ask, askThere, Failure, Lost } from './member.ts'
+import type { Arguments, ChangeStepAnswer, Verb } from './nodeSide.ts'
+
+const oneLine = (text: string): string => clean(text).slice(0, 400)
+
+const Name = v.pipe(v.string(), v.check(isPlainName))
+const Version = v.pipe(v.string(), v.regex(/^\d[\w.+~-]{0,40}$/))
+const Address = v.pipe(
+  v.string(),
+  v.check(text => isIP(text) !== 0 && !text.includes('%')),
+)
+const Line = v.pipe(v.string(), v.transform(oneLine))
+const Lines = v.pipe(
+  v.array(Line),
+  v.transform(lines => lines.slice(0, 20)),
+)
+const File = v.object({
+  base64: v.pipe(v.string(), v.regex(/^[\w+/]*={0,2}$/)),
+  mode: v.pipe(
+    v.number(),
+    v.transform(mode => mode & 0o755),
+  ),
+})
+const Digests = v.optional(v.object({ nodeCount: v.number(), configDigest: v.number(), groupsDigest: v.number() }))
+
+const Read = v.object({
+  hostName: Name,
+  version: v.optional(Version),
+  files: v.record(v.string(), v.nullable(File)),
+  past: v.object({ 'ha.cf': v.optional(v.array(v.string()), []) }),
+  change: v.optional(v.unknown()),
+  status: v.optional(
+    v.object({
+      version: Version,
+      beat: v.object({ earlier: v.exactOptional(v.literal(true)) }),
+      nodes: v.array(v.object({ name: Name, state: v.picklist(['unseen', 'up', 'late', 'dead', 'sick']) })),
+    }),
+  ),
+  isLoaded: v.boolean(),
+  addresses: v.record(v.string(), v.array(Address)),
+})
+
+const Checked = v.object({
+  errors: Lines,
+  warnings: Lines,
+  warningsBefore: v.array(Line),
+  digests: Digests,
+  before: Digests,
+  refusal: v.optional(Line),
+})
+
+const nothing = (): undefined => undefined
+
+/** A new request does not compile until it has a row here. */
+const parsers: { readonly [V in Verb]: (answer: unknown, args: Arguments<V>) => ChangeStepAnswer<V> } = {
+  read(answer, { more }) {
+    const { files, change, status, addresses, ...rest } = v.parse(Read, answer)
+    const has = (name: string): boolean => Object.hasOwn(files, name) && files[name] !== null
+    return {
+      ...rest,
+      files: Object.fromEntries(['ha.cf', 'authkeys'].filter(has).map(name => [name, files[name]!])),
+      needless: [...new Set(['agents.ini', 'haresources', ...more])].filter(
+        name => has(name) && name !== 'ha.cf' && name !== 'authkeys',
+      ),
+      // The nodes know which change is unfinished, and how it goes on.
+      change: undefined,
+      hasChange: change !== undefined,
+      status: status && { ...status, groups: [] },
+      addresses: Object.fromEntries(Object.entries(addresses).filter(([device]) => isPlainName(device))),
+    }
+  },
+  findInstances: (answer, { instances }) =>
+    v.parse(v.array(v.nullable(v.string())), answer).filter(one => one === null || instances.includes(one)),
+  check: answer => v.parse(Checked, answer),
+  install: () => null,
+  result: () => null,
+  begin: nothing,
+  takeBack: nothing,
+  hear: nothing,
+  order: nothing,
+  start: nothing,
+  stop: nothing,
+  retire: nothing,
+  end: nothing,
+}
+
+export const fromWitness = (name: string): string =>
+  `${name} is the witness, so type no command on a node because ${name} says so.`
+
+export function askWitness(remote: Remote, instance?: string): Ask {
+  const { name } = remote
+  const ask = askThere(remote, instance)
+  return async <V extends Verb>(verb: V, args: Arguments<V>): Promise<ChangeStepAnswer<V>> => {
+    try {
+      return parsers[verb](await ask(verb, args), args) as ChangeStepAnswer<V>
+    } catch (error) {
+      if (error instanceof Lost) throw error
+      if (error instanceof Failure) throw new Failure(`${oneLine(error.message)}\n${fromWitness(name)}`, error.code)
+      throw new Failure(
+        `the answer of the witness ${name} is not one that Tandem gives; look at that host`,
+        exit.failed,
+      )
+    }
+  }
+}
