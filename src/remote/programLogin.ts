@@ -31,6 +31,7 @@ function optionsOf({ settings, known, mayAsk, silenceMs }: Attempt, folder: stri
     ...[`ServerAliveInterval=${Math.ceil(silenceMs / 5000)}`, 'ServerAliveCountMax=5'],
     ...['ControlMaster=yes', `ControlPath=${join(folder, 'master')}`, 'ControlPersist=no', 'LogLevel=ERROR'],
     ...['RemoteCommand=none', 'RequestTTY=no', 'ClearAllForwardings=yes', 'Tunnel=no', 'PermitLocalCommand=no'],
+    ...['ForwardAgent=no', 'ForwardX11=no'],
   ])
 }
 
