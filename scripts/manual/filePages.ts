@@ -130,6 +130,10 @@ export function authKeysPage(version: string, sample: string): string {
       ),
       tagged(bold('NUMBER sha256 KEY'), 'defines a key. KEY has 64 hexadecimal digits; NUMBER is from 0 to 15'),
       tagged(
+        bold('NUMBER witness KEY'),
+        'only on a witness: a key that does not sign for a node. The commands of tandem compute it from key NUMBER of the nodes',
+      ),
+      tagged(
         bold('NUMBER sha1|md5 TEXT'),
         'defines a key, as in Heartbeat. TEXT must have at least 16 bytes. Tandem does not use SHA1 or MD5: it prints a warning, and uses TEXT as the key for HMAC-SHA256',
       ),
@@ -141,7 +145,7 @@ export function authKeysPage(version: string, sample: string): string {
     section(
       'CHANGING THE KEY',
       paragraph(
-        'To change the key without an outage, edit the file on all nodes in three steps. After each step, type "tandem reload" on all nodes.',
+        'To change the key without an outage, edit the file on all nodes in three steps. After each step, type "tandem reload" on all nodes. If a witness has a key of its own, type "tandem key rotate" instead.',
       ),
       prose(
         '  1. Type "tandem key new" once, and add the new key as a line "2 sha256 KEY".\n  2. Replace "auth 1" by "auth 2".\n  3. Remove the line of key 1.',

@@ -20,6 +20,8 @@ async function type(name: string, command: string, code = 0): Promise<string> {
   return typed.output
 }
 
+const wayBack = "ssh gamma 'cat >/etc/ha.d/authkeys && tandem reload' </etc/ha.d/authkeys"
+
 const keyOfNodes = (): string => /sha256 (\w+)/.exec(cluster.read('alpha', 'authkeys'))![1]!
 
 /** The files of the witness that have one of these texts, also inside a stored change. */
@@ -88,6 +90,14 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     expect(await filesWith('deadtime 5s')).toContain('ha.d/ha.cf')
     for (const command of ['push', 'key rotate', 'node remove beta'])
       expect(await type('gamma', `tandem ${command} --yes`, 4)).toContain('type the command on alpha or beta')
+
+    // The way back, as the changelog has it: the last release compares the fence lines.
+    await type('alpha', wayBack)
+    await rebootWith('gamma', 'earlier')
+    await type('alpha', 'tandem push --yes')
+    await rebootWith('beta', 'earlier')
+    await expectUndisturbed()
+    expect(await filesWith('MARK')).toBe('')
   })
 
   test('that has secrets from an earlier release is named by a push, until they are gone', async () => {
@@ -123,7 +133,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     expect(await type('alpha', 'tandem push --yes')).toMatch(/^(?!.*one key).*Nothing to do/s)
 
     // As the changelog says.
-    await type('alpha', 'scp -p /etc/ha.d/authkeys gamma:/etc/ha.d/ && ssh gamma tandem reload')
+    await type('alpha', wayBack)
     await expectUndisturbed()
     for (const name of ['gamma', 'beta']) {
       await rebootWith(name, 'earlier')
