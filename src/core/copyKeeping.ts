@@ -10,7 +10,7 @@ import { compareEpochs, isPlausible } from '../resources/epoch.ts'
 import { copiedResources } from '../resources/safetyClass.ts'
 import { claimOf } from './claims.ts'
 import { copyIdOf, copyOn, hasCopies, invalidityOn, isAnyInvalid, isInvalid, isUncompared } from './copies.ts'
-import { caughtUp, countOn, countWith, knowsBetter, withCount } from './counters.ts'
+import { caughtUp, countOn, countWith, knowsBetter, updateUnbroken, withCount } from './counters.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { withLostRecords } from './recordKeeping.ts'
 import { isBehind, isHeard } from './records.ts'
@@ -44,11 +44,11 @@ const compareChoices = (a: Epoch | undefined, b: Epoch | undefined): number =>
 
 export function updateCopies(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (before.counters === undefined) return before
-  let c = before
+  let c = updateUnbroken(before)
   // The partner comes first, because it knows more about the copies than the witness.
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
-  for (const peer of [...partners(c), ...(witness ? [witness] : [])])
-    if (knowsBetter(c, peer)) c = goneBack(c, peer, effects) // rule: restore-is-noticed
+  const others = witness && !c.isUnbroken ? [witness] : [] // rule: false-count-waits-for-a-break
+  for (const peer of [...partners(c), ...others]) if (knowsBetter(c, peer)) c = goneBack(c, peer, effects) // rule: restore-is-noticed
   for (const group of c.config.groups) {
     if (!hasCopies(c, group)) continue
     c = withoutSpentChoice(besidePartner(c, group), group)

@@ -11,7 +11,7 @@ import { isPlausible } from '../resources/epoch.ts'
 import { copiedResources } from '../resources/safetyClass.ts'
 import type { ClusterConfig, Counters, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
-import { isPair } from './votes.ts'
+import { isPair, partners } from './votes.ts'
 
 /** The time between two rounds. A backup must be older than two of them to be noticed for sure, and each costs a write on both hosts. */
 export const countEveryMs = 5_000
@@ -49,6 +49,24 @@ export const lagsBehind = (c: Cluster, peer: Peer): boolean => isTwoAhead(countW
 
 /** The first heartbeats of a peer have an older version, which cannot carry its counters. */
 export const owesCounters = ({ report }: Peer): boolean => report?.hasCounters === true && !report.counters
+
+function agreesWithPartner(c: Cluster): boolean {
+  const partner = partners(c)[0]!
+  if (partner.health !== 'up' || partner.isReportOld) return false // rule: witness-counts-after-a-break
+  return toldCount(c, partner) !== undefined && !knowsBetter(c, partner) && !lagsBehind(c, partner)
+}
+
+/**
+ * While `isUnbroken`, the witness cannot know more than the two nodes. News of a restore or a record that only it has may be made up,
+ * and would stop the groups. So such news waits for a break, as a vote does. That is as safe as any delay of a heartbeat.
+ */
+export function updateUnbroken(c: Cluster): Cluster {
+  const witness = c.config.witness && c.members.peers.get(c.config.witness)
+  if (!witness) return c
+  const hasAgreed = toldCount(c, witness) !== undefined && !knowsBetter(c, witness) // rule: witness-is-heard-out-once
+  const isUnbroken = (c.isUnbroken || hasAgreed) && agreesWithPartner(c)
+  return isUnbroken === c.isUnbroken ? c : { ...c, isUnbroken }
+}
 
 /** @param count undefined: the next number of that peer is taken as it is. */
 export function withCount(c: Cluster, node: NodeId, count: number | undefined): Cluster {

@@ -75,7 +75,25 @@ const replaced = (list: readonly KeptRecord[], record: KeptRecord): readonly Kep
 
 /** The peers that count as a second host. */
 const keepers = (c: Cluster): readonly Peer[] =>
-  [...c.members.peers.values()].filter(({ report }) => report?.records !== undefined && !isOtherList(c, report.nodes))
+  [...c.members.peers.values()].filter(
+    peer => peer.report?.records !== undefined && !isOtherList(c, peer.report.nodes) && !isAheadOfBoth(c, peer),
+  )
+
+/** True if that peer is the witness, and tells of a ballot that neither node has made. See `updateUnbroken`. */
+function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
+  if (node !== c.config.witness || !c.records!.isWhole || !c.isUnbroken) return false
+  const theirs = partners(c)[0]!.report?.records
+  // A node that has lost the replication has had its break.
+  if (theirs === undefined || [...c.findings.values()].some(({ is }) => is === 'alone')) return false
+  return report!.records!.some(told => {
+    const own = withId(c.records!.list, told.id)
+    if (own === undefined || own.ballot.counter === 0) return false
+    const known = [own, withId(theirs, told.id) ?? own]
+    const isNews = (field: 'promised' | 'ballot'): boolean =>
+      known.every(one => compareEpochs(told[field], one[field]) > 0)
+    return isNews('promised') || isNews('ballot') // rule: false-record-waits-for-a-break
+  })
+}
 
 /**
  * Drops all records. What they forbade goes over to the rules that apply without them: a dirty flag on the node that was left out, a

@@ -96,6 +96,8 @@ export interface Cluster {
   readonly counters: Counters | undefined
   /** When this host last began a round of the counters. */
   readonly roundAtMs: number
+  /** The counters of all three hosts have agreed, and this node has heard its partner without a break since. */
+  readonly isUnbroken: boolean
   /** Its copies about which there is something to say; see `copies.ts`. */
   readonly copies: readonly CopyState[]
   /** The ids of its copies that are empty or half made. */

@@ -81,6 +81,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     proposals: new Map(),
     counters: countersAtStart(config, saved),
     roundAtMs: Number.NEGATIVE_INFINITY,
+    isUnbroken: false,
     copies: copiesAtStart(config, saved),
     partial: new Set(),
     chosen: new Set(),

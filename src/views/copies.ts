@@ -4,6 +4,7 @@ import type { Group, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { copyIdOf, copyOn, isAnyInvalid, isInvalid } from '../core/copies.ts'
 import { hasServed, invalidText, otherHome, standstill } from '../core/copyAdvice.ts'
+import { knowsBetter } from '../core/counters.ts'
 import { isHeard } from '../core/records.ts'
 import type { Cluster } from '../core/state.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -21,10 +22,27 @@ export function standstillOf(c: Cluster, group: Group): ReturnType<typeof stands
   return isOpen ? undefined : standstill(c, group)
 }
 
-export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined): readonly StatusProblem[] =>
-  c.config.groups.flatMap(group =>
+export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined): readonly StatusProblem[] => [
+  ...c.config.groups.flatMap(group =>
     group.homes.filter(node => isInvalid(c, group, node)).map(node => problemOf(c, group, node, commandFor)),
+  ),
+  ...doubtedWitness(c),
+]
+
+function doubtedWitness(c: Cluster): readonly StatusProblem[] {
+  const witness = c.config.witness && c.members.peers.get(c.config.witness)
+  if (!witness || !c.isUnbroken || !knowsBetter(c, witness)) return []
+  const text = `the witness ${witness.node} says that this node has gone back in time, but the nodes have heard each other without a break; at the next break, replicated data on this node become invalid`
+  const steps = advise(
+    toType('if you have rolled back both nodes with their memory', 'systemctl restart tandemd'),
+    toType(
+      `otherwise ${witness.node} may be in other hands: remove the witness line from ha.cf on both nodes, and then`,
+      'tandem reload',
+      'both',
+    ),
   )
+  return [{ level: 'error', code: 'WITNESS', text, ...steps }]
+}
 
 function problemOf(c: Cluster, group: Group, node: NodeId, commandFor: NewCopyCommand | undefined): StatusProblem {
   const source = otherHome(group, node)

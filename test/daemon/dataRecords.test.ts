@@ -115,12 +115,13 @@ describe('an agent', () => {
     expect(secondary.view().holderAfter(web, 0)).toBeUndefined()
   })
 
-  test('learns from the witness alone that its node has been replaced', () => {
-    const { primary, secondary, witness, talk } = rivals()
+  test('learns from the witness alone that its node has been replaced, once it misses its partner', () => {
+    const { primary, secondary, witness, talk, pass } = rivals()
     secondary.goAlone()
     talk(secondary, witness)
-    expect(primary.view().replacedBy(web)).toBeUndefined()
     primary.hear(witness)
+    expect(primary.view().replacedBy(web)).toBeUndefined()
+    pass(4, primary)
     expect(primary.view().replacedBy(web)).toBe(beta)
   })
 })

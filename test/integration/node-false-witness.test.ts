@@ -110,7 +110,10 @@ const lies: Record<Exclude<keyof Report, (typeof nodeFlags)[number]>, readonly P
   idle: [{ idle: new Set(nodes) }],
   exempt: [{ exempt: nodes }],
   records: [{ lacksRecords: false, records: [record] }],
-  counters: [{ hasCounters: true, counters: nodes.slice(0, 2).map(node => ({ node, count: 2 ** 48 - 1 })) }],
+  counters: [999, 2 ** 48 - 1].map(count => ({
+    hasCounters: true,
+    counters: nodes.slice(0, 2).map(node => ({ node, count })),
+  })),
   copies: [{ counters: [], copies: [{ id: 1, choice: epoch, order: 'gives-up', isSaved: true, isPartial: false }] }],
   splitPolicy: [{ splitPolicy: 'wait' }],
   configDigest: [{ configDigest: 1 }],
@@ -126,7 +129,7 @@ async function expectUndisturbed(): Promise<void> {
   expect([calls(alpha), calls(beta)], log(alpha)).toEqual([['start web'], []])
   expect(await hasAddress(alpha, address)).toBe(true)
   for (const node of [alpha, beta]) expect((await status(node))!.suspended).toBeUndefined()
-  expect(log(alpha) + log(beta)).not.toMatch(/goes to|FALSE|isolated|cannot read/)
+  expect(log(alpha) + log(beta)).not.toMatch(/goes to|FALSE|isolated|cannot read|gone back/)
 }
 
 async function expectMove(): Promise<void> {
@@ -148,7 +151,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     signal(pidOf(gamma, 'tandemd')!, 'SIGTERM')
     await ended(gamma.daemon!)
     configure(gamma, {
-      haCf: haCfWith('bcast eth0').replace('witness gamma', 'node gamma\nspare beta gamma'),
+      haCf: haCfWith('bcast eth0').replace('witness gamma', 'node gamma\nspare beta'),
       haresources,
     })
     startDaemon(lab, gamma)
@@ -157,14 +160,13 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
       'stop web',
       'start web',
       'move web --to beta',
-      'takeover all',
       'standby',
       'clear',
       'disarm --for 10m --reason why',
       'maintenance on --for 10m --reason why',
     ]
     // The orders wait for nodes that never obey.
-    for (const words of orders) await type(gamma, ...words.split(' '), '--timeout', '1s')
+    for (const words of orders) await type(gamma, ...words.split(' '), '--timeout', '1')
     for (const words of orders) expect(log(gamma)).toContain(`ordered here: ${words.split(' --')[0]}`)
     await expectUndisturbed()
     await powerLoss(lab, alpha)
@@ -187,6 +189,21 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     await expectUndisturbed()
     expect(log(gamma)).not.toContain('ignored a')
     await expectMove()
+  })
+
+  test('that tells of a restore is named, and can be removed as the status advises', async () => {
+    await start('a key of its own')
+    const { say } = await takeOverWitness()
+    say(lies.counters[0]!)
+    for (const node of [alpha, beta])
+      await untilStatus(node, 'the error', ({ problems }) => problems.some(({ code }) => code === 'WITNESS'))
+    for (const node of [beta, alpha]) {
+      configure(node, { haCf: haCfWith('bcast eth0').replace('witness gamma\n', ''), haresources })
+      const reloaded = await type(node, 'reload')
+      expect(reloaded.code, reloaded.err).toBe(0)
+    }
+    await untilStatus(beta, 'the pair', ({ nodes }) => nodes.length === 2)
+    await expectUndisturbed()
   })
 
   /** beta is off, and the witness tells alpha in its name that an operator has stopped the group. */

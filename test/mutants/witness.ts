@@ -17,4 +17,17 @@ export const witnessMutants: readonly Mutant[] = [
     rule: 'deaf-witness-delays-start-once',
     becomes: 'return false',
   },
+  {
+    name: 'a false count stops a pair at once',
+    rule: 'false-count-waits-for-a-break',
+    part: ' && !c.isUnbroken',
+    becomes: '',
+  },
+  { name: 'a false record stops a pair at once', rule: 'false-record-waits-for-a-break', becomes: 'return false' },
+  { name: 'a silent partner outweighs the witness', rule: 'witness-counts-after-a-break', becomes: '' },
+  {
+    name: 'two restored nodes outweigh the witness',
+    rule: 'witness-is-heard-out-once',
+    becomes: 'const hasAgreed = true',
+  },
 ]

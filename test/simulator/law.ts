@@ -224,7 +224,8 @@ export class Law extends DataHistory {
       case 'gone-back':
         this.count('gone back')
         return this.check(
-          this.recordOf(host).excuses.mayTellOfLoss.has(note.node),
+          this.recordOf(host).excuses.mayTellOfLoss.has(note.node) ||
+            [...this.world.liars.values()].includes('restored'),
           'R7',
           () => `${host.node} takes itself for restored, by the counter of ${note.node}, but has lost nothing`,
         )

@@ -26,5 +26,9 @@ export const lies = {
   'fourth-node': saying(({ report }) => ({ nodes: [...report.nodes, '#00000001' as NodeId] })),
   'own-record': promising(99),
   'last-ballot': promising(2 ** 47, 'beta' as NodeId),
+  'record-for-beta': promising(99, 'beta' as NodeId),
+  restored: saying(({ report }) => ({ counters: report.counters?.map(({ node }) => ({ node, count: 999 })) })),
+  'both-dead': saying(({ report, from }) => ({ dead: new Set(report.nodes.filter(node => node !== from)) })),
+  'pledge-to-both': saying(({ report, from }) => ({ exempt: report.nodes.filter(node => node !== from) })),
   deaf: ({ echoes }) => ({ echoes: echoes.map(echo => ({ ...echo, counted: false })) }),
 } satisfies Record<string, Lie>
