@@ -326,7 +326,7 @@ export const StatusSchema = v.object({
     {
       pid: optional(number()),
       state: oneOf(['up', 'down']),
-      earlier: optional(onlyTrue('It is still of a release before 0.5.0, and needs a restart.')),
+      earlier: optional(onlyTrue('It is still of a release up to 0.4, and needs a restart.')),
       realtime: flag(),
       lateMaxMs: number('Its longest delay in the last hour.'),
       pauses: number(),

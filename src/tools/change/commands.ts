@@ -58,7 +58,7 @@ are corrected on all nodes.
 
 const aboutRotate = `
 First all nodes accept the new key, then all sign with it, and then all remove the old one. The
-key is never printed. If all hosts run release 0.5.0 or later, a witness gets a key of its own,
+key is never printed. If all hosts run release 0.5 or later, a witness gets a key of its own,
 which does not sign for a node.
 `
 

@@ -59,11 +59,11 @@ export function leftOnWitness({ name, files, needless = [], instance }: Member, 
   const places = [...needless, ...(lines.length > 0 ? [`the ${listed(lines)} of ha.cf`] : [])]
   if (places.length === 0) return undefined
   const folder = instance === undefined ? configDir : instanceFolders(instance).configDir
-  const paths = needless.map(file => shellWord(join(folder, file))).join(' ')
+  const remove = ['rm', ...needless.map(file => join(folder, file))].map(shellWord).join(' ')
   const reload = instance === undefined ? 'tandem reload' : `systemctl reload ${unitOf(instance)}`
   return [
     `warning: the witness ${name} has what only the nodes need: ${listed(places)}. Change the passwords in them.`,
-    ...(paths ? [`To remove the files, type on ${name}: rm ${paths} && ${reload}`] : []),
+    ...(needless.length > 0 ? [`To remove the files, type on ${name}: ${remove} && ${reload}`] : []),
   ].join('\n')
 }
 

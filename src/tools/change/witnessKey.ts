@@ -4,7 +4,8 @@ import { Failure, type Member } from './member.ts'
 import { isBefore } from './releases.ts'
 import { keysOf, linesOf } from './unequalKeys.ts'
 
-const firstRelease = '0.5.0'
+/** The first series of releases that knows the key of a witness. It stays when the version rises. */
+const firstRelease = '0.5'
 
 /** The hosts whose programs would not understand a key of the witness, nor an ha.cf of the witness without `fence` lines. */
 export const earlierHosts = (members: readonly Member[]): readonly Member[] =>
