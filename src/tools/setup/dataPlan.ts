@@ -60,7 +60,7 @@ import type { Program } from './programs.ts'
 import type { Ask } from './questions.ts'
 import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { copySettingsSteps, type Edit, editSteps } from './serviceSettings.ts'
+import { copySettingsSteps, type Edit, editSteps, whyPipes } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
 import { filesStep, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
@@ -128,11 +128,16 @@ interface Asked {
   readonly paths: Paths
 }
 
-async function askServices({ pair: [here], answers, data }: Site): Promise<Asked | string> {
+async function askServices({ pair, answers, data }: Site): Promise<Asked | string> {
+  const [here] = pair
   const { units } = answers.services
+  const unit = data.hasDatabase ? ((await serverUnit(here)) ?? 'mariadb') : undefined
+  const databases = [...units, unit ?? ''].filter(one => recipesOf([one]).some(({ ownData }) => ownData))
+  const settings = settingsOf(databases)
+  const pipes = (await Promise.all(pair.map(machine => whyPipes(machine, settings)))).find(Boolean)
+  if (pipes !== undefined) return pipes
   const moved = data.disk ? await surveyServices(here, units, answers.group) : await surveyUnits(here, units)
   if (typeof moved === 'string') return moved
-  const unit = data.hasDatabase ? ((await serverUnit(here)) ?? 'mariadb') : undefined
   const server = unit === undefined ? undefined : await lookAtServer(here, unit, data.roundFloats)
   if (typeof server === 'string') return server
   const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}

@@ -7,7 +7,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import type { Ask } from './questions.ts'
 import { shell } from './shell.ts'
-import { patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
+import { type Problem, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
 
@@ -109,6 +109,15 @@ function copyStep(
     },
     ...undoneBy(there.remote, () => withArgs(shell('put-settings-back'), [ending, ...paths, '--', ...added])),
   }
+}
+
+/** A server that reads its settings for an answer would wait for ever on a pipe. */
+export async function whyPipes({ remote, name }: Machine, paths: readonly string[]): Promise<Problem> {
+  const pipes = await printedLines(remote, shell('pipes-in'), paths, patient)
+  if (typeof pipes === 'string') return pipes
+  return pipes.length === 0
+    ? undefined
+    : `the settings of the service on ${name} have a pipe in the place of a file: ${listed(pipes)}\nRemove that, or put the file back.`
 }
 
 export const missingOn = ({ remote }: Machine, paths: readonly string[]): Promise<string[] | string> =>
