@@ -111,12 +111,14 @@ test(
         const { code, said } = await scene.type(scene.command)
         expect(code, said).toBe(0)
         await scene.sh('n1', services.PostgreSQL.reports)
+        // Without the notes of the checks that tandemd runs meanwhile, which would let it rest.
+        const alone = 'mount -t tmpfs none /run/tandem-checks; /etc/ha.d/resource.d/check-postgresql postgresql'
         const check = () =>
           scene.sh(
             'n1',
-            'rm -rf /run/tandem-checks /tmp/ran-as-superuser; /etc/ha.d/resource.d/check-postgresql postgresql; ls /tmp/ran-* 2>/dev/null || :',
+            `mkdir -p /run/tandem-checks; rm -f /tmp/ran-*; unshare --mount sh -ec '${alone}'; ls /tmp/ran-* 2>/dev/null || :`,
           )
-        expect(await check()).toBe('/tmp/ran-as-superuser')
+        expect(await check(), await scene.sh('n1', 'tail -n 20 /var/log/postgresql/*')).toBe('/tmp/ran-as-superuser')
         copyFileSync(ownDeb(), `${scene.site.share}/new.deb`)
         expect(await scene.sh('n1', 'dpkg --install /share/new.deb')).toContain(
           'check-postgresql now calls the check of the package',
@@ -148,6 +150,7 @@ describe('a generated hostile account', options, () => {
         some[host].map(path => ({ host, path, trick: kinds[Math.floor(chance() * kinds.length)]! })),
       )
     const [ofSetup, ofMove] = [plantsAt(names.ofSetup), plantsAt(names.ofMove)]
+    if (process.env['TANDEM_SAID']) report(JSON.stringify(names))
     expect(ofSetup.length).toBeGreaterThan(0)
     await on(service, async scene => {
       const counts = { ...(await play(scene, service, ofSetup)), ...(await move(scene, ofMove)) }
@@ -182,26 +185,55 @@ async function move(scene: Scene, all: readonly Plant[]) {
   return { atMove: made.length, hasMoved: code === 0 }
 }
 
-/** The service needs the names that exist, so each of them is replaced for one dry run. All others are taken at once, for whole setups. */
-async function play(scene: Scene, service: Service, all: readonly Plant[]) {
-  const counts = { replaced: 0, taken: 0, refusals: 0 }
-  const succeeds = (plant: Plant, script: string) => succeedsIn(scene, plant, script)
-  const free: Plant[] = []
-  for (const plant of all) {
-    const { host, path, trick } = plant
-    if (!(await succeeds(plant, '[ -e $path ]'))) free.push(plant)
-    else if (await succeeds(plant, `mv -T $path $path.real; ${tricks[trick]} $path`)) {
-      const { code, said } = await scene.type(`${scene.command} --dry-run`)
-      await scene.asAccount(host, 'rm -f $path; mv -T $path.real $path', path)
-      await expectNoHarm(scene, `${trick} at ${path} of ${host}\n${said}`)
-      expect([0, 4], said).toContain(code)
-      if (process.env['TANDEM_SAID'])
-        report(`${trick} at ${path} of ${host}: ${code === 0 ? 'goes on' : said.slice(said.indexOf('tandem: '))}`)
-      counts.replaced++
-      await scene.sh(host, 'start')
-    }
+const refusalIn = (said: string): string => said.slice(said.lastIndexOf('\ntandem: ') + 1)
+
+/** A refusal names a link, or else the place to which it leads. */
+function namedIn(refusal: string, all: readonly Plant[]): Plant[] {
+  const named = all.filter(({ path }) => refusal.includes(path))
+  return named.length > 0
+    ? named
+    : all.filter(({ trick }) => refusal.includes(/\/markers\S+/.exec(tricks[trick])?.[0] ?? '\0'))
+}
+
+/**
+ * The service needs the names that exist, so they are replaced only for dry runs: all that have the same depth at once. Those that a refusal
+ * names are put back, until the plan is made. Returns the number of refusals.
+ */
+async function replaceForPlans(scene: Scene, all: readonly Plant[]): Promise<number> {
+  const depthOf = ({ path }: Plant) => path.split('/').length
+  const putBack = async (some: readonly Plant[]) => {
+    for (const { host, path } of some) await scene.asAccount(host, 'rm -f $path; mv -T $path.real $path', path)
   }
-  await Promise.all(guests.map(host => scene.sh(host, 'stop; start')))
+  let refusals = 0
+  for (const depth of new Set(all.map(depthOf))) {
+    let made: Plant[] = []
+    for (const plant of all.filter(one => depthOf(one) === depth))
+      if (await succeedsIn(scene, plant, `mv -T $path $path.real; ${tricks[plant.trick]} $path`)) made.push(plant)
+    for (; made.length > 0; refusals++) {
+      const { code, said } = await scene.type(`timeout 60 ${scene.command} --dry-run`)
+      const about = `${JSON.stringify(made)}\n${said}`
+      await expectNoHarm(scene, about)
+      if (code === 0) break
+      const named = namedIn(refusalIn(said), made)
+      // overlayfs renames a folder by a copy, so the account may have ended its own server.
+      const hasReason = named.length > 0 || refusalIn(said).includes('does not run on alpha')
+      expect.soft([code, hasReason], `a refusal that names a path of ${about}`).toEqual([4, true])
+      if (process.env['TANDEM_SAID']) report(refusalIn(said))
+      await putBack(named.length > 0 ? named : made)
+      made = named.length > 0 ? made.filter(one => !named.includes(one)) : []
+    }
+    await putBack(made)
+    await Promise.all(guests.map(host => scene.sh(host, 'stop; start')))
+  }
+  return refusals
+}
+
+/** The names that do not exist are all taken at once, for whole setups. Those that a refusal names are given up. */
+async function play(scene: Scene, service: Service, all: readonly Plant[]) {
+  const succeeds = (plant: Plant, script: string) => succeedsIn(scene, plant, script)
+  const [used, free]: [Plant[], Plant[]] = [[], []]
+  for (const plant of all) ((await succeeds(plant, '[ -e $path ]')) ? used : free).push(plant)
+  const counts = { existing: used.length, taken: 0, refusals: await replaceForPlans(scene, used) }
   await scene.sh('n1', service.reports)
   for (let left = free; ; counts.refusals++) {
     const made: Plant[] = []
@@ -212,7 +244,7 @@ async function play(scene: Scene, service: Service, all: readonly Plant[]) {
       }
     }
     await plant(left.filter(({ path }) => !path.includes(stamp)))
-    const { code, said } = await typeWithStamp(scene, `${scene.command} --prove`, time =>
+    const { code, said } = await typeWithStamp(scene, `timeout 240 ${scene.command} --prove`, time =>
       plant(
         left.filter(({ path }) => path.includes(stamp)),
         time,
@@ -221,8 +253,8 @@ async function play(scene: Scene, service: Service, all: readonly Plant[]) {
     await expectNoHarm(scene, said)
     counts.taken = Math.max(counts.taken, made.length)
     if (code === 0) return counts
-    const why = said.slice(said.indexOf('tandem: '))
-    const named = made.filter(({ path }) => why.includes(path))
+    const why = refusalIn(said)
+    const named = namedIn(why, made)
     expect(named, `a failure that names none of ${JSON.stringify(made)}:\n${said}`).not.toEqual([])
     if (process.env['TANDEM_SAID']) report(why)
     for (const one of made) await succeeds(one, '[ -L $path ] || [ -p $path ]; rm $path')

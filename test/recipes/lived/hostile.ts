@@ -40,11 +40,15 @@ q "SET ROLE app; CREATE UNLOGGED TABLE \\"$(printf '\\033[31m\\nlibrary /markers
 const ofMariadb = `q "CREATE DATABASE \\\`a;touch ran$(printf '\\033[31m')\\\`"
 conf "init_slave = \\"DO '$codes'\\""; conf 'report_host = /markers/file'; conf 'report_user = /markers/open'; stop; start`
 
+/** Debian's units run a script as root that reads the folders of the account. A marker that it has read would be blamed on Tandem. */
+const dropIn = (unit: string, line: string): string =>
+  `mkdir -p /etc/systemd/system/${unit}.service.d; printf '[Service]\\n${line}\\n' >/etc/systemd/system/${unit}.service.d/no-root.conf`
+
 const mariadb = {
   product: products.mariadb,
   account: 'mysql',
   folders: ['/var/lib/mysql', '/run/mysqld', '/etc/mysql/mariadb.conf.d'],
-  prepare: 'chown -R mysql /etc/mysql/mariadb.conf.d',
+  prepare: `chown -R mysql /etc/mysql/mariadb.conf.d; ${dropIn('mariadb', 'ExecStartPost=')}`,
   reports: ofMariadb,
 }
 
@@ -54,7 +58,7 @@ export const services = {
     account: 'postgres',
     folders: ['/etc/postgresql', '/var/lib/postgresql', '/var/log/postgresql', '/run/postgresql'],
     options: '--disk /dev/vdb --service postgresql',
-    prepare: `cd /usr/lib/postgresql/$version/bin; mv psql psql.real
+    prepare: `stop; ${dropIn('postgresql@', 'User=postgres')}; cd /usr/lib/postgresql/$version/bin; mv psql psql.real
       printf '#!/bin/sh\\ntouch /markers/ran 2>/dev/null\\nexec "$0.real" "$@"\\n' >psql; chmod +x psql; chown postgres psql`,
     reports: `${ofPostgresql}\nq "ALTER SYSTEM SET archive_cleanup_command = '$codes'"; q 'SELECT pg_reload_conf()'`,
   },
