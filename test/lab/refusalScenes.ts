@@ -76,7 +76,7 @@ const differing: readonly (readonly [what: string, edit: string, cause: RegExp])
   ['protocol', 's/protocol C/protocol B/', /differ in protocol/],
   ['verify-alg', 's/verify-alg crc32c/verify-alg md5/', /differ in verify-alg/],
   ['after-sb-0pri', 's/discard-zero-changes/disconnect/', /differ in after-sb-0pri/],
-  ['shared-secret', 's/protocol C;/& cram-hmac-alg sha256; shared-secret "one";/', /shared-secret/],
+  ['shared-secret', 's/of-the-laboratory/another/', /shared-secret/],
 ]
 
 export const refusalScenarios: readonly ReplicationScenario[] = [
