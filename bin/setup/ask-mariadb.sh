@@ -1,6 +1,7 @@
 # Prints facts about the running server as KEY VALUE: its user, program and arguments, and its option files in their order.
 . ./lib-mariadb.sh
 [ -n "$server" ] || exit 0
+[ ! -d "/proc/$server/cwd/mysql" ] || refuse_pipes "$server"
 say user "$account"
 say program "$(program_of "$server")"
 arguments=$(tr '\0' '\n' <"/proc/$server/cmdline" | sed 1d)

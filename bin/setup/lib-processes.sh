@@ -15,3 +15,9 @@ main_processes() {
 
 # PID. The file may have been replaced by an upgrade. The account of the process has chosen its name.
 program_of() { readlink -n "/proc/$1/exe" | tr '[:cntrl:]' '?' | sed 's/ (deleted)$//'; }
+
+# PID: fails if the folder in which that server works has pipes. It would wait for ever on one, and so would a client.
+refuse_pipes() {
+  pipes=$(cd -P "/proc/$1/cwd" && find "$PWD" -xdev -ignore_readdir_race -type p 2>/dev/null | head -n 20 | paste -sd ' ') || :
+  [ -z "$pipes" ] || { printf 'the data of the server have a pipe in the place of a file: %s; remove that, or put the file back\n' "$pipes" >&2; exit 1; }
+}
