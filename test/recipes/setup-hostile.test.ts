@@ -215,8 +215,8 @@ async function replaceForPlans(scene: Scene, all: readonly Plant[]): Promise<num
       await expectNoHarm(scene, about)
       if (code === 0) break
       const named = namedIn(refusalIn(said), made)
-      // overlayfs renames a folder by a copy, so the account may have ended its own server.
-      const hasReason = named.length > 0 || refusalIn(said).includes('does not run on alpha')
+      // A server that has lost its files ends, or lets nobody in. Setup can only say that.
+      const hasReason = named.length > 0 || /does not run on alpha|cannot log in to/.test(refusalIn(said))
       expect.soft([code, hasReason], `a refusal that names a path of ${about}`).toEqual([4, true])
       if (process.env['TANDEM_SAID']) report(refusalIn(said))
       await putBack(named.length > 0 ? named : made)

@@ -1,4 +1,5 @@
 /** The account of a service has turned hostile. The markers are files of root that it must not get read, changed or run. */
+import { dirname, extname } from 'node:path'
 import { type GuestName, guests } from '../../lab/laboratory.ts'
 import { type Product, products } from './products.ts'
 import { openSite, type Site } from './site.ts'
@@ -152,7 +153,14 @@ const strace = 'strace -f -qq -y -s 500 -e trace=%file -e signal=none -o /root/t
 const traceUnit = (scene: Scene, host: GuestName, unit: string) =>
   scene.sh(host, `systemd-run -q -u trace ${strace} -p $(systemctl show --value -p MainPID ${unit}); sleep 1`)
 
-/** The files that a program finds by walking through a folder are left out: each data file would be among them. */
+/** A copy touches each file of the data. In a folder with many, one stands for all with its ending. */
+function samplesOf(paths: readonly string[]): string[] {
+  const counts = new Map<string, number>()
+  for (const path of paths) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
+  const kindOf = (path: string) => (counts.get(dirname(path))! > 40 ? `${dirname(path)}/*${extname(path)}` : path)
+  return [...new Map(paths.map(path => [kindOf(path), path])).values()]
+}
+
 async function tracedNames(scene: Scene, { folders }: Service): Promise<Names> {
   const namesOn = async (host: GuestName) => {
     const calls = await scene.site.sh(
@@ -164,7 +172,7 @@ async function tracedNames(scene: Scene, { folders }: Service): Promise<Names> {
     )
     const isOwn = (path: string) => folders.some(folder => path.startsWith(`${folder}/`)) && /^[\w./@-]+$/.test(path)
     // The drafts of root have names that nobody can foresee.
-    return [...new Set(paths)].filter(path => isOwn(path) && !/\/\.tandem\.\w{8}/.test(path)).sort()
+    return samplesOf([...new Set(paths)].filter(path => isOwn(path) && !/\/\.tandem\.\w{8}/.test(path)).sort())
   }
   return { n1: await namesOn('n1'), n2: await namesOn('n2') }
 }
