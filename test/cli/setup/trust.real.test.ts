@@ -170,6 +170,15 @@ describe('root beside a hostile account', needs('root', 'util-linux'), () => {
     expect(await look()).toBe(former)
   })
 
+  test('a pipe among the settings or the data of a server is named', async () => {
+    const inData = () => sh(`${shell('lib-processes')}\ncd "$top/own"; refuse_pipes $$`)
+    const inSettings = async () => (await script('pipes-in', ['$top/own', '$top/none'])).said
+    expect([await inData(), await inSettings()]).toEqual([{ code: 0, said: '' }, ''])
+    await plant('mkdir deep; mkfifo deep/pipe')
+    expect(await inSettings()).toBe('$top/own/deep/pipe')
+    expect(await inData()).toEqual({ code: 1, said: expect.stringContaining('file: $top/own/deep/pipe;') })
+  })
+
   test('a name with a line break adds no line to what root finds, and a link ends the word of root', async () => {
     await plant(`: >"$(printf 'x\\nroot\\t')"; ln -s "$(printf '/none\\nroot\\t/x')" odd; ln -s ../markers/file key`)
     const { said } = await script(
