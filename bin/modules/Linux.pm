@@ -2,27 +2,27 @@
 package Linux;
 use strict;
 
-sub CLOCK_MONOTONIC () { 1 }   sub PR_SET_PDEATHSIG () { 1 }   sub SIGKILL () { 9 }
+sub CLOCK_MONOTONIC () { 1 }   sub PR_SET_PDEATHSIG () { 1 }   sub SIGKILL () { 9 }     sub CLONE_NEWNS () { 0x20000 }
 sub SCHED_OTHER () { 0 }       sub SCHED_RR () { 2 }           sub PROT_READ () { 1 }   sub MAP_SHARED () { 1 }
 
 # The numbers of the calls depend on the processor, which the header of a program names.
 sub POWERPC () { 21 }
 my %numbers = (
-  62 => [228, 151, 144, 157, 9, 267, 166],                        # x86-64
-  3 => [265, 152, 156, 172, 192, 305, 52],                        # i386
-  40 => [263, 152, 156, 172, 192, 332, 52],                       # ARM
-  POWERPC, [246, 152, 156, 171, 90, 296, 52],
-  22 => [260, 152, 156, 172, undef, 298, 52],                     # s390x
-  map { $_ => [113, 230, 119, 167, 222, 78, 39] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
+  62 => [228, 151, 144, 157, 9, 267, 166, 308],                        # x86-64
+  3 => [265, 152, 156, 172, 192, 305, 52, 346],                        # i386
+  40 => [263, 152, 156, 172, 192, 332, 52, 375],                       # ARM
+  POWERPC, [246, 152, 156, 171, 90, 296, 52, 350],
+  22 => [260, 152, 156, 172, undef, 298, 52, 339],                     # s390x
+  map { $_ => [113, 230, 119, 167, 222, 78, 39, 268] } 183, 243, 258,  # ARM64, RISC-V, LoongArch
 );
-my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2);
+my ($processor, $clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2, $setns);
 
 # Must come first.
 sub find_calls {
   open my $perl, '<', $^X or die "$^X: $!\n";
   sysread $perl, my $header, 20 or die "$^X: $!\n";
   $processor = unpack 'x18 S', $header;
-  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2) =
+  ($clock_gettime, $mlockall, $sched_setscheduler, $prctl, $mmap, $readlinkat, $umount2, $setns) =
     @{ $numbers{$processor} // die "Tandem does not know the system calls of this kind of processor\n" };
 }
 
@@ -57,5 +57,7 @@ sub read_link {
 }
 
 sub unmount { syscall($umount2, my $path = "$_[0]", 0 + $_[1]) == 0 }
+
+sub enter_mount_namespace { syscall($setns, fileno $_[0], CLONE_NEWNS) == 0 }
 
 1;

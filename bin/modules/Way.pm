@@ -39,17 +39,25 @@ sub target_of_held {
   return Linux::read_link($_[0]);
 }
 
-# Options: `make` creates the missing folders. `follows` goes on at a link that root does not own; otherwise the walk ends there.
+# In its own folder, an account can rename a link of root. That changes one of the two times that are equal in a new link.
+sub is_as_made {
+  open my $stat, '-|', 'stat', '-Lc', "%y\n%z", "/proc/$$/fd/" . fileno $_[0] or return 0;
+  my ($made, $changed) = <$stat>;
+  return $made && $made eq $changed;
+}
+
+# Options: `make` creates the missing folders. `follows` goes on at a link of an account; otherwise the walk ends there.
 # The result has:
 #   path     where the walk has ended, without links, and with the names that were left
 #   handle   of the entry at that path, with its `uid`; missing if the walk has not reached it, and then `error` or `link` says why
-#   link     [PATH, UID] of the first link that root does not own
+#   link     the path of the first link of an account: one that root does not own, or that an account may have moved
+#   is_fair  whether such links lead to files of an account, which their owner can reach without them
 #   owner    [UID, GID] of the last entry, up to that link, that root does not own
 #   group    as `writers` says about the first entry that others than its owner can change
 #   is_open  whether an account can put something else at the path
 sub walk {
   my ($path, %options) = @_;
-  my (%way, @held, @names, $links);
+  my (%way, @held, @names, $links, $linker);
   my @rest = (undef, split m{/}, $path);    # undef stands for the root folder
   while (@rest) {
     my $name = shift @rest;
@@ -66,9 +74,13 @@ sub walk {
     $way{is_open} ||= $folder && ($folder->{uid} || defined $way{group});
     $way{owner} = [$uid, $gid] if $uid and !$way{link};
     my $is_link = $handle && ($mode & 0170000) == 0120000;
-    $way{link} //= [join('/', '', @names, $name), $uid] if $is_link and $uid;
+    my $is_foreign = $is_link && ($uid || $way{is_open} && !is_as_made($handle));
+    if ($is_foreign) {
+      $way{link} //= join '/', '', @names, $name;
+      $linker = $uid && ($linker // $uid) == $uid ? $uid : -1;
+    }
     $way{error} = 'Too many levels of symbolic links' if $is_link and ++$links > MOST_LINKS;
-    return { %way, path => join '/', '', @names, $name, grep { length } @rest } if $way{error} or $is_link and $uid and !$options{follows};
+    return { %way, path => join '/', '', @names, $name, grep { length } @rest } if $way{error} or $is_foreign and !$options{follows};
     if ($is_link) {
       my $target = ($way{is_open} ? target_of_held($handle) : readlink $place) // die "$path: $!\n";
       unshift @rest, $target =~ m{^/} ? undef : (), split m{/}, $target;
@@ -78,6 +90,8 @@ sub walk {
     push @names, $name if $folder;
   }
   my ($handle, $uid, $writers) = @{ $held[-1] }{qw(handle uid writers)};
+  my @closed = grep { !($_->{mode} & 001) and $_->{uid} != $linker } @held[0 .. $#held - 1];
+  $way{is_fair} = $way{link} && ($uid == $linker || !@closed && grep { $_->{uid} } @held);
   return { %way, path => '/' . join('/', @names), handle => $handle, uid => $uid, group => $way{group} // $writers };
 }
 

@@ -1,6 +1,7 @@
 /** The Filesystem agent with real mounts, in a mount namespace that ends with its last process. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import {
+  chmodSync,
   chownSync,
   closeSync,
   constants,
@@ -20,11 +21,14 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { isProblem } from '../../src/agents/base/results.ts'
 import { bindFilesystem, type FilesystemOptions } from '../../src/agents/filesystem/filesystem.ts'
+import { findHolders } from '../../src/agents/filesystem/holders.ts'
+import { type MountSpec, parseMountSpec } from '../../src/agents/filesystem/mountSpec.ts'
 import { createHost } from '../../src/agents/host.ts'
 import type { GroupName, NodeId, Resource } from '../../src/common/types.ts'
 import { isAlive, procFile, procLink, statOf } from '../hosts/processes.ts'
@@ -774,7 +778,7 @@ describe('a mount point in the folder of an account', () => {
 
   test('gets its options, is unmounted, and may lie behind a link of root', async () => {
     mkdirSync(below, { recursive: true })
-    link('site/uploads', uploads, 0)
+    symlinkSync('site/uploads', uploads)
     for (const [words, flags] of [
       [['tmpfs', uploads, 'tmpfs', 'noexec,size=1m,shared'], /noexec.* shared:.*size=1024k/],
       [[other, uploads, 'none', 'bind,ro,nosuid'], / ro,nosuid/],
@@ -787,12 +791,28 @@ describe('a mount point in the folder of an account', () => {
     }
   })
 
+  test('is refused if the account has moved a link of root there', async () => {
+    symlinkSync(other, join(point, 'admin'))
+    await sleep(20) // the kernel counts the times of files in ticks
+    renameSync(join(point, 'admin'), uploads)
+    const bound = bind(['tmpfs', uploads, 'tmpfs'])
+    expect(await bound.ready!(host)).toContainEqual({ level: 'error', text: expect.stringContaining(uploads) })
+    expect(await bound.start(host, noLease)).toMatchObject(why('is a link'))
+    expect(mounted(other)).toBe(false)
+  })
+
   test.each([
-    ['a folder of its own', 1, true],
-    ['a folder of root', 0, false],
-  ])('gets the folder to which a link of the account leads, if that is %s: %s', async (_, uid, ok) => {
-    chownSync(other, uid, uid)
-    link(other, join(point, 'current'))
+    ['a folder of its own', true, 1, 0o755],
+    ['a folder of another account', true, 2, 0o755],
+    ['one that it cannot reach', false, 2, 0o700],
+    ['a folder of root', false, 0, 0o755],
+  ])('gets the folder to which a link of the account leads, if that is %s: %s', async (_, ok, uid, mode) => {
+    const target = join(other, 'uploads')
+    mkdirSync(target)
+    chownSync(target, uid, uid)
+    chmodSync(dir, 0o755)
+    chmodSync(other, mode)
+    link(target, join(point, 'current'))
     expect((await bind([join(point, 'current'), uploads, 'none', 'bind']).start(host, noLease)).ok).toBe(ok)
     expect(mounted(uploads)).toBe(ok)
   })
@@ -804,9 +824,26 @@ describe('a mount point in the folder of an account', () => {
     const bound = bind([device, uploads, 'ext4'])
     expect(await bound.monitor(host)).toEqual({ status: 'running' })
     expect(bound.troubles!()).toMatchObject([
-      { level: 'error', code: 'MOUNT-LINK', fix: expect.stringContaining('chown -h') },
+      { level: 'error', code: 'MOUNT-LINK', fix: expect.stringContaining('real path') },
     ])
     expect(await bound.stop(host)).toEqual({ ok: true })
     expect(mounted(other)).toBe(false)
+  })
+})
+
+describe('the search for holders', () => {
+  test('reads the mount namespace of a process in a chroot, and runs no program of it', withDisk, async () => {
+    format()
+    runIn('mount', device, point)
+    const [planted, marker] = [join(other, 'planted'), join(other, 'ran')]
+    writeFileSync(planted, `#!/bin/sh\n: >${marker}\n`, { mode: 0o755 })
+    const program = join(other, 'hold')
+    const plant = ['cat', 'perl'].map(name => `system 'mount', '--bind', '${planted}', '/usr/bin/${name}';`).join('')
+    writeFileSync(program, `${plant} chroot '${other}'; open my $sign, '>', '/inside'; sleep 614`)
+    const pid = startUser(`READY; exec unshare -m --propagation private perl ${program}`)
+    await expect.poll(() => existsSync(join(other, 'inside')), { timeout: patienceMs }).toBe(true)
+    const holders = await findHolders(host, 'disk', parseMountSpec([device, point, 'ext4']) as MountSpec, [])
+    expect(existsSync(marker)).toBe(false)
+    expect(holders).toMatchObject([{ what: expect.stringContaining(`perl (${pid})`) }])
   })
 })

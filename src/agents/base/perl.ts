@@ -5,7 +5,7 @@ import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from './host.ts'
 
 /** The start, stop or check for which `runPerl` runs a program. */
-export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'ownerOf'> {
+export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'ownerOf' | 'user'> {
   /** The resource as written in haresources. */
   readonly resource: string
   readonly action: 'start' | 'stop' | 'monitor' | 'ready'
@@ -14,7 +14,7 @@ export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'owne
 }
 
 /** The line with which a Perl program loads a module of bin/modules. */
-export const perlModule = (name: 'Way' | 'Account'): string =>
+export const perlModule = (name: 'Way' | 'Account' | 'Linux'): string =>
   `BEGIN { unshift @INC, '${ownProgram('modules').replace(/['\\]/g, '\\$&')}' } use ${name};`
 
 /**

@@ -6,7 +6,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { ownRound, pause } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
-import type { PerlRequest } from '../base/perl.ts'
+import { type PerlRequest, perlModule, runPerl } from '../base/perl.ts'
 import { isDrbdDevice } from '../drbd/devices.ts'
 import { isWithin, mountOf } from './line.ts'
 import { deepestFirst, type Mount, parseMountinfo } from './mountinfo.ts'
@@ -170,6 +170,16 @@ interface Namespace {
   readonly file: Mount | undefined
 }
 
+/** Any account can make a mount namespace, and choose all files in it. So nothing is run or loaded after it is entered. */
+const mountsProgram = String.raw`
+use strict; use Fcntl; ${perlModule('Linux')}
+Linux::find_calls();
+opendir my $proc, '/proc' or die "/proc: $!\n";
+sysopen my $space, $ARGV[0], O_RDONLY | O_NONBLOCK or die "$ARGV[0]: $!\n";
+Linux::enter_mount_namespace($space) and chdir $proc and open my $mounts, '<', 'self/mountinfo' or die "$ARGV[0]: $!\n";
+print <$mounts>;
+`
+
 async function readNamespaces(
   host: Host,
   request: PerlRequest,
@@ -184,10 +194,10 @@ async function readNamespaces(
     const members = processes.filter(({ namespace }) => namespace === name)
     const file = files.find(({ root }) => root === name)
     const seer = members.find(({ isChrooted }) => !isChrooted)
-    const args = [`--mount=${file?.point ?? `/proc/${members[0]?.pid}/ns/mnt`}`, 'cat', '/proc/self/mountinfo']
+    const handle = file?.point ?? `/proc/${members[0]?.pid}/ns/mnt`
     const text = seer
       ? host.read(`/proc/${seer.pid}/mountinfo`)
-      : (await host.run({ ...request, file: 'nsenter', args, timeoutMs: programMs })).output
+      : (await runPerl(host, request, mountsProgram, [handle], programMs)).output
     found.push({ mounts: parseMountinfo(text ?? ''), members, file })
   }
   return found

@@ -1,6 +1,5 @@
 /** Mount points in the folders of an account, which could put a link there and so have root mount its files anywhere. */
-import { type Advised, advise, toType } from '../../common/advice.ts'
-import { shellWord } from '../../common/shellWord.ts'
+import { type Advised, advise } from '../../common/advice.ts'
 import { printable } from '../../common/untrustedText.ts'
 import { ownProgram } from '../../system/program.ts'
 import type { Ran } from '../../system/ran.ts'
@@ -23,11 +22,8 @@ export function foreignLink(spec: MountSpec, { paths }: MountState): (Advised & 
   if (link === undefined) return undefined
   const to = paths?.directory.link === undefined ? `what is mounted on ${spec.directory}` : spec.directory
   return {
-    text: `${printable(link)} is a link that root does not own, on the way to ${to}`,
-    ...advise(
-      'remove the link, or write the real path in haresources',
-      toType('or, if it leads where it should', `chown -h root:root ${shellWord(printable(link))}`),
-    ),
+    text: `${printable(link)} is a link that root does not own, or that an account may have moved, on the way to ${to}`,
+    ...advise('write the real path in haresources; or remove the link and, if it is needed, let root make it again'),
   }
 }
 

@@ -50,7 +50,7 @@ export interface PathInfo {
   readonly inUse?: boolean
   /** The directory has entries. */
   readonly filled?: boolean
-  /** A link on the way that root does not own. For a source: only if it leads out of the files of its owner. */
+  /** A link of an account on the way. For a source: only if it leads to files of root, or to such that its owner cannot reach. */
   readonly link?: string
   /** An account can put something else at the path. */
   readonly isOpen?: boolean
@@ -244,8 +244,7 @@ sub tagged {
 sub judge {
   my ($role, $path) = @_;
   my $way = Way::walk($path, follows => 1);
-  my ($link, $uid) = @{ $way->{link} // [] };
-  print "link $role ", escaped($link), "\n" if $link and !($role eq 'source' and $way->{uid} == $uid);
+  print "link $role ", escaped($way->{link}), "\n" if $way->{link} and !($role eq 'source' and $way->{is_fair});
   print "open $role\n" if $way->{is_open};
 }
 my $ours = '-';
