@@ -2,12 +2,14 @@
  * The copy of a kept folder on this node, and its record. A new copy is written to `incoming` in the store, and exchanged with the
  * folder when it is complete and on disk. The old folder becomes the next `incoming`, so that only changes have to be sent.
  */
-import { lstat, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { constants, lstat, mkdir, open, readdir, readFile, rename } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import * as v from 'valibot'
+import { printable } from '../../common/untrustedText.ts'
 import { type Holding, nextStamp, type Stamp } from '../../resources/keptCopy.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { oneAtATime } from '../../system/oneAtATime.ts'
+import { runBriefly } from '../../system/program.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import { type Folder, type Kept, whyUnusable } from './folder.ts'
 import { StampSchema } from './requests.ts'
@@ -23,6 +25,8 @@ const RecordSchema = v.object({
 })
 type CopyRecord = v.InferOutput<typeof RecordSchema>
 
+const removeMs = 600_000
+
 /** One queue for the process, not for each `Host`: work that began before a reload must end before new work begins. */
 const queue = oneAtATime()
 /** Runs `work` when no other work on the folder runs. The functions of this file that write need it. */
@@ -33,12 +37,18 @@ export const runningFile = ({ id }: Folder): string => `keep-${id}.runs`
 export const isRunning = (kept: Kept): boolean => kept.host.sinceBoot.read(runningFile(kept)) !== undefined
 
 export const incomingOf = ({ store }: Folder): string => join(store, 'incoming')
-export const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true })
 const inodeOf = async (path: string): Promise<number | undefined> => (await lstat(path).catch(ifGone))?.ino
 export const isEmptyFolder = async (path: string): Promise<boolean> => !(await readdir(path).catch(ifGone))?.length
 
+/** A process of an account may still be inside a former copy, and swap a folder for a link. Unlike Node.js, rm(1) is safe from that. */
+export async function remove(path: string): Promise<void> {
+  if ((await inodeOf(path)) === undefined) return
+  const { failure } = await runBriefly('rm', ['-rf', '--one-file-system', '--', path], { limitMs: removeMs })
+  if (failure !== undefined) throw new Error(printable(failure))
+}
+
 export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
+  const folder = await open(path, constants.O_RDONLY | constants.O_DIRECTORY)
   await folder.sync().finally(() => folder.close())
 }
 
