@@ -34,17 +34,18 @@ sub become_user {
 # written in a file must come after that file: whoever can change the file must not be able to choose another account.
 sub become_owner_of {
   return if $>;
-  my $group;
+  my ($group, $is_open);
   for my $path (@_) {
     my $way = Way::walk($path);
     if ($way->{owner}) {
       my ($uid, $gid) = @{ $way->{owner} };
       my @groups = defined getpwuid($uid) ? groups_of($uid) : $gid || NOBODY; # the user of a container has no name here
-      return become($uid, @groups) if ($group // -1) < 0 or grep { $_ == $group } @groups;
+      return become($uid, @groups) if !defined $group or grep { $_ == $group } @groups;
     }
-    $group //= $way->{group};
+    # A missing file has named none of the later paths.
+    $way->{handle} || $way->{link} ? ($group //= $way->{group}) : ($is_open ||= defined $way->{group});
   }
-  become(NOBODY, $group < 0 ? NOBODY : $group) if defined $group;
+  become(NOBODY, ($group // -1) < 0 ? NOBODY : $group) if defined $group or $is_open;
 }
 
 1;

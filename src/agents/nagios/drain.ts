@@ -128,7 +128,7 @@ print $steps{$step}->(), "\n";
 function runStep(host: Host, request: PerlRequest, step: string, config: MainConfig, limitMs?: number): Promise<Ran> {
   const { stateFile = '', commandFile = '', querySockets } = config
   const args = [step, String(obeyWithinS), stateFile, commandFile, ...querySockets]
-  return runPerl(host, { ...request, ownerOf: config.ownerOf }, program, args, limitMs)
+  return runPerl(host, { ...request, ...config.account }, program, args, limitMs)
 }
 
 const whyFailed = (ran: Ran, command: string): string =>
@@ -166,7 +166,12 @@ export async function resumeChecks(
 ): Promise<string | undefined> {
   if (config.stateFile === undefined) return undefined
   const ran = await runStep(host, request, `resume-${daemon}`, config)
-  if (!ran.ok) return `the checks that a drain has switched off cannot be switched on: ${whyFailed(ran, 'perl')}`
+  if (!ran.ok) {
+    const text = `the checks that a drain has switched off cannot be switched on: ${whyFailed(ran, 'perl')}`
+    // That would be the same on each node, and the daemon would never run again.
+    if (!ran.output.includes('Permission denied')) return text
+    host.note(`${request.resource}: ${text}; give ${config.path} to root, or to the account of the daemon`)
+  }
   if (request.action === 'start' && lastLine(ran.output) === 'resumed')
     host.note(`${request.resource}: switched the checks on again, because the last stop was interrupted`)
   return undefined

@@ -44,7 +44,7 @@ if (defined $socket) {
 export async function checkHealth(host: Host, request: PerlRequest, config: MainConfig): Promise<Seen> {
   const { statusFile, commandFile = '', querySockets } = config
   const args = [statusFile, commandFile, String(echoWithinS), ...querySockets]
-  return judgeHealth(await runPerl(host, { ...request, ownerOf: config.ownerOf }, program, args), config)
+  return judgeHealth(await runPerl(host, { ...request, ...config.account }, program, args), config)
 }
 
 /**

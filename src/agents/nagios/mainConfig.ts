@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { printable } from '../../common/untrustedText.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
-import { runPerl } from '../base/perl.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
 import { unitExists } from '../systemd/lookup.ts'
 import { mainSettings } from './includes.ts'
@@ -65,14 +65,16 @@ for my $path (@ARGV) {
 }
 `
 
+type Account = Pick<PerlRequest, 'user' | 'ownerOf'>
+
 /** Returns the paths with their symbolic links resolved; undefined if the disk does not answer. */
 export async function followLinks(
   paths: readonly string[],
   resource: string,
   host: Host,
-  ownerOf?: readonly string[],
+  account?: Account,
 ): Promise<readonly string[] | undefined> {
-  const ran = await runPerl(host, { resource, action: 'monitor', ownerOf }, followProgram, paths, 5_000)
+  const ran = await runPerl(host, { resource, action: 'monitor', ...account }, followProgram, paths, 5_000)
   const found = ran.output.match(/(?<=^leads ).*$/gm)
   return found?.length === paths.length ? found : undefined
 }
@@ -106,8 +108,13 @@ use strict; ${mainSettings}
 my ($config, @names) = @ARGV;
 my %is_wanted = map { $_ => 1 } @names;
 open_as_owner($config) or die "$config: $!\n";
-my %last = map { $_->[0] => $_ } grep { $is_wanted{$_->[0]} } main_settings($config) or die "it has no settings of the daemon\n";
+my @all = main_settings($config);
+my %last = map { $_->[0] => $_ } grep { $is_wanted{$_->[0]} } @all or die "it has no settings of the daemon\n";
 my @lines = map { "$_->[0]=" . ($_->[0] =~ /_(file|socket)$/ && $_->[1] ne '' ? absolute($_) : $_->[1]) } values %last;
+# Whoever edits the settings, such as a web editor, can have the daemon run any command. So that account gains nothing here.
+my ($user) = map { $_->[1] } grep { $_->[0] =~ /^(nagios|icinga)_user$/ } reverse @all;
+my $owner = $last{status_file} && (stat(absolute($last{status_file}) =~ s{[^/]*$}{}r))[4];
+push @lines, "account $user" if $> and $owner and $user =~ /^(nagios|naemon|icinga)$/ and $owner == getpwnam $user;
 my $text = join '', map { "$_\n" } @lines, map { "read $_" } @files_read;
 # The manager reads only the end of a long output, and a name could begin a line of its own.
 die "its settings are too long, or the name of a file has a line break\n" if length $text > 60000 or grep { /\n/ } @lines, @files_read;
@@ -163,8 +170,8 @@ const settingNames = [
 export interface MainConfig {
   /** The main configuration file itself. */
   readonly path: string
-  /** The files with these settings, and then those of the daemon. All work on the paths below is done as their owner. */
-  readonly ownerOf: readonly string[]
+  /** Who does all work on the paths below: the owner of the files with these settings, or else of the files of the daemon. */
+  readonly account: Account
   readonly statusFile: string
   /** How often the daemon writes the status file; undefined: never. */
   readonly statusEveryMs: number | undefined
@@ -209,12 +216,11 @@ export function readMainConfig(text: string, path: string): MainConfig | undefin
   if (statusFile === undefined) return undefined
   const statusEveryS = statusFile === noFile ? 0 : number('status_update_interval', 60)
   const stateFile = number('retain_state_information', 0) > 0 ? file('state_retention_file') : undefined
+  const ofDaemon = [stateFile, statusFile, commandFile, socket, stateFile && `${stateFile}.drain`]
+  const user = /^account (\w+)$/m.exec(text)?.[1]
   return {
     path,
-    ownerOf: [
-      ...read,
-      ...[stateFile, statusFile, commandFile, socket, stateFile && `${stateFile}.drain`].flatMap(one => one ?? []),
-    ],
+    account: user === undefined ? { ownerOf: [...read, ...ofDaemon.flatMap(one => one ?? [])] } : { user },
     statusFile,
     statusEveryMs: statusEveryS === 0 ? undefined : statusEveryS * 1_000,
     querySockets: socket === undefined ? defaultSockets(commandFile) : [socket],

@@ -237,7 +237,7 @@ async function prepareStart(args: Arguments, resource: string, host: Host): Prom
   if (module !== undefined) return module.text
   const config = await loadMainConfig(args, resource, host)
   if (isProblem(config) || config.commandFile === undefined) return undefined
-  const removed = await runPerl(host, { resource, action: 'start', ownerOf: config.ownerOf }, removeProgram, [
+  const removed = await runPerl(host, { resource, action: 'start', ...config.account }, removeProgram, [
     config.commandFile,
   ])
   if (/^removed$/m.test(removed.output))

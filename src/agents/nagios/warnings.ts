@@ -132,7 +132,7 @@ export async function findWarnings(
 ): Promise<readonly Warning[]> {
   const cache = (objects === 'loaded' && config.objectCache) || ''
   const paths = [dirname(config.stateFile ?? '/'), dirname(config.tempFile), ...movingFolders]
-  const [stateFolder, tempFolder, ...moving] = (await followLinks(paths, resource, host, config.ownerOf)) ?? []
+  const [stateFolder, tempFolder, ...moving] = (await followLinks(paths, resource, host, config.account)) ?? []
   if (stateFolder === undefined || tempFolder === undefined) return []
   const ran = await runPerl(host, { resource, action: 'monitor' }, program, [config.path, cache])
   const untold = ran.output.match(/(?<=^untold ).*$/gm) ?? []
