@@ -167,7 +167,9 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
           await walk(`${path}/${name}`, into)
       }
     } catch (error) {
-      if (!['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) into.set('key', unreadable)
+      const { code } = error as NodeJS.ErrnoException
+      if (code === undefined) into.set(`file ${path}`, hash('behind a link of an account'))
+      else if (code !== 'ENOENT' && code !== 'ENOTDIR') into.set('key', unreadable)
     }
   }
 

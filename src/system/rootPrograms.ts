@@ -1,5 +1,5 @@
 /** Whether root may run a program: only if root alone can change it, and all that leads to it. */
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import type { Owned } from '../config/inputs.ts'
 import { writableByOthers } from '../config/permissions.ts'
@@ -15,9 +15,11 @@ export function whyNotAsRoot(file: string): string | undefined {
   return open && `${open.text}; ${open.fix}`
 }
 
-/** These run the file that their arguments name. */
-const runsArgument =
-  /^((ba|da|a|m?k|z)?sh|perl[\d.]*|python[\d.]*|php[\d.]*|ruby[\d.]*|node(js)?|lua[\d.]*|tclsh[\d.]*|java|busybox|env|exec|timeout|nice|ionice|chrt|taskset|nohup|setsid|stdbuf)$/
+const shells = /^(ba|da|a|m?k|z)?sh$/
+/** These run the script that their arguments name. */
+const interpreters = /^(perl[\d.]*|python[\d.]*|php[\d.]*|ruby[\d.]*|node(js)?|lua[\d.]*|tclsh[\d.]*|java)$/
+/** These run the command that follows their own arguments. */
+const wrappers = /^(busybox|env|timeout|nice|ionice|chrt|taskset|nohup|setsid|stdbuf|flock)$/
 const mostLevels = 4
 
 /** All that decides what a command does: its program, the interpreter of a script, and a script that the arguments name. */
@@ -28,13 +30,29 @@ export function ownedOfCommand(program: string, args: readonly string[], level =
   const own = withAccessLists(ownedOf(path))
   if (level === mostLevels) return own
   const [interpreter, ...options] = file ? (/^#![ \t]*(\S.*)/.exec(beginningOf(file))?.[1]?.split(/\s+/) ?? []) : []
-  const words = runsArgument.test(basename(path)) ? args.flatMap(arg => arg.split(/[\s;&|]+/)) : []
-  const at = words.findIndex(word => word.startsWith('/') || runsArgument.test(word))
   return [
     ...own,
     ...(interpreter === undefined ? [] : ownedOfCommand(interpreter, options, level + 1)),
-    ...(at < 0 ? [] : ownedOfCommand(words[at]!, words.slice(at + 1), level + 1)),
+    ...commandsOf(basename(path), args).flatMap(([first = '', ...rest]) => ownedOfCommand(first, rest, level + 1)),
   ].map(one => (own.includes(one) ? one : { ...one, isIndirect: true }))
+}
+
+const isFile = (word: string): boolean => word.startsWith('/') && existsSync(word) && statSync(word).isFile()
+
+/** What a program runs because of its arguments. Other paths among them are only data. */
+function commandsOf(name: string, args: readonly string[]): readonly (readonly string[])[] {
+  const from = (words: readonly string[], isProgram: (word: string) => boolean): readonly (readonly string[])[] => {
+    const at = words.findIndex(isProgram)
+    return at < 0 ? [] : [words.slice(at)]
+  }
+  if (wrappers.test(name)) return from(args, word => findProgram(word) !== undefined)
+  const option = shells.test(name) ? args.findIndex(arg => /^-[a-z]*c[a-z]*$/.test(arg)) : -1
+  if (option < 0) return shells.test(name) || interpreters.test(name) ? from(args, isFile) : []
+  const isCommand = (word: string): boolean => !/^(\w+=|(exec|if|then|else|while|do|source|[.!{])$)/.test(word)
+  const lines = (args[option + 1] ?? '').split(/[;&|()`\n]+/)
+  return lines
+    .flatMap(line => from(line.match(/[^\s'"]+/g) ?? [], isCommand))
+    .filter(([first = '']) => isFile(first) || !first.includes('/'))
 }
 
 /** With an access control list, the bits of the group show the most that the list allows to anyone. Only ls(1) tells of it. */

@@ -1,5 +1,6 @@
 /** What an account can make root do through its own files. It has the folder `home`; all markers lie outside, and belong to others. */
 import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import {
   chmodSync,
   chownSync,
@@ -15,10 +16,11 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import type { BindContext, Bound } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
+import { remove } from '../../src/agents/keep/store.ts'
 import { killServer } from '../../src/agents/mysql/roles/killServer.ts'
 import { keepLog, withNextLogNumber } from '../../src/agents/mysql/server/logFiles.ts'
 import { nagios } from '../../src/agents/nagios/nagios.ts'
@@ -27,13 +29,12 @@ import { ocfMetaData } from '../../src/agents/ocf/metaData.ts'
 import { resourceD } from '../../src/agents/scripts/scripts.ts'
 import { checkSettings, readSettings } from '../../src/config/readSettings.ts'
 import { openLogFiles } from '../../src/daemon/host/journal.ts'
-import { inventoryReader } from '../../src/files/inventory.ts'
+import { differencesOf, inventoryReader } from '../../src/files/inventory.ts'
 import { hostFacts, readFiles } from '../../src/files/readFiles.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { replaceShared } from '../../src/system/durableFiles.ts'
 import { readIfThere } from '../../src/system/optionalFiles.ts'
 import { type RunRequest, runner } from '../../src/system/runner.ts'
-import { isAlive } from '../hosts/processes.ts'
 import { needs } from '../needs.ts'
 
 /** The users daemon and bin, which each Debian has. */
@@ -153,6 +154,12 @@ describe('the files', needs('root'), () => {
     ['respawn', () => [`respawn root ${mine()}`]],
     ['respawn, with a script for a shell', () => [`respawn root /bin/sh -e ${mine()}`]],
     ['respawn, behind two wrappers', () => [`respawn root /usr/bin/env A=1 timeout 5 ${mine()}`]],
+    ['respawn, behind flock', () => [`respawn root /usr/bin/flock ${write(`${dir}/lock`, '')} ${mine()}`]],
+    ['respawn, after an option with a folder', () => [`respawn root /usr/bin/perl -I /usr/lib ${mine()}`]],
+    [
+      'a check, as the second command of a shell',
+      () => ['', 'alpha 10.0.0.9 healthy::a', `[healthy::a]\ncheck = command sh -c "/bin/true && ${mine()}"\n`],
+    ],
     ['respawn, by a link in a folder of the account', () => [`respawn root ${behindLink()}`]],
     ['an alert, by such a link', () => [`alert program ${behindLink()}`]],
     ['an alert, as its interpreter', () => [`alert program ${withInterpreter(`${dir}/alert`)}`]],
@@ -169,7 +176,14 @@ describe('the files', needs('root'), () => {
   test.each<[string, () => string]>([
     ['the account runs its own program', () => `respawn daemon ${mine()}`],
     ['a program of root gets a file of the account', () => `respawn root /usr/bin/tail ${mine()}`],
+    ['it does so behind a wrapper', () => `respawn root /usr/bin/env A=1 timeout 5 tail ${mine()}`],
+    ['a missing program gets its folder', () => `respawn root /usr/bin/timeout 5 is-ready -h ${home}`],
   ])('are accepted if %s', (_, line) => expect(codes(line())).toEqual({ starts: true, errors: [] }))
+
+  test('are accepted if a shell only looks at a file of the account', () => {
+    const check = `[healthy::a]\ncheck = command sh -c "test -f ${mine()} && cat ${mine()}"\n`
+    expect(codes('', 'alpha 10.0.0.9 healthy::a', check)).toEqual({ starts: true, errors: [] })
+  })
 })
 
 describe('Nagios', needs('root'), () => {
@@ -199,6 +213,35 @@ describe('Nagios', needs('root'), () => {
     const command = write(`${home}/nagios.cmd`, '', account)
     await start(write(`${dir}/nagios.cfg`, settings(command)))
     expect(existsSync(command)).toBe(false)
+  })
+
+  test('cannot choose another account in a file that all may write', async () => {
+    const foreign = write(`${dir}/foreign/data`, '', other)
+    chownSync(dirname(foreign), other, other)
+    await start(write(`${dir}/nagios.cfg`, settings(foreign, `${foreign}.state`), 0, 0o666))
+    expect(existsSync(foreign)).toBe(true)
+  })
+
+  /** A core of that account whose stop was interrupted, and whose settings belong to the account of a web editor. */
+  function drained(uid: number): { config: string; state: string } {
+    const state = write(`${dir}/core/state`, 'active_host_checks_enabled=0\n', uid, 0o600)
+    write(`${state}.drain`, 'host checks were on, modified=0\n', uid, 0o600)
+    chownSync(dirname(state), uid, uid)
+    const text = `nagios_user=nagios\n${settings(`${dir}/core/cmd`, state)}`
+    return { config: write(`${home}/nagios.cfg`, text, account), state }
+  }
+
+  test('is worked on as nagios_user if another account edits its settings', needs('nagios4-core'), async () => {
+    const { config, state } = drained(Number(execFileSync('id', ['-u', 'nagios'])))
+    await start(config)
+    expect(existsSync(`${state}.drain`)).toBe(false)
+  })
+
+  test('is started, with a note, if the owner of its settings cannot switch the checks on', async () => {
+    const notes: string[] = []
+    host = { ...host, note: text => void notes.push(text) }
+    expect(JSON.stringify(await start(drained(other).config))).not.toContain('drain')
+    expect(notes).toEqual([expect.stringMatching(/cannot be switched on.*Permission denied/)])
   })
 
   test('cannot have the state file of another core changed', async () => {
@@ -263,9 +306,12 @@ describe('a database server', needs('root'), () => {
     [other, true],
   ])('names a server of user %i in its pid file; that one lives on: %s', async (uid, lives) => {
     const server = spawn('sleep', ['60'], { argv0: 'mariadbd', uid, gid: uid })
+    const ended = once(server, 'exit')
     onTestFinished(() => void server.kill('SIGKILL'))
     const why = await killServer(reporting(write(`${home}/pid`, `${server.pid}\n`, account)).site)
-    expect([why !== undefined, isAlive(server.pid!)]).toEqual([lives, lives])
+    expect(why !== undefined).toBe(lives)
+    server.kill('SIGTERM')
+    expect(await ended).toEqual([null, lives ? 'SIGTERM' : 'SIGKILL'])
   })
 
   test('cannot block the manager by a pipe in place of that file', async () => {
@@ -312,8 +358,24 @@ describe('a file in a folder of the account', needs('root'), () => {
     expectUntouched()
   })
 
-  test('does not lead the comparison of settings to other files', async () => {
+  test('cannot have other files removed with a kept folder, by a link that it swaps in', async () => {
+    const markers = Array.from({ length: 200 }, (_, at) => write(`${dirname(secret)}/f${at}`, ''))
+    // It waits until the removal has reached its folder.
+    const swap = `alarm 60; print 'x'; close STDOUT; 1 while -e 'd/f0' && -e 'd/f199'; rename 'd', 'e'; symlink '${dirname(secret)}', 'd'`
+    for (let round = 0; round < 5; round++) {
+      const kept = `${home}/${round}`
+      for (const marker of markers) write(`${kept}/d/${basename(marker)}`, '', account)
+      const swapper = spawn('perl', ['-e', swap], { cwd: kept })
+      await once(swapper.stdout, 'data')
+      await remove(kept).catch(() => {})
+      swapper.kill('SIGKILL')
+    }
+    expect(markers.filter(marker => !existsSync(marker))).toHaveLength(0)
+  })
+
+  test('does not lead the comparison of settings to other files, and does not end it', async () => {
     link('/etc/shadow', `${home}/postgresql.conf`)
+    const behindLink = `${link(dirname(secret), `${dir}/current`)}/marker`
     const resource = { name: 'web', agent: 'web', args: [], facts: { isStorage: true, holdsData: true } }
     const settings = {
       self: 'alpha',
@@ -323,10 +385,15 @@ describe('a file in a folder of the account', needs('root'), () => {
           resources: [resource, { name: 'Filesystem::/dev/a::/a', agent: 'Filesystem', args: ['/dev/a', '/a'] }],
         },
       ],
-      operations: new Map([['web', { compare: [home] }]]),
+      operations: new Map([['web', { compare: [home, behindLink] }]]),
       keys: { send: 1, secrets: new Map([[1, Buffer.from('key')]]) },
     }
-    const files = [...(await inventoryReader(settings as never, host)()).keys()].filter(name => name.startsWith('file'))
-    expect(files).toEqual([`file ${home}/postgresql.conf`])
+    const read = inventoryReader(settings as never, host)
+    const before = await read()
+    expect([...before.keys()].filter(name => name.includes('shadow'))).toEqual([])
+    write(secret, 'changed\n')
+    write(`${home}/new.conf`, '')
+    const found = differencesOf({ node: 'alpha', inventory: before }, { node: 'beta', inventory: await read() })
+    expect(found).toMatchObject([{ text: expect.stringContaining('new.conf') }])
   })
 })
