@@ -3,6 +3,7 @@
  * written in haresources, because heartbeats and stored files depend on it. So each way out of a program passes a `Hide`.
  */
 
+import { escapedName, keptOfName } from '../common/escapedName.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { secretsIn } from './checkSecrets.ts'
 import {
@@ -82,7 +83,7 @@ export function hiderOf({ resources = [], others = [], commands = [], parameters
   const withSecrets = parameters.filter(word => shownValue(word) !== word)
   if (hidden.length + commands.length + withSecrets.length === 0) return hideNothing
   const open = [...resources, ...others].map(name => names.get(name) ?? name)
-  const stays = new Set([...known, ...open.flatMap(name => name.split('::'))])
+  const stays = new Set([...known, ...open.flatMap(name => name.split(/::|\//))])
   const values = [
     ...hidden.flatMap(([name]) => valuesOf(name, secretParts(name))),
     ...withSecrets.flatMap(word => valuesOf(word, joined(sureParts(word)))),
@@ -96,6 +97,7 @@ export function hiderOf({ resources = [], others = [], commands = [], parameters
     // These may begin like a name with a secret, or contain one of the values.
     ...open.filter(name => name.includes('::') && !name.includes(hiddenMark)).map(name => whole(name, name)),
     ...hidden.flatMap(([name, shown]) => [
+      ...[escapedName(name).slice(0, keptOfName), escapedName(name)].map(text => whole(text, shown)),
       whole(callOf(name), callOf(withoutNumber(shown))),
       whole(shellWord(name), shellWord(shown)),
       whole(name, shown),
@@ -151,7 +153,8 @@ function replacing(entries: readonly Entry[]): (text: string, isOutput?: boolean
       if (scope !== 'quotations') return scope === 'everywhere' || isSentence
       const [before, after] = [text.slice(Math.max(0, at - 2), at), text[at + length] ?? '']
       const isWord = !/[a-z\d]$/i.test(before) && !/[a-z\d]/i.test(after)
-      return isWord && (at > quotedFrom || /(::|["=])$/.test(before))
+      const isInAdvice = text.slice(Math.max(0, at - 13), at) === 'type: tandem '
+      return isWord && !isInAdvice && (at > quotedFrom || /(::|["=])$/.test(before))
     }
     let [said, done] = ['', 0]
     for (let at = 0; at <= text.length - keyLength; at++) {

@@ -106,7 +106,8 @@ export function newDiagnostics(file: string, isStrict = false, hide = (text: str
 }
 
 function shown(message: string): string {
-  const text = withoutKeys(message)
+  // What follows a hidden secret, such as a comma, is no part of it.
+  const text = message.replace(/\S+/g, word => (/=\*{3}(#\d+)?\W?$/.test(word) ? word : withoutKeys(word)))
   const half = longestMessage / 2
   return text.length > longestMessage ? `${text.slice(0, half)}…${text.slice(-half)}` : text
 }

@@ -29,7 +29,7 @@ export function sureParts(word: string): readonly SecretPart[] {
     if (isPasswordName(name)) return [...parts, sure(from, word.length), ...urlParts(word)]
     // mount.cifs also takes `user=NAME%PASSWORD`.
     const isUser = /^user(name)?$/.test(name)
-    if (!isUser && !(isSecretName(name) && word[from] !== '/')) continue
+    if (!isUser && !(isSecretName(name) && !/^\/[a-z]+\//.test(word.slice(from, from + 32)))) continue
     const to = endOfValue(word, from)
     const percent = word.slice(from, to).indexOf('%')
     if (!isUser || percent >= 0) parts.push(sure(isUser ? from + percent + 1 : from, to))
@@ -72,11 +72,16 @@ function urlParts(word: string): readonly SecretPart[] {
 /** Such as `web`, `Shop`, `r0`, `nvme0n1`, `ORCL` or `8080`. */
 const plainPiece = /^(\p{Lu}?[\p{Ll}\p{Lo}]{0,20}|[A-Z]{1,5})(\d{1,5}([a-z]\d{1,3}){0,2}[a-z]{0,1})?$/u
 
+/** Such as `WebServer`, `myApp`, `MariaDB`, `VolGroup00`, `enx00e04c680001`, or `*` for all. */
+const otherPiece = /^([A-Z]?[a-z]{2,20}([A-Z][a-z]{2,20}){0,3}([A-Z]{2,3})?\d{0,3}|enx[\da-f]{12}|\*)$/
+const uuid = /^(PART)?UUID=[\da-f-]+$/i
+
 /** Whether the text is built like a name or an address, and not like a password. */
 export const isPlain = (text: string): boolean =>
   isIpv6(text.replace(/^\[/, '').split(/[\]/%]/)[0]!) ||
+  uuid.test(text) ||
   (!/secret|passw/i.test(text) &&
-    text.split(/[._@:/,+%=-]/).every(piece => piece === hiddenMark || plainPiece.test(piece)))
+    text.split(/[._@:/,+%=-]/).every(piece => piece === hiddenMark || plainPiece.test(piece) || otherPiece.test(piece)))
 
 /** Too short for a password. */
 const isShort = (text: string): boolean => text.length <= 5 && isPlain(text)

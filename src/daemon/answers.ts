@@ -51,6 +51,12 @@ export function responder(
     const { groups } = present.settings
     const named = <T extends { readonly group?: string }>(about: T): T => {
       const known = client === 'root' ? groups : groups.map(one => shownGroup(one, hide()))
+      const meant = about.group === undefined ? [] : groupsMeant<Named>(about.group, known)
+      // The usual error repeats the word, and hiding a part of it would confirm a guess too.
+      if (client !== 'root' && meant.length > 1)
+        throw new Error(
+          `that word is in several groups; type one of their names: ${meant.map(({ name }) => name).join(', ')}`,
+        )
       const found = withGroupName(about, known)
       return client === 'root' && found.group !== undefined ? { ...found, group: hide()(found.group) } : found
     }

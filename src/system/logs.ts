@@ -1,4 +1,5 @@
 /** The files with the output of agents: one per resource and action, each kept short. */
+
 import { createHash, randomUUID } from 'node:crypto'
 import {
   closeSync,
@@ -15,6 +16,7 @@ import {
   unlinkSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { escapedName, keptOfName } from '../common/escapedName.ts'
 import type { Clock } from './clock.ts'
 
 export const longestLog = 256 * 1024
@@ -30,11 +32,10 @@ const longestName = 180
 
 /** Turns a resource name into a file name. A long name is cut, and a hash is appended to keep it unique. */
 export function fileName(resource: string): string {
-  const hex = (character: string): string => `%${character.codePointAt(0)!.toString(16)}`
-  const name = resource.replace(/[^A-Za-z0-9._:@-]/gu, hex)
+  const name = escapedName(resource)
   if (name.length <= longestName) return name
   const hash = createHash('sha256').update(resource).digest('hex').slice(0, 16)
-  return `${name.slice(0, longestName - hash.length - 1)}-${hash}`
+  return `${name.slice(0, keptOfName)}-${hash}`
 }
 
 /** The output of one run of a program, at the end of its log file. */

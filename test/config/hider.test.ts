@@ -4,6 +4,7 @@ import { shellWord } from '../../src/common/shellWord.ts'
 import { groupsMeant } from '../../src/config/groupNames.ts'
 import { hiddenIn, hiderOf, shownNames, withoutArguments } from '../../src/config/hider.ts'
 import { shownName } from '../../src/config/secretParts.ts'
+import { fileName } from '../../src/system/logs.ts'
 import { lastLine } from '../../src/system/ran.ts'
 
 describe('a name', () => {
@@ -26,6 +27,14 @@ describe('a name', () => {
     'ocf::heartbeat:oracle::sid=ORCL::user=oracle',
     'container::webshop01::10.0.0.9/24::enp0s3::8080::/srv/shop::shop.service::ops@example.com::main',
     'vpn::Office::--user::openvpn::mode=server',
+    'Xen::WebServer',
+    'app::MariaDB',
+    'docker::myApp',
+    'Filesystem:://nas/PublicDocs::/mnt::cifs',
+    'ocf::heartbeat:LVM-activate::vgname=VolGroup00',
+    'ocf::heartbeat:IPaddr2::ip=10.0.0.9::nic=enx00e04c680001',
+    'ocf::heartbeat:exportfs::clientspec=*::directory=/srv',
+    'ocf::heartbeat:Filesystem::device=UUID=0a3407de-014b-458b-b5c1-848e92a327a3::directory=/srv',
   ])('%s stays as it is', name => expect(shownName(name)).toBe(name))
 
   test.each([
@@ -33,6 +42,8 @@ describe('a name', () => {
     ['db::admin::swordfish::5432::/srv', 'db::admin::***::5432::/srv'],
     ['db::Tr0ub4dor', 'db::***'],
     ['db::my-secret', 'db::***'],
+    ['db::admin::CorrectHorse', 'db::admin::***'],
+    ['db::key=/9xKq2Lm8Zp0Aa==', 'db::key=***'],
     ['db::c2VjcmV0cw==', 'db::***'],
     ['db::--password::horse::main', 'db::--password::***::main'],
     ['db::-phunter2', 'db::-p***'],
@@ -82,6 +93,17 @@ describe('in a text', () => {
     expect(hide('type: tandem status')).toBe('type: tandem status')
     expect(hide('db start: exit code 1, it said: tandem is wrong')).toBe('db start: exit code 1, it said: *** is wrong')
     expect(hide('db::password=alpha runs on alpha')).toBe('db::password=***#2 runs on alpha')
+  })
+
+  test('a word that may be a password stays in advice, and in a path that is shown anyway', () => {
+    const hide = hiderOf({ resources: ['app::web::standby', 'vm::DB2Prod', 'Filesystem::/dev/a::/srv/DB2Prod::xfs'] })
+    const text = 'start: exit code 1; type: tandem standby; type: mkdir -p /srv/DB2Prod'
+    expect(hide(text)).toBe(text)
+  })
+
+  test.each(['Zq/1$x', 'zqlower', `Zq+${'x'.repeat(200)}`])('the password %s is not in the name of a file', secret => {
+    const name = `db::password=${secret}`
+    expect(hiderOf({ resources: [name] })(`ENOSPC, open '/run/${fileName(name)}.stop.log'`)).not.toMatch(/zq/i)
   })
 
   test('a name that begins like one with a secret stays', () => {

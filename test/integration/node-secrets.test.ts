@@ -187,6 +187,8 @@ test('the read-only socket has no secret, and does not tell whether a guess is r
   for (const name of ['respawn', 'alert', 'fence']) await read(alpha, { verb: 'parameter', name })
   const about = (group: string) => read(alpha, { verb: 'records', query: { group, codes: ['job-failed'], limit: 1 } })
   expect(await about('password=zqnamed')).toBe(await about('password=zqwrong'))
+  const guess = (word: string) => about(`talk::one::admin::x ${word} y`)
+  expect(await guess('Zq7First!x')).toBe(await guess('Zq7Wrong!x'))
   expect(await read(alpha, { verb: 'status', group: resources.named })).not.toMatch(/"group":"[^"]*","done"/)
   expectNoSecret()
 })
