@@ -218,6 +218,11 @@ describe('a database without transactions, while the other was filled before it 
     beta.databases = ['mysql', 'app', 'blog']
   })
 
+  test('is promoted if the other one has only a folder that is no database', async () => {
+    beta.databases = ['mysql', '#mysql50#lost+found']
+    expect(await start(newHost())).toEqual({ ok: true })
+  })
+
   test('is not promoted', async () => {
     expect(await start(newHost())).toMatchObject({
       ok: false,

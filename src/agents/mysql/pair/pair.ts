@@ -119,7 +119,8 @@ export function situationOf(pair: Pair, own: DatabaseState, seen: OthersSeen): S
 /** All databases except the system schemas. */
 export async function listDatabases(session: Session): Promise<string[]> {
   const names = (await session.query('SHOW DATABASES')).map(row => String(Object.values(row)[0]))
-  return names.filter(name => !systemSchemas.includes(name.toLowerCase()))
+  // MariaDB lists each folder of its datadir. This mark says that it cannot be a database.
+  return names.filter(name => !systemSchemas.includes(name.toLowerCase()) && !name.startsWith('#mysql50#'))
 }
 
 export async function execute(session: Session, ...statements: readonly Statement[]): Promise<void> {
