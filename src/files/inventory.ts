@@ -23,13 +23,16 @@ import {
 } from '../common/serviceFiles.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { type Group, isService, type NodeId, type Resource } from '../common/types.ts'
-import { isPrintable } from '../common/untrustedText.ts'
+import { isPrintable, isShellSafe } from '../common/untrustedText.ts'
 import type { Settings } from '../config/settings.ts'
 import { hasData, isStorage } from '../resources/safetyClass.ts'
 import { followOwnLinks, inFolderOf, openHeld } from '../system/heldFiles.ts'
 import { ownInstaller } from '../system/installAdvice.ts'
 
-/** Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, and `choice PATH` with `choiceIn`. */
+/**
+ * Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, `choice PATH` with `choiceIn`, and
+ * `account FOLDER` with the owner of each topmost folder that is not root's.
+ */
 export type Inventory = ReadonlyMap<string, string>
 
 type Compared = Pick<Settings, 'groups' | 'operations' | 'keys' | 'self'>
@@ -84,11 +87,24 @@ function scopeOf(settings: Compared, installer: Installer) {
   }
 }
 
+const nameIn = async (file: string, id: number): Promise<string | number> =>
+  new RegExp(`^([^:\\n]+):[^:\\n]*:${id}:`, 'm').exec(await readFile(file, 'utf8'))?.[1] ?? id
+
+/** The account that can replace this path. */
+function accountAbove(inventory: Inventory, path: string): string | undefined {
+  const folder = dirname(path)
+  return inventory.get(`account ${folder}`) ?? (folder === path ? undefined : accountAbove(inventory, folder))
+}
+
+async function noteAccount(folder: string, into: Map<string, string>): Promise<void> {
+  const { uid } = await lstat(folder)
+  if (uid !== 0 && uid !== process.geteuid?.() && accountAbove(into, folder) === undefined)
+    into.set(`account ${folder}`, `${await nameIn('/etc/passwd', uid)}`)
+}
+
 /** Who may read a secret, by name, because the numbers may differ between the nodes. Of other files, only whether they can be run. */
 async function accessTo({ mode, uid, gid }: Stats): Promise<string> {
   if (mode & 0o004) return `${mode & 0o001}`
-  const nameIn = async (file: string, id: number): Promise<string | number> =>
-    new RegExp(`^([^:\\n]+):[^:\\n]*:${id}:`, 'm').exec(await readFile(file, 'utf8'))?.[1] ?? id
   return `${mode & 0o777} ${await nameIn('/etc/passwd', uid)} ${await nameIn('/etc/group', gid)}`
 }
 
@@ -152,6 +168,7 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
     if (isLeftOut || into.size > mostFiles || path.length > longestPath || !isPrintable(path)) return
     try {
       const facts = await lstat(path)
+      if (paths.includes(path)) await noteAccount(dirname(path), into)
       if (facts.isSymbolicLink()) {
         const to = await readlink(path)
         into.set(`file ${path}`, hash(`link ${to}`))
@@ -163,6 +180,7 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
         if (found.choice !== undefined) into.set(`choice ${path}`, found.choice)
       } else if (facts.isDirectory()) {
         if (!paths.includes(path)) into.set(`file ${path}`, 'folder')
+        await noteAccount(path, into)
         for (const name of (await inFolderOf(`${path}/.`, held => readdir(held))).sort())
           await walk(`${path}/${name}`, into)
       }
@@ -233,8 +251,11 @@ export function differencesOf(first: NodeInventory, second: NodeInventory): read
     if (isMissing && parent[0] !== parent[1]) return [] // the folder is named
     // systemd makes a unit for each folder of a PostgreSQL cluster.
     const isOfSystemd = name.startsWith('/etc/systemd/') || (own ?? other) === 'folder'
-    const unpack = isOfSystemd ? `'tar -xPf - && systemctl daemon-reload'` : 'tar -xPf -'
-    const copy = `tar -cPf - ${shellWord(name)} | ssh ${shellWord(to)} ${unpack}`
+    // In its own folder, an account could redirect a copy by root.
+    const account = accountAbove(first.inventory, name) ?? accountAbove(second.inventory, name)
+    const tar = account !== undefined && isShellSafe(account) ? `runuser -u ${account} -- tar` : 'tar'
+    const unpack = isOfSystemd ? `'${tar} -xPf - && systemctl daemon-reload'` : `${tar} -xPf -`
+    const copy = `${tar} -cPf - ${shellWord(name)} | ssh ${shellWord(to)} ${unpack}`
     return {
       text: isMissing ? `${name} exists on ${from} but not on ${to}` : `${name} differs between ${from} and ${to}`,
       ...advise(toType(`if the file of ${from} is the right one`, copy, from)),

@@ -394,6 +394,8 @@ describe('a file in a folder of the account', needs('root'), () => {
     write(secret, 'changed\n')
     write(`${home}/new.conf`, '')
     const found = differencesOf({ node: 'alpha', inventory: before }, { node: 'beta', inventory: await read() })
-    expect(found).toMatchObject([{ text: expect.stringContaining('new.conf') }])
+    // That account could redirect a copy by root.
+    const copy = `runuser -u daemon -- tar -cPf - ${home}/new.conf | ssh alpha runuser -u daemon -- tar -xPf -`
+    expect(found).toMatchObject([{ text: expect.stringContaining('new.conf'), fix: expect.stringContaining(copy) }])
   })
 })
