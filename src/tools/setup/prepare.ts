@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { installSteps } from './install.ts'
 import { type Machine, whyNotFree, whyUnlike } from './machine.ts'
 import { findPackage } from './ownPackage.ts'
-import { missingPackages, type Program } from './programs.ts'
+import { installedAlone, missingPackages, type Program } from './programs.ts'
 import type { Step } from './steps.ts'
 
 export interface PrepareFlags {
@@ -37,8 +37,8 @@ export async function planInstall(
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
   if (typeof own === 'string') return own
   const names = [...others, ...(await missingPackages(machine, programs))]
-  // It recommends a mail server.
-  const alone: string[] = isExact || machine.installer !== 'apt' ? [] : names.filter(name => name === 'drbd-utils')
+  const alone: string[] =
+    isExact || machine.installer !== 'apt' ? [] : names.filter(name => installedAlone.includes(name))
   const rest = names.filter(name => !alone.includes(name))
   const steps: Step[] = []
   for (const wanted of [

@@ -7,6 +7,9 @@ const recommended = { ping: 'iputils-ping', nft: 'nftables' } as const
 /** The others are for a replicated disk. */
 const packages = { ...recommended, drbdadm: 'drbd-utils', rsync: 'rsync', 'mkfs.ext4': 'e2fsprogs' } as const
 
+/** These are installed without what they recommend, which is a mail server. */
+export const installedAlone: readonly string[] = [packages.drbdadm]
+
 export type Program = keyof typeof packages
 
 export const hasProgram = async ({ remote }: Machine, program: Program): Promise<boolean> =>
