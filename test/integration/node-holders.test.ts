@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needs, needsNow, ofHost } from '../needs.ts'
 import { history, withRelease } from '../released/releases.ts'
@@ -198,7 +199,11 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
     expect((await type(alpha, 'start', 'db')).code).toBe(0)
     await untilStatus(alpha, 'all well', well, limitMs)
     // Until alpha had heard the older release, it could not know what that reads.
-    const { refused } = (await untilStatus(beta, 'all well', well, limitMs)).beat
+    const counts = async () => {
+      await sleep(5_500) // tandem-beat reports them every 5 s
+      return (await untilStatus(beta, 'all well', well, limitMs)).beat.refused
+    }
+    const before = await counts()
     const pid = await sleeper('unshare -m --propagation private')
     await expectRefusal(`sleep (${pid})`)
     await end(pid)
@@ -207,7 +212,6 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
       'the file systems on beta are not checked before this move',
     )
     await moveTo(alpha, alpha)
-    const { beat } = await untilStatus(beta, 'all well', well, limitMs)
-    expect(beat.refused.malformed).toBe(refused.malformed)
+    expect((await counts()).malformed).toBe(before.malformed)
   })
 })

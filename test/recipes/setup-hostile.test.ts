@@ -185,11 +185,16 @@ async function move(scene: Scene, all: readonly Plant[]) {
   return { atMove: made.length, hasMoved: code === 0 }
 }
 
+/** A program of the unit may wait on a pipe that is gone by now. */
+const restart = "systemctl kill -s KILL 'postgresql@*' || :; stop; start"
+
 const refusalIn = (said: string): string => said.slice(said.lastIndexOf('\ntandem: ') + 1)
 
-/** A refusal names a link, or else the place to which it leads. */
+/** A refusal names a link, or else the place to which it leads. MariaDB names its files from its datadir. */
 function namedIn(refusal: string, all: readonly Plant[]): Plant[] {
-  const named = all.filter(({ path }) => refusal.includes(path))
+  const named = all.filter(({ path }) =>
+    [path, path.replace(/^\/var\/lib\/mysql\//, './')].some(name => refusal.includes(name)),
+  )
   return named.length > 0
     ? named
     : all.filter(({ trick }) => refusal.includes(/\/markers\S+/.exec(tricks[trick])?.[0] ?? '\0'))
@@ -223,7 +228,7 @@ async function replaceForPlans(scene: Scene, all: readonly Plant[]): Promise<num
       made = named.length > 0 ? made.filter(one => !named.includes(one)) : []
     }
     await putBack(made)
-    await Promise.all(guests.map(host => scene.sh(host, 'stop; start')))
+    await Promise.all(guests.map(host => scene.sh(host, restart)))
   }
   return refusals
 }
