@@ -1,7 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest'
+import { usualFolders } from '../../src/common/folders.ts'
 import { type } from './fake.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'tandem-ssh-'))
@@ -11,7 +12,7 @@ afterEach(() => vi.unstubAllEnvs())
 /** A program `ssh` that runs the command here, in a shell, as the other node would. */
 beforeAll(() => {
   const tandem = `#!/bin/sh\nfor word; do echo "[$word]"; done\nexit 4\n`
-  const ssh = `#!/bin/sh\n[ "$2" = gone ] && { echo "no route" >&2; exit 255; }\n[ "$2" = bare ] && PATH=${folder}/empty exec /bin/sh -c "$3"\necho "$2" >${folder}/node\nPATH=${folder}:$PATH exec sh -c "$3"\n`
+  const ssh = `#!/bin/sh\necho "$*" >${folder}/words\nuntil [ "$1" = -- ]; do shift; done\n[ "$2" = gone ] && { echo "no route" >&2; exit 255; }\n[ "$2" = bare ] && PATH=${folder}/empty exec /bin/sh -c "$3"\necho "$2" >${folder}/node\nPATH=${folder}:$PATH exec sh -c "$3"\n`
   writeFileSync(join(folder, 'tandem'), tandem, { mode: 0o755 })
   writeFileSync(join(folder, 'ssh'), ssh, { mode: 0o755 })
 })
@@ -28,6 +29,30 @@ describe('--on NODE', () => {
     expect(told).toEqual({ code: 4, out: `[stop]\n[web]\n[--reason]\n[${reason}]\n`, err: '' })
     expect(readFileSync(join(folder, 'node'), 'utf8')).toBe('beta\n')
     expect(await typed('--on=beta', 'status')).toMatchObject({ code: 4, out: '[status]\n' })
+  })
+
+  test('gives the terminal and the ssh agent to no host that may be the witness', async ({ onTestFinished }) => {
+    const { configDir } = usualFolders
+    onTestFinished(() => void Object.assign(usualFolders, { configDir }))
+    Object.assign(usualFolders, { configDir: folder })
+    async function distrusted(): Promise<readonly string[]> {
+      const found: string[] = []
+      for (const host of ['beta', 'Beta.example.com', 'gamma', '10.9.0.3', 'alias']) {
+        await typed('status', '--on', host)
+        if (readFileSync(join(folder, 'words'), 'utf8').startsWith('-T -a ')) found.push(host)
+      }
+      return found
+    }
+    const haCf = join(folder, 'ha.cf')
+    expect(await distrusted()).toEqual([])
+    writeFileSync(haCf, 'node alpha,beta\n')
+    expect(await distrusted()).toEqual([])
+    writeFileSync(haCf, 'node alpha,beta gamma\nwitness gamma\n')
+    expect(await distrusted()).toEqual(['gamma', '10.9.0.3', 'alias'])
+    // Not even root can read that.
+    rmSync(haCf)
+    mkdirSync(haCf)
+    expect(await distrusted()).toHaveLength(5)
   })
 
   test('runs it here if that is this node', async () => {

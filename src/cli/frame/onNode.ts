@@ -1,8 +1,10 @@
 /** `--on NODE`: runs the same command on another node, with the ssh settings and keys of the operator. */
+import { statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import type { NodeId } from '../../common/types.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { failureCode } from './pluginCodes.ts'
 
@@ -26,16 +28,28 @@ const commandNotFound = 127
 
 const isHere = (node: string): boolean => [hostname(), hostname().split('.')[0]].includes(node.toLowerCase())
 
-/** By ha.cf of this host, if there is one. */
-async function isWitness(host: string): Promise<boolean> {
-  const [{ wordsByLine }, { readText }] = await Promise.all([
+function isMissing(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) === undefined
+  } catch {
+    return false
+  }
+}
+
+/** By ha.cf of this host, if there is one. An address or an alias of ssh may lead to the witness, so only a node is trusted. */
+async function mayBeWitness(host: string): Promise<boolean> {
+  const [{ wordsByLine }, { findNode }, { readIfThere }] = await Promise.all([
     import('../../config/lines.ts'),
+    import('../../config/nodes.ts'),
     import('../../system/optionalFiles.ts'),
   ])
-  const short = (name: string): string => name.toLowerCase().split('.')[0]!
-  return wordsByLine(readText(`${usualFolders.configDir}/ha.cf`)).some(
-    ([first, name]) => first?.text.toLowerCase() === 'witness' && short(name?.text ?? '') === short(host),
-  )
+  const path = `${usualFolders.configDir}/ha.cf`
+  const text = readIfThere(path)
+  if (text === undefined) return !isMissing(path)
+  const lines = wordsByLine(text, 'comma').map(words => words.map(word => word.text.toLowerCase() as NodeId))
+  const after = (directive: string) => lines.flatMap(([first, ...names]) => (first === directive ? names : []))
+  const isIn = (directive: string): boolean => findNode(host, after(directive)) !== undefined
+  return after('witness').length > 0 && (isIn('witness') || !isIn('node'))
 }
 
 /** Runs the command on `node` and returns its exit code. @param run runs the command here; used if `node` is this host. */
@@ -52,7 +66,7 @@ export async function runOn(
   }
   const { showBySsh } = await import('../../remote/plainSsh.ts')
   const { notFinished } = await import('../../remote/remote.ts')
-  const code = await showBySsh(node, ['tandem', ...words], terminal, await isWitness(node))
+  const code = await showBySsh(node, ['tandem', ...words], terminal, await mayBeWitness(node))
   if (code === commandNotFound) {
     terminal.err(`tandem: your login on ${node} does not find the command tandem. Is Tandem installed there?\n`)
     terminal.err(`To let all users find it, type as root on ${node}: ln -s /usr/sbin/tandem /usr/local/bin\n`)
