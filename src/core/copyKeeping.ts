@@ -44,7 +44,7 @@ const compareChoices = (a: Epoch | undefined, b: Epoch | undefined): number =>
 
 export function updateCopies(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (before.counters === undefined) return before
-  let c = updateUnbroken(before)
+  let c = updateUnbroken(before, nowMs)
   // The partner comes first, because it knows more about the copies than the witness.
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
   const others = witness && !c.isUnbroken ? [witness] : [] // rule: false-count-waits-for-a-break

@@ -50,6 +50,14 @@ export const lagsBehind = (c: Cluster, peer: Peer): boolean => isTwoAhead(countW
 /** The first heartbeats of a peer have an older version, which cannot carry its counters. */
 export const owesCounters = ({ report }: Peer): boolean => report?.hasCounters === true && !report.counters
 
+export const awaitsUntilMs = ({ members }: Cluster): number => members.bornAtMs + members.timing.warntimeMs
+
+function awaitsPartnerAt(c: Cluster, nowMs: number): boolean {
+  const { health, isReportOld } = partners(c)[0]!
+  if (nowMs >= awaitsUntilMs(c)) return false // rule: partner-is-awaited-for-a-warntime
+  return health === 'unseen' || (health === 'up' && isReportOld)
+}
+
 function agreesWithPartner(c: Cluster): boolean {
   const partner = partners(c)[0]!
   if (partner.health !== 'up' || partner.isReportOld) return false // rule: witness-counts-after-a-break
@@ -60,13 +68,21 @@ function agreesWithPartner(c: Cluster): boolean {
  * While `isUnbroken`, the witness cannot know more than the two nodes. News of a restore or a record that only it has may be made up,
  * and would stop the groups. So such news waits for a break, as a vote does. That is as safe as any delay of a heartbeat.
  */
-export function updateUnbroken(c: Cluster): Cluster {
+export function updateUnbroken(c: Cluster, nowMs: number): Cluster {
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
   if (!witness) return c
   const hasAgreed = toldCount(c, witness) !== undefined && !knowsBetter(c, witness) // rule: witness-is-heard-out-once
-  const isUnbroken = (c.isUnbroken || hasAgreed) && agreesWithPartner(c)
-  return isUnbroken === c.isUnbroken ? c : { ...c, isUnbroken }
+  const awaitsPartner = c.isUnbroken && awaitsPartnerAt(c, nowMs)
+  const isUnbroken = awaitsPartner || ((c.isUnbroken || hasAgreed) && agreesWithPartner(c))
+  return isUnbroken === c.isUnbroken && awaitsPartner === c.awaitsPartner ? c : { ...c, isUnbroken, awaitsPartner }
 }
+
+/**
+ * A reload of the same hosts is no break: the process and its memory go on. A restart is one, because only then do two nodes that were
+ * rolled back with their memory hear the witness out.
+ */
+export const staysUnbroken = (c: Cluster, { nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witness'>): boolean =>
+  c.isUnbroken && witness === c.config.witness && String(nodes.toSorted()) === String(c.config.nodes.toSorted())
 
 /** @param count undefined: the next number of that peer is taken as it is. */
 export function withCount(c: Cluster, node: NodeId, count: number | undefined): Cluster {

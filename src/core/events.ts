@@ -429,6 +429,8 @@ export interface ClusterConfig {
   readonly oldFiles?: boolean
   /** The groups that ran here until their lines were changed just now; see `trial` in `Run`. */
   readonly onTrial?: Trials | undefined
+  /** Only at a reload; see `staysUnbroken`. */
+  readonly wasUnbroken?: boolean | undefined
 }
 
 export type Trials = ReadonlyMap<GroupName, Trial>

@@ -61,8 +61,15 @@ export function updateRecords(before: Cluster, nowMs: number, effects: Effect[])
     if (now?.isSafe && !(was?.isSafe && was.only === now.only) && !isMisleading)
       effects.push(note({ code: 'recorded', group: group.name, only: now.only }))
   }
-  return c
+  const witness = c.members.peers.get(c.config.witness!)
+  const isDoubted = witness?.report?.records !== undefined && isAheadOfBoth(c, witness)
+  const doubtedSinceMs = isDoubted ? (c.doubtedSinceMs ?? nowMs) : undefined
+  return doubtedSinceMs === c.doubtedSinceMs ? c : { ...c, doubtedSinceMs }
 }
+
+/** A true record may come through the witness first. But then the partner has it in each report that it writes later. */
+export const tellsFalseRecord = (c: Cluster): boolean =>
+  c.doubtedSinceMs !== undefined && c.members.traces.get(partners(c)[0]!.node)!.saidAtMs > c.doubtedSinceMs
 
 function withList(c: Cluster, list: readonly KeptRecord[]): Cluster {
   const records = c.records!
@@ -82,7 +89,8 @@ const keepers = (c: Cluster): readonly Peer[] =>
 /** True if that peer is the witness, and tells of a ballot that neither node has made. See `updateUnbroken`. */
 function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
   if (node !== c.config.witness || !c.records!.isWhole || !c.isUnbroken) return false
-  const theirs = partners(c)[0]!.report?.records
+  const partner = partners(c)[0]!
+  const theirs = partner.report === undefined ? [] : partner.report.records
   // A node that has lost the replication has had its break.
   if (theirs === undefined || [...c.findings.values()].some(({ is }) => is === 'alone')) return false
   return report!.records!.some(told => {
@@ -109,6 +117,7 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
     ...c,
     records: { ...records!, isWhole, list: [] },
     proposals: new Map(),
+    doubtedSinceMs: undefined,
     dirtyFlags: { ...dirtyFlags, dirty },
     ...(onlyHere.length > 0 && { newest: new Set([...c.newest, ...onlyHere]), ranLast: true }),
     exempt: config.self === config.witness ? new Map([...c.exempt, ...promises]) : c.exempt,

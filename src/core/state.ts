@@ -98,6 +98,10 @@ export interface Cluster {
   readonly roundAtMs: number
   /** The counters of all three hosts have agreed, and this node has heard its partner without a break since. */
   readonly isUnbroken: boolean
+  /** This manager has taken `isUnbroken` over at a reload, and its partner still has time to answer it. */
+  readonly awaitsPartner: boolean
+  /** Since when the witness tells of a record that neither node has made. */
+  readonly doubtedSinceMs: number | undefined
   /** Its copies about which there is something to say; see `copies.ts`. */
   readonly copies: readonly CopyState[]
   /** The ids of its copies that are empty or half made. */

@@ -14,7 +14,7 @@ import { assess, judge, standingAtStart } from './assess.ts'
 import { knownAtStart, takingTimes } from './changedFiles.ts'
 import { noConnectivity } from './connectivity.ts'
 import { copiesAtStart } from './copyKeeping.ts'
-import { countersAtStart, nextCountMs } from './counters.ts'
+import { awaitsUntilMs, countersAtStart, nextCountMs } from './counters.ts'
 import { decide, mustDecide } from './decide.ts'
 import { dirtyFlagsAtStart } from './dirtyFlags.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
@@ -81,7 +81,9 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     proposals: new Map(),
     counters: countersAtStart(config, saved),
     roundAtMs: Number.NEGATIVE_INFINITY,
-    isUnbroken: false,
+    isUnbroken: config.wasUnbroken === true, // rule: reload-is-no-break
+    awaitsPartner: false,
+    doubtedSinceMs: undefined,
     copies: copiesAtStart(config, saved),
     partial: new Set(),
     chosen: new Set(),
@@ -164,7 +166,7 @@ export function stepAll(before: Cluster, events: readonly Event[], nowMs: number
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
   let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextBanEndMs(c))
-  atMs = Math.min(atMs, nextCountMs(c))
+  atMs = Math.min(atMs, nextCountMs(c), c.awaitsPartner ? awaitsUntilMs(c) : atMs)
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))

@@ -5,6 +5,7 @@ import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import { waysToRoot } from '../config/rootPrograms.ts'
 import type { Settings } from '../config/settings.ts'
+import { staysUnbroken } from '../core/counters.ts'
 import { resumedTrials } from '../core/newLines.ts'
 import { type BesideFiles, lineOf, notCopiedText, takenBackProblem } from '../files/configuration.ts'
 import { stillHeld } from '../files/openTrial.ts'
@@ -107,6 +108,7 @@ export async function openManager(
       settings,
       oldFiles: hasOldFiles,
       onTrial,
+      wasUnbroken: present.node && staysUnbroken(present.node.state(), settings),
       saved: savedForNext(
         savedOf(stateFile.kept, clocks()),
         was,

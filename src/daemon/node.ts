@@ -118,7 +118,8 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     resources.close()
   }
 
-  const first = boot({ ...coreConfig(settings, options.oldFiles), onTrial: options.onTrial }, options.saved, nowMs())
+  const { onTrial, wasUnbroken } = options
+  const first = boot({ ...coreConfig(settings, options.oldFiles), onTrial, wasUnbroken }, options.saved, nowMs())
   const perform = performer(parts, () => (leaving = true))
   const loop: Loop = startLoop(first, loopClock, perform, settled)
   stateFile.watch(parts.disk.notSaved)

@@ -41,6 +41,7 @@ export interface NodeOptions {
   readonly oldFiles: boolean
   /** See `ClusterConfig`. */
   readonly onTrial?: ClusterConfig['onTrial']
+  readonly wasUnbroken?: boolean | undefined
   /** The saved state from the disk, with which the core starts. */
   readonly saved: Saved
   readonly features: readonly Feature[]

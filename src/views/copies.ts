@@ -5,6 +5,7 @@ import { claimOf, holders } from '../core/claims.ts'
 import { copyIdOf, copyOn, isAnyInvalid, isInvalid } from '../core/copies.ts'
 import { hasServed, invalidText, otherHome, standstill } from '../core/copyAdvice.ts'
 import { knowsBetter } from '../core/counters.ts'
+import { tellsFalseRecord } from '../core/recordKeeping.ts'
 import { isHeard } from '../core/records.ts'
 import type { Cluster } from '../core/state.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -31,16 +32,19 @@ export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined)
 
 function doubtedWitness(c: Cluster): readonly StatusProblem[] {
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
-  if (!witness || !c.isUnbroken || !knowsBetter(c, witness)) return []
-  const text = `the witness ${witness.node} says that this node has gone back in time, but the nodes have heard each other without a break; at the next break, replicated data on this node become invalid`
-  const steps = advise(
-    toType('if you have rolled back both nodes with their memory', 'systemctl restart tandemd'),
-    toType(
-      `otherwise ${witness.node} may be in other hands: remove the witness line from ha.cf on both nodes, and then`,
-      'tandem reload',
-      'both',
-    ),
-  )
+  if (!witness || !c.isUnbroken) return []
+  const isRestore = knowsBetter(c, witness)
+  if (!isRestore && !tellsFalseRecord(c)) return []
+  const text = isRestore
+    ? `the witness ${witness.node} says that this node has gone back in time, but the nodes have heard each other without a break; at the next break, replicated data on this node become invalid`
+    : `the witness ${witness.node} tells of a record of the data that neither node has made; at the next break, that record counts, and can stop or move a group`
+  const removal = `${witness.node} may be in other hands: remove the witness line from ha.cf on both nodes, and then`
+  const steps = isRestore
+    ? advise(
+        toType('if you have rolled back both nodes with their memory', 'systemctl restart tandemd'),
+        toType(`otherwise ${removal}`, 'tandem reload', 'both'),
+      )
+    : advise(toType(removal, 'tandem reload', 'both'))
   return [{ level: 'error', code: 'WITNESS', text, ...steps }]
 }
 

@@ -191,12 +191,17 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     await expectMove()
   })
 
-  test('that tells of a restore is named, and can be removed as the status advises', async () => {
+  test('that tells of a restore is named, also after a reload, and can be removed as the status advises', async () => {
     await start('a key of its own')
     const { say } = await takeOverWitness()
     say(lies.counters[0]!)
     for (const node of [alpha, beta])
       await untilStatus(node, 'the error', ({ problems }) => problems.some(({ code }) => code === 'WITNESS'))
+    for (const node of [beta, alpha]) {
+      expect((await type(node, 'reload')).code).toBe(0)
+      await expectUndisturbed()
+      expect((await status(node))!.problems.map(({ code }) => code)).toContain('WITNESS')
+    }
     for (const node of [beta, alpha]) {
       configure(node, { haCf: haCfWith('bcast eth0').replace('witness gamma\n', ''), haresources })
       const reloaded = await type(node, 'reload')

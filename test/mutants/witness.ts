@@ -30,4 +30,15 @@ export const witnessMutants: readonly Mutant[] = [
     rule: 'witness-is-heard-out-once',
     becomes: 'const hasAgreed = true',
   },
+  {
+    name: 'the new manager of a node takes a false count after a reload',
+    rule: 'reload-is-no-break',
+    part: 'config.wasUnbroken === true',
+    becomes: 'false',
+  },
+  {
+    name: 'the new manager of a node waits for its partner without end',
+    rule: 'partner-is-awaited-for-a-warntime',
+    becomes: '',
+  },
 ]

@@ -1,6 +1,7 @@
 /** Faults that a schedule does to the resources, the processes, the disk and the cables of one simulated host. */
 
 import { type Group, type GroupName, isHealthCheck, type NodeId } from '../../src/common/types.ts'
+import { staysUnbroken } from '../../src/core/counters.ts'
 import { whyRefused } from '../../src/core/newFiles.ts'
 import { afterBoot, shifted } from '../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
@@ -129,7 +130,9 @@ export function reload(host: SimulatedHost): string | undefined {
   world.rules.managerEnded(host)
   host.manager = undefined
   for (const instance of machine.instances.values()) instance.renewed = false
-  host.startManager()
+  host.startManager({
+    wasUnbroken: staysUnbroken(manager.cluster, { witness: manager.cluster.config.witness, ...filesOnDisk }),
+  })
   return undefined
 }
 

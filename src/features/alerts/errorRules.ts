@@ -66,7 +66,7 @@ export const errorRules: Readonly<Record<string, ErrorRule>> = {
     noAlert: 'the answer to the order says so, and a node that is dead or cannot save it has its own alert',
   },
   VERSION: { what: 'a node whose heartbeats it cannot read', toldAs: ['dead'] },
-  WITNESS: { what: 'a witness that tells of a restore of which the nodes know nothing' },
+  WITNESS: { what: 'a witness that tells of a restore or a record of which the nodes know nothing' },
 }
 
 /** An error without a row gets an alert too. */

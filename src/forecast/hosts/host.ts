@@ -1,7 +1,7 @@
 /** Simulates a host: its power, its disk, and the service manager that starts the manager and the heartbeat process. */
 import { bridgeMs, leaseSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../../common/types.ts'
-import type { Event, Saved, Trials } from '../../core/events.ts'
+import type { ClusterConfig, Event, Saved } from '../../core/events.ts'
 import { boot } from '../../core/step.ts'
 import { type BeatConfig, type BeatEvent, newBeat } from '../../membership/beatState.ts'
 import { killAgents } from './agents.ts'
@@ -153,7 +153,7 @@ export class SimulatedHost implements Host {
   }
 
   /** @param more what a reload changes in the start of its new manager. */
-  startManager(more?: { readonly onTrial: Trials | undefined; saved(saved: Saved): Saved }): void {
+  startManager(more?: Pick<ClusterConfig, 'onTrial' | 'wasUnbroken'> & { saved?(saved: Saved): Saved }): void {
     const { filesOnDisk, node, serviceNetwork, world } = this
     if (!this.powered || this.manager !== undefined) return
     if (!filesOnDisk.nodes.includes(node)) return // the real manager exits if ha.cf does not list this node
@@ -164,7 +164,11 @@ export class SimulatedHost implements Host {
     const config = this.configDiffers ? { ...settings, configDigest: 2 } : settings
     const saved = savedState(this)
     this.manager = {
-      cluster: boot({ ...config, onTrial: more?.onTrial }, more?.saved(saved) ?? saved, this.localMs),
+      cluster: boot(
+        { ...config, onTrial: more?.onTrial, wasUnbroken: more?.wasUnbroken },
+        more?.saved?.(saved) ?? saved,
+        this.localMs,
+      ),
       paused: false,
       unread: [],
       disconnected: false,
