@@ -17,7 +17,7 @@ import { wholeNumber } from './values.ts'
 export const methods = ['sha256', 'sha1', 'md5', 'crc', 'witness'] as const
 type Method = (typeof methods)[number]
 const isHex = (method: Method): boolean => method === 'sha256' || method === 'witness'
-const minKeyBytes = 16
+export const minKeyBytes = 16
 const keyNumber = wholeNumber(0, 15)
 const newKey = (number: Word | number): string =>
   `write "${typeof number === 'number' ? number : number.text} sha256 KEY" with a key from "tandem key new"`

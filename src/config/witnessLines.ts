@@ -3,6 +3,7 @@ import { withoutKeys } from '../common/untrustedText.ts'
 import { type Directive, isDirective, renamed } from './directives.ts'
 import { type Word, wordsByLine } from './lines.ts'
 import { isIpfail } from './respawn.ts'
+import { sureParts } from './secretParts.ts'
 
 /** The hosts, links and times; the other settings that all hosts compare; and those for its own daemons. */
 const needed: readonly Directive[] = [
@@ -34,13 +35,33 @@ export const linesForWitness = (haCf: string, keepsFences = false): string =>
     .flatMap(words => (words.length > 0 ? `${words.join(' ')}\n` : []))
     .join('')
 
+const linesWith = (haCf: string, directive: Directive): readonly (readonly Word[])[] =>
+  wordsByLine(haCf).filter(words => directiveOf(words) === directive)
+
+export const hasAlerts = (haCf: string): boolean => linesWith(haCf, 'alert').length > 0
+
+export const alertProgramsIn = (haCf: string): readonly string[] =>
+  linesWith(haCf, 'alert').flatMap(([, , program]) => (program?.text.startsWith('/') ? program.text : []))
+
+/** A value that is covered already is none. */
+const hasSecret = (word: string): boolean => sureParts(word).some(({ from, to }) => /[^*]/.test(word.slice(from, to)))
+
+/** The parameters of `fence` lines that look secret, but that releases up to 0.4.0 have in their hash of ha.cf. */
+export const comparedSecretsIn = (haCf: string): readonly string[] => [
+  ...new Set(
+    linesWith(linesForWitness(haCf, true), 'fence').flatMap(words =>
+      words.flatMap(({ text }) => (hasSecret(text) ? text.split('=')[0]! : [])),
+    ),
+  ),
+]
+
 /** The directives of the lines that a witness does not need and that may have a secret; `#` stands for comments. */
 export function secretLinesIn(haCf: string): readonly string[] {
   const lines = haCf.split('\n')
   const found = wordsByLine(haCf).flatMap((words, at) => {
     const [directive, line] = [directiveOf(words), lines[at] ?? '']
     const isKept = wordsForWitness(words, false).length > 0
-    if (withoutKeys(line) !== line) return isKept ? '#' : (directive ?? '#')
+    if (withoutKeys(line) !== line || line.split(/\s+/).some(hasSecret)) return isKept ? '#' : (directive ?? '#')
     const hasArguments = directive === 'env' || (['alert', 'respawn'].includes(directive ?? '') && words.length > 3)
     return hasArguments && !isKept ? directive! : []
   })

@@ -1,7 +1,9 @@
 /** What a witness gets from the commands, what they take from it, and the way to a key of its own and back. A client asks meanwhile. */
+import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { exampleKey } from '../../src/config/authKeys.ts'
 import { put, shell } from '../hosts/ownSystem.ts'
 import { calls, outlast, powerLoss, runs, untilStatus } from '../integration/nodeLab.ts'
 import { needs } from '../needs.ts'
@@ -64,6 +66,28 @@ async function writeSecrets(...names: string[]): Promise<void> {
     cluster.edit(name, 'haresources', text => `${text}# MARK5\n`)
     cluster.edit(name, 'ha.cf', text => `${text}${lines.join('\n')}\nalert program /bin/true MARK6\n# password=MARK7\n`)
   }
+}
+
+const escapes = '\u001b[31mRED\u001b]0;title\u0007\ntype: FORGED'
+
+/** `edit` is JavaScript that changes `answer` to the request `verb`, or all of `outcome`. */
+async function answerWith(edit: string): Promise<void> {
+  const script = `
+    const [verb, escapes] = [process.argv.at(-1), ${JSON.stringify(escapes)}]
+    const file = text => ({ base64: btoa(text), mode: 0o755 })
+    const words = ['${cluster.lab.dist}/tandem.cjs', ...process.argv.slice(2)]
+    const input = process.argv[2] === 'change-step' ? require('fs').readFileSync(0, 'utf8') : ''
+    require('fs').appendFileSync('/root/got', verb + ' ' + input + '\\n')
+    const printed = require('child_process').spawnSync(process.execPath, words, { input, stdio: ['pipe', 'pipe', 2] }).stdout
+    if (process.argv[2] !== 'change-step') console.log(escapes)
+    else {
+      let outcome = JSON.parse(printed)
+      const { answer } = outcome
+      ${edit}
+      console.log(JSON.stringify(outcome))
+    }`
+  await put(node('gamma'), '/root/false.cjs', script)
+  await put(node('gamma'), '/usr/sbin/tandem', '#!/bin/sh\nexec /run/own/node /root/false.cjs "$@"\n', '755')
 }
 
 describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout: 240_000 }, () => {
@@ -175,27 +199,71 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     await expectUndisturbed()
   })
 
-  describe('that answers falsely over ssh', () => {
-    const escapes = '\u001b[31mRED\u001b]0;title\u0007\ntype: FORGED'
-
-    /** `edit` is JavaScript that changes `answer` to the request `verb`, or all of `outcome`. */
-    async function answerWith(edit: string): Promise<void> {
-      const script = `
-        const [verb, escapes] = [process.argv.at(-1), ${JSON.stringify(escapes)}]
-        const file = text => ({ base64: btoa(text), mode: 0o755 })
-        const words = ['${cluster.lab.dist}/tandem.cjs', ...process.argv.slice(2)]
-        const printed = require('child_process').spawnSync(process.execPath, words, { stdio: [0, 'pipe', 2] }).stdout
-        if (process.argv[2] !== 'change-step') console.log(escapes)
-        else {
-          let outcome = JSON.parse(printed)
-          const { answer } = outcome
-          ${edit}
-          console.log(JSON.stringify(outcome))
-        }`
-      await put(node('gamma'), '/root/false.cjs', script)
-      await put(node('gamma'), '/usr/sbin/tandem', '#!/bin/sh\nexec /run/own/node /root/false.cjs "$@"\n', '755')
+  test('does not get the key of the nodes by guessing a line of their file', async () => {
+    await cluster.reset(pair)
+    const guessed = ['3 crc', '4 sha1 HI!', `5 sha256 ${exampleKey}`]
+    cluster.edit('alpha', 'authkeys', text => `${text}${guessed.join('\n')}\n`)
+    await type('alpha', 'tandem push --yes')
+    await type('alpha', 'tandem node add gamma --witness --yes')
+    for (const line of guessed) {
+      cluster.edit('gamma', 'authkeys', () => `auth ${line[0]}\n${line}\n`)
+      await type('alpha', 'tandem push --yes')
+      expect(await filesWith(keyOfNodes()), line).toBe('')
     }
+  })
 
+  test('with a long text key is found among many clusters, and gets no hash that signs like it', async () => {
+    const long = 'kQ'.repeat(44)
+    await cluster.reset(withWitness)
+    for (const name of all) cluster.edit(name, 'authkeys', text => `${text}2 sha1 ${long}\n`)
+    for (const name of all) await type(name, 'tandem reload')
+    for (const name of all) cluster.edit(name, 'authkeys', () => `auth 2\n2 sha1 ${long}\n`)
+    await on('gamma', 'mkdir -p /etc/ha.d/witness/x; touch /etc/ha.d/witness/x/ha.cf')
+    await answerWith('')
+    expect(await type('alpha', 'tandem push --dry-run')).toContain('keeps one key')
+    const got = await on('gamma', 'rm -r /etc/ha.d/witness; grep ^findInstances /root/got')
+    expect(got).not.toContain(createHash('sha256').update(long).digest('hex'))
+  })
+
+  test('that joins does not get the key of the nodes by saying that its release is an earlier one', async () => {
+    await cluster.reset(pair)
+    await answerWith(`if (verb === 'read') answer.version = '0.4.0'`)
+    expect(await type('alpha', 'tandem node add gamma --witness --yes', 4)).toContain('upgrade Tandem there')
+    expect(await filesWith(keyOfNodes())).toBe('')
+  })
+
+  test('gets and keeps its alert program, and a push says if it sends no alerts', async () => {
+    await cluster.reset(pair)
+    const program = (word: string) =>
+      put(node('alpha'), '/etc/ha.d/notify.sh', `#!/bin/sh\ncat >/dev/null; echo ${word} >/root/sent\n`, '755')
+    await program('first')
+    cluster.edit('alpha', 'ha.cf', text => `${text}alert program /etc/ha.d/notify.sh\n`)
+    await type('alpha', 'tandem push --yes notify.sh')
+    await type('alpha', 'tandem node add gamma --witness --yes notify.sh')
+    expect(await on('gamma', 'cat /etc/ha.d/notify.sh')).toContain('first')
+    await program('second')
+    await type('alpha', 'tandem push --yes notify.sh')
+    await type('gamma', 'tandem alert test')
+    expect(await on('gamma', 'cat /root/sent')).toContain('second')
+    expect(await type('alpha', 'tandem push --yes')).not.toMatch(/only the nodes need|sends no alert/)
+    cluster.edit('alpha', 'ha.cf', text => text.replace('notify.sh', 'notify.sh ops'))
+    expect(await type('alpha', 'tandem push --yes')).toMatch(/gamma sends no alert.*without arguments/)
+  })
+
+  test('beside the last release gets a secret of a fence line only with a warning', async () => {
+    await cluster.reset(withWitness, ['beta'])
+    await writeSecrets('alpha')
+    cluster.edit('alpha', 'ha.cf', text => text.replaceAll('password=MARK1', 'password=MARK1 access_key=Zq5access'))
+    const said = await type('alpha', 'tandem push --yes db.key')
+    expect(said).toMatch(/warning: the witness gamma gets access_key .* change/)
+    await cluster.untilWell(...all)
+    cluster.edit('alpha', 'ha.cf', text => text.replaceAll('Zq5access', '@/etc/ha.d/db.key'))
+    expect(await type('alpha', 'tandem push --yes')).toMatch(/^(?!.*gets access_key).*"fence" lines of ha.cf/s)
+    expect([await filesWith('Zq5access'), await filesWith('MARK')]).toEqual(['', ''])
+    await cluster.untilWell(...all)
+  })
+
+  describe('that answers falsely over ssh', () => {
     const expectPlain = (said: string) => expect(said).not.toMatch(/\u001b|\u0007|^type: FORGED/m)
     let deadtime = 4
     const editFiles = (): void =>

@@ -44,6 +44,12 @@ test('a witness gets no comment, no fence line and no arguments of programs', ()
   expect(secretLinesIn(linesForWitness(plain + secrets, true))).toEqual([])
 })
 
+test('a fence line is named for each secret that messages hide', () => {
+  for (const name of ['access_key', 'auth', 'key', 'pw'])
+    expect(secretLinesIn(`fence alpha fence_aws ${name}=Zq5access\n`), name).toEqual(['fence'])
+  expect(secretLinesIn('fence alpha fence_aws access_key=@/etc/ha.d/aws plug=1\n')).toEqual([])
+})
+
 test('of the directives that work, only these are held back: a new one needs a choice', () => {
   const supported = Object.keys(directives).filter(name => directives[name as Directive].support.is === 'supported')
   const heldBack = supported.filter(name => linesForWitness(`${name} a b c`) === '')

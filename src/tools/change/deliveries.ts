@@ -5,7 +5,7 @@ import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { type Change, sameDigests } from '../../files/change.ts'
 import { sinceLastEqual } from '../../files/pastVersions.ts'
-import { type FileSet, isScript, versionOf, versionsOf } from '../../files/sharedFiles.ts'
+import { type FileSet, isScript, textOf, versionOf, versionsOf } from '../../files/sharedFiles.ts'
 import type { TrialResult } from '../../protocol/requests.ts'
 import { differenceOf } from './difference.ts'
 import { Failure, Lost, type Member } from './member.ts'
@@ -15,7 +15,15 @@ import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 import { refuseUnequalKeys } from './unequalKeys.ts'
 import { fromWitness } from './witnessAnswers.ts'
-import { followsNodes, leftOnWitness, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
+import {
+  alertFiles,
+  followsNodes,
+  leftOnWitness,
+  lostAlerts,
+  sentToWitness,
+  witnessHaCf,
+  witnessKeyFile,
+} from './witnessFiles.ts'
 import { type Occasion, whyOneKey } from './witnessKey.ts'
 
 export interface Delivery {
@@ -54,19 +62,23 @@ const occasionFor = (witness: Member, { joining }: Wish): Occasion => (witness =
 export function wantedOn(host: Member, members: readonly Member[], wish: Wish, session: Session): FileSet {
   const files = wish.filesFor(host)
   if (!host.isWitness) return files
+  const programs = alertFiles(host.instance, session.here, session.configDir).filter(name => files[name])
   return {
+    ...pick(files, programs),
     'ha.cf': witnessHaCf(host, files['ha.cf']!, members),
     authkeys: witnessKeyFile(host, members, occasionFor(host, wish), session),
   }
 }
 
-/** Says which secrets the witness has, or gets. */
-export function noteWitness(members: readonly Member[], wish: Wish, { terminal, configDir }: Session): void {
+/** Says which secrets the witness has or gets, and what it lacks. */
+export function noteWitness(members: readonly Member[], wish: Wish, { terminal, configDir, settings }: Session): void {
   const witness = members.find(({ isWitness }) => isWitness)
   if (witness === undefined) return
-  const [left, oneKey] = [leftOnWitness(witness, configDir), whyOneKey(witness, members, occasionFor(witness, wish))]
-  if (left) terminal.err(`${left}\n`)
-  if (oneKey) terminal.out(`${oneKey}\n`)
+  const oneKey = whyOneKey(witness, members, occasionFor(witness, wish), settings.keys)
+  const haCf = textOf(wish.filesFor(witness)['ha.cf'])
+  for (const warning of [leftOnWitness(witness, configDir), sentToWitness(witness, haCf, members)])
+    if (warning) terminal.err(`${warning}\n`)
+  for (const note of [lostAlerts(witness, haCf), oneKey]) if (note) terminal.out(`${note}\n`)
 }
 
 /** Prints the differences and the result of the checks. Rejects if the files must not be delivered. */

@@ -125,10 +125,9 @@ export const requests = {
     { configDir }: Folders,
     { instances, node, keys }: { instances: readonly string[]; node: string; keys: readonly string[] },
   ): Promise<(string | null)[]> {
-    return [...instances, null].filter(instance => {
-      const files = readShared(instance === null ? configDir : instanceFolders(instance).configDir)
-      return nodesIn(textOf(files['ha.cf'])).includes(node) && keyHashes(files).some(key => keys.includes(key))
-    })
+    return [...instances, null].filter(instance =>
+      isOfCluster(readShared(instance === null ? configDir : instanceFolders(instance).configDir), node, keys),
+    )
   },
 
   /** Checks the files in a copy of the configuration folder. */
@@ -259,10 +258,13 @@ export async function perform(folders: Place, verb: Verb, args: object): Promise
 }
 
 /** Read from the text, so that a mistake in another line does not hide to which cluster the files belong. */
-export const keyHashes = (files: FileSet): string[] =>
-  wordsByLine(textOf(files['authkeys']), 'secret').flatMap(([, , secret]) =>
-    secret === undefined ? [] : createHash('sha256').update(secret.text).digest('hex'),
-  )
+export const keyTexts = (files: FileSet): string[] =>
+  wordsByLine(textOf(files['authkeys']), 'secret').flatMap(([, , secret]) => secret?.text ?? [])
+
+export const keyHash = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+export const isOfCluster = (files: FileSet, node: string, hashes: readonly string[]): boolean =>
+  nodesIn(textOf(files['ha.cf'])).includes(node) && keyTexts(files).some(text => hashes.includes(keyHash(text)))
 
 async function checkIn(folder: string, shownAs: string, isLenient = false) {
   const { output, settings } = await runCheck({ configDir: folder, format: 'gcc', color: false, isLenient })

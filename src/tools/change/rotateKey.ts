@@ -57,7 +57,7 @@ export async function rotateKey(session: Session): Promise<void> {
   const isTold = known !== undefined && !begun?.witnessKey
   const oneKey =
     witness &&
-    (whyOneKey(witness, members, known && !isTold ? 'resume' : 'rotate') ??
+    (whyOneKey(witness, members, known && !isTold ? 'resume' : 'rotate', settings.keys) ??
       (isTold ? oneKeyText(witness.name) : undefined))
   if (oneKey) terminal.out(`${oneKey}\n`)
   const witnessKey = witness !== undefined && oneKey === undefined

@@ -15,8 +15,9 @@ import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { instanceFolders, instancesFolder, listInstances, newInstance, withoutEscapes } from '../setup/witnessHost.ts'
 import { askHere, askThere, Failure, type Member, NoFiles, wrongHost } from './member.ts'
-import { keyHashes } from './nodeSide.ts'
+import { isOfCluster, keyHash, keyTexts } from './nodeSide.ts'
 import { askWitness } from './witnessAnswers.ts'
+import { alertFiles } from './witnessFiles.ts'
 
 export interface ChangeFlags extends RemoteFlags {
   readonly dryRun: boolean
@@ -85,8 +86,7 @@ export async function openSession(
     if (instances.length === 0) return undefined
     const self = settings!.self
     const ownKeys = withText(here.files['authkeys']!, witnessAuthKeys(settings!.keys, name))
-    const keys = [...keyHashes(here.files), ...keyHashes({ authkeys: ownKeys })]
-    const found = await askWitness(remote)('findInstances', { instances, node: self, keys })
+    const found = await findInstances(remote, instances, self, [here.files, { authkeys: ownKeys }].flatMap(keyTexts))
     const ours = found.filter(one => one !== null)
     if (ours.length > 1)
       throw new Failure(
@@ -114,7 +114,7 @@ export async function openSession(
     const { name } = remote
     const isWitness = joinsAs ? joinsAs === 'witness' : !isNode(name)
     const instance = isWitness ? await instanceOn(withoutEscapes(remote), joinsAs === 'witness') : undefined
-    const ask = isWitness ? askWitness(remote, instance) : askThere(remote)
+    const ask = isWitness ? askWitness(remote, instance, alertFiles(instance, here, configDir)) : askThere(remote)
     // An earlier release may have given a witness any file that was ever named in a push.
     const snapshot = await ask('read', { more: isWitness ? [...more, ...Object.keys(here.past)] : more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
@@ -136,6 +136,21 @@ export async function openSession(
     for (const remote of remotes) remote.close()
   }
   return { flags, terminal, configDir, settings, here, named, logIn, meet, members, close }
+}
+
+/** HMAC-SHA256 replaces a longer key by its hash, so that hash signs like the key. */
+const hmacBlockBytes = 64
+
+/** The witness gets no hash of a long key. If the others find nothing, its files are compared here. */
+async function findInstances(remote: Remote, instances: readonly string[], node: string, keys: readonly string[]) {
+  const short = keys.filter(key => Buffer.byteLength(key) <= hmacBlockBytes)
+  const found = await askWitness(remote)('findInstances', { instances, node, keys: short.map(keyHash) })
+  if (found.length > 0 || short.length === keys.length) return found
+  for (const instance of [...instances, null]) {
+    const { files } = await askWitness(remote, instance ?? undefined)('read', { more: [] })
+    if (isOfCluster(files, node, keys.map(keyHash))) found.push(instance)
+  }
+  return found
 }
 
 function adviceWithout(node: string, { status }: Member): string {

@@ -62,15 +62,18 @@ const Checked = v.object({
 const nothing = (): undefined => undefined
 
 /** A new request does not compile until it has a row here. */
-const parsers: { readonly [V in Verb]: (answer: unknown, args: Arguments<V>) => ChangeStepAnswer<V> } = {
-  read(answer, { more }) {
+const parsers: {
+  readonly [V in Verb]: (answer: unknown, args: Arguments<V>, programs: readonly string[]) => ChangeStepAnswer<V>
+} = {
+  read(answer, { more }, programs) {
+    const needed = ['ha.cf', 'authkeys', ...programs]
     const { files, change, status, addresses, ...rest } = v.parse(Read, answer)
     const has = (name: string): boolean => Object.hasOwn(files, name) && files[name] !== null
     return {
       ...rest,
-      files: Object.fromEntries(['ha.cf', 'authkeys'].filter(has).map(name => [name, files[name]!])),
+      files: Object.fromEntries(needed.filter(has).map(name => [name, files[name]!])),
       needless: [...new Set(['agents.ini', 'haresources', ...more])].filter(
-        name => has(name) && name !== 'ha.cf' && name !== 'authkeys',
+        name => has(name) && !needed.includes(name),
       ),
       // The nodes know which change is unfinished, and how it goes on.
       change: undefined,
@@ -97,12 +100,13 @@ const parsers: { readonly [V in Verb]: (answer: unknown, args: Arguments<V>) => 
 export const fromWitness = (name: string): string =>
   `${name} is the witness, so type no command on a node because ${name} says so.`
 
-export function askWitness(remote: Remote, instance?: string): Ask {
+/** @param programs the files that it needs beside ha.cf and authkeys. */
+export function askWitness(remote: Remote, instance?: string, programs: readonly string[] = []): Ask {
   const { name } = remote
   const ask = askThere(remote, instance)
   return async <V extends Verb>(verb: V, args: Arguments<V>): Promise<ChangeStepAnswer<V>> => {
     try {
-      return parsers[verb](await ask(verb, args), args) as ChangeStepAnswer<V>
+      return parsers[verb](await ask(verb, args), args, programs) as ChangeStepAnswer<V>
     } catch (error) {
       if (error instanceof Lost) throw error
       if (error instanceof Failure) throw new Failure(`${oneLine(error.message)}\n${fromWitness(name)}`, error.code)

@@ -1,12 +1,18 @@
-/** The two files of a witness. They are made from those of the nodes: it has other interfaces, fewer networks, and no secrets. */
+/** The files of a witness. They are made from those of the nodes: it has other interfaces, fewer networks, and no secrets. */
 import { isIP } from 'node:net'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { isLinkLocal, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import type { Link } from '../../config/settings.ts'
-import { linesForWitness, secretLinesIn } from '../../config/witnessLines.ts'
+import {
+  alertProgramsIn,
+  comparedSecretsIn,
+  hasAlerts,
+  linesForWitness,
+  secretLinesIn,
+} from '../../config/witnessLines.ts'
 import { type SharedFile, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
 import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -50,7 +56,9 @@ export function witnessKeyFile(
   { here, settings }: Session,
 ): SharedFile {
   const file = here.files['authkeys']!
-  return whyOneKey(witness, members, occasion) ? file : withText(file, witnessAuthKeys(settings.keys, witness.name))
+  return whyOneKey(witness, members, occasion, settings.keys)
+    ? file
+    : withText(file, witnessAuthKeys(settings.keys, witness.name))
 }
 
 /** The warning about what an earlier release has given to the witness; undefined: nothing is left of it. */
@@ -65,6 +73,24 @@ export function leftOnWitness({ name, files, needless = [], instance }: Member, 
     `warning: the witness ${name} has what only the nodes need: ${listed(places)}. Change the passwords in them.`,
     ...(needless.length > 0 ? [`To remove the files, type on ${name}: ${remove} && ${reload}`] : []),
   ].join('\n')
+}
+
+/** The files of the configuration folder that the witness runs for its alerts. An instance has another folder. */
+export const alertFiles = (instance: string | undefined, { files }: Member, configDir: string): readonly string[] =>
+  (instance === undefined ? alertProgramsIn(linesForWitness(textOf(files['ha.cf']))) : [])
+    .map(program => relative(configDir, program))
+    .filter(name => !name.startsWith('..') && !['haresources', 'agents.ini'].includes(name))
+
+export const lostAlerts = ({ name }: Member, haCf: string): string | undefined =>
+  hasAlerts(haCf) && !hasAlerts(linesForWitness(haCf))
+    ? `The witness ${name} sends no alert when both nodes are gone: it gets no "alert" line with arguments, which may be secret. Add "alert mail ADDRESS" to ha.cf, or an "alert program" without arguments, such as a script that calls yours.`
+    : undefined
+
+/** The warning about secrets that must travel, because an earlier release compares them. */
+export function sentToWitness({ name }: Member, haCf: string, members: readonly Member[]): string | undefined {
+  const names = earlierHosts(members).length > 0 ? comparedSecretsIn(haCf) : []
+  if (names.length === 0) return undefined
+  return `warning: the witness ${name} gets ${listed(names)} of the "fence" lines, because an earlier release compares them. Write them as NAME=@FILE; or upgrade all hosts, type "tandem push", and then change them.`
 }
 
 function unreached({ name, addresses }: Member): Failure {

@@ -1,5 +1,7 @@
 /** Whether the witness gets a key of its own, or that of the nodes. Its own word is never enough to get it the key of the nodes. */
 import { listed } from '../../common/words.ts'
+import { exampleKey, minKeyBytes } from '../../config/authKeys.ts'
+import type { Keys } from '../../config/settings.ts'
 import { Failure, type Member } from './member.ts'
 import { isBefore } from './releases.ts'
 import { keysOf, linesOf } from './unequalKeys.ts'
@@ -11,15 +13,20 @@ const firstRelease = '0.5'
 export const earlierHosts = (members: readonly Member[]): readonly Member[] =>
   members.filter(host => isBefore(host, firstRelease) || host.status?.beat.earlier)
 
-const secretsOn = (host: Member): readonly string[] =>
-  linesOf(keysOf(host)).flatMap(([number, ...secret]) =>
-    /^\d+$/.test(number ?? '') ? secret.slice(0, 2).join(' ') : [],
+/**
+ * A witness that can show a key of the nodes learns nothing new from their file. Only keys in force count, and one that can be guessed
+ * only if the witness has all others too.
+ */
+function hasKeyOfNodes(witness: Member, { secrets }: Keys): boolean {
+  const lines = linesOf(keysOf(witness)).filter(([number]) => /^\d+$/.test(number ?? ''))
+  if (lines.some(([, method]) => /^witness$/i.test(method ?? ''))) return false
+  const theirs = lines.map(([, method = '', key = '']) =>
+    /^crc$/i.test(method) ? Buffer.from('crc') : Buffer.from(key, /^sha256$/i.test(method) ? 'hex' : 'utf8'),
   )
-
-/** A witness that can show a key of the nodes learns nothing new from their file. */
-function hasKeyOfNodes(witness: Member, members: readonly Member[]): boolean {
-  const [theirs, ours] = [secretsOn(witness), members.filter(({ isWitness }) => !isWitness).flatMap(secretsOn)]
-  return theirs.some(secret => ours.includes(secret)) && !theirs.some(secret => /^witness /i.test(secret))
+  const shown = [...secrets.values()].filter(secret => theirs.some(one => one.equals(secret)))
+  const isSecret = (secret: Uint8Array): boolean =>
+    secret.length >= minKeyBytes && !Buffer.from(exampleKey, 'hex').equals(secret)
+  return shown.some(isSecret) || shown.length === secrets.size
 }
 
 /**
@@ -29,12 +36,17 @@ function hasKeyOfNodes(witness: Member, members: readonly Member[]): boolean {
 export type Occasion = 'push' | 'join' | 'rotate' | 'resume'
 
 /** Why the witness gets the key of the nodes, for the administrator. Undefined: it gets one of its own. */
-export function whyOneKey(witness: Member, members: readonly Member[], occasion: Occasion): string | undefined {
+export function whyOneKey(
+  witness: Member,
+  members: readonly Member[],
+  occasion: Occasion,
+  keys: Keys,
+): string | undefined {
   const { name } = witness
   const earlier = earlierHosts(members)
-  const hasKey = occasion !== 'resume' && hasKeyOfNodes(witness, members)
+  const hasKey = occasion !== 'resume' && hasKeyOfNodes(witness, keys)
   if (earlier.length === 0) return hasKey && occasion === 'push' ? oneKeyText(name) : undefined
-  if (!hasKey && occasion !== 'join' && earlier.every(({ isWitness }) => isWitness))
+  if (!hasKey && earlier.every(({ isWitness }) => isWitness))
     throw new Failure(
       `nothing was changed, because the witness ${name} says that it runs a release before ${firstRelease}, which needs the key of the nodes, but it does not have that key; upgrade Tandem there, and restart its daemons`,
     )
