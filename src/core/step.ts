@@ -166,7 +166,8 @@ export function stepAll(before: Cluster, events: readonly Event[], nowMs: number
 /** When `step` needs the next `tick` event. An earlier tick does no harm. */
 export function nextStepMs(c: Cluster): number {
   let atMs = Math.min(nextHoldTickMs(c), nextSaveMs(c), nextDuplicateLookMs(c), nextYieldMs(c), nextBanEndMs(c))
-  atMs = Math.min(atMs, nextCountMs(c), c.awaitsPartner ? awaitsUntilMs(c) : atMs)
+  atMs = Math.min(atMs, nextCountMs(c))
+  if (c.awaitsPartner && awaitsUntilMs(c) > c.decidedAtMs) atMs = Math.min(atMs, awaitsUntilMs(c))
   for (const { againAtMs } of c.fencing.values()) if (againAtMs > c.decidedAtMs) atMs = Math.min(atMs, againAtMs)
   for (const peer of c.members.peers.values()) {
     atMs = Math.min(atMs, nextAskMs(c, peer))
