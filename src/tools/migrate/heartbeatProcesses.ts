@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readText } from '../../system/optionalFiles.ts'
-import { allPids, isAlive, openedBy, parentOf, signal } from './processes.ts'
+import { allPids, isAlive, isOfRoot, openedBy, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
 
 const pidFile = '/run/heartbeat.pid'
@@ -20,7 +20,7 @@ interface Process {
 /** The pid of Heartbeat's master process; undefined if Heartbeat does not run. */
 export function heartbeatPid(): number | undefined {
   const pid = Number(readText(pidFile))
-  return readText(`/proc/${pid}/comm`) === 'heartbeat\n' && isAlive(pid) ? pid : undefined
+  return readText(`/proc/${pid}/comm`) === 'heartbeat\n' && isAlive(pid) && isOfRoot(pid) ? pid : undefined
 }
 
 /** The process and all its descendants. Services are not among them: the scripts that started them have ended. */

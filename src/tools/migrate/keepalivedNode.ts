@@ -11,11 +11,14 @@ import { usualFolders } from '../../common/folders.ts'
 import type { Interface } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { isHealthCheck } from '../../common/types.ts'
+import { writableByOthers } from '../../config/permissions.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
+import { wayTo } from '../../system/owners.ts'
 import { findProgram, isExecutable } from '../../system/program.ts'
+import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import { type Entry, nest } from '../import/blocks.ts'
 import { newFindings } from '../import/findings.ts'
 import { localReader } from '../import/localReader.ts'
@@ -67,11 +70,13 @@ async function report(): Promise<KeepalivedReport> {
   const unread: string[] = []
   const service = await serviceHere(text => unread.push(text))
   const [running, status] = [vrrpHere(), await statusHere(10_000)]
-  const { file, argv } = service
-  const dump = running && (await dumpOf(running))
+  const { file, argv, tmp = '/tmp' } = service
+  const exposed = whyNotAsRoot(argv[0]!) ?? whyDumpIsExposed(tmp)
+  const dump = running && exposed === undefined ? await dumpOf(running) : undefined
   const { settings } = readSettings(readFiles(configDir), factsHere())
   const answers: ImportAnswers = {}
-  const input = { name: hostname(), path: file, reader: readerOf(askHere, answers) }
+  const distrusted = new Set(exposed === undefined ? [] : [exposed])
+  const input = { name: hostname(), path: file, reader: onlyOfRoot(readerOf(askHere, answers), distrusted) }
   const { nodes } = await importKeepalived([input, input])
   const byHand = 'see "tandem import keepalived --help" for a change by hand'
   const rules: readonly (readonly [boolean, string])[] = [
@@ -79,7 +84,7 @@ async function report(): Promise<KeepalivedReport> {
     [allKeepalived().length > 1, `more than one keepalived runs; ${byHand}`],
     [running !== undefined && !seesSameFile(running), `keepalived runs in a container; ${byHand}`],
     [optionIn(argv, 's', 'namespace') !== undefined, `keepalived has the option --namespace; ${byHand}`],
-    [running !== undefined && dump === undefined, whyNoDump(nodes[0])],
+    [running !== undefined && dump === undefined && distrusted.size === 0, whyNoDump(nodes[0])],
     [
       existsSync(backupOf(file)),
       `an earlier "tandem migrate" was killed, or is still at work; in the first case type: mv ${shellWord(backupOf(file))} ${shellWord(file)}`,
@@ -105,8 +110,28 @@ async function report(): Promise<KeepalivedReport> {
     interfaces: await interfacesHere(),
     whyNoExactLease: whyNoExactLease(),
     answers,
-    obstacles: rules.flatMap(([applies, text]) => (applies ? text : [])),
+    obstacles: rules
+      .flatMap(([applies, text]) => (applies ? text : []))
+      .concat([...distrusted].map(why => `only root may be able to change the files of keepalived, but ${why}`)),
   }
+}
+
+/** The folder may be sticky, as /tmp is: only a dump of root counts. */
+function whyDumpIsExposed(folder: string): string | undefined {
+  const dump = { path: `${folder}/keepalived.data`, uid: 0, gid: 0, mode: 0o600 }
+  const [open] = writableByOthers([dump, ...wayTo(folder).passed.toReversed()])
+  return open && `${open.text}; ${open.fix}`
+}
+
+/** Reads no file that another account can change or replace. @param reasons gets why. */
+function onlyOfRoot(reader: Reader, reasons = new Set<string>()): Reader {
+  async function file(path: string): Promise<FileRead> {
+    const why = whyNotAsRoot(path)
+    if (why === undefined) return reader.file(path)
+    reasons.add(why)
+    return { is: 'unreadable', why }
+  }
+  return { ...reader, file }
 }
 
 export interface Trial {
@@ -160,7 +185,7 @@ async function tryFiles({ haCf, haResources, agentsIni }: ImportedTexts): Promis
 
 export const newAuthKeys = (): string => `auth 1\n1 sha256 ${randomBytes(32).toString('hex')}\n`
 
-const readerHere = localReader(true)
+const readerHere = onlyOfRoot(localReader(true))
 
 /** The statements of keepalived.conf and of the files that it includes. */
 export async function statementsHere(path: string): Promise<readonly Entry[]> {

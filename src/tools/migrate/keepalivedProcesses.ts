@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path'
 import { filesIn, readText } from '../../system/optionalFiles.ts'
 import { readBytes } from '../../system/readBytes.ts'
 import { type Dumped, readDump } from './keepalivedDump.ts'
-import { allPids, isAlive, linkOf, parentOf, signal } from './processes.ts'
+import { allPids, isAlive, isOfRoot, linkOf, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export const usualFile = '/etc/keepalived/keepalived.conf'
@@ -17,7 +17,7 @@ const compiledPaths = new Map<string, readonly string[]>()
 
 /**
  * The file that this keepalived reads without `-f`: the one below its prefix, such as /usr/local, if that exists. The path is taken
- * from the bytes of the program, because any user can start a process of this name.
+ * from the bytes of the program, so that no program has to run for it.
  */
 export function defaultFileOf(program: string): string {
   if (!compiledPaths.has(program)) {
@@ -65,7 +65,7 @@ export function optionIn(argv: readonly string[], short: string, long: string): 
   return at < 0 ? undefined : joined || assigned || argv[at + 1]
 }
 
-/** Each keepalived in the network of this host. It is known by its program, because `process_names` changes the names. */
+/** Each keepalived of root in the network of this host. It is known by its program, because `process_names` changes the names. */
 export function allKeepalived(): readonly Keepalived[] {
   const network = linkOf('/proc/self/ns/net')
   const pids = allPids().filter(
@@ -73,8 +73,9 @@ export function allKeepalived(): readonly Keepalived[] {
   )
   const childrenOf = (pid: number): number[] =>
     pids.filter(one => parentOf(one) === pid).flatMap(one => [one, ...childrenOf(one)])
-  return pids
-    .filter(pid => !pids.includes(parentOf(pid)))
+  const ofRoot = pids.filter(isOfRoot)
+  return ofRoot
+    .filter(pid => !ofRoot.includes(parentOf(pid)))
     .map(pid => {
       const argv = [programOf(pid), ...wordsIn(`/proc/${pid}/cmdline`).slice(1)]
       const folder = variableOf(pid, 'PWD') ?? '/'

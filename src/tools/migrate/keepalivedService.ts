@@ -6,6 +6,7 @@ import { usualFolders } from '../../common/folders.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere, readText } from '../../system/optionalFiles.ts'
 import { findProgram } from '../../system/program.ts'
+import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import { readStoredNow, type Say } from '../../system/storedFile.ts'
 import { hasSystemd, must, startsAtBoot, succeeds, systemctl } from './initSystem.ts'
 import { allKeepalived, defaultFileOf, type Keepalived, type Launch, vrrpHere } from './keepalivedProcesses.ts'
@@ -76,13 +77,19 @@ async function unitOf({ pid }: Keepalived): Promise<string | undefined> {
   return Number(await systemctl('show', '-p', 'MainPID', '--value', `${name}.service`)) === pid ? name : undefined
 }
 
+function mustBeRoots(path: string): void {
+  const why = whyNotAsRoot(path)
+  if (why !== undefined) throw new Error(why)
+}
+
 /** @param more options after the usual ones; a unit has them from `setBalancerOnly`. */
 export async function startKeepalived({ name, isUnit, argv, folder, tmp }: Service, ...more: string[]): Promise<void> {
   if (isUnit) {
     await succeeds('systemctl', 'reset-failed', `${name}.service`)
     // A restart, because systemd may not have noticed the kill yet. Without -q, an error names the journal.
     await must('systemctl', 'restart', '--job-mode=ignore-dependencies', `${name}.service`)
-  } else
+  } else {
+    mustBeRoots(argv[0]!)
     await must(
       'sh',
       '-c',
@@ -93,6 +100,7 @@ export async function startKeepalived({ name, isUnit, argv, folder, tmp }: Servi
       ...argv,
       ...more,
     )
+  }
 }
 
 export const isBalancerOnly = (): boolean => allKeepalived().some(({ runsVrrp }) => !runsVrrp)
@@ -138,6 +146,7 @@ export async function withText<T>(file: string, text: string, use: () => Promise
 
 /** Returns the function that brings the real file back. */
 function replaceForNow(file: string, text: string): () => void {
+  mustBeRoots(file)
   const backup = backupOf(file)
   const draft = `${backup}.new`
   writeFileSync(draft, text, { mode: 0o600 })

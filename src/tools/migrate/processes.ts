@@ -21,6 +21,9 @@ export const allPids = (): readonly number[] =>
 
 export const parentOf = (pid: number): number => Number(readText(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ')[1])
 
+/** Any account can give a process any name. The real user counts, because a setuid program has root only as the effective one. */
+export const isOfRoot = (pid: number): boolean => /^Uid:\s0\s/m.test(readText(`/proc/${pid}/status`))
+
 export const openedBy = (pid: number): readonly string[] =>
   namesIn(`/proc/${pid}/fd`).map(fd => linkOf(`/proc/${pid}/fd/${fd}`))
 

@@ -13,7 +13,7 @@ import { descendantsOf } from '../../system/processes.ts'
 import { fixedEnvironment, startProcess } from '../../system/program.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
 import { addDropIns, hasSystemd, must, removeDropIns, succeeds, systemctl } from './initSystem.ts'
-import { allPids, isAlive, openedBy, signal } from './processes.ts'
+import { allPids, isAlive, isOfRoot, openedBy, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export type Manager = 'Heartbeat' | 'keepalived' | 'Tandem' | 'none'
@@ -87,7 +87,7 @@ export function tandemService(): TandemService {
     await addDropIns(...daemons)
     const [pid = 0, beat = 0] = hasSystemd()
       ? await Promise.all(units.map(mainPid))
-      : [listenerOn(join(runDir, 'control.sock')) ?? childPid, beatPid()]
+      : [daemonOn(join(runDir, 'control.sock')) ?? childPid, beatPid()]
     // A stopped tandemd cannot react to the end of the others. Without the file `held`, the last-resort stop does nothing.
     signal(pid, 'SIGSTOP')
     rmSync(join(runDir, 'held'), { force: true })
@@ -111,15 +111,17 @@ export function tandemService(): TandemService {
 const mainPid = async (unit: string): Promise<number> =>
   Number(await systemctl('show', '-p', 'MainPID', '--value', unit))
 
-/** The process that listens on this socket. */
-function listenerOn(path: string): number | undefined {
+/** The tandemd that listens on this socket. Any account can add a row to that table, by a line break in the name of a socket. */
+function daemonOn(path: string): number | undefined {
   const rows = readText('/proc/net/unix')
     .split('\n')
     .map(line => line.split(/ +/))
   const sockets = rows.flatMap(([, , , flags, , , inode, name]) =>
     name === path && flags === '00010000' ? `socket:[${inode}]` : [],
   )
-  return allPids().find(pid => openedBy(pid).some(one => sockets.includes(one)))
+  return allPids()
+    .filter(pid => isOfRoot(pid) && readText(`/proc/${pid}/cmdline`).includes('tandemd'))
+    .find(pid => openedBy(pid).some(one => sockets.includes(one)))
 }
 
 export async function setTandemAtBoot(verb: 'enable' | 'disable'): Promise<void> {
