@@ -1,5 +1,8 @@
 /** The forms in which units call Docker and Podman. test/recipes/engines.test.ts has the real engines. */
-import { expect, test } from 'vitest'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { BindContext } from '../../src/agents/base/agent.ts'
 import type { Host } from '../../src/agents/base/host.ts'
 import { systemd } from '../../src/agents/systemd/systemd.ts'
@@ -95,4 +98,30 @@ test.each([
 ])('a timer that is a part of the unit (%#)', async (timer, count) => {
   const { texts } = await adviceOn('/usr/bin/app', { ConsistsOf: 'job.timer' }, { 'job.timer': timer })
   expect(texts).toEqual(Array(count).fill(expect.stringContaining('job.timer has Persistent=true')))
+})
+
+describe('a unit of root whose files others can change', () => {
+  const compose = 'docker compose up --abort-on-container-exit'
+  test.each<[string, string, (open: string, own: string) => [string, Properties]]>([
+    ['its folder', '', open => [compose, { WorkingDirectory: open }]],
+    ['its compose file', '/compose.yaml', (_, own) => [compose, { WorkingDirectory: own }]],
+    ['a file in an option', '/a', open => [`docker compose --env-file=${open}/a up --exit-code-from a`, {}]],
+    ['the plug-ins of the client', '', open => [compose, { Environment: `DOCKER_CONFIG=${open}` }]],
+    ['its script', '/a', open => [`${open}/a`, {}]],
+  ])('nothing is read or run through %s', async (_, name, unitWith) => {
+    const own = mkdtempSync(join(tmpdir(), 'tandem-compose-'))
+    onTestFinished(() => rmSync(own, { recursive: true }))
+    const open = join(own, 'open')
+    mkdirSync(open)
+    chmodSync(open, 0o777)
+    for (const file of [join(open, 'a'), join(own, 'compose.yaml')]) {
+      writeFileSync(file, '')
+      chmodSync(file, 0o777)
+    }
+    const [line, unit] = unitWith(open, own)
+    const { texts, asked } = await adviceOn(line, { ...simple, ...unit })
+    expect(asked).toEqual([])
+    expect(texts).toEqual([expect.stringMatching(new RegExp(`^not checked .* can write to ${own}(/open)?${name} `))])
+    expect((await adviceOn(line, { ...simple, ...unit, User: 'app' })).asked).not.toEqual([])
+  })
 })

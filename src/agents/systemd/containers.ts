@@ -2,8 +2,10 @@
  * Advice on units that leave their work to Docker or Podman. A container is no process of such a unit: the unit may be active without
  * it, and the engine may start it without the unit.
  */
+import { resolve } from 'node:path'
 import { shellWord } from '../../common/shellWord.ts'
 import { explain, type Ran } from '../../system/ran.ts'
+import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import { type Advice, might } from '../base/results.ts'
 import { type EngineCall, engineCalls, isDetachOption, optionValue } from './engineCalls.ts'
 import { endsAtOnce, type Family } from './family.ts'
@@ -19,7 +21,7 @@ const twice = 'so it could run on two nodes'
 export async function containerAdvice(asker: Asker, family: Family): Promise<readonly Advice[]> {
   const found: Advice[] = []
   for (const unit of [family.main, ...family.needed].filter(one => !endsAtOnce(one)))
-    for (const call of await callsOf(asker, unit))
+    for (const call of await callsOf(asker, unit, found))
       found.push(...unwatched(unit, call, family), ...(await startedByEngine(asker, unit, call)))
   return [...new Map(found.map(one => [one.text, one])).values()]
 }
@@ -30,12 +32,21 @@ const commandsOf = ({ has }: Unit): readonly string[] =>
 /** That user may be able to change the scripts and the compose files of the unit. Undefined: root. */
 const userOf = ({ has }: Unit): string | undefined => (/^(|root|0)$/.test(has['User'] ?? '') ? undefined : has['User'])
 
-/** With those in a script of the administrator. */
-async function callsOf({ host, ...request }: Asker, unit: Unit): Promise<readonly EngineCall[]> {
+/** Why the questions about a unit of root must not use these files. Unlike the unit, they are asked on each node. */
+const whyExposed = (unit: Unit, paths: readonly string[]): string | undefined =>
+  userOf(unit) === undefined ? paths.map(whyNotAsRoot).find(Boolean) : undefined
+
+/** With those in a script of the administrator. @param notes gets one for a script that is not read. */
+async function callsOf({ host, ...request }: Asker, unit: Unit, notes: Advice[]): Promise<readonly EngineCall[]> {
   const texts = [...commandsOf(unit)]
   for (const command of commandsOf(unit)) {
     const path = /^(?:\S*\/(?:ba|da)?sh )?(\/(?!(?:usr\/)?(?:s?bin|lib))\S+)/.exec(command)?.[1]
     if (path === undefined) continue
+    const why = whyExposed(unit, [path])
+    if (why !== undefined) {
+      notes.push({ level: 'note', text: `not checked whether ${unit.id} starts containers: ${why}` })
+      continue
+    }
     const { output } = await host.run({ ...request, file: 'head', args: ['-c', '32768', path], user: userOf(unit) })
     if (output.startsWith('#!')) texts.push(output)
   }
@@ -106,6 +117,9 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
   // A question would start the engine through its socket, and with it such containers.
   if (isDocker && service.load === 'loaded' && !isUp(service)) return [...found, unchecked(`${starter} is not running`)]
 
+  const exposed = whyExposed(unit, filesOf(unit, call))
+  if (exposed !== undefined) return [...found, unchecked(exposed)]
+
   const ask = (...words: readonly string[]): Promise<Ran> => runAsUnit(asker, unit, call, words)
   let names = call.names
   if (call.isCompose) {
@@ -133,11 +147,28 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
   return found
 }
 
+const folderOf = (unit: Unit, call: EngineCall): string =>
+  call.folder ?? (unit.has['WorkingDirectory']?.replace(/^!/, '') || '/')
+
+const variablesOf = (unit: Unit): readonly string[] =>
+  listed(unit, 'Environment').filter(one => /^(COMPOSE|DOCKER|CONTAINERS?)_\w+=/.test(one))
+
+const composeFiles = ['compose', 'docker-compose'].flatMap(name =>
+  ['yaml', 'yml', 'override.yaml', 'override.yml'].map(ending => `${name}.${ending}`),
+)
+
+/** What the client may read, or load a plug-in from. For Compose any word may be a path; the other calls ignore their folder. */
+function filesOf(unit: Unit, call: EngineCall): readonly string[] {
+  const words = [...call.lead.slice(1), ...variablesOf(unit)].flatMap(word => word.split(/[=:]/))
+  const names = call.isCompose ? ['.', '.env', ...composeFiles, ...words] : words.filter(word => /^[./]/.test(word))
+  // The socket of the engine belongs to its group.
+  return names.filter(name => !name.endsWith('.sock')).map(name => resolve('/', folderOf(unit, call), name))
+}
+
 /** In the folder of the unit, and with its variables for the engine. */
 function runAsUnit({ host, ...request }: Asker, unit: Unit, call: EngineCall, words: readonly string[]): Promise<Ran> {
-  const folder = call.folder ?? (unit.has['WorkingDirectory']?.replace(/^!/, '') || '/')
-  const variables = listed(unit, 'Environment').filter(one => /^(COMPOSE|DOCKER|CONTAINERS?)_\w+=/.test(one))
-  return host.run({ ...request, file: 'env', args: [`--chdir=${folder}`, ...variables, ...words], user: userOf(unit) })
+  const args = [`--chdir=${folderOf(unit, call)}`, ...variablesOf(unit), ...words]
+  return host.run({ ...request, file: 'env', args, user: userOf(unit) })
 }
 
 /** Reads the output of `compose config`, which has two blanks for each level in all versions. */
