@@ -147,6 +147,7 @@ sub lock_files_of ($, $pid) {
   for (<$maps>) {
     my ($from, $to, $offset, $path) = m{^(\w+)-(\w+) r... (\w+) \S+ \d+ +(/.*)} or next;
     -f $path and sysopen my $file, $path, O_RDONLY | O_NONBLOCK or next; # an upgrade may have replaced it
+    next if readlink('/proc/self/fd/' . fileno $file) ne $path; # the account of that process has put a link there
     my $length = min(hex($to) - hex($from), (-s $file) - hex $offset);
     next if $length <= 0;
     ($bytes += $length) < 2**28 or die "its files have more than 256 MiB\n";
