@@ -8,6 +8,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -185,6 +186,16 @@ describe('the last-resort stop', () => {
     expect(readFileSync(join(folder, 'asked'), 'utf8')).toContain('stop tandemd.service\n')
     expect(tookMs).toBeGreaterThan(timing.deadtimeMs - 1_200) // it waits longer than if both daemons had ended
     expect(tookMs).toBeLessThan(2 * timing.deadtimeMs - 1_000)
+  })
+
+  test('tells nothing to the socket to which a link of the heartbeat process leads', async () => {
+    state('activating')
+    const told = await heartbeats()
+    renameSync(join(folder, 'beat.sock'), join(folder, 'other.sock'))
+    symlinkSync('other.sock', join(folder, 'beat.sock'))
+    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
+    expect((await run()).text).toContain('could not be told')
+    expect(told).toEqual([])
   })
 
   test('kills a daemon that hangs, but not the heartbeats, which still have to tell the peers', async () => {

@@ -1,12 +1,24 @@
 /** Finds or starts the heartbeat process, connects to it, and starts it again when it ends. */
 import type { ChildProcess } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync } from 'node:fs'
+import { closeSync, constants, existsSync, mkdirSync, openSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { highestGen } from '../../membership/packet.ts'
 import { nowMs } from '../../system/clock.ts'
 import { connectForJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 import { outputNow, startProcess } from '../../system/program.ts'
+
+/** Only names the file; Node.js has no constant for it. */
+const O_PATH = 0o10000000
+
+/** Follows no link: the folder belongs to the account of tandem-beat, which could lead root to any socket. */
+function holdName(path: string): number | undefined {
+  try {
+    return openSync(path, O_PATH | constants.O_NOFOLLOW)
+  } catch {
+    return undefined
+  }
+}
 
 export interface HeartbeatProcess {
   send(line: object): void
@@ -58,9 +70,12 @@ export function keepHeartbeatProcess(
   /** Connects to the heartbeat process. One may be running already, because it outlives its manager. */
   function attach(): void {
     if (closed) return
-    const candidate = connectForJsonLines(path, lineBytesMax, listener.onLine, what =>
+    const name = holdName(path)
+    if (name === undefined) return process.nextTick(absent)
+    const candidate = connectForJsonLines(`/proc/self/fd/${name}`, lineBytesMax, listener.onLine, what =>
       listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`),
     )
+    candidate.on('close', () => closeSync(name))
     candidate.on('connect', () => {
       socket = candidate
       failedStarts = 0
