@@ -111,6 +111,8 @@ export interface HostFacts {
   parameterFaults?(resource: Resource): readonly ParameterFault[]
   scriptFault?(resource: Resource): ScriptFault | undefined
   programFault?(path: string): ScriptFault | undefined
+  /** Whether it is a whole check that `tandem setup` 0.4.0 has copied. The upgrade leaves one that was edited. */
+  isOldCheck?(path: string): boolean
   /** A program, followed by all its parent folders. Empty if it does not exist or cannot be executed. */
   programAt?(path: string): readonly Owned[]
   /** Like `programAt`, followed by the interpreter of the program, and by a script that the arguments name. */

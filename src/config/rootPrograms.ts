@@ -2,6 +2,7 @@
  * Finds the ways to root that the files open to other accounts, and at which Tandem does not refuse to run a program: a running
  * service may depend on it. Each is a doubt, so that new files are refused, and an error of `tandem status`.
  */
+import { shellWord } from '../common/shellWord.ts'
 import { programOf } from './alerts.ts'
 import { readCheck } from './check.ts'
 import { takesCommand } from './hooks.ts'
@@ -69,6 +70,16 @@ export function checkWaysToRoot(
       text: `${open.text}, and root ${word === undefined ? 'reads this file' : 'runs a program'} through it`,
       why: 'such a user can become root',
       fix: runsAnyway ? `write that user in place of root after respawn; or ${open.fix}` : open.fix,
+    })
+  }
+  const checks = [...read.operations.values()].map(({ check }) => check?.target)
+  for (const path of new Set(checks.flatMap(target => (target?.by === 'command' ? target.program : [])))) {
+    if (!host.isOldCheck?.(path)) continue
+    const words = path.split(/\/(?=[^/]*$)/).map(shellWord)
+    diagnostics.agentsIni.warning('HA011', placeOf(path, files.agentsIni?.text), {
+      text: `${path} is a copy of a check of 0.4.0, and keeps the security faults of that release`,
+      why: 'the upgrade does not replace an edited check',
+      fix: `to replace it, and keep your text in the folder above, type: cd /usr/lib/tandem/bin/setup && sh -e mend-checks.sh ${words.join(' ')}`,
     })
   }
   for (const open of (host.toolsOwned?.() ?? [])

@@ -36,6 +36,9 @@ export function readFiles(configDir: string): ConfigFiles {
   }
 }
 
+/** The first comment of each whole check of 0.4.0. That of bin/setup/call-check.sh begins with these words. */
+const oldCheck = /^# .+\. Written by "tandem setup", for the key check/m
+
 /** One trial serves the whole process, once its programs are installed. tandemd reads changed files in a new one. */
 const leaseTrial = once(() => ({ why: whyNoExactLease() }))
 
@@ -54,6 +57,7 @@ export function hostFacts(configDir: string, hasScript: HostFacts['hasScript'], 
     },
     scriptFault: resource => scriptFault(resource, earlyContext(resource, name as NodeId, configDir), filesHere),
     programFault,
+    isOldCheck: path => path.startsWith(join(configDir, 'resource.d/')) && oldCheck.test(readText(path)),
     programAt(program) {
       const path = program.includes('/') ? program : findProgram(program)
       return path !== undefined && isExecutable(path) ? ownedOf(path) : []

@@ -4,6 +4,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { checkSettings } from '../../../src/config/readSettings.ts'
+import { hostFacts } from '../../../src/files/readFiles.ts'
 import { shell } from '../../../src/tools/setup/shell.ts'
 import { needs } from '../../needs.ts'
 import { history } from '../../released/releases.ts'
@@ -43,6 +45,30 @@ describe('the copy of a check', needs(history('11387bad')), () => {
     expect(read(name)).toBe(`${head}check=${name}\n${shell('call-check')}`)
     expect(statSync(join(folder, name)).mode & 0o777).toBe(0o755)
     expect([mend(), read('web')]).toEqual(['', '#!/bin/sh\n'])
+  })
+
+  test('that was edited stays an error of the status, until its cure is typed', () => {
+    write('check-nfs', `#!/bin/sh -e\naddress=10.0.0.9\n${released('check-nfs')}echo mine\n`)
+    const source = (name: string, text: string) => ({ name, text, mode: 0o600, uid: 0 })
+    const files = {
+      haCf: source('ha.cf', 'node alpha beta\nbcast lo\n'),
+      haResources: source('haresources', 'alpha healthy::files\n'),
+      agentsIni: source('agents.ini', `[healthy::files]\ncheck = command ${folder}/check-nfs\n`),
+      authKeys: source('authkeys', `auth 1\n1 sha256 ${'ab12'.repeat(16)}\n`),
+    }
+    const found = () =>
+      checkSettings(
+        files,
+        hostFacts(join(folder, '..'), () => undefined, 'alpha'),
+      ).problems.filter(({ text }) => text.includes('0.4.0'))
+    expect(found()).toMatchObject([{ code: 'HA011', level: 'warning' }])
+    execFileSync('sh', [
+      '-c',
+      found()[0]!
+        .fix.replace(/^.*type: /, '')
+        .replace('/usr/lib/tandem/', ''),
+    ])
+    expect(found()).toEqual([])
   })
 
   test('that was edited is only named, with a command that replaces it', () => {
