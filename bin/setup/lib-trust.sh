@@ -3,6 +3,8 @@
 # Such an account can swap a name for a link or a pipe at any moment. So root enters the folder, asks the kernel where it is, and then
 # uses only names in that folder, with calls that follow no link. It makes new files in a folder of its own, and renames them into place.
 . ./lib-flush.sh
+# Otherwise tar takes \057 in a name for a slash.
+export TAR_OPTIONS=--no-unquote
 
 # KEY VALUE: prints one line, whatever the value has.
 say() {
@@ -12,7 +14,7 @@ say() {
 
 # PATH WHY
 distrust() { say "$(printf %s "$1" | tr '[:cntrl:]' '?')" "$2" >&2; exit 1; }
-refuse_link() { distrust "$1" 'is a symbolic link that another account than root can change, so root does not follow it; remove the link'; }
+refuse_link() { distrust "$1" 'is a symbolic link that another account than root can change, so root does not follow it; let root alone own the link and its folders, or put what it leads to in its place'; }
 
 is_there() { [ -e "$1" ] || [ -L "$1" ]; }
 is_folder() { [ -d "$1" ] && [ ! -L "$1" ]; }
@@ -42,7 +44,7 @@ changers() (
         ?????????[tT]*:1) say '*' "$1" ;;
         ?????????[tT]*) ;; # in such a folder, only the owner of the next name can replace it
         ????????w* | ?????w????+*) say '*' "$1" ;;
-        ?????w*) [ "$gid" = 0 ] || say '*' "$1" ;;
+        ?????w*) [ "$gid" = 0 ] || [ "$gid" = 50 ] || say '*' "$1" ;; # root and staff, as in src/config/permissions.ts
       esac
       shift
     done

@@ -1,9 +1,10 @@
 /** The folders whose data move to the replicated disk: which they are, how large they are, and whether they can be moved. */
+import { posix } from 'node:path'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Pair } from './networks.ts'
-import { shell } from './shell.ts'
-import { endless, type Problem, printedLines, valuesOf } from './steps.ts'
+import { shell, withTrust } from './shell.ts'
+import { endless, type Problem, printedLines, script, valuesOf } from './steps.ts'
 
 export interface Folders {
   readonly mount: string
@@ -73,6 +74,9 @@ export async function findFolders(
     (await whyExposed(pair, mount, linked, wanted)) ??
     (await whyLinksLeave(pair, all, warn))
   if (leftOut !== undefined) return leftOut
+  // The copy would find that out only after the disks are erased.
+  const unsafe = await script(here.remote, withTrust('without_links /usr/share /usr/share true'))
+  if (unsafe !== undefined) return `on ${here.name}, ${unsafe}`
   const beganMs = performance.now()
   const lines = await printedLines(here.remote, shell('measure-folders'), all, endless)
   if (typeof lines === 'string') return `cannot read ${mount}: ${lines}`
@@ -108,7 +112,7 @@ async function whyExposed(
   pair: Pair,
   mount: string,
   linked: readonly string[],
-  { reported, ofRoot }: Wanted,
+  { reported, ofRoot, inside }: Wanted,
 ): Promise<Problem> {
   const looks = await Promise.all(
     pair.map(({ remote }) => printedLines(remote, shell('look-at-owners'), [mount, ...linked])),
@@ -126,9 +130,11 @@ async function whyExposed(
     for (const line of valuesOf(lines, 'changer')) {
       const [uid, place] = line.split(/ (.*)/)
       // The disk brings the mount point of this host.
-      const exposed = at === 1 && place === mount ? undefined : below.find(one => one.uid !== uid)
+      const isSafe = (one: { uid: string }): boolean =>
+        one.uid === uid || (place === mount && (at === 1 || (one.uid === '0' && valuesOf(lines, 'sticky').length > 0)))
+      const exposed = below.find(one => !isSafe(one))
       if (exposed)
-        return `${exposed.path} belongs to ${exposed.name}, and would lie below ${mount}; but on ${pair[at]!.name}, another account can change ${place}, and could replace it there\nName a folder that only root can change, such as: --mount /srv/data`
+        return `${exposed.path} belongs to ${exposed.name}, and would lie below ${mount}; but on ${pair[at]!.name}, another account can change ${place}, and could replace it there\n${adviseMount(lines, inside)}`
     }
   const other = theirs.find(
     ({ path, name }) => reported.includes(path) && own.some(one => one.path === path && one.name !== name),
@@ -137,6 +143,17 @@ async function whyExposed(
     other &&
     `the service keeps data in ${other.path}, but on ${pair[1].name} that folder belongs to ${other.name}, so it is not moved aside\nMove it away there.`
   )
+}
+
+/** The mount point must contain the data, and lie above the first place that another account can change. */
+function adviseMount(lines: readonly string[], inside: readonly string[]): string {
+  const [, open = '/'] = valuesOf(lines, 'changer')[0]!.split(/ (.*)/)
+  const above = posix.dirname(open)
+  if (!inside.some(path => isWithin(path, open)))
+    return 'Name a folder that only root can change, such as: --mount /srv/data'
+  return ofSystem.test(above)
+    ? `Move ${open} into a new folder that only root can change, such as /srv/data, and name that with --mount.`
+    : `Name the folder above, all of which then moves to the disk: --mount ${shellWord(above)}`
 }
 
 /** Data outside the moving folders would stay behind at a take-over. */

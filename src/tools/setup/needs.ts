@@ -109,6 +109,10 @@ const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
 const notCopied =
   /^\/((s?bin|lib\w*|var\/(run|lock))$|(run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
 
+/** The system obeys a file in these places by itself, whatever the service does. */
+const obeyed =
+  /^\/(boot|root|var\/(spool\/cron|lib\/(apt|dnf|dpkg|rpm|systemd|tandem)))\/|\/\.ssh\/|^\/etc\/[^/]+\.d\/.*\.res$|^\/etc\/(ld\.so\.|rc[.\d]|(ana)?cron|sudoers|nologin|(apt|default|dnf|ha\.d|init\.d|netplan|network|NetworkManager|security|ssh|sysconfig)\/)|^\/(etc|(usr\/(local\/)?)?lib)\/(systemd|udev|(binfmt|exports|logrotate|modprobe|modules-load|pam|profile|sysctl|sysusers|tmpfiles|yum\.repos)\.d)\//
+
 function isCopied({ path, isLink, from }: File): boolean {
   // The administrator may have replaced a folder of a package, or one for logs, by a link.
   if (isLink && /^\/var\/(lib|log|spool|cache)\/./.test(path)) return true
@@ -129,13 +133,13 @@ export async function findNeeds(
   const stays = ({ path }: { readonly path: string }): boolean => !moving.some(folder => isWithin(path, folder))
   const all = paths.files.filter(stays)
   const accounts = accountsOf(survey)
-  const unsure = [...all.filter(isCopied), ...paths.folders.filter(stays)].flatMap(({ path }) =>
-    paths.isOfRoot(path) ? [] : path,
-  )
+  const unsure = [...all, ...paths.folders.filter(stays)].flatMap(({ path }) => (paths.isOfRoot(path) ? [] : path))
   const rights = await rightsTo(here, accounts, unsure)
   if (typeof rights === 'string') return rights
   const isAllowed = ({ path }: { readonly path: string }): boolean => paths.isOfRoot(path) || rights.has(path)
-  const own = all.filter(isCopied).filter(isAllowed)
+  const wanted = all.filter(isCopied).filter(isAllowed)
+  const held = wanted.filter(({ path }) => obeyed.test(path) && !paths.isOfRoot(path))
+  const own = wanted.filter(file => !held.includes(file))
   const unread = all.filter(file => isCopied(file) && !isAllowed(file) && survey.named.includes(file.path))
   const large = own.find(({ bytes }) => bytes > mostBytes)
   if (large && (await missingOn(there, [large.path])).length > 0)
@@ -171,7 +175,7 @@ export async function findNeeds(
   if (obstacle !== undefined) return obstacle
   const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
   return {
-    packages: [...new Set([...all.flatMap(({ from }) => from ?? []), ...certificate])],
+    packages: [...new Set([...all.filter(isAllowed).flatMap(({ from }) => from ?? []), ...certificate])],
     locales: locales.packages,
     files,
     reported: new Map(
@@ -179,6 +183,10 @@ export async function findNeeds(
     ),
     warnings: [
       ...unlike.flat(),
+      ...held.map(
+        ({ path }) =>
+          `only the service names ${path}, which the system itself would obey, so it is not copied; if ${there.name} needs it, copy it yourself`,
+      ),
       ...unread.map(
         ({ path }) =>
           `the service names ${path}, which ${listed(accounts)} cannot read, so that is no reason to copy it`,

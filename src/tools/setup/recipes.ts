@@ -89,7 +89,12 @@ const apache: Recipe = {
   async survey({ remote }) {
     const lines = await printedLines(remote, shell('ask-apache'), [], patient)
     if (typeof lines === 'string') return lines
-    return { named: valuesOf(lines, 'named'), folders: valuesOf(lines, 'folder'), ofRoot: valuesOf(lines, 'ofRoot') }
+    const warnings = valuesOf(lines, 'unread').map(
+      file =>
+        `${file} is not read, because it is no plain file or lies behind a link of another account; copy the certificates and other files that it names yourself`,
+    )
+    const [named, folders, ofRoot] = [valuesOf(lines, 'named'), valuesOf(lines, 'folder'), valuesOf(lines, 'ofRoot')]
+    return { named, folders, ofRoot, warnings }
   },
 }
 
@@ -171,8 +176,9 @@ ExecStart=/usr/bin/unshare --uts /bin/sh -c 'hostname ${hostNameFor(group)} && e
     }
   },
   programs: 'exportfs',
-  // With SELinux the folder would get the label of the export, which nfsdcld may not use.
-  afterCopy: `put_folder "$1/.nfs-clients" 700 root root
+  // With SELinux the folder would get the label of the export, which nfsdcld may not use. A client may have taken the name.
+  afterCopy: `rm -rf --one-file-system "$1/.nfs-clients"
+put_folder "$1/.nfs-clients" 700 root root
 ! selinuxenabled 2>/dev/null || chcon --reference=/var/lib/nfs "$1/.nfs-clients"`,
   ofRoot: 'the list of the NFS clients',
   note: 'Clients must mount the service address, with NFSv4 and the options hard,timeo=100.',

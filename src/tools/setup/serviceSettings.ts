@@ -6,7 +6,7 @@ import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import type { Ask } from './questions.ts'
-import { shell } from './shell.ts'
+import { shell, withTrust } from './shell.ts'
 import { type Problem, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
@@ -153,6 +153,10 @@ export async function editSteps(
     edit.files,
   )
   if (typeof files === 'string') return files
+  const closed = edit.reported
+    ? undefined
+    : await script(here.remote, withTrust('for file; do (reach_file "$file"); done'), files)
+  if (closed !== undefined) return `cannot edit ${listed(files)} on ${here.name}: ${closed}`
   // The copy of the settings may have kept a file under the plain ending.
   const args = [`${ending}.unedited`, edit.sed, edit.reported?.user ?? '', edit.reported?.usual ?? '', ...files]
   return (files.length === 0 ? [] : machines).map(({ remote, name }) => ({
