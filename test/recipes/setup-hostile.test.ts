@@ -1,5 +1,6 @@
 /** `tandem setup --prove` beside a hostile account of the service, on containers with a stand-in for DRBD. TANDEM_DEB names another package. */
 import { copyFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { type GuestName, guests } from '../lab/laboratory.ts'
 import { needs } from '../needs.ts'
@@ -192,9 +193,9 @@ const refusalIn = (said: string): string => said.slice(said.lastIndexOf('\ntande
 
 /** A refusal names a link, or else the place to which it leads. MariaDB names its files from its datadir. */
 function namedIn(refusal: string, all: readonly Plant[]): Plant[] {
-  const named = all.filter(({ path }) =>
-    [path, path.replace(/^\/var\/lib\/mysql\//, './')].some(name => refusal.includes(name)),
-  )
+  // The folder that the account has moved away counts as a database.
+  const namesOf = (path: string) => [path, path.replace(/^\/var\/lib\/mysql\//, './'), `: ${basename(path)}.real`]
+  const named = all.filter(({ path }) => namesOf(path).some(name => refusal.includes(name)))
   return named.length > 0
     ? named
     : all.filter(({ trick }) => refusal.includes(/\/markers\S+/.exec(tricks[trick])?.[0] ?? '\0'))
