@@ -1,4 +1,5 @@
 /** Finds out which files each node needs, whether its own may be replaced, and whether the new ones work there. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -14,16 +15,8 @@ import type { Step } from './plan.ts'
 import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { Session } from './session.ts'
 import { refuseUnequalKeys } from './unequalKeys.ts'
-import { fromWitness } from './witnessAnswers.ts'
-import {
-  alertFiles,
-  followsNodes,
-  leftOnWitness,
-  lostAlerts,
-  sentToWitness,
-  witnessHaCf,
-  witnessKeyFile,
-} from './witnessFiles.ts'
+import { alertFiles, fromWitness } from './witnessAnswers.ts'
+import { followsNodes, leftOnWitness, lostAlerts, sentToWitness, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
 import { type Occasion, whyOneKey } from './witnessKey.ts'
 
 export interface Delivery {

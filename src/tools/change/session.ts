@@ -1,4 +1,5 @@
 /** The connections of one command to the nodes of the cluster. */
+
 import { isAbsolute, normalize, relative } from 'node:path'
 import { exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
@@ -16,8 +17,7 @@ import type { Terminal } from '../../system/terminal.ts'
 import { instanceFolders, instancesFolder, listInstances, newInstance, withoutEscapes } from '../setup/witnessHost.ts'
 import { askHere, askThere, Failure, type Member, NoFiles, wrongHost } from './member.ts'
 import { isOfCluster, keyHash, keyTexts } from './nodeSide.ts'
-import { askWitness } from './witnessAnswers.ts'
-import { alertFiles } from './witnessFiles.ts'
+import { alertFiles, askWitness } from './witnessAnswers.ts'
 
 export interface ChangeFlags extends RemoteFlags {
   readonly dryRun: boolean

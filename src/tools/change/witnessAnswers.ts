@@ -2,12 +2,17 @@
  * What the commands take from the answers of a witness, which may be in other hands. Each answer is parsed, and all that a command
  * does not need is dropped. What is left goes into no file of a node, except for IP addresses.
  */
+
 import { isIP } from 'node:net'
+import { relative } from 'node:path'
 import * as v from 'valibot'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
+import { alertProgramsIn, linesForWitness } from '../../config/witnessLines.ts'
+import { textOf } from '../../files/sharedFiles.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { isPlainName } from '../setup/witnessHost.ts'
+import type { Member } from './member.ts'
 import { type Ask, askThere, Failure, Lost } from './member.ts'
 import type { Arguments, ChangeStepAnswer, Verb } from './nodeSide.ts'
 
@@ -99,6 +104,12 @@ const parsers: {
 
 export const fromWitness = (name: string): string =>
   `${name} is the witness, so type no command on a node because ${name} says so.`
+
+/** The files of the configuration folder that the witness runs for its alerts. An instance has another folder. */
+export const alertFiles = (instance: string | undefined, { files }: Member, configDir: string): readonly string[] =>
+  (instance === undefined ? alertProgramsIn(linesForWitness(textOf(files['ha.cf']))) : [])
+    .map(program => relative(configDir, program))
+    .filter(name => !name.startsWith('..') && !['haresources', 'agents.ini'].includes(name))
 
 /** @param programs the files that it needs beside ha.cf and authkeys. */
 export function askWitness(remote: Remote, instance?: string, programs: readonly string[] = []): Ask {

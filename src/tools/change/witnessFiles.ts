@@ -1,18 +1,12 @@
 /** The files of a witness. They are made from those of the nodes: it has other interfaces, fewer networks, and no secrets. */
 import { isIP } from 'node:net'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { isLinkLocal, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import type { Link } from '../../config/settings.ts'
-import {
-  alertProgramsIn,
-  comparedSecretsIn,
-  hasAlerts,
-  linesForWitness,
-  secretLinesIn,
-} from '../../config/witnessLines.ts'
+import { comparedSecretsIn, hasAlerts, linesForWitness, secretLinesIn } from '../../config/witnessLines.ts'
 import { type SharedFile, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
 import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -74,12 +68,6 @@ export function leftOnWitness({ name, files, needless = [], instance }: Member, 
     ...(needless.length > 0 ? [`To remove the files, type on ${name}: ${remove} && ${reload}`] : []),
   ].join('\n')
 }
-
-/** The files of the configuration folder that the witness runs for its alerts. An instance has another folder. */
-export const alertFiles = (instance: string | undefined, { files }: Member, configDir: string): readonly string[] =>
-  (instance === undefined ? alertProgramsIn(linesForWitness(textOf(files['ha.cf']))) : [])
-    .map(program => relative(configDir, program))
-    .filter(name => !name.startsWith('..') && !['haresources', 'agents.ini'].includes(name))
 
 export const lostAlerts = ({ name }: Member, haCf: string): string | undefined =>
   hasAlerts(haCf) && !hasAlerts(linesForWitness(haCf))
