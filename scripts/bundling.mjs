@@ -8,6 +8,8 @@ export const bundling = (root, entry, logLevel = 'warning') => ({
   format: 'esm',
   target: 'node20',
   logLevel,
+  // From there, `ownProgram` finds the folder bin.
+  define: { __dirname: JSON.stringify(root) },
 })
 
 /** The banner for a bundle with a library that calls `require`. */
