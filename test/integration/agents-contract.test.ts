@@ -164,7 +164,10 @@ function filesystemWith(path: string, flag: string, name: string): Bound {
   const operations: Record<string, string> = { mount: 'start', umount: 'stop', perl: 'perl' }
   const withScript = (real: Host): Host => ({
     ...real,
-    run: request => real.run({ ...request, file: path, args: [operations[request.file] ?? ''] }),
+    run(request) {
+      const program = request.args[0]?.endsWith('/at-mount-point') ? request.args[1]! : request.file
+      return real.run({ ...request, file: path, args: [operations[program] ?? ''] })
+    },
     read: () => (existsSync(flag) ? '36 35 0:50 / /m rw - tmpfs tmpfs rw\n' : ''),
   })
   return {

@@ -489,11 +489,12 @@ describe('a file system on a disk', withDisk, () => {
       ...host,
       clock: { ...host.clock, nowMs: () => host.clock.nowMs() + lostMs },
       run(request) {
-        if (request.file === 'umount' && ++umounts === 2) lostMs = 15_000
+        if (request.args[1] === 'umount' && ++umounts === 2) lostMs = 15_000
         return host.run(request)
       },
     }
     expect(await ext4().stop(slow)).toEqual({ ok: true })
+    expect(lostMs).toBe(15_000)
     expect(notes.join()).toMatch(/SIGTERM to sleep.*SIGKILL to sleep/)
     expect(isAlive(stubborn)).toBe(false)
   })
