@@ -63,6 +63,7 @@ export async function prepare(entry, folder = 'bench') {
     format: 'esm',
     packages: 'external',
     logLevel: 'warning',
+    define: { __dirname: JSON.stringify(root) }, // the source finds the programs of bin/ by it
     plugins: [ownFolders],
   })
   return import(outfile)
