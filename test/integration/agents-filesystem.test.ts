@@ -239,7 +239,19 @@ describe('a disk that stops answering', needs(loop, fuse, 'e2fsprogs'), () => {
 })
 
 describe('a FUSE server that stops answering', needs(fuse), () => {
-  test('is reported by monitor, and stop still unmounts it', async () => {
+  test.each([0, 6_000])('is reported by monitor, and unmounted, also if each umount loses %i ms', async lateMs => {
+    let lostMs = 0
+    const slow: Host = {
+      ...host,
+      clock: { ...host.clock, nowMs: () => host.clock.nowMs() + lostMs },
+      run(request) {
+        if (request.args[1] !== 'umount' || lateMs === 0) return host.run(request)
+        lostMs += lateMs
+        // As with a call that hangs in the server, which no search finds.
+        const busy = { ...request, file: 'sh', args: ['-c', 'echo target is busy; exit 32'] }
+        return host.run(request.args.includes('-f') ? request : busy)
+      },
+    }
     const server = await hangingServer(point, 4096, ['nsenter', '-t', `${ns.pid}`, '-m', '--'])
     try {
       const bound = bind(['hanging', point, 'fuse'], { readWithinMs: 1_000 })
@@ -249,7 +261,7 @@ describe('a FUSE server that stops answering', needs(fuse), () => {
         status: 'unknown',
         why: expect.stringContaining('does not answer within 1 s'),
       })
-      expect(await bound.stop(host)).toEqual({ ok: true })
+      expect(await bound.stop(slow)).toEqual({ ok: true })
       expect(mounted()).toBe(false)
     } finally {
       await server.close()

@@ -91,6 +91,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
   const { host, resource } = operation
   const isNetwork = /^(nfs|cifs|smb|ceph|9p|fuse|glusterfs)/.test(mount.fstype)
   let force = false
+  let forced = 0
   let busySinceMs: number | undefined
   let lastUserMs: number | undefined
   let sent: SentSignal | undefined
@@ -106,7 +107,10 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
     lastUserMs ??= nowMs
     const users = await findUsers(host, { resource, action: 'stop' }, mount.point, [mount])
     const step = escalate(escalationMs(nowMs, busySinceMs, sent), nowMs - lastUserMs, users, process.pid)
-    if (step.next === 'give up') return failed(`${mount.point} is busy: ${step.why}`)
+    // On a busy host, one round may outlast all waits. The first forced umount may only free the calls that hang, so two are owed.
+    if (force) forced++
+    const owesForce = step.next === 'give up' && isNetwork && forced < 2 && users.processes.length === 0
+    if (step.next === 'give up' && !owesForce) return failed(`${mount.point} is busy: ${step.why}`)
     if (step.next === 'signal') {
       const isNew = sent?.signal !== step.signal
       if (isNew)
@@ -115,7 +119,7 @@ async function unmountOne(operation: FilesystemOperation, mount: Mount): Promise
       lastUserMs = ownMs(host.clock)
       if (isNew) sent = { signal: step.signal, atMs: lastUserMs }
     }
-    force = isNetwork && (hangs || nowMs - busySinceMs >= forceAfterMs(step))
+    force = isNetwork && (hangs || owesForce || nowMs - busySinceMs >= forceAfterMs(step))
     if (nowMs > operation.untilMs) return failed(`${mount.point} is still mounted: ${explain(ran)}`)
     if (!hangs) await pause(host.clock, retryEveryMs)
   }
