@@ -1,7 +1,7 @@
 /** A witness in other hands: the test changes its files, or takes the place of its tandemd and writes its heartbeats. */
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { type BeatSettings, toWire } from '../../src/beat/lines.ts'
 import { witnessKeyId } from '../../src/common/keyIds.ts'
 import {
@@ -59,6 +59,8 @@ async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'):
   await untilStatus(beta, 'their end', seen => group(seen, 'web').takeover?.promised === true)
 }
 
+let hangUp = (): void => {}
+
 /** Ends tandemd of the witness, and gives the orders to its heartbeat process from now on. */
 async function takeOverWitness() {
   const own = settingsOn(gamma)
@@ -67,10 +69,10 @@ async function takeOverWitness() {
   const socket = connect(join(gamma.runDir, 'beat.sock')).resume()
   const send = (line: object) => socket.write(`${JSON.stringify(line)}\n`)
   const alive = setInterval(() => send({ type: 'alive', turnMs: nowMs() }), 100)
-  onTestFinished(() => {
+  hangUp = () => {
     clearInterval(alive)
     socket.destroy()
-  })
+  }
   const settings = { ...heartbeatSettings(own, 1, false), groups: [web] }
   const honest: Report = {
     ...{ ...noNodeFlags, readsAsides: true, longGrace: true, keepsRecords: true, lacksRecords: true },
@@ -140,6 +142,8 @@ async function expectMove(): Promise<void> {
 
 describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
   useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'new hosts' })
+  // Runs before the hosts are removed: a heartbeat process that is killed with unread lines resets the connection.
+  afterEach(() => hangUp())
 
   test('that calls itself a node, and has haresources, gives no order', async () => {
     await start('one key')
