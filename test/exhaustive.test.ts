@@ -56,7 +56,7 @@ test.each(['disk', 'witness'])(
         ...['alone', 'in-step'].map(is => ({ findings: new Map([['web', { is, atMs }]]) })),
         ...[ballot, later].map(ballot => ({ proposals: new Map([[1, { ballot, atMs }]]) })),
         ...[true, false].map(votes => ({ lost: new Map([[beta, { sinceMs: atMs, reason: '', votes }]]) })),
-        { exempt: new Map([[beta, atMs]]) },
+        { pledges: new Map([[beta, { is: 'withdrawn', atMs }]]) },
       ]),
     ]
     const stateHash = new StateHash(setting)

@@ -29,7 +29,7 @@ test('the digest has seeds of every family', () => {
 
 test.for([
   ['records', 'writes', 'recordKeeping', 'updateRecords', undefined],
-  ['promises of the witness', 'witness', 'votes', 'updateExempt', undefined],
+  ['pledges of the witness', 'witness', 'pledges', 'updatePledges', undefined],
   ['health checks', 'health', 'health', 'learnVerdict', (c: unknown) => [c, []]],
 ] as const)('the digest changes without %s', async ([, family, file, name, idle]) => {
   const changed = await simulatorWithout(file, name, idle)

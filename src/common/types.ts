@@ -438,7 +438,7 @@ export interface Report extends NodeFlags {
   readonly dead: ReadonlySet<NodeId>
   /** Peers from which the sender has received a promise to start no groups. The sender may take groups that they have stopped. */
   readonly idle: ReadonlySet<NodeId>
-  /** Only with a witness: the nodes that the sender has promised not to declare dead; see `updateExempt`. */
+  /** Only with a witness: the nodes that the sender has promised not to declare dead; see `core/pledges.ts`. */
   readonly exempt?: readonly NodeId[] | undefined
   /**
    * The newest `tandem disarm` or `tandem maintenance` order that the sender has saved on disk. The other nodes take this as its

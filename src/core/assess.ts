@@ -17,6 +17,7 @@ import { updateConnectivity } from './connectivity.ts'
 import type { ClusterConfig, Effect, Known } from './events.ts'
 import { keepLost, withoutNewDeadtime } from './lostNodes.ts'
 import type { Note } from './note.ts'
+import { hasPledge, wokeReplaced } from './pledges.ts'
 import {
   answerAgeMs,
   decidesAlone,
@@ -33,17 +34,7 @@ import {
 import { type Cluster, neverAsked, noEffects, type Silence, type Standing } from './state.ts'
 import { isDisarmed, keepPromises, maintainedNow, mayHoldOnUntilMs, suspensionNotes } from './suspension.ts'
 import { announceEnds } from './suspensionMerge.ts'
-import {
-  byMajority,
-  isExempt,
-  majorityOf,
-  pingedAtMs,
-  safeUntilMs,
-  supportedAtMs,
-  voteAgeMs,
-  votesAgainst,
-  wokeReplaced,
-} from './votes.ts'
+import { byMajority, majorityOf, pingedAtMs, safeUntilMs, supportedAtMs, voteAgeMs, votesAgainst } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const told = announceEnds(keepPromises(before, keepLost(before, c)))
@@ -187,7 +178,7 @@ function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
 function isHeardByMost(c: Cluster, peer: Peer): boolean {
   const { members, config } = c
   const { readMarkAtMs, bornAtMs } = members
-  if (peer.health !== 'dead' || isExempt(c, peer.node)) return false
+  if (peer.health !== 'dead' || hasPledge(c, peer.node)) return false
   const sinceStartMs = config.timing.initdeadMs + voteAgeMs(config.timing)
   const isNew = ({ node, health, upSinceMs }: Peer): boolean =>
     node !== peer.node && health !== 'dead' && readMarkAtMs - upSinceMs < sinceStartMs

@@ -16,9 +16,9 @@ import { claimState, holds } from '../resources/run.ts'
 import { isInvalid, isPartial } from './copies.ts'
 import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
+import { hasHiddenPledge, reliesOnPledge } from './pledges.ts'
 import { lacksRecords, leavesUnreplicated } from './records.ts'
 import type { Cluster } from './state.ts'
-import { hasHiddenPromise, reliesOnPromise } from './votes.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
   ...noNodeFlags,
@@ -29,8 +29,8 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksMark: !c.disk.writable,
   longGrace: true,
-  hiddenPromise: hasHiddenPromise(c),
-  reliesOnPromise: reliesOnPromise(c),
+  hiddenPromise: hasHiddenPledge(c),
+  reliesOnPromise: reliesOnPledge(c),
   keepsRecords: c.records !== undefined,
   lacksRecords: lacksRecords(c),
   hasCounters: c.counters !== undefined,

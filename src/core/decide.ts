@@ -24,6 +24,7 @@ import { lostToSave } from './lostNodes.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
+import { pledgesToSave, updatePledgedBy, updatePledges } from './pledges.ts'
 import { updateRecords } from './recordKeeping.ts'
 import { isBehind, leftOutGroups } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
@@ -44,7 +45,6 @@ import {
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { mayNoteTravels, updateTravels } from './travels.ts'
-import { exemptToSave, updateExempt, updatePromisers } from './votes.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): Next<Cluster, Effect> {
@@ -55,8 +55,8 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
   )
   let next: Cluster = { ...c, decidedAtMs: nowMs, lagging: isLagging(c, nowMs), awaitsHeartbeat } // rule: no-decision-on-old-tick
   next = updateCopies(next, nowMs, effects)
-  next = updateRecords(updatePromisers(next, nowMs), nowMs, effects)
-  next = updateExempt(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
+  next = updateRecords(updatePledgedBy(next, nowMs), nowMs, effects)
+  next = updatePledges(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
   const isIdle = idleTest(next)
   const notesTravels = mayNoteTravels(next)
@@ -210,7 +210,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const highest = highestEpochCounter(c)
   const short = disk.saved.epochCeiling < highest + epochReserve / 2
   const { known } = c
-  const exempt = exemptToSave(c)
+  const pledgedTo = pledgesToSave(c)
   const noData = noDataToSave(c)
   const dirty = dirtyFlagsToSave(c, [...leftOutGroups(c), ...invalidGroups(c)]) // rule: record-bars-in-earlier-release
   const lost = lostToSave(c)
@@ -225,14 +225,14 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     ...(dirty && { marked: dirty }),
     ...(lost && { lost }),
     ...(bans && { bans }),
-    ...(c.promisers && { promisers: c.promisers }),
+    ...(c.pledgedBy && { pledgedBy: c.pledgedBy }),
     ...(c.records && { records: c.records }),
     ...(c.counters && { counters: c.counters }),
     ...(copies && { copies }),
     halts: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
-    ...(exempt === undefined ? {} : { exempt }),
+    ...(pledgedTo === undefined ? {} : { pledgedTo }),
     ...(c.suspension === undefined ? {} : { suspension: c.suspension }), // rule: suspension-is-saved
   }
   const changed =
@@ -246,11 +246,11 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     bans !== disk.saved.bans ||
     c.records !== disk.saved.records ||
     copies !== disk.saved.copies ||
-    c.promisers !== disk.saved.promisers ||
+    c.pledgedBy !== disk.saved.pledgedBy ||
     want.halts !== disk.saved.halts ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||
-    exempt !== disk.saved.exempt ||
+    pledgedTo !== disk.saved.pledgedTo ||
     want.suspension !== disk.saved.suspension
   const hasCounted = c.counters !== disk.saved.counters && disk.asked === undefined
   if (!due && !((changed || hasCounted) && disk.writable)) return c

@@ -201,10 +201,10 @@ export interface Saved {
   readonly failures: ReadonlyMap<GroupName, GroupFailures>
   /** For each group of this node: the move that brought it here. Saved only while no other node is up, and void after a reboot. */
   readonly moves: ReadonlyMap<GroupName, Assignment>
-  /** Nodes that this node has promised not to call dead; see `updateExempt`. Missing: none. */
-  readonly exempt?: readonly NodeId[]
-  /** Peers that have promised not to call this node dead. Void after a reboot. Missing: none. */
-  readonly promisers?: readonly NodeId[] | undefined
+  /** Nodes that this node has pledged not to call dead; see `pledges.ts`. Missing: none. */
+  readonly pledgedTo?: readonly NodeId[]
+  /** Peers that have pledged not to call this node dead. Void after a reboot. Missing: none. */
+  readonly pledgedBy?: readonly NodeId[] | undefined
   /** Void after a reboot. Missing: none. */
   readonly bans?: readonly Ban[] | undefined
   /** Only with a witness. */

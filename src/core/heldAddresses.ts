@@ -63,7 +63,7 @@ export function takenAtMs(c: Cluster): number | undefined {
 export function leaseTerms(c: Cluster): LeaseTerms | undefined {
   if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
   const { keepaliveMs, warntimeMs, deadtimeMs } = holdingTimes(c)
-  const voters = [...lostVoters(c), ...(c.promisers ?? [])]
+  const voters = [...lostVoters(c), ...(c.pledgedBy ?? [])]
   const lost = voters.length > 0 && { lost: voters }
   const away = [...c.members.peers.values()].flatMap(({ node, health, boot }) =>
     health === 'dead' || boot === '' ? node : [],

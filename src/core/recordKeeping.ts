@@ -6,12 +6,14 @@
  * change with its ballot. The change is safe once a second host reports it, and neither has promised a later ballot. No step
  * depends on a clock, so a frozen host may wake at any time.
  */
+
 import type { DataRecord, Epoch, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { compareEpochs, isPlausible, sameEpoch } from '../resources/epoch.ts'
 import { isAnyInvalid, isInvalid } from './copies.ts'
 import type { ClusterConfig, Effect, Event, KeptRecord, Records, Saved } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
+import { givenTo, hasPledge } from './pledges.ts'
 import {
   isHeard,
   isLeftOut,
@@ -26,7 +28,7 @@ import {
 } from './records.ts'
 import { isOtherList } from './silence.ts'
 import { acceptanceOf, type Cluster, note } from './state.ts'
-import { isExempt, partners } from './votes.ts'
+import { partners } from './votes.ts'
 
 /** A record says nothing about another pair, as after `tandem node replace` with a new name. */
 export function recordsAtStart({ nodes, witness }: ClusterConfig, { records }: Saved): Records | undefined {
@@ -112,7 +114,6 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
   if (records!.list.length === 0 && records!.isWhole === isWhole) return c
   const dirty = new Set([...dirtyFlags.dirty, ...leftOutGroups(c)])
   const onlyHere = config.groups.filter(group => recordOf(c, group)?.only === config.self).map(({ name }) => name)
-  const promises = loneNodes(c).map(node => [node, Number.POSITIVE_INFINITY] as const)
   return {
     ...c,
     records: { ...records!, isWhole, list: [] },
@@ -120,7 +121,7 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
     doubtedSinceMs: undefined,
     dirtyFlags: { ...dirtyFlags, dirty },
     ...(onlyHere.length > 0 && { newest: new Set([...c.newest, ...onlyHere]), ranLast: true }),
-    exempt: config.self === config.witness ? new Map([...c.exempt, ...promises]) : c.exempt,
+    pledges: config.self === config.witness ? new Map([...c.pledges, ...givenTo(loneNodes(c))]) : c.pledges,
   }
 }
 
@@ -241,7 +242,7 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   if (c.lost.has(partner.node)) return undefined
   // One host is away, or of no use. If the other one goes too, no second host could save a new record.
   const lacksWitness = whyNotSaving(c, witness!) !== undefined
-  if (runs && (isExempt(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
+  if (runs && (hasPledge(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
   const isHeir = theirs === 'stopped' && !partner.report!.leaving
   if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over
   const record = recordOf(c, group)
@@ -288,5 +289,5 @@ export function owesRecord(c: Cluster, nowMs: number): boolean {
     const heir = wishOf(c, group, nowMs)?.only ?? recordOf(c, group)?.only
     return heir === undefined || heir === c.config.self || withId(saved, recordIdOf(group))?.only === heir
   }
-  return !c.config.groups.every(isHandedOver) || (c.exempt.size > 0 && saved.some(({ only }) => only === undefined))
+  return !c.config.groups.every(isHandedOver) || (c.pledges.size > 0 && saved.some(({ only }) => only === undefined))
 }

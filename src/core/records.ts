@@ -104,8 +104,8 @@ export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
   if (isInvalid(c, group, self)) return { is: 'refused', why: 'the copy on this node is invalid' } // rule: invalid-copy-confirms-nothing
   const why = `${partner.node} has gone on alone, and may have confirmed writes that this node lacks`
   if (recordOf(c, group) === undefined) {
-    const isExempt = c.members.peers.get(witness)!.report?.exempt?.includes(partner.node) === true
-    const mayBeAhead = leftUnreplicated(partner) || (isExempt && partner.health === 'dead')
+    const hasPledge = c.members.peers.get(witness)!.report?.exempt?.includes(partner.node) === true
+    const mayBeAhead = leftUnreplicated(partner) || (hasPledge && partner.health === 'dead')
     return mayBeAhead && partner.fenced === undefined ? { is: 'pending', why } : { is: 'unrecorded' } // rule: no-writes-after-lone-partner
   }
   if (mayWriteAlone(c, group)) return { is: 'allowed' }

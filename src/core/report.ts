@@ -17,13 +17,13 @@ import { heldLonger, heldUntilMs, isShortLease, nextHoldAtMs } from './heldAddre
 import { keptReport } from './learn.ts'
 import type { Note } from './note.ts'
 import { claimsOfFormerGroups } from './operatorStops.ts'
+import { owesPledge, pledgesToReport } from './pledges.ts'
 import { owesRecord } from './recordKeeping.ts'
 import { recordsToReport } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { listsOtherNodes, silence } from './silence.ts'
 import type { Cluster } from './state.ts'
 import { isInMaintenance, updateSilentHolders } from './suspension.ts'
-import { exemptToReport } from './votes.ts'
 import { isRival } from './yielding.ts'
 
 export function report(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
@@ -46,7 +46,7 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
     ...(c.config.fenceTurnMs !== undefined && { fenceTurnMs: c.config.fenceTurnMs }),
     dead: deadOf(c),
     idle: idleOf(c),
-    exempt: exemptToReport(c),
+    exempt: pledgesToReport(c),
     ...(c.records !== undefined && { records: recordsToReport(c) }),
     ...(c.counters !== undefined && { counters: countersToReport(c), copies: copiesToReport(c) }),
     suspension: c.disk.saved.suspension, // rule: confirm-suspension-after-saving
@@ -92,7 +92,7 @@ function deadOf(c: Cluster): ReadonlySet<NodeId> {
  * keep its groups, so its silence alone is not enough.
  */
 function mayVote(c: Cluster, peer: Peer): boolean {
-  if (c.exempt.has(peer.node)) return false // rule: exempt-node-is-not-reported-dead
+  if (c.pledges.has(peer.node)) return false // rule: node-with-pledge-is-not-reported-dead
   const why = silence(c, peer)
   return !listsOtherNodes(c, peer) || why === 'free' || why === 'outvoted'
 }
@@ -128,8 +128,8 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
     c.noHeir === before.noHeir &&
     c.frozen === before.frozen &&
     c.connectivity === before.connectivity &&
-    c.exempt === before.exempt &&
-    c.promisers === before.promisers &&
+    c.pledges === before.pledges &&
+    c.pledgedBy === before.pledgedBy &&
     c.standing === before.standing
   const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
   // `peers` is a new object after each new report of a peer. So compare only the facts about peers that our own report contains.
@@ -201,7 +201,7 @@ function depart(before: Cluster, c: Cluster, nowMs: number, effects: Effect[]): 
     run.job !== undefined || (holds(run) && run.blocked === undefined && !stays.includes(name)) // rule: stop-before-leaving
   // Check again at each step until the daemon exits: if the maintenance of a group ends meanwhile, the group must be stopped too.
   const stopsAgain = all.some(([, { run }]) => run.blocked !== undefined && run.retry.dueAtMs !== undefined)
-  if (all.some(waits) || stopsAgain || owesExemption(c))
+  if (all.some(waits) || stopsAgain || owesPledge(c))
     return leftAtMs === undefined ? c : { ...c, leaving: { ...c.leaving, leftAtMs: undefined } }
   if (leftAtMs === undefined) {
     // A group that could not be stopped, or one in maintenance, may still run here. Then this node does not tell its peers that it
@@ -221,10 +221,3 @@ function depart(before: Cluster, c: Cluster, nowMs: number, effects: Effect[]): 
   if ((heardByAll && !owesRecord(c, nowMs)) || nowMs >= giveUpAtMs) effects.push({ type: 'exit' })
   return c
 }
-
-/**
- * True while this node has promised not to declare a peer dead, but has not saved the promise yet. A shutdown waits until it is
- * saved, because only then is it reported, and the peer needs it to keep its groups running alone.
- */
-const owesExemption = ({ disk, exempt }: Cluster): boolean =>
-  disk.writable && [...exempt.keys()].some(node => !disk.saved.exempt?.includes(node)) // rule: exempt-before-leaving

@@ -5,6 +5,7 @@
  * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
  * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
+
 import { hasOnlyLeases, leaseMs, silentAfterMs } from '../common/lease.ts'
 import { confirmAdvice, silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
@@ -14,10 +15,11 @@ import { hasData, safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { Risk } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
+import { hasPledge } from './pledges.ts'
 import { type Cluster, type Inquiry, neverAsked, type Silence } from './state.ts'
 import { isProtected, mayRun } from './suspension.ts'
 import { disarmedText } from './suspensionOrders.ts'
-import { byMajority, isExempt, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
+import { byMajority, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
 
 /** Why groups must not be taken from that dead peer; `free` if they may, or if the peer is not dead. */
 export const silence = (c: Cluster, peer: Peer): Silence => c.standing.silences.get(peer.node) ?? 'free'
@@ -78,7 +80,7 @@ export interface Evidence {
   /** See `decidesAlone`. */
   readonly isAlone: boolean
   readonly lacksPing: boolean
-  readonly isExempt: boolean
+  readonly hasPledge: boolean
   readonly isUnproven: boolean
   readonly policy: SplitPolicy
   readonly probes: () => Silence
@@ -91,7 +93,7 @@ export function verdictBy(x: Evidence): Silence {
   if (x.isGone) return 'free'
   if (x.fencing && !x.byMajority && x.lacksPing) return 'no-ping' // rule: fencing-needs-ping-node
   if (x.fencing) return 'not-fenced' // rule: fence-before-takeover
-  if (x.isExempt) return 'exempt' // rule: exempt-node-keeps-its-groups
+  if (x.hasPledge) return 'has-pledge' // rule: node-with-pledge-keeps-its-groups
   const why = x.isAlone ? verdictAlone(x) : 'free' // rule: two-node-rules-not-for-majority
   if (why !== 'free') return why
   if (x.isOutvoted) return 'outvoted' // rule: majority-confirms-death
@@ -114,7 +116,7 @@ const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
     byMajority: byMajority(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: reachesNoPing(c),
-    isExempt: isExempt(c, peer.node),
+    hasPledge: hasPledge(c, peer.node),
     isUnproven: isUnproven(c, peer),
     policy: policyTowards(c, peer),
     probes: () => answerOf(c, peer),
@@ -344,7 +346,7 @@ const mayLive: SilenceText = {
 }
 
 export function notFencedText(c: Cluster, node: NodeId): string {
-  if (isExempt(c, node)) return `${silences.exempt.says(c, node)}; so this node does not switch ${node} off`
+  if (hasPledge(c, node)) return `${silences['has-pledge'].says(c, node)}; so this node does not switch ${node} off`
   return c.members.peers.get(node)!.gen === 0 && c.config.nodes.length === 2
     ? `${node} has not been heard since this node started, and might be running after fencing this node; so this node does not switch ${node} off`
     : `${node} is dead, and it is not confirmed yet that it is off`
@@ -367,7 +369,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
     override: 'two-holders',
     isNotOffered: true,
   },
-  exempt: {
+  'has-pledge': {
     says: (_, node) =>
       `${node} is silent, but might still run its groups: it was allowed to continue alone after it lost contact with another host`,
     override: 'two-holders',

@@ -459,7 +459,7 @@ function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll =
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
   if (code === 'old-copy' || code === 'invalid-copy' || code === 'no-record') return true
   // A replicated disk or database has its own objections to an outdated copy, and to a peer that may go on alone.
-  if (refusesAlone(c, group) || (code === 'exempt' && hasData(group))) return true
+  if (refusesAlone(c, group) || (code === 'has-pledge' && hasData(group))) return true
   if (override === 'stale-disk' && group.resources.some(({ facts }) => facts?.isDatabase)) return true
   if (code === 'not-fenced')
     return !isClear({ ...c, members: markFenced(c.members, node, { by: 'operator', reason: '' }) })

@@ -148,10 +148,10 @@ export interface Cluster {
   readonly isLeaseShort: boolean
   /** The open requests to switch off dead nodes. */
   readonly fencing: ReadonlyMap<NodeId, PendingFence>
-  /** Nodes that this node has promised not to declare dead, each with the time when it withdrew the promise, or else infinity. */
-  readonly exempt: ReadonlyMap<NodeId, number>
-  /** Peers that have made this node such a promise; undefined: none. New daemons cannot hear it again from a peer that is off. */
-  readonly promisers: readonly NodeId[] | undefined
+  /** The pledges of this host not to call a peer dead. A peer in the state `none` has no entry. */
+  readonly pledges: ReadonlyMap<NodeId, Pledge>
+  /** Peers that have given this node such a pledge; undefined: none. New daemons cannot hear it again from a peer that is off. */
+  readonly pledgedBy: readonly NodeId[] | undefined
   /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
   readonly declaredStopped: ReadonlySet<string>
   /** Groups that run on this node and on another one at the same time. Each key is `group/node`. */
@@ -168,6 +168,9 @@ export interface Cluster {
   /** Something waits until a peer acknowledges a heartbeat of this node, such as a start. So `decide` runs at every heartbeat. */
   readonly awaitsHeartbeat: boolean
 }
+
+/** `pledges.ts` has the diagram. */
+export type Pledge = { readonly is: 'none' | 'given' } | { readonly is: 'withdrawn'; readonly atMs: number }
 
 /** See `dirtyFlags.ts`. The object is replaced only when it changes. */
 export interface DirtyFlags {
@@ -239,7 +242,8 @@ export type Silence =
   | 'unproven'
   /** No majority calls the peer dead. */
   | 'outvoted'
-  | 'exempt'
+  /** A host has pledged not to call the peer dead; see `pledges.ts`. */
+  | 'has-pledge'
   /** No ping node answers this node, so this node may be the isolated one. */
   | 'no-ping'
   /** ha.cf forbids the take-over: "split_policy wait" on either node, or "unfenced_takeover no" for a group with data. */

@@ -25,6 +25,7 @@ import { learn } from './learn.ts'
 import { settledAtMs } from './moves.ts'
 import { newestAtStart, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
+import { givenTo } from './pledges.ts'
 import { recordsAtStart } from './recordKeeping.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
@@ -108,8 +109,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     heldAtMs: Number.NEGATIVE_INFINITY,
     isLeaseShort: false,
     fencing: new Map(),
-    exempt: new Map(saved.exempt?.filter(node => others.includes(node)).map(node => [node, Number.POSITIVE_INFINITY])), // rule: exemption-survives-restart
-    promisers: config.witness && saved.promisers, // rule: promise-is-remembered
+    pledges: givenTo(saved.pledgedTo?.filter(node => others.includes(node))), // rule: pledge-survives-restart
+    pledgedBy: config.witness && saved.pledgedBy, // rule: pledge-is-remembered
     declaredStopped: new Set(),
     runningTwice: new Set(),
     duplicateAddresses: new Set(),

@@ -12,11 +12,12 @@ import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { turnBeginsMs } from './fenceTurn.ts'
 import { askAfterMs, firstTurn } from './fencing.ts'
 import { isNoSicker } from './health.ts'
+import { hasPledge } from './pledges.ts'
 import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
 import { isHeldBack } from './suspension.ts'
-import { byMajority, isExempt, isPair, majorityOf } from './votes.ts'
+import { byMajority, isPair, majorityOf } from './votes.ts'
 
 /** The time until the take-over, or why none would come. */
 export interface Outlook {
@@ -80,7 +81,7 @@ const refusals: readonly Refusal[] = [
     isChosen: true,
   },
   {
-    when: (_, __, evidence) => evidence.isExempt,
+    when: (_, __, evidence) => evidence.hasPledge,
     says: ({ from }) => `${from} was allowed to continue alone, so no node calls it dead`,
     isChosen: true,
   },
@@ -164,7 +165,7 @@ function expected({ c, from, to, peer, flags }: Case): Evidence {
     byMajority: byMajority(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: pings.length > 0 && pingsReachedBy(c, to) === 0,
-    isExempt: isExempt(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPromise), // rule: no-promise-while-exemption-may-return
+    hasPledge: hasPledge(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPromise), // rule: no-promise-while-pledge-may-return
     isUnproven: false,
     policy: policyTowards(c, peer),
     probes: () => (flags.noTakeover ? 'unable-to-ask' : flags.takesOnlyAddresses ? 'alive' : 'free'),

@@ -233,5 +233,5 @@ export function supportedUntilMs(
 ): number {
   const { report, echoedSentAtMs = Number.NEGATIVE_INFINITY, atMs } = heard
   const isExempt = (exempt: Report['exempt'] = []): boolean => exempt.some(node => !peers.has(node))
-  return isExempt(before?.exempt) && !isExempt(report.exempt) ? atMs : echoedSentAtMs // rule: end-of-exemption-is-support
+  return isExempt(before?.exempt) && !isExempt(report.exempt) ? atMs : echoedSentAtMs // rule: end-of-pledge-is-support
 }

@@ -41,7 +41,7 @@ describe('the state file', () => {
       const { write, read } = stateFolder()
       await write(onDisk)
       expect((await read()).records).toEqual(onDisk.records)
-      expect(await read()).toMatchObject({ records: { isWhole: true, list: [{ only: alpha }] }, exempt: [] })
+      expect(await read()).toMatchObject({ records: { isWhole: true, list: [{ only: alpha }] }, pledgedTo: [] })
     }
   })
 
@@ -70,7 +70,7 @@ describe('the state file', () => {
     const upgraded = restarted({ ...witness, onDisk: await read() })
     expect(upgraded.c.lastReport).toMatchObject({ exempt: [beta], lacksRecords: true })
     await write(upgraded.onDisk)
-    expect(await read()).toMatchObject({ exempt: [beta], records: { isWhole: false } })
+    expect(await read()).toMatchObject({ pledgedTo: [beta], records: { isWhole: false } })
   })
 
   test('loses the records when the witness has gone from ha.cf', async () => {
@@ -79,7 +79,7 @@ describe('the state file', () => {
     await write(onDisk)
     await write({ ...onDisk, records: undefined })
     expect(await read()).not.toHaveProperty('records')
-    expect((await read()).exempt ?? []).toEqual([])
+    expect((await read()).pledgedTo ?? []).toEqual([])
   })
 
   test('does not turn the dirty flag for version 3 into one that outlasts the record', () => {

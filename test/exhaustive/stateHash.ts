@@ -192,9 +192,10 @@ export class StateHash {
     if (side.look !== undefined) this.put(side.look.atMs <= (side.cluster!.findings.get(groupName)?.atMs ?? 0) ? 1 : 0)
   }
 
-  /** The instants that votes and promises depend on. */
-  private votes({ exempt, members, config }: Cluster): void {
-    for (const [node, endedAtMs] of exempt) {
+  /** The instants that votes and pledges depend on. */
+  private votes({ pledges, members, config }: Cluster): void {
+    for (const [node, pledge] of pledges) {
+      const endedAtMs = pledge.is === 'withdrawn' ? pledge.atMs : Number.POSITIVE_INFINITY
       this.put(wordOf(node))
       this.instant(Math.max(endedAtMs, members.wokeAtMs), this.longestMs + this.voteAgeMs)
     }
@@ -231,7 +232,7 @@ export class StateHash {
       if (kind === 'host' && nodes.includes(field as NodeId)) from = hostNamed(field as NodeId)
       // The pause before an attempt may be longer than `longestMs`, and its end is saved too.
       if (key === 'dueAtMs' && field !== undefined) this.put(Math.max(0, Math.round((field as number) - this.nowMs)))
-      else if (key === 'exempt' && field instanceof Map)
+      else if (key === 'pledges' && field instanceof Map)
         continue // added in `votes`
       else if ((key === 'saved' || key === 'asked') && hasInstants(field as Saved | undefined))
         this.any(field, at, from)

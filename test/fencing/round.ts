@@ -122,7 +122,7 @@ export class Round {
     if (isTested) await world.pass(testMs)
     // For some keepalives after the return of a node, the witness still promises not to call the other one dead.
     if (isTested)
-      await this.expect('with all votes', () => world.hosts.every(host => host.manager!.cluster.exempt.size === 0))
+      await this.expect('with all votes', () => world.hosts.every(host => host.manager!.cluster.pledges.size === 0))
     if (isTested && chance(random, 0.05)) await this.beginToLie(victim)
     const group = pick(random, setting.groups)
     await this.expect(`on ${victim.node}`, () => {

@@ -148,7 +148,7 @@ export async function editHaCf(lab: Laboratory, checkout: string, script: string
     await lab.sh(guest, `sed -i '${script}' /etc/ha.d/ha.cf && ${installed}/bin/tandem reload`)
 }
 
-/** After the return of a node, the witness keeps its promise not to call the other one dead for some seconds (`votes.ts`). */
+/** After the return of a node, the witness keeps its promise not to call the other one dead for some seconds (`pledges.ts`). */
 export function witnessPromises({ dir }: Laboratory): boolean {
   const folder = join(dir, 'witness/state')
   const files = readdirSync(folder).filter(name => name.endsWith('.json'))

@@ -3,19 +3,19 @@ import type { Mutant } from './list.ts'
 export const promiseMutants: readonly Mutant[] = [
   {
     name: 'a rebuilt witness calls a node dead that still relies on its promise',
-    rule: 'rebuilt-witness-promises-both',
-    part: '!c.records?.isWhole',
+    rule: 'rebuilt-witness-pledges-to-both',
+    part: '!records?.isWhole',
     becomes: 'false',
   },
   {
     name: 'new daemons do not know that the witness has promised not to call their node dead',
-    rule: 'promise-is-remembered',
-    part: 'config.witness && saved.promisers',
+    rule: 'pledge-is-remembered',
+    part: 'config.witness && saved.pledgedBy',
     becomes: 'undefined',
   },
   {
     name: 'a promise ends while its node still has it on disk',
-    rule: 'promise-outlasts-its-copy',
+    rule: 'pledge-outlasts-its-copy',
     becomes: 'const isRemembered = false',
   },
   {

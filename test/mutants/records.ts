@@ -14,17 +14,19 @@ export const recordMutants: readonly Mutant[] = [
   },
   {
     name: 'the witness promises a replaced primary that it may go on',
-    rule: 'no-promise-to-replaced-node',
-    becomes: 'exempt.set(node, Number.POSITIVE_INFINITY)',
+    rule: 'no-pledge-to-replaced-node',
+    part: 'return none',
+    becomes: 'return given',
   },
   {
     name: 'the witness promises a node that has old data and runs nothing',
-    rule: 'no-promise-to-left-out-node',
-    becomes: 'exempt.set(node, Number.POSITIVE_INFINITY)',
+    rule: 'no-pledge-to-left-out-node',
+    part: 'return none',
+    becomes: 'return given',
   },
   {
     name: 'status promises a take-over while the promise of the witness may return',
-    rule: 'no-promise-while-exemption-may-return',
+    rule: 'no-promise-while-pledge-may-return',
     part: ' || voters.some(voter => flagsOf(c, voter).hiddenPromise)',
     becomes: '',
   },
@@ -36,8 +38,9 @@ export const recordMutants: readonly Mutant[] = [
   },
   {
     name: 'the witness forgets a lone writer at its shutdown',
-    rule: 'promise-outlives-shutdown-of-lone-writer',
-    becomes: 'exempt.delete(node)',
+    rule: 'pledge-outlives-shutdown-of-lone-writer',
+    part: 'return given',
+    becomes: 'return none',
   },
   {
     name: 'without a record, old data start after the shutdown of a lone writer',

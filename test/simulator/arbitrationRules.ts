@@ -130,7 +130,7 @@ export class ArbitrationRules extends HeartbeatRules {
    */
   private mayKeep(host: Host, name: GroupName): boolean {
     const { hosts, nowMs } = this.world
-    if (hosts.some(other => this.exempts(other, host))) return true
+    if (hosts.some(other => this.pledgesTo(other, host))) return true
     // It cannot know that the host which has made it that promise was rebuilt. S1 still forbids a second holder.
     if (this.recordOf(host).excuses.forgetfulPeers.size > 0) return true
     return hosts.every(other => {
@@ -146,8 +146,8 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** True if the first host has promised not to declare the second host dead. */
-  protected exempts({ manager, disk }: Host, { node }: Host): boolean {
-    return manager?.cluster.exempt.has(node) ?? disk.saved?.exempt?.includes(node) ?? false
+  protected pledgesTo({ manager, disk }: Host, { node }: Host): boolean {
+    return manager?.cluster.pledges.has(node) ?? disk.saved?.pledgedTo?.includes(node) ?? false
   }
 
   /** A connection was restored, so a node may no longer be cut off from everything. Cancels the pending checks of `unplugged`. */
@@ -262,8 +262,8 @@ export class ArbitrationRules extends HeartbeatRules {
       world.setting.unfencedTakeover === false && hasData(host.groupOf(name)) && (nodes.length === 2 || isHeld)
     this.check(accepted || !waits, 'S2 unfenced', () => `${doing()}, though unfenced_takeover is no`)
     this.check(
-      accepted || !world.hosts.some(other => this.exempts(other, world.host(node))),
-      'S2 exempt',
+      accepted || !world.hosts.some(other => this.pledgesTo(other, world.host(node))),
+      'S2 pledge',
       () => `${doing()}: a node has promised not to call ${node} dead`,
     )
     if (nodes.length > 2) {

@@ -123,8 +123,8 @@ export class HeartbeatRules {
     record.excuses.forgottenEpoch = record.highestCeiling
     for (const other of this.world.hosts) {
       record.excuses.mayTellOfLoss.add(other.node)
-      const promisers = other.manager?.cluster.promisers ?? other.disk.saved?.promisers
-      if (promisers?.includes(host.node)) this.recordOf(other).excuses.forgetfulPeers.add(host.node)
+      const pledgedBy = other.manager?.cluster.pledgedBy ?? other.disk.saved?.pledgedBy
+      if (pledgedBy?.includes(host.node)) this.recordOf(other).excuses.forgetfulPeers.add(host.node)
       this.recordOf(other).promises.delete(host.node)
     }
   }

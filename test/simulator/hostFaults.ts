@@ -93,7 +93,7 @@ export function setClockBack({ disk, powered }: Host, byMs: number, isOlder: boo
  */
 function hasPromises({ disk: { saved }, world }: Host): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
-  return Boolean(saved?.exempt?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
+  return Boolean(saved?.pledgedTo?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
 }
 
 interface Networks extends Pick<World, 'network' | 'hosts'> {

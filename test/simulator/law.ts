@@ -57,7 +57,7 @@ export class Law extends DataHistory {
         run.toRestart !== undefined ||
         this.isCutOff(host) ||
         // The witness has let the partner go on while this node was paused.
-        (cluster.standing.isolated && this.world.hosts.some(one => one !== host && this.exemptedByWitness(one))) ||
+        (cluster.standing.isolated && this.world.hosts.some(one => one !== host && this.hasPledgeOfWitness(one))) ||
         // The group runs only in part, and this node has announced that it starts nothing, so that its peer may take the group.
         (cluster.standing.startsNothing && instances.some((_, at) => at >= run.up || !liveAt(at))) ||
         // No resource of the group is known to run here, and a peer has newer data and must start the group first.
@@ -123,9 +123,9 @@ export class Law extends DataHistory {
     }
   }
 
-  private exemptedByWitness(host: Host): boolean {
+  private hasPledgeOfWitness(host: Host): boolean {
     const { witness } = host.files
-    return witness !== undefined && this.exempts(this.world.host(witness), host)
+    return witness !== undefined && this.pledgesTo(this.world.host(witness), host)
   }
 
   /** Rule S10: each decision to move a group (identified by `epoch`) leads to a start on at most one node. */
@@ -156,7 +156,7 @@ export class Law extends DataHistory {
     const record = this.recordOf(host)
     record.highestCeiling = Math.max(record.highestCeiling, after.disk.saved.epochCeiling)
     for (const node of record.excuses.forgetfulPeers)
-      if (!after.promisers?.includes(node)) record.excuses.forgetfulPeers.delete(node)
+      if (!after.pledgedBy?.includes(node)) record.excuses.forgetfulPeers.delete(node)
     for (const node of record.excuses.mayTellOfLoss) {
       const told = after.members.peers.get(node)?.report?.counters?.find(one => one.node === host.node)?.count
       const saved = host.disk.saved?.counters?.list.find(one => one.node === node)?.count
@@ -205,7 +205,7 @@ export class Law extends DataHistory {
       const { node, health } = peer
       // If ha.cf of a silent peer lists other nodes than ha.cf of this node, this node need not report the peer as dead.
       if (listsOtherNodes(cluster, peer)) continue
-      const dead = health === 'dead' && !cluster.exempt.has(node)
+      const dead = health === 'dead' && !cluster.pledges.has(node)
       this.check(
         lastReport?.dead.has(node) === dead,
         'dead reported',

@@ -170,7 +170,7 @@ const allowed: readonly Outage[] = [
     when: ({ host, others }) =>
       others.some(
         silent =>
-          !hears(host, silent) && [host, ...others].some(({ disk }) => disk.saved?.exempt?.includes(silent.node)),
+          !hears(host, silent) && [host, ...others].some(({ disk }) => disk.saved?.pledgedTo?.includes(silent.node)),
       ),
   },
   {

@@ -250,8 +250,8 @@ function checkAgreement(world: SimulatedWorld): void {
   for (const host of world.members) {
     const c = clusterOf(host)
     if (c === undefined) return world.rules.violated('L6', `${host.node} has no manager`)
-    const [exempt] = c.exempt.keys()
-    if (exempt !== undefined) world.rules.violated('L6', `${host.node} still promises not to call ${exempt} dead`)
+    const [pledgedTo] = c.pledges.keys()
+    if (pledgedTo !== undefined) world.rules.violated('L6', `${host.node} still pledges not to call ${pledgedTo} dead`)
     for (const peer of c.members.peers.values()) {
       if (peer.health !== 'up') world.rules.violated('L6', `${host.node} sees ${peer.node} as ${peer.health}`)
     }

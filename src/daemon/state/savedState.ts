@@ -129,14 +129,14 @@ export const savedSchema = {
       ),
     }),
   ),
-  /** Only in a cluster with a witness: the nodes that this node has promised not to declare dead; see `updateExempt`. */
+  /** `pledgedTo`, only in a cluster with a witness: the nodes that this node has pledged not to call dead. */
   promises: v.optional(v.array(Name)),
   /**
    * The name of `promises` up to version 3. It also lists each node that alone has some data: an earlier release knows no records,
    * and must not take over from that node either.
    */
   exempt: v.optional(v.array(Name)),
-  /** The peers that have promised not to declare this node dead. They are ignored after a reboot. */
+  /** `pledgedBy`: the peers that have pledged not to call this node dead. They are ignored after a reboot. */
   promisers: v.optional(v.object({ boot: v.string(), nodes: v.array(Name) })),
   /** Only in a cluster with a witness: who has every confirmed write; see `core/records.ts`. */
   records: v.optional(
@@ -197,7 +197,7 @@ export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
-  const { exempt, promisers, records, counters, copies, suspension, lost, bans } = saved
+  const { pledgedTo, pledgedBy, records, counters, copies, suspension, lost, bans } = saved
   return {
     ...(known && { known }),
     epochCeiling,
@@ -210,9 +210,9 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
     ...(suspension && { suspension: storedSuspension(suspension, now) }),
     // These keys are always there: the file keeps the values that a change does not name.
-    promises: records && [...(exempt ?? [])],
-    exempt: (exempt || records) && [...new Set([...(exempt ?? []), ...loneNodes(saved)])],
-    promisers: promisers && { boot: now.boot, nodes: [...promisers] },
+    promises: records && [...(pledgedTo ?? [])],
+    exempt: (pledgedTo || records) && [...new Set([...(pledgedTo ?? []), ...loneNodes(saved)])],
+    promisers: pledgedBy && { boot: now.boot, nodes: [...pledgedBy] },
     records: records && { ...records, pair: [...records.pair], list: [...records.list] },
     counters: counters && { ...counters, list: [...counters.list] },
     copies: copies && [...copies],
@@ -286,8 +286,8 @@ export function savedOf(
         { owner: owner as NodeId, epoch: { counter, minter: minter as NodeId }, by, because },
       ]),
     ),
-    ...(promises && { exempt: promises as NodeId[] }),
-    ...(promisers?.boot === now.boot && { promisers: promisers.nodes as NodeId[] }),
+    ...(promises && { pledgedTo: promises as NodeId[] }),
+    ...(promisers?.boot === now.boot && { pledgedBy: promisers.nodes as NodeId[] }),
     ...(records && { records: records as unknown as Records }),
     ...(counters && { counters: counters as unknown as Counters }),
     ...(copies && { copies: copies as CopyState[] }),

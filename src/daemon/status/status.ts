@@ -14,10 +14,11 @@ import { shortagesOf } from '../../core/hosting.ts'
 import { differing } from '../../core/learn.ts'
 import { differsText } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
+import { hasPledge } from '../../core/pledges.ts'
 import type { Cluster } from '../../core/state.ts'
 import { disarmText } from '../../core/suspensionOrders.ts'
 import { isLongSilent } from '../../core/takeover.ts'
-import { byMajority, isExempt } from '../../core/votes.ts'
+import { byMajority } from '../../core/votes.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type {
@@ -283,7 +284,7 @@ function deathOf(c: Cluster, peer: Peer): NonNullable<NodeStatus['death']> {
   if (peer.fenced) return 'fenced'
   if (peer.left) return 'left'
   if ((c.standing.silences.get(peer.node) ?? 'free') === 'free') return 'believed'
-  return isExempt(c, c.config.self) ? 'barred' : 'doubted'
+  return hasPledge(c, c.config.self) ? 'barred' : 'doubted'
 }
 
 function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {

@@ -39,7 +39,7 @@ export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
     moves: new Map(),
     lost: undefined,
     bans: undefined,
-    promisers: undefined,
+    pledgedBy: undefined,
     ...(saved.suspension && { suspension: { ...saved.suspension, isGuess: true } }),
   },
   gen,
