@@ -275,7 +275,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   }
 
   function noteManagerAlive(line: Extract<ToBeat, { type: 'alive' }>): void {
-    const { turnMs, calm: mayBatch, restUntilMs: untilMs, takenAtMs, supportMs } = line
+    const { turnMs, mayBatch, skipUntilMs: untilMs, takenAtMs, supportMs } = line
     const timing = mayBatch ? active?.settings.timing : undefined
     const skip = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
     holdLimit = { takenAtMs, supportMs }

@@ -1,7 +1,7 @@
 /**
  * The messages between the manager and the heartbeat process over RUN_DIR/beat.sock, one JSON value for each line. The heartbeat
  * process listens and serves one manager at a time: a new connection replaces the old one. Without a manager it still sends
- * heartbeats.
+ * heartbeats. Some fields have another name in the lines; see `wireNames.ts`.
  */
 import { sharedPart } from '../common/suspension.ts'
 import type { Claim, GroupName, LinkName, NodeId, Report, Timing } from '../common/types.ts'
@@ -17,16 +17,15 @@ export type ToBeat =
   /** What the next heartbeats say about this node and its groups. `turnMs`: when the manager wrote this report. */
   | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
   /**
-   * Shows that the manager is alive. The manager answers read marks with it, and `calm` and `restUntilMs` say which lines
-   * it can do without for now; see `LineQueue`.
+   * Shows that the manager is alive. The manager answers read marks with it, and `mayBatch` and `skipUntilMs` say which
+   * lines it can do without for now; see `LineQueue`.
    */
   | ({
       readonly type: 'alive'
       readonly turnMs: number
-      /** Allows batching. */
-      readonly calm?: boolean
+      readonly mayBatch?: boolean
       /** Until then, read marks may be skipped. */
-      readonly restUntilMs?: number | undefined
+      readonly skipUntilMs?: number | undefined
     } & HoldLimit)
   | { readonly type: 'stats?' }
   /** Sent by `bin/last-resort` after the manager has died: all groups are stopped here, and this node has left the cluster. */

@@ -3,6 +3,7 @@ import { closeSync, constants, openSync, unlinkSync, writeSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { FromBeat } from './lines.ts'
+import { formatLine } from './wireNames.ts'
 
 export interface ManagerSocket {
   tell(lines: readonly FromBeat[]): void
@@ -50,7 +51,7 @@ export async function listen(runDir: string, listener: ManagerListener): Promise
   return {
     tell(lines) {
       if (lines.length === 0 || manager === undefined || manager.destroyed) return
-      manager.write(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
+      manager.write(lines.map(formatLine).join(''))
       if (manager.writableLength > longestQueue) manager.destroy()
     },
     isConnected: () => manager !== undefined,

@@ -28,6 +28,7 @@ import {
   wrongField,
 } from './fieldChecks.ts'
 import type { BeatSettings, BeatStats, FromBeat, LinkStats, ToBeat, WireHeard } from './lines.ts'
+import { parseLine } from './wireNames.ts'
 
 export type ReadLine = ToBeat | { readonly problem: string }
 
@@ -35,7 +36,7 @@ export type ReadLine = ToBeat | { readonly problem: string }
 export function readLine(text: string): ReadLine {
   let line: unknown
   try {
-    line = JSON.parse(text)
+    line = parseLine(text)
   } catch {
     return { problem: 'not JSON' }
   }
@@ -67,8 +68,8 @@ function problemToBeat(line: JsonObject): string | undefined {
 
 const aliveChecks: FieldChecks<Omit<Extract<ToBeat, { type: 'alive' }>, 'type'>> = {
   turnMs: isNumber,
-  calm: isMissingOr(isBoolean),
-  restUntilMs: isMissingOr(isNumber),
+  mayBatch: isMissingOr(isBoolean),
+  skipUntilMs: isMissingOr(isNumber),
   takenAtMs: isMissingOr(isNumber),
   supportMs: isMissingOr(isNumber),
 }

@@ -31,6 +31,7 @@ function lineReader(
   maxBytes: number,
   take: (value: unknown) => void,
   complain: (what: string) => void,
+  parse: (line: string) => unknown = JSON.parse,
 ): (chunk: string) => void {
   let rest = ''
   return chunk => {
@@ -47,7 +48,7 @@ function lineReader(
       }
       let value: unknown
       try {
-        value = JSON.parse(line)
+        value = parse(line)
       } catch {
         complain(`not a line of JSON: ${line.slice(0, 80)}`)
         continue

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import type { ToBeat } from '../../src/beat/lines.ts'
+import { formatLine, parseLine } from '../../src/beat/wireNames.ts'
 import type { Event } from '../../src/core/events.ts'
 import { type HeartbeatClient, openHeartbeatClient } from '../../src/daemon/heartbeat/heartbeatClient.ts'
 import type { StateFile, StoredState } from '../../src/daemon/state/stateFile.ts'
@@ -24,7 +25,7 @@ interface Played {
   readonly events: Event[]
   readonly log: string[]
   readonly saved: Partial<StoredState>[]
-  say(line: unknown): void
+  say(line: object): void
   connection(): Socket
 }
 
@@ -38,7 +39,7 @@ async function play(disk: Partial<StateFile> = {}): Promise<Played> {
     readJsonLines(
       socket,
       1 << 20,
-      line => told.push(line as ToBeat),
+      line => told.push(parseLine(JSON.stringify(line)) as ToBeat),
       () => undefined,
     )
   })
@@ -75,7 +76,7 @@ async function play(disk: Partial<StateFile> = {}): Promise<Played> {
   closers.push(link.close)
   await eventually(() => expect(manager).toBeDefined())
   const connection = (): Socket => manager!
-  return { link, told, events, log, saved, connection, say: line => manager?.write(`${JSON.stringify(line)}\n`) }
+  return { link, told, events, log, saved, connection, say: line => manager?.write(formatLine(line)) }
 }
 
 const hello = { type: 'hello', pid: 9, hasSettings: false, realtime: false }

@@ -81,7 +81,7 @@ test('bin/watchdog is told how long the groups may run: up to a deadtime, or the
   createInterface({ input: socket }).on('line', line => toldMs.push(Number(line.split(' ')[0])))
   const untilTold = (limit: () => object, isMet: (ms: number) => boolean) =>
     vi.waitFor(() => {
-      alice.manager.send({ type: 'alive', turnMs: nowMs(), calm: false, ...limit() })
+      alice.manager.send({ type: 'alive', turnMs: nowMs(), mayBatch: false, ...limit() })
       expect(toldMs.slice(-1).filter(isMet), String(toldMs)).toHaveLength(1)
     }, patienceMs)
   await untilTold(

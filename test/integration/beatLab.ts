@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BeatSettings, BeatStats, FromBeat, ToBeat } from '../../src/beat/lines.ts'
 import { readFromBeat } from '../../src/beat/readLine.ts'
+import { formatLine, parseLine } from '../../src/beat/wireNames.ts'
 import type { LinkName, NodeId } from '../../src/common/types.ts'
 import type { Link } from '../../src/config/settings.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
@@ -159,7 +160,7 @@ export async function connectManager(beat: Beat): Promise<Manager> {
   socket.on('error', () => {})
   const manager: Manager = {
     lines,
-    send: line => socket.write(`${JSON.stringify(line)}\n`),
+    send: line => socket.write(formatLine(line)),
     until: (what, condition, fromIndex = 0) =>
       new Promise((resolve, reject) => {
         const limit = setTimeout(() => {
@@ -189,7 +190,7 @@ export async function connectManager(beat: Beat): Promise<Manager> {
 
 /** Every line of the heartbeat process must be valid for the manager. */
 function validated(text: string): FromBeat {
-  const line = readFromBeat(JSON.parse(text))
+  const line = readFromBeat(parseLine(text))
   if ('problem' in line) throw new Error(`the manager would refuse this line (${line.problem}): ${text}`)
   return line
 }

@@ -3,6 +3,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { type BeatSettings, toWire } from '../../src/beat/lines.ts'
+import { formatLine } from '../../src/beat/wireNames.ts'
 import { witnessKeyId } from '../../src/common/keyIds.ts'
 import {
   claimFlags,
@@ -67,7 +68,7 @@ async function takeOverWitness() {
   signal(pidOf(gamma, 'tandemd')!, 'SIGKILL')
   await ended(gamma.daemon!)
   const socket = connect(join(gamma.runDir, 'beat.sock')).resume()
-  const send = (line: object) => socket.write(`${JSON.stringify(line)}\n`)
+  const send = (line: object) => socket.write(formatLine(line))
   const alive = setInterval(() => send({ type: 'alive', turnMs: nowMs() }), 100)
   hangUp = () => {
     clearInterval(alive)

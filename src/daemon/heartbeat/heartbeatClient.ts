@@ -252,7 +252,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   function tellAlive(mayBatch: boolean): void {
     if (!mayBatch) skipping.stir()
     const skipUntilMs = skipping.begin(options.skipUntilMs?.() ?? 0)
-    send({ type: 'alive', turnMs: nowMs(), calm: mayBatch, restUntilMs: skipUntilMs, ...options.holdLimit?.() })
+    send({ type: 'alive', turnMs: nowMs(), mayBatch, skipUntilMs, ...options.holdLimit?.() })
   }
 
   function take(value: unknown): void {

@@ -3,9 +3,10 @@ import type { ChildProcess } from 'node:child_process'
 import { closeSync, constants, existsSync, mkdirSync, openSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'
+import { formatLine, parseLine } from '../../beat/wireNames.ts'
 import { highestGen } from '../../membership/packet.ts'
 import { nowMs } from '../../system/clock.ts'
-import { connectForJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
+import { connectForJsonLines } from '../../system/jsonLines.ts'
 import { outputNow, startProcess } from '../../system/program.ts'
 
 /** Only names the file; Node.js has no constant for it. */
@@ -72,9 +73,9 @@ export function keepHeartbeatProcess(
     if (closed) return
     const name = holdName(path)
     if (name === undefined) return process.nextTick(absent)
-    const candidate = connectForJsonLines(`/proc/self/fd/${name}`, lineBytesMax, listener.onLine, what =>
-      listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`),
-    )
+    const complain = (what: string): void =>
+      listener.say('ERROR', `ignored an invalid message of the heartbeat process: ${what}`)
+    const candidate = connectForJsonLines(`/proc/self/fd/${name}`, lineBytesMax, listener.onLine, complain, parseLine)
     candidate.on('close', () => closeSync(name))
     candidate.on('connect', () => {
       socket = candidate
@@ -122,7 +123,7 @@ export function keepHeartbeatProcess(
   attach()
   return {
     send: line => {
-      if (socket !== undefined) writeJsonLine(socket, line)
+      if (socket?.writable) socket.write(formatLine(line))
     },
     connected: () => socket !== undefined,
     endUnconnected() {
