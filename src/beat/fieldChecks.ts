@@ -52,8 +52,6 @@ export const isText: Check = value => typeof value === 'string' && value !== ''
 export const isMessage: Check = value =>
   typeof value === 'string' && value !== '' && value.length <= 2_000 && isPrintable(value)
 export const isBoolean: Check = value => typeof value === 'boolean'
-const areFlags = <Name extends string>(names: readonly Name[]): Readonly<Record<Name, Check>> =>
-  Object.fromEntries(names.map(name => [name, isBoolean])) as Record<Name, Check>
 export const isNumber: Check = value => typeof value === 'number' && Number.isFinite(value)
 export const isPositive: Check = value => isNumber(value) && (value as number) > 0
 export const isWhole =
@@ -76,6 +74,13 @@ export const isMissingOr =
   (check: Check): Check =>
   value =>
     value === undefined || check(value)
+
+/** Every release sends the first `required` flags. After an upgrade, the other process of this node may lack the later ones. */
+const areFlags = <Name extends string>(names: readonly Name[], required: number): Readonly<Record<Name, Check>> =>
+  Object.fromEntries(names.map((name, at) => [name, at < required ? isBoolean : isMissingOr(isBoolean)])) as Record<
+    Name,
+    Check
+  >
 
 /**
  * Checks the signing keys: secrets in hexadecimal by key number, and the number of the key that signs the heartbeats of this
@@ -108,30 +113,8 @@ const isAssignment = hasFields<Assignment>({
 const isClaim = hasFields<Claim>({
   assignment: isAssignment,
   state: isOneOf(claimStates),
-  ...areFlags(claimFlags),
-  // After an upgrade, the other process of this node may still be of a version without these flags.
-  unhealthy: isMissingOr(isBoolean),
-  healthy: isMissingOr(isBoolean),
-  noData: isMissingOr(isBoolean),
-  wavering: isMissingOr(isBoolean),
-  rising: isMissingOr(isBoolean),
+  ...areFlags(claimFlags, 5),
   failing: isMissingOr(isWhole(2 ** mostNamedChecks - 1)),
-  answered: isMissingOr(isBoolean),
-  unanswered: isMissingOr(isBoolean),
-  mute: isMissingOr(isBoolean),
-  marked: isMissingOr(isBoolean),
-  markSaved: isMissingOr(isBoolean),
-  recalls: isMissingOr(isBoolean),
-  noHeir: isMissingOr(isBoolean),
-  frozen: isMissingOr(isBoolean),
-  confirmed: isMissingOr(isBoolean),
-  neverAnswered: isMissingOr(isBoolean),
-  acknowledged: isMissingOr(isBoolean),
-  stranger: isMissingOr(isBoolean),
-  repairs: isMissingOr(isBoolean),
-  looseFilter: isMissingOr(isBoolean),
-  strictFilter: isMissingOr(isBoolean),
-  unchecked: isMissingOr(isBoolean),
   halts: isCounter,
   contents: isMissingOr(isDigest),
 })
@@ -180,23 +163,8 @@ const isCopy = hasFields<ToldCopy>({
 })
 
 export const reportChecks: FieldChecks<WireReport> = {
-  ...areFlags(nodeFlags),
-  // After an upgrade, the other process of this node may still be of a version without these flags.
-  rehearsing: isMissingOr(isBoolean),
-  noTakeover: isMissingOr(isBoolean),
-  takesOnlyAddresses: isMissingOr(isBoolean),
-  missesPeer: isMissingOr(isBoolean),
-  readsAsides: isMissingOr(isBoolean),
+  ...areFlags(nodeFlags, 12),
   aside: isMissingOr(isPeerRequest),
-  sharesTurn: isMissingOr(isBoolean),
-  poorPings: isMissingOr(isBoolean),
-  asksMark: isMissingOr(isBoolean),
-  longGrace: isMissingOr(isBoolean),
-  hiddenPromise: isMissingOr(isBoolean),
-  keepsRecords: isMissingOr(isBoolean),
-  lacksRecords: isMissingOr(isBoolean),
-  reliesOnPromise: isMissingOr(isBoolean),
-  hasCounters: isMissingOr(isBoolean),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

@@ -62,6 +62,17 @@ test('each flag keeps its name at its place, and so its bit in a heartbeat', () 
   expect(sent(claimFlags).slice(0, ofClaim.length)).toEqual(ofClaim)
 })
 
+test('only the flags of the first release are required', () => {
+  const line = readLine(reportLine) as { report: WireReport }
+  const isRefused = (change: object) =>
+    'problem' in readLine(formatLine({ ...line, report: { ...line.report, ...change } }))
+  const [group, claim] = line.report.claims![0]!
+  expect(nodeFlags.filter(flag => isRefused({ [flag]: undefined }))).toEqual(nodeFlags.slice(0, 12))
+  expect(claimFlags.filter(flag => isRefused({ claims: [[group, { ...claim, [flag]: undefined }]] }))).toEqual(
+    claimFlags.slice(0, 5),
+  )
+})
+
 test('values are not translated', () => {
   const texts = ['calm', 'mayBatch', '{"calm":1,"mayBatch":2}', '"type":"turn"', '"type":"readMark"']
   expect(JSON.parse(formatLine({ texts }))).toEqual({ texts })

@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest'
 import { reasons } from '../../src/common/reasons.ts'
 import { summaryOf } from '../../src/common/suspension.ts'
 import {
-  addressFlags,
   type Claim,
   claimFlags,
   claimStates,
   type GroupName,
+  mostNamedChecks,
   type NodeId,
   nodeFlags,
   noNodeFlags,
@@ -28,7 +28,7 @@ function hash(text: string): number {
   return sum >>> 0
 }
 
-const nothingFound = Object.fromEntries(addressFlags.map(flag => [flag, false]))
+const noFlags = Object.fromEntries(claimFlags.map(flag => [flag, false]))
 const alice = 'alice' as NodeId
 const bob = 'bob' as NodeId
 const web = 'IPaddr2::10.0.0.9/24/eth0' as GroupName
@@ -51,26 +51,9 @@ const report: Report = {
       {
         assignment: { owner: bob, epoch: { counter: 300, minter: alice }, by: 'operator', because: 'takeover' },
         state: 'running',
+        ...noFlags,
         failed: true,
         noCarrier: true,
-        newest: false,
-        unready: false,
-        outdated: false,
-        unhealthy: false,
-        healthy: false,
-        noData: false,
-        wavering: false,
-        rising: false,
-        answered: false,
-        unanswered: false,
-        mute: false,
-        marked: false,
-        markSaved: false,
-        recalls: false,
-        noHeir: false,
-        frozen: false,
-        unchecked: false,
-        ...nothingFound,
         halts: 0,
       },
     ],
@@ -155,26 +138,14 @@ describe('encoding', () => {
         because: 'failback-order',
       },
       state: 'blocked',
+      ...noFlags,
       failed: true,
       noCarrier: true,
-      newest: false,
       unready: true,
       outdated: true,
       unhealthy: halts > 0,
-      healthy: false,
       noData: halts > 0,
       wavering: halts > 0,
-      rising: false,
-      answered: false,
-      unanswered: false,
-      mute: false,
-      marked: false,
-      markSaved: false,
-      recalls: false,
-      noHeir: false,
-      frozen: false,
-      unchecked: false,
-      ...nothingFound,
       halts,
       contents,
     })
@@ -291,6 +262,14 @@ describe('encoding', () => {
       return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
     }
     expect([written(16), written(15)]).toEqual([claim, { ...claim, confirmed: false, strictFilter: false }])
+  })
+
+  test('has room for all flags of a claim', () => {
+    const all = Object.fromEntries(claimFlags.map(flag => [flag, true]))
+    const claim = { ...report.claims.get(web)!, ...all, failing: 2 ** mostNamedChecks - 1 }
+    const datagram = { ...sample, report: { ...report, claims: new Map([[web, claim]]) } }
+    // The flags and `failing` share a number of 53 bits. A flag beyond that needs a new field in the heartbeat.
+    expect(decode(book, encode(book, 1, datagram))).toEqual(datagram)
   })
 
   test.each([
