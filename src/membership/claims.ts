@@ -50,13 +50,14 @@ const noLimit = Number.POSITIVE_INFINITY
 
 /**
  * A heartbeat has the first of these forms that fits. `confirmed` costs most, because it is set for each healthy group. The other flags
- * for `tandem status` go next, and then all rare ones.
+ * for `tandem status` go next. Flags for decisions go last, and of those the highest bits first.
  */
 const forms = [
-  { mostBytes: frameBytes, flagsBelow: noLimit, tellsConfirmed: true },
-  { mostBytes: noLimit, flagsBelow: noLimit, tellsConfirmed: false },
-  { mostBytes: noLimit, flagsBelow: flagValue[addressFlags[0]], tellsConfirmed: false },
-  { mostBytes: noLimit, flagsBelow: twoBytes, tellsConfirmed: false },
+  { mostBytes: frameBytes, flagsBelow: noLimit, omits: [] },
+  { mostBytes: noLimit, flagsBelow: noLimit, omits: ['confirmed'] },
+  { mostBytes: noLimit, flagsBelow: noLimit, omits: addressFlags },
+  { mostBytes: noLimit, flagsBelow: flagValue[addressFlags[0]], omits: [] },
+  { mostBytes: noLimit, flagsBelow: twoBytes, omits: [] },
 ] as const
 
 /** Most claims of a changed report are unchanged, and keep their objects. Their flags are put together only once. */
@@ -96,7 +97,7 @@ export function writeClaims(
   maintained: ReadonlySet<GroupName>,
   form = 0,
 ): void {
-  const { mostBytes, flagsBelow, tellsConfirmed } = forms[form]!
+  const { mostBytes, flagsBelow, omits } = forms[form]!
   const countAt = to.at
   let count = 0
   writeUint(to, 1, 0)
@@ -112,9 +113,9 @@ export function writeClaims(
     writeUint(to, 1, 16 * owner + minter)
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
-    const bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
-    const untold = claim.confirmed && !tellsConfirmed ? flagValue.confirmed : 0
-    writeVarint(to, (bits - untold + failing * failingScale) % flagsBelow)
+    let bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
+    for (const flag of omits) if (claim[flag]) bits -= flagValue[flag]
+    writeVarint(to, (bits + failing * failingScale) % flagsBelow)
     if (halts > 0) writeVarint(to, halts)
     if (contents !== undefined) writeUint(to, 4, contents)
   }

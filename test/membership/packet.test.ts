@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { reasons } from '../../src/common/reasons.ts'
 import { summaryOf } from '../../src/common/suspension.ts'
 import {
+  addressFlags,
   type Claim,
   claimFlags,
   claimStates,
@@ -262,6 +263,24 @@ describe('encoding', () => {
       return readClaims(reader(to.bytes), book, book.nodes, undefined).claims.get(web)
     }
     expect([written(16), written(15)]).toEqual([claim, { ...claim, confirmed: false, strictFilter: false }])
+  })
+
+  test('keeps each flag for decisions if it is enough to leave out those about addresses', () => {
+    const db = 'db' as GroupName
+    const two = codebook('tandem', [bob, alice], [web, db], hash)
+    const plain = report.claims.get(web)!
+    const isKept = (flag: (typeof claimFlags)[number]): boolean => {
+      const claims = new Map([
+        [web, { ...plain, [flag]: true }],
+        [db, { ...plain, strictFilter: true }],
+      ])
+      const whole = writer(100)
+      writeClaims(whole, two, claims, new Set())
+      const tight = writer(whole.at - 1)
+      writeClaims(tight, two, claims, new Set())
+      return readClaims(reader(tight.bytes), two, two.nodes, undefined).claims.get(web)![flag]
+    }
+    expect(claimFlags.filter(flag => !isKept(flag))).toEqual(addressFlags)
   })
 
   test('has room for all flags of a claim', () => {
