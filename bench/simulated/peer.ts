@@ -80,7 +80,7 @@ export function startPeer(
     beat = after
     for (const effect of effects) applyBeatEffect(effect)
     // Add the event `turn` last, as the real manager does: it must see all other events first.
-    for (const effect of effects) if (effect.type === 'tell' && effect.line.type === 'turn') inbox.push(effect.line)
+    for (const effect of effects) if (effect.type === 'tell' && effect.line.type === 'readMark') inbox.push(effect.line)
     planRound()
   }
 
@@ -111,7 +111,7 @@ export function startPeer(
       const [after, effects] = stepAll(core, events, nowMs())
       core = after
       for (const effect of effects) applyCoreEffect(effect)
-      if (effects.length > 0 || events[0]!.type === 'turn') toBeat({ type: 'alive', turnMs: nowMs() })
+      if (effects.length > 0 || events[0]!.type === 'readMark') toBeat({ type: 'alive', activeAtMs: nowMs() })
     }
     isPlanned = false
     tickAtMs = nextStepMs(core)
@@ -120,7 +120,7 @@ export function startPeer(
   function applyCoreEffect(effect: Effect): void {
     if (effect.type === 'publish') {
       const before = beat.report
-      toBeat({ type: 'report', report: effect.report, turnMs: nowMs() })
+      toBeat({ type: 'report', report: effect.report, activeAtMs: nowMs() })
       for (const node of effect.report.dead) if (!before?.dead.has(node)) environment.voted(node)
       if (before !== undefined && ownersDiffer(before, effect.report)) environment.agreed()
     }

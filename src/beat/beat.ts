@@ -275,20 +275,20 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   }
 
   function noteManagerAlive(line: Extract<ToBeat, { type: 'alive' }>): void {
-    const { turnMs, mayBatch, skipUntilMs: untilMs, takenAtMs, supportMs } = line
+    const { activeAtMs, mayBatch, skipUntilMs: untilMs, takenAtMs, supportMs } = line
     const timing = mayBatch ? active?.settings.timing : undefined
     const skip = timing && untilMs !== undefined ? { untilMs, keepaliveMs: timing.keepaliveMs } : undefined
     holdLimit = { takenAtMs, supportMs }
     manager.tell(queue.allowWaiting(timing?.warntimeMs, skip))
-    post({ type: 'alive', turnMs })
+    post({ type: 'alive', activeAtMs })
     tellWatchdog() // at once: the manager might have extended the deadline just before `bin/watchdog` resets the host
   }
 
-  function useReport({ report, turnMs }: Extract<ToBeat, { type: 'report' }>): void {
+  function useReport({ report, activeAtMs }: Extract<ToBeat, { type: 'report' }>): void {
     manager.tell(queue.allowWaiting(undefined))
     const next = fromWire(report, lastReport)
     if (next === undefined) log('ignored a report from tandemd: it has only changes, and no earlier report is known')
-    else post({ type: 'report', report: next, turnMs })
+    else post({ type: 'report', report: next, activeAtMs })
     lastReport = next
   }
 
@@ -300,7 +300,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     const { report, managerSeenAtMs } = state
     if (report === undefined) return
     const claims = new Map([...report.claims].map(([group, claim]) => [group, { ...claim, state: 'stopped' as const }]))
-    post({ type: 'report', report: { ...report, leaving: true, left: true, claims }, turnMs: managerSeenAtMs })
+    post({ type: 'report', report: { ...report, leaving: true, left: true, claims }, activeAtMs: managerSeenAtMs })
   }
 
   function configure(settings: BeatSettings): void {

@@ -164,7 +164,7 @@ const isCopy = hasFields<ToldCopy>({
 
 export const reportChecks: FieldChecks<WireReport> = {
   ...areFlags(nodeFlags, 12),
-  aside: isMissingOr(isPeerRequest),
+  peerRequest: isMissingOr(isPeerRequest),
   fenceTurnMs: isMissingOr(isFenceTurn),
   nodes: isList(isText, mostNodes),
   splitPolicy: isOneOf(splitPolicies),

@@ -14,15 +14,15 @@ import { sameReport } from '../membership/report.ts'
 export type ToBeat =
   /** The manager sends this after each connect, and whenever the settings change. */
   | { readonly type: 'settings'; readonly settings: BeatSettings }
-  /** What the next heartbeats say about this node and its groups. `turnMs`: when the manager wrote this report. */
-  | { readonly type: 'report'; readonly report: WireReport; readonly turnMs: number }
+  /** What the next heartbeats say about this node and its groups. `activeAtMs`: when the manager wrote this report. */
+  | { readonly type: 'report'; readonly report: WireReport; readonly activeAtMs: number }
   /**
-   * Shows that the manager is alive. The manager answers read marks with it, and `mayBatch` and `skipUntilMs` say which
+   * Shows that the manager is alive at `activeAtMs`. The manager answers read marks with it, and `mayBatch` and `skipUntilMs` say which
    * lines it can do without for now; see `LineQueue`.
    */
   | ({
       readonly type: 'alive'
-      readonly turnMs: number
+      readonly activeAtMs: number
       readonly mayBatch?: boolean
       /** Until then, read marks may be skipped. */
       readonly skipUntilMs?: number | undefined
@@ -309,7 +309,7 @@ export function newLineQueue(): LineQueue {
     const last = waiting[0]
     if (last?.type !== 'heard' || waiting.length > 1) return false
     const { from, atMs, readMarkAtMs, earlierAtMs = [] } = last.heard
-    if (line.type === 'turn') {
+    if (line.type === 'readMark') {
       if (line.atMs >= untilMs || line.lateMs > keepaliveMs / 4 || line.atMs - atMs > 1.25 * keepaliveMs) return false
       waiting[0] = { type: 'heard', heard: { ...last.heard, readMarkAtMs: line.atMs } }
       return true
@@ -336,7 +336,7 @@ export function newLineQueue(): LineQueue {
   return {
     add(line) {
       const waits = mayWait(line)
-      if (skip && (waits || line.type === 'turn') && absorb(line, skip)) return none
+      if (skip && (waits || line.type === 'readMark') && absorb(line, skip)) return none
       waiting.push(line)
       if (waits) return none
       if (line.type !== 'stats') skip = undefined

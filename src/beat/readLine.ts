@@ -52,7 +52,9 @@ function problemToBeat(line: JsonObject): string | undefined {
       return wrongField(settingsChecks, line['settings'], 'settings')
     case 'report':
       if (!isObject(line['report'])) return 'report is not an object'
-      return wrongField(reportChecks, line['report'], 'report') ?? wrongField({ turnMs: isNumber }, line, 'report line')
+      return (
+        wrongField(reportChecks, line['report'], 'report') ?? wrongField({ activeAtMs: isNumber }, line, 'report line')
+      )
     case 'alive':
       return wrongField(aliveChecks, line, 'alive')
     case 'terms':
@@ -67,7 +69,7 @@ function problemToBeat(line: JsonObject): string | undefined {
 }
 
 const aliveChecks: FieldChecks<Omit<Extract<ToBeat, { type: 'alive' }>, 'type'>> = {
-  turnMs: isNumber,
+  activeAtMs: isNumber,
   mayBatch: isMissingOr(isBoolean),
   skipUntilMs: isMissingOr(isNumber),
   takenAtMs: isMissingOr(isNumber),
@@ -238,7 +240,7 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
   gen: { gen: isCounter },
   heard: { heard: hasFields(heardChecks) },
   link: { peer: isText, link: isText, up: isBoolean },
-  turn: { atMs: isInstant, lateMs: isNumber },
+  readMark: { atMs: isInstant, lateMs: isNumber },
   unproven: { peer: isText, atMs: isInstant, nodes: isList(isText, mostNodes) },
   unreadable: { peer: isText, gen: isCounter, atMs: isInstant },
   twin: { atMs: isInstant },

@@ -8,11 +8,14 @@
 
 /** The name in the code, and the name in the lines. */
 const fields = {
+  activeAtMs: 'turnMs',
   mayBatch: 'calm',
   skipUntilMs: 'restUntilMs',
+  peerRequest: 'aside',
+  readsPeerRequests: 'readsAsides',
 }
 /** The same for the `type` of a line. */
-const types = {}
+const types = { readMark: 'turn' }
 
 const rows = [
   ...Object.entries(fields).map(names => names.map(name => `"${name}":`)),

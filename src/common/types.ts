@@ -395,8 +395,8 @@ export const nodeFlags = [
   'takesOnlyAddresses',
   /** In its rehearsal, the living peer did not answer. So the node would take the groups if only the heartbeats failed. */
   'missesPeer',
-  /** The node can read a report with a peer request (`aside`). */
-  'readsAsides',
+  /** The node can read a report with a `peerRequest`. */
+  'readsPeerRequests',
   /** The node has heard that its peer states the same `fenceTurnMs`. */
   'sharesTurn',
   /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
@@ -454,10 +454,10 @@ export interface Report extends NodeFlags {
   readonly pings: number
   readonly claims: ReadonlyMap<GroupName, Claim>
   /**
-   * The peer request: a short text in printable ASCII for the other managers, with a question or answers (`holderQuestions.ts`). The
-   * core does not act on it. Send it only if all nodes have the flag `readsAsides`. It is left out if the heartbeat has no room for it.
+   * A short text in printable ASCII for the other managers, with a question or answers (`holderQuestions.ts`). The
+   * core does not act on it. Send it only if all nodes have the flag `readsPeerRequests`. It is left out if the heartbeat has no room for it.
    */
-  readonly aside?: string | undefined
+  readonly peerRequest?: string | undefined
 }
 
 /** A job for the agents: resources `first` to `last` (both included) of a group. */

@@ -240,7 +240,7 @@ export type Event =
    * `lateMs`: how much later than planned it woke up.
    */
   // A read mark. The lines between the daemons of all releases call it so.
-  | { readonly type: 'turn'; readonly atMs: number; readonly lateMs: number }
+  | { readonly type: 'readMark'; readonly atMs: number; readonly lateMs: number }
   | { readonly type: 'heard'; readonly heard: Heard }
   /** Heartbeats of `peer` arrive, but show that `peer` does not hear this node. `nodes`: the nodes in the ha.cf of `peer`. */
   | { readonly type: 'unproven'; readonly peer: NodeId; readonly atMs: number; readonly nodes: readonly NodeId[] }

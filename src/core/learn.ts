@@ -41,7 +41,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
   switch (event.type) {
     case 'tick':
       return [c, []]
-    case 'turn': {
+    case 'readMark': {
       const [members, changes] = readMark(c.members, event.atMs, event.lateMs, nowMs, c.config.timing)
       return [
         members === c.members ? c : { ...c, members, readMarkWasLate: hasWaited(members, event.atMs, nowMs) },

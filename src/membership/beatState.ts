@@ -33,9 +33,9 @@ export type BeatEvent =
    * `config.gen`; after a reload they stay the same.
    */
   | { readonly type: 'settings'; readonly config: BeatConfig; readonly boot: string }
-  /** What this node says about itself and its groups in the next heartbeats. `turnMs`: when the manager wrote this report. */
-  | { readonly type: 'report'; readonly report: Report; readonly turnMs: number }
-  | { readonly type: 'alive'; readonly turnMs: number }
+  /** What this node says about itself and its groups in the next heartbeats. `activeAtMs`: when the manager wrote this report. */
+  | { readonly type: 'report'; readonly report: Report; readonly activeAtMs: number }
+  | { readonly type: 'alive'; readonly activeAtMs: number }
   /** A new manager has connected. It gets the state of the links and the last heartbeat of each peer. */
   | { readonly type: 'attach' }
   | { readonly type: 'end' }
@@ -111,7 +111,7 @@ export type BeatLine =
   | { readonly type: 'heard'; readonly heard: Heard }
   | { readonly type: 'link'; readonly peer: NodeId; readonly link: LinkName; readonly up: boolean }
   /** The manager now has all heartbeats that arrived before `atMs`. `lateMs`: how late the timer of this process fired. */
-  | { readonly type: 'turn'; readonly atMs: number; readonly lateMs: number }
+  | { readonly type: 'readMark'; readonly atMs: number; readonly lateMs: number }
   /**
    * `peer` sends new heartbeats, but they do not show that it receives the heartbeats of this node. `nodes`: the nodes in the
    * ha.cf of the peer.

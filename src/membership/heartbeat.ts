@@ -61,7 +61,7 @@ function nextReadMarkMs(state: BeatState): number {
 
 function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): void {
   const { state } = step
-  if (event.type === 'alive' || event.type === 'report') state.managerSeenAtMs = event.turnMs
+  if (event.type === 'alive' || event.type === 'report') state.managerSeenAtMs = event.activeAtMs
   if (event.type === 'datagram') receive(step, event.datagram, event.link)
   else if (event.type === 'report') useReport(step, event.report)
   else if (event.type === 'attach') informManager(step)
@@ -99,7 +99,7 @@ function informManager(step: Step): void {
     const died = step.nowMs - last.atMs >= step.config.timing.deadtimeMs && !last.report.left
     tell(step, { type: 'heard', heard: died ? { ...last, report: withoutRunningGroups(last.report) } : last })
   }
-  tell(step, { type: 'turn', atMs: step.nowMs, lateMs: 0 }) // rule: recall-ends-with-tick
+  tell(step, { type: 'readMark', atMs: step.nowMs, lateMs: 0 }) // rule: recall-ends-with-tick
 }
 
 /**
@@ -135,7 +135,7 @@ function readMark(step: Step, lateMs: number, paused: boolean): void {
     sendHeartbeat(step)
     reportSilentLinks(step)
   }
-  tell(step, { type: 'turn', atMs: nowMs, lateMs })
+  tell(step, { type: 'readMark', atMs: nowMs, lateMs })
   const delayMs = paused ? Number.POSITIVE_INFINITY : lateMs > keepaliveMs ? lateMs : 0
   if (delayMs > 0 || state.peers.some(peer => peer.readMarkAtMs <= nowMs)) {
     state.peers = state.peers.map(peer => withNextReadMark(peer, delayMs, config.timing, nowMs))

@@ -31,7 +31,7 @@
  *             if flagged in split_policy, from version 2 on: its details, see `suspension.ts`
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;
  *             if flagged: number of stop and start orders, varint; hash of the resources
- *     aside   a peer request; rarely, and only if no living node lacks the flag `readsAsides`: its length, 2 bytes, and its text
+ *     request a peer request; rarely, and only if no living node lacks the flag `readsPeerRequests`: its length, 2 bytes, and its text
  */
 
 import { mostNodes, type NodeId } from '../common/types.ts'

@@ -73,7 +73,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, book, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
   writeClaims(to, book, report.claims, maintained)
-  if (report.readsAsides && report.aside) writePeerRequest(to, report.aside)
+  if (report.readsPeerRequests && report.peerRequest) writePeerRequest(to, report.peerRequest)
 }
 
 export const isFenceTurn = (value: unknown): boolean =>
@@ -145,7 +145,8 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const suspension = suspended === undefined ? {} : { suspension: suspended(maintained) }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
-  const peerRequest = states.readsAsides && from.at < from.bytes.length ? { aside: readPeerRequest(from) } : {}
+  const peerRequest =
+    states.readsPeerRequests && from.at < from.bytes.length ? { peerRequest: readPeerRequest(from) } : {}
   return {
     ...states,
     ...rules,
@@ -190,7 +191,7 @@ export function sameReport(a: Report, b: Report): boolean {
     a.groupsDigest === b.groupsDigest &&
     a.fenceTurnMs === b.fenceTurnMs &&
     a.pings === b.pings &&
-    a.aside === b.aside &&
+    a.peerRequest === b.peerRequest &&
     sameNodes(a.dead, b.dead) &&
     sameNodes(a.idle, b.idle) &&
     sameList(a.exempt ?? [], b.exempt ?? []) &&

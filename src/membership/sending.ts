@@ -34,7 +34,7 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   const whole = inVersion(step, state.report, version)
   // A peer that has just started may have gone back to a release that cannot read peer requests.
   const mayNotRead = answerTo !== undefined && version < versionWithRecords
-  const report = mayNotRead && whole.aside !== undefined ? { ...whole, aside: undefined } : whole
+  const report = mayNotRead && whole.peerRequest !== undefined ? { ...whole, peerRequest: undefined } : whole
   const datagram: Datagram = {
     version,
     reads: known.newest,

@@ -46,7 +46,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     // Not taken: orders, groups and peer requests.
     claims: noClaims, // rule: witness-claims-nothing
     suspension: undefined, // rule: witness-suspends-nothing
-    aside: undefined,
+    peerRequest: undefined,
     copies: undefined,
     idle: noNodes,
     groupsDigest: own?.groupsDigest ?? 0,
@@ -68,7 +68,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     reliesOnPromise: false,
     // Without these, the nodes would hold back starts and peer requests, and shorten their grace.
     unlistedSettled: true, // rule: witness-holds-back-no-start
-    readsAsides: true,
+    readsPeerRequests: true,
     longGrace: true,
   } satisfies Record<keyof Report, unknown>
 }

@@ -114,7 +114,7 @@ const heartbeat = (from: string, seq: number, more: Partial<WireHeard> = {}): Fr
     ...more,
   },
 })
-const turn: FromBeat = { type: 'turn', atMs: 1, lateMs: 0 }
+const readMark: FromBeat = { type: 'readMark', atMs: 1, lateMs: 0 }
 const warntimeMs = 3000
 
 describe('lines without news', () => {
@@ -125,8 +125,8 @@ describe('lines without news', () => {
     queue.add(heartbeat('n3', 1))
     expect(queue.add(heartbeat('n2', 2))).toEqual([])
     expect(queue.add(heartbeat('n3', 2))).toEqual([])
-    expect(queue.add(turn)).toEqual([heartbeat('n2', 2), heartbeat('n3', 2), turn])
-    expect(queue.add(turn)).toEqual([turn])
+    expect(queue.add(readMark)).toEqual([heartbeat('n2', 2), heartbeat('n3', 2), readMark])
+    expect(queue.add(readMark)).toEqual([readMark])
   })
 
   test('wait only while the manager allows it', () => {
@@ -155,42 +155,45 @@ describe('lines without news', () => {
 
 describe('a manager that skips read marks', () => {
   const heardAt = (atMs: number, more = {}): FromBeat => heartbeat('n2', atMs, { atMs, ...more })
-  const turnAt = (atMs: number, lateMs = 0): FromBeat => ({ type: 'turn', atMs, lateMs })
+  const readMarkAt = (atMs: number, lateMs = 0): FromBeat => ({ type: 'readMark', atMs, lateMs })
   function skipping() {
     const queue = newLineQueue()
     queue.add(heardAt(0))
     queue.allowWaiting(warntimeMs, { untilMs: 225, keepaliveMs: 100 })
-    expect([heardAt(30), turnAt(100), heardAt(130)].flatMap(queue.add)).toEqual([])
+    expect([heardAt(30), readMarkAt(100), heardAt(130)].flatMap(queue.add)).toEqual([])
     return queue
   }
   const collected = heardAt(130, { earlierAtMs: [30], readMarkAtMs: 100 })
 
-  test('gets two lines at once for three keepalives, and then each turn until it asks to skip again', () => {
+  test('gets two lines at once for three keepalives, and then each read mark until it asks to skip again', () => {
     const queue = skipping()
-    expect([turnAt(200), heardAt(230)].flatMap(queue.add)).toEqual([])
-    expect(queue.add(turnAt(300))).toEqual([heardAt(230, { earlierAtMs: [30, 130], readMarkAtMs: 200 }), turnAt(300)])
-    expect([heardAt(330), turnAt(400)].flatMap(queue.add)).toHaveLength(2)
+    expect([readMarkAt(200), heardAt(230)].flatMap(queue.add)).toEqual([])
+    expect(queue.add(readMarkAt(300))).toEqual([
+      heardAt(230, { earlierAtMs: [30, 130], readMarkAtMs: 200 }),
+      readMarkAt(300),
+    ])
+    expect([heardAt(330), readMarkAt(400)].flatMap(queue.add)).toHaveLength(2)
   })
 
-  test('gets the first turn at which a heartbeat is missing', () => {
+  test('gets the first read mark at which a heartbeat is missing', () => {
     const queue = newLineQueue()
     queue.add(heardAt(0))
     queue.allowWaiting(warntimeMs, { untilMs: 1_000, keepaliveMs: 100 })
-    expect([heardAt(30), turnAt(100)].flatMap(queue.add)).toEqual([])
-    expect(queue.add(turnAt(200))).toEqual([heardAt(30, { readMarkAtMs: 100 }), turnAt(200)])
+    expect([heardAt(30), readMarkAt(100)].flatMap(queue.add)).toEqual([])
+    expect(queue.add(readMarkAt(200))).toEqual([heardAt(30, { readMarkAtMs: 100 }), readMarkAt(200)])
   })
 
   test.each([
-    ['a late turn', turnAt(200, 30)],
+    ['a late read mark', readMarkAt(200, 30)],
     ['another report', heardAt(140, { sameReport: undefined })],
     ['a lost link', { type: 'link', peer: 'n2', link: 'bcast eth0', up: false } as FromBeat],
   ])('is woken by %s', (_, news) => {
     const queue = skipping()
     expect(queue.add(news)).toEqual([collected, news])
-    expect([heardAt(210), turnAt(220)].flatMap(queue.add)).toHaveLength(2)
+    expect([heardAt(210), readMarkAt(220)].flatMap(queue.add)).toHaveLength(2)
   })
 
-  test('learns of the turns that it has missed when it ends the rest itself', () => {
+  test('learns of the read marks that it has missed when it ends the skipping itself', () => {
     expect(skipping().allowWaiting(undefined)).toEqual([collected])
   })
 })

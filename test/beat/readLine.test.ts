@@ -56,8 +56,8 @@ describe('lines from the manager', () => {
     const lines = [
       { type: 'settings', settings },
       { type: 'settings', settings: { ...settings, avoid: ['10.0.0.9'] } },
-      { type: 'report', report: report, turnMs: 5.25 },
-      { type: 'alive', turnMs: 6 },
+      { type: 'report', report: report, activeAtMs: 5.25 },
+      { type: 'alive', activeAtMs: 6 },
       { type: 'stats?' },
       { type: 'end' },
     ]
@@ -79,7 +79,7 @@ describe('lines from the manager', () => {
     ['not JSON', '{'],
     ['not an object', '[]'],
     ['unknown type "shout"', '{"type":"shout"}'],
-    ['turnMs is null', '{"type":"alive","turnMs":null}'],
+    ['activeAtMs is null', '{"type":"alive","activeAtMs":null}'],
     ['settings: gen is -1', JSON.stringify({ type: 'settings', settings: { ...settings, gen: -1 } })],
     [
       'settings: keys cannot be read',
@@ -93,13 +93,16 @@ describe('lines from the manager', () => {
       'settings: links is',
       JSON.stringify({ type: 'settings', settings: { ...settings, links: [{ kind: 'serial' }] } }),
     ],
-    ['report: claims is', JSON.stringify({ type: 'report', turnMs: 1, report: { ...report, claims: [['web', {}]] } })],
-    ['report: dead is', JSON.stringify({ type: 'report', turnMs: 1, report: { ...report, dead: [1] } })],
+    [
+      'report: claims is',
+      JSON.stringify({ type: 'report', activeAtMs: 1, report: { ...report, claims: [['web', {}]] } }),
+    ],
+    ['report: dead is', JSON.stringify({ type: 'report', activeAtMs: 1, report: { ...report, dead: [1] } })],
     [
       'report: suspension is',
-      JSON.stringify({ type: 'report', turnMs: 1, report: { ...report, suspension: { epoch: 1 } } }),
+      JSON.stringify({ type: 'report', activeAtMs: 1, report: { ...report, suspension: { epoch: 1 } } }),
     ],
-    ['report: left is', JSON.stringify({ type: 'report', turnMs: 1, report: { ...report, left: 'no' } })],
+    ['report: left is', JSON.stringify({ type: 'report', activeAtMs: 1, report: { ...report, left: 'no' } })],
   ])('%s', (problem, text) => {
     expect(readLine(text)).toEqual({ problem: expect.stringContaining(problem) })
   })
@@ -121,7 +124,7 @@ test('lines from the heartbeat process are read if they are valid', () => {
     { type: 'heard', heard: { ...heard, sameReport: true } },
     withEpoch(2 ** 48 - 1),
     { type: 'link', peer: 'beta', link: 'bcast eth0', up: false },
-    { type: 'turn', atMs: 1.25, lateMs: 0 },
+    { type: 'readMark', atMs: 1.25, lateMs: 0 },
     { type: 'unproven', peer: 'beta', atMs: 1.25, nodes: ['alpha'] },
     { type: 'twin', atMs: 1.25 },
     { type: 'trouble', code: 'wrong-key', text: 'compare authkeys – on both nodes', source: '10.0.0.1' },
@@ -149,8 +152,8 @@ describe('invalid lines from the heartbeat process', () => {
     ['heard: report is {', withEpoch(2 ** 48)],
     ['heard: report is {', withEpoch(-1)],
     ['heard: report is {', withClaim({ halts: 2 ** 53 })],
-    ['turn: atMs is 1e+300', { type: 'turn', atMs: 1e300, lateMs: 0 }],
-    ['turn: lateMs is null', { type: 'turn', atMs: 1, lateMs: null }],
+    ['readMark: atMs is 1e+300', { type: 'readMark', atMs: 1e300, lateMs: 0 }],
+    ['readMark: lateMs is null', { type: 'readMark', atMs: 1, lateMs: null }],
     ['trouble: text is 5', { type: 'trouble', code: 'version', text: 5 }],
     ['trouble: text is "\\u001b[2J"', { type: 'trouble', code: 'version', text: '\x1b[2J' }],
     ['stats: stats is 7', { type: 'stats', stats: 7 }],

@@ -43,7 +43,7 @@ function play(maySkip: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
     if (lines.length > 0 && nowMs > 10_000) seen.wakes++
     for (const line of lines) {
       if (line.type === 'heard') post({ type: 'heard', heard: heardOf(line.heard)! })
-      if (line.type !== 'turn') continue
+      if (line.type !== 'readMark') continue
       post(line)
       const untilMs = skipping.begin(skipUntilMs(c))
       const order = untilMs === undefined ? undefined : { untilMs, keepaliveMs: timing.keepaliveMs }
@@ -62,7 +62,7 @@ function play(maySkip: boolean, phaseMs: number, fault?: 'peer' | 'ping') {
 
   for (nowMs = 0; nowMs < endMs; nowMs++) {
     const goesOn = (what: typeof fault): boolean => fault !== what || nowMs < faultMs + 3 * phaseMs
-    if (nowMs % 100 === 0) deliver(queue.add({ type: 'turn', atMs: nowMs, lateMs: 0 }))
+    if (nowMs % 100 === 0) deliver(queue.add({ type: 'readMark', atMs: nowMs, lateMs: 0 }))
     if (nowMs % 100 === phaseMs && goesOn('peer')) deliver(queue.add(lineOf({ type: 'heard', heard: heartbeat() })))
     if (nowMs % 200 === 2 * phaseMs && goesOn('ping')) post({ type: 'ping', name: 'router', atMs: nowMs })
     if (nextStepMs(c) <= nowMs) feed({ type: 'tick' })

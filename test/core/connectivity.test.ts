@@ -66,7 +66,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
           report,
         }
         post({ type: 'heard', heard: { ...from, ...state } })
-        post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+        post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }
     },
     /** beta reports an order that gives web to `owner`. */

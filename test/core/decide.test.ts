@@ -44,7 +44,7 @@ function threeNodes(config: ClusterConfig = { ...pair, nodes, groups: [] }): {
         }
         world.post({ type: 'heard', heard: { ...heard, link: 'bcast eth0' as never, echoedSentAtMs: nowMs - 1 } })
       }
-      world.post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+      world.post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
     },
   }
   return world

@@ -77,7 +77,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
       for (let i = 0; i < seconds; i++) {
         nowMs += 1_000
         for (const node of heard) hear(node, {}, more[node] ?? {})
-        post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+        post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }
     },
     /** The decision of the only move so far. */

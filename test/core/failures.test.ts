@@ -63,7 +63,7 @@ function running() {
       report,
     }
     post({ type: 'heard', heard: { ...heard, link: 'bcast eth0' as never, echoedSentAtMs: nowMs - 1 } })
-    post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+    post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
     post({ type: 'tick' })
   }
   post({ type: 'tick' })

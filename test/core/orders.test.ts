@@ -71,7 +71,7 @@ function newCore(self = alpha) {
       realtime: true,
     }
     post({ type: 'heard', heard: { ...heard, ...echo, report } })
-    post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+    post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
   }
   const order = (order: Partial<Extract<Order, { verb: 'move' }>>): OrderAnswer => {
     post({ type: 'order', id: 1, order: { verb: 'move', group: web, to: beta, ...order } })

@@ -46,7 +46,7 @@ test('a start that waits for an echo begins when the echo arrives, and not at th
   }
   expect(feed({ type: 'tick' }, 10_000)).toEqual(['probe'])
   feed(heard(11_500, 1, 10_001), 11_500)
-  feed({ type: 'turn', atMs: 12_100, lateMs: 0 }, 12_100)
+  feed({ type: 'readMark', atMs: 12_100, lateMs: 0 }, 12_100)
   // The last echo is two keepalives old, so beta may be taking over the group.
   expect(feed({ type: 'done', job: 1, outcome: { ok: true, statuses: ['stopped'] } }, 12_110)).toEqual([])
   expect(feed(heard(12_200, 2, 11_000), 12_200)).toEqual(['start'])

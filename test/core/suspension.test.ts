@@ -52,7 +52,7 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
     wait(ms: number) {
       for (const endMs = nowMs + ms; nowMs < endMs; ) {
         nowMs += 500
-        post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+        post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }
     },
     /** What beta would report in its next heartbeat if it had the suspension of this node. */
@@ -91,7 +91,7 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
           realtime: true,
         },
       })
-      post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+      post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
     },
   }
   post({ type: 'tick' })

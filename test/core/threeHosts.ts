@@ -44,7 +44,7 @@ function newHost(self: NodeId, group: Group, clock: { nowMs: number }, gen: numb
       const sender = { from: from.self, gen: from.gen, boot: `boot ${from.gen}`, seq: ++seq, realtime: true }
       const report = { ...from.c.lastReport!, ...more }
       host.post({ type: 'heard', heard: { ...sender, ...times, link: 'eth0' as LinkName, report } })
-      host.post({ type: 'turn', atMs, lateMs: 0 })
+      host.post({ type: 'readMark', atMs, lateMs: 0 })
     },
     /** What an agent on this host sees. */
     view: () =>
@@ -86,7 +86,7 @@ export function threeHosts(home = alpha, resource: Resource = disk) {
   function pass(seconds: number, ...hosts: Host[]): void {
     for (let second = 0; second < seconds; second++) {
       clock.nowMs += 1_000
-      for (const host of hosts) host.post({ type: 'turn', atMs: clock.nowMs, lateMs: 0 })
+      for (const host of hosts) host.post({ type: 'readMark', atMs: clock.nowMs, lateMs: 0 })
       talk(...hosts)
     }
   }

@@ -15,7 +15,7 @@ test('a slow restart of tandem-beat is a pause of this node, and no sign that th
   const atMs = core.nowMs() + 1_600
   const [after, effects] = step(
     { ...c, config: { ...c.config, timing }, members },
-    { type: 'turn', atMs, lateMs: 0 },
+    { type: 'readMark', atMs, lateMs: 0 },
     atMs,
   )
   expect(after.standing.isolated).toBe(false)

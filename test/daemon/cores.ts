@@ -104,12 +104,12 @@ export function newCore(
         realtime: true,
       }
       core.post({ type: 'heard', heard: { ...heard, ...echo, report: said } })
-      core.post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+      core.post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
     },
     silence(ms) {
       for (const endMs = nowMs + ms; nowMs < endMs; ) {
         nowMs += 500
-        core.post({ type: 'turn', atMs: nowMs, lateMs: 0 })
+        core.post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }
     },
     fillDisk() {

@@ -85,8 +85,8 @@ test('invalid lines change nothing, and are logged once', async () => {
   const { events, log, saved, say } = await play()
   say({ type: 'gen', gen: 2 ** 53 })
   say({ type: 'heard' })
-  say({ type: 'turn', atMs: 1, lateMs: 0 })
-  await eventually(() => expect(events).toEqual([{ type: 'turn', atMs: 1, lateMs: 0 }]))
+  say({ type: 'readMark', atMs: 1, lateMs: 0 })
+  await eventually(() => expect(events).toEqual([{ type: 'readMark', atMs: 1, lateMs: 0 }]))
   expect(saved).toEqual([])
   expect(log).toEqual([
     expect.stringMatching(/^ignored an invalid message of the heartbeat process: gen: gen is 9007199254740992/),
@@ -179,6 +179,6 @@ test('a heartbeat process that is lost while its generation is saved does not co
   finish!()
   await new Promise(setImmediate)
   expect(link.status().state).toBe('down')
-  say({ type: 'turn', atMs: 1, lateMs: 0 })
+  say({ type: 'readMark', atMs: 1, lateMs: 0 })
   await eventually(() => expect(told).toMatchObject([{ type: 'alive' }])) // and no settings before its hello
 })

@@ -65,7 +65,7 @@ async function after<T>(ms: number, work: Promise<T>): Promise<T | 'pending'> {
   for (let passed = 0; passed < ms; passed += stepMs) await clock.advance(stepMs)
   return Promise.race([work, Promise.resolve('pending' as const)])
 }
-const peerRequests = (): readonly string[] => names.flatMap(name => reports[name]?.aside ?? [])
+const peerRequests = (): readonly string[] => names.flatMap(name => reports[name]?.peerRequest ?? [])
 
 test('each of several questions gets its own answer, and nothing stays in the heartbeats', async () => {
   const asked = [nodes.beta.whyHeld([files]), nodes.beta.whyHeld([db]), nodes.gamma.whyHeld([db, web])]
@@ -116,13 +116,13 @@ test('an answer expires if the manager that has asked is gone', async () => {
   await clock.advance(0)
   nodes.beta.close()
   await after(100, Promise.resolve())
-  expect(reports.alpha?.aside).toContain('is held')
+  expect(reports.alpha?.peerRequest).toContain('is held')
   await after(31_000, Promise.resolve())
-  expect(reports.alpha?.aside).toBeUndefined()
+  expect(reports.alpha?.peerRequest).toBeUndefined()
 })
 
 test('no peer request is sent while a node with an older version lives', async () => {
-  reports.gamma = { ...reportOf('gamma'), readsAsides: false }
+  reports.gamma = { ...reportOf('gamma'), readsPeerRequests: false }
   nodes.gamma.close()
   const asked = nodes.beta.whyHeld([db])
   await clock.advance(0)
@@ -136,8 +136,8 @@ test('a notice reaches the others, and leaves the heartbeats when it is withdraw
   nodes.alpha.notices.post('errors', ['PING'])
   expect(nodes.beta.notices.of('alpha', 'errors')).toEqual(['PING'])
   nodes.alpha.notices.post('errors', [])
-  expect(reports.alpha!.aside).toBeUndefined()
+  expect(reports.alpha!.peerRequest).toBeUndefined()
   health = { alpha: 'up', beta: 'dead', gamma: 'dead' }
   nodes.alpha.notices.post('errors', ['PING'])
-  expect(reports.alpha!.aside).toBeUndefined()
+  expect(reports.alpha!.peerRequest).toBeUndefined()
 })

@@ -124,17 +124,17 @@ test('after stop nothing happens', () => {
   expect([performed.length, wakes.at(-1)!.cancelled]).toEqual([before, true])
 })
 
-test('turns are delivered after the other events that arrive with them, and keep their order', async () => {
+test('read marks are delivered after the other events that arrive with them, and keep their order', async () => {
   const seen: string[] = []
   const post = readMarksLast((event: Event) => seen.push('atMs' in event ? `${event.type} ${event.atMs}` : event.type))
   await new Promise<void>(done => {
     // Two pipes that can be read in the same round.
     setImmediate(() => {
-      post({ type: 'turn', atMs: 1, lateMs: 0 })
-      post({ type: 'turn', atMs: 2, lateMs: 0 })
+      post({ type: 'readMark', atMs: 1, lateMs: 0 })
+      post({ type: 'readMark', atMs: 2, lateMs: 0 })
       post({ type: 'ping', name: 'gateway', atMs: 0 })
       setImmediate(done)
     })
   })
-  expect(seen).toEqual(['ping 0', 'turn 1', 'turn 2'])
+  expect(seen).toEqual(['ping 0', 'readMark 1', 'readMark 2'])
 })

@@ -194,7 +194,7 @@ export class Transition {
     if (line.type === 'heard') {
       if (!this.setting.witness) this.recordHeartbeat(at, line.heard)
       this.feed(at, line)
-    } else if (line.type === 'turn') this.feed(at, line)
+    } else if (line.type === 'readMark') this.feed(at, line)
     else if (line.type === 'gen') this.side(at).gen = Math.max(this.side(at).gen, line.gen)
   }
 
@@ -248,13 +248,13 @@ export class Transition {
     const [after, effects] = step(side.cluster, event, this.nowMs)
     side.cluster = after
     for (const effect of effects) this.perform(at, effect)
-    if (effects.length > 0 || event.type === 'turn') this.toBeat(at, { type: 'alive', turnMs: this.nowMs })
+    if (effects.length > 0 || event.type === 'readMark') this.toBeat(at, { type: 'alive', activeAtMs: this.nowMs })
   }
 
   private perform(at: At, effect: Effect): void {
     switch (effect.type) {
       case 'publish':
-        return this.toBeat(at, { type: 'report', report: effect.report, turnMs: this.nowMs })
+        return this.toBeat(at, { type: 'report', report: effect.report, activeAtMs: this.nowMs })
       case 'run':
         return this.begin(at, effect.job)
       case 'hold':

@@ -81,7 +81,7 @@ test('bin/watchdog is told how long the groups may run: up to a deadtime, or the
   createInterface({ input: socket }).on('line', line => toldMs.push(Number(line.split(' ')[0])))
   const untilTold = (limit: () => object, isMet: (ms: number) => boolean) =>
     vi.waitFor(() => {
-      alice.manager.send({ type: 'alive', turnMs: nowMs(), mayBatch: false, ...limit() })
+      alice.manager.send({ type: 'alive', activeAtMs: nowMs(), mayBatch: false, ...limit() })
       expect(toldMs.slice(-1).filter(isMet), String(toldMs)).toHaveLength(1)
     }, patienceMs)
   await untilTold(
@@ -100,7 +100,7 @@ describe('two heartbeat processes hear each other', () => {
     const [alice, bob] = await Promise.all(hostNames.map(name => launch(name)))
     startHeartbeats(alice!.manager, settingsOf('alice', [linksOf[kind]!('alice')]))
     // The first heartbeats of alice find no listener.
-    for (const _ of [1, 2]) await alice!.manager.until('a turn', ofType('turn'), alice!.manager.lines.length)
+    for (const _ of [1, 2]) await alice!.manager.until('a read mark', ofType('readMark'), alice!.manager.lines.length)
     startHeartbeats(bob!.manager, settingsOf('bob', [linksOf[kind]!('bob')]))
     await Promise.all([untilHeard(alice!), untilHeard(bob!)])
     for (const node of [alice!, bob!]) {
@@ -154,7 +154,7 @@ describe('two heartbeat processes hear each other', () => {
   })
 })
 
-describe('the turn messages to the manager', () => {
+describe('the read mark messages to the manager', () => {
   test('come each keepalive, and within 500 ms after a peer has been silent for warntime and for deadtime', async () => {
     const { alice, bob } = await startPair(() => [linksOf['bcast']!('alice')])
     await hearMore(alice, 3)
@@ -162,16 +162,16 @@ describe('the turn messages to the manager', () => {
     await bob.beat.ended
     const endedMs = nowMs()
     await alice.manager.until(
-      'a turn after deadtime',
-      ofType('turn', line => line.atMs >= endedMs + timing.deadtimeMs + 500),
+      'a read mark after deadtime',
+      ofType('readMark', line => line.atMs >= endedMs + timing.deadtimeMs + 500),
     )
     const lastMs = alice.manager.lines.filter(ofType('heard')).at(-1)!.heard.atMs
-    const turns = alice.manager.lines.filter(ofType('turn')).map(line => line.atMs)
+    const readMarks = alice.manager.lines.filter(ofType('readMark')).map(line => line.atMs)
     for (const limitMs of [timing.warntimeMs, timing.deadtimeMs]) {
-      const first = turns.find(atMs => atMs >= lastMs + limitMs)!
+      const first = readMarks.find(atMs => atMs >= lastMs + limitMs)!
       expect(first - lastMs - limitMs).toBeLessThan(500)
     }
-    expect(turns.length).toBeGreaterThan(20)
+    expect(readMarks.length).toBeGreaterThan(20)
   })
 
   test('a heartbeat process that was paused reports the pause, and refuses the heartbeats that arrived meanwhile', async () => {
@@ -181,17 +181,17 @@ describe('the turn messages to the manager', () => {
     await sleep(1500)
     const from = alice.manager.lines.length
     alice.beat.process.kill('SIGCONT')
-    const turn = await alice.manager.until(
-      'late turn',
-      ofType('turn', line => line.lateMs > 1000),
+    const readMark = await alice.manager.until(
+      'late read mark',
+      ofType('readMark', line => line.lateMs > 1000),
       from,
     )
     const heard = await alice.manager.until(
       'heartbeat',
-      ofType('heard', line => line.heard.atMs >= turn.atMs),
+      ofType('heard', line => line.heard.atMs >= readMark.atMs),
       from,
     )
-    expect(heard.heard.echoedSentAtMs).toBeGreaterThanOrEqual(turn.atMs - 1)
+    expect(heard.heard.echoedSentAtMs).toBeGreaterThanOrEqual(readMark.atMs - 1)
     const { pauses, refused } = await alice.manager.stats()
     expect(pauses).toBe(1)
     expect(refused['stale']).toBeGreaterThan(5)
@@ -423,8 +423,8 @@ describe('the heartbeat process', () => {
     )
     manager.send({ type: 'stats?' })
     startHeartbeats(newer, settingsOf('alice', [linksOf['bcast']!('alice')]))
-    await newer.until('turn', ofType('turn'))
-    expect(manager.lines.filter(ofType('turn'))).toEqual([])
+    await newer.until('a read mark', ofType('readMark'))
+    expect(manager.lines.filter(ofType('readMark'))).toEqual([])
     newer.close()
   })
 
@@ -463,7 +463,7 @@ describe('the heartbeat process', () => {
   test('sends the last report to the peer, then exits with code 0', async () => {
     const { alice, bob } = await startPair(() => [linksOf['bcast']!('alice')])
     const left = { ...quiet, leaving: true, left: true, dead: [], idle: [], claims: [] }
-    alice.manager.send({ type: 'report', report: left, turnMs: nowMs() })
+    alice.manager.send({ type: 'report', report: left, activeAtMs: nowMs() })
     alice.manager.send({ type: 'end' })
     expect(await alice.beat.ended).toBe(0)
     await bob.manager.until(

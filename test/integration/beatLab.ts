@@ -226,5 +226,5 @@ export function settingsOf(self: HostName, links: readonly Link[], changes: Part
 /** Sends the settings and a first report. After that, the heartbeat process sends heartbeats. */
 export function startHeartbeats(manager: Manager, settings: BeatSettings): void {
   manager.send({ type: 'settings', settings })
-  manager.send({ type: 'report', report: { ...quiet, dead: [], idle: [], claims: [] }, turnMs: nowMs() })
+  manager.send({ type: 'report', report: { ...quiet, dead: [], idle: [], claims: [] }, activeAtMs: nowMs() })
 }

@@ -69,20 +69,20 @@ async function takeOverWitness() {
   await ended(gamma.daemon!)
   const socket = connect(join(gamma.runDir, 'beat.sock')).resume()
   const send = (line: object) => socket.write(formatLine(line))
-  const alive = setInterval(() => send({ type: 'alive', turnMs: nowMs() }), 100)
+  const alive = setInterval(() => send({ type: 'alive', activeAtMs: nowMs() }), 100)
   hangUp = () => {
     clearInterval(alive)
     socket.destroy()
   }
   const settings = { ...heartbeatSettings(own, 1, false), groups: [web] }
   const honest: Report = {
-    ...{ ...noNodeFlags, readsAsides: true, longGrace: true, keepsRecords: true, lacksRecords: true },
+    ...{ ...noNodeFlags, readsPeerRequests: true, longGrace: true, keepsRecords: true, lacksRecords: true },
     ...{ nodes, splitPolicy: 'take', configDigest: own.configDigest, groupsDigest: settingsOn(alpha).groupsDigest },
     ...{ dead: new Set(), idle: new Set(), pings: 0, claims: new Map() },
   }
   const say = (lie: Partial<Report>, more: Partial<BeatSettings> = {}): void => {
     send({ type: 'settings', settings: { ...settings, ...more } })
-    send({ type: 'report', report: toWire({ ...honest, ...lie }), turnMs: nowMs() })
+    send({ type: 'report', report: toWire({ ...honest, ...lie }), activeAtMs: nowMs() })
   }
   return { say, settings }
 }
@@ -108,7 +108,7 @@ const lies: Record<Exclude<keyof Report, (typeof nodeFlags)[number]>, readonly P
   suspension: [
     { ...claiming({}), suspension: { epoch, disarmedEndMs: 2 ** 40, maintainedEndMs: 2 ** 40, groups: [web] } },
   ],
-  aside: [{ aside: JSON.stringify({ notices, question: { id: 'a', groups: [] } }) }],
+  peerRequest: [{ peerRequest: JSON.stringify({ notices, question: { id: 'a', groups: [] } }) }],
   dead: [{ dead: new Set(nodes) }],
   idle: [{ idle: new Set(nodes) }],
   exempt: [{ exempt: nodes }],

@@ -102,7 +102,7 @@ export function newWorld(links: readonly LinkName[] = [eth0]): World {
       machines.set(place, { state: newBeat, lines: [], sent: [], pausedUntilMs: 0, exited: false })
       // A readable boot. Its first 16 characters must differ for each start.
       world.post(place, { type: 'settings', config, boot: `${place}-${world.nowMs}`.padEnd(32, '.') })
-      world.post(place, { type: 'report', report: quiet, turnMs: world.nowMs })
+      world.post(place, { type: 'report', report: quiet, activeAtMs: world.nowMs })
     },
     post(place, event) {
       const machine = world.machine(place)

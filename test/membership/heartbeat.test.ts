@@ -27,7 +27,7 @@ describe('the schedule', () => {
     const [set, first] = beatStep(newBeat, { type: 'settings', config, boot: 'b'.repeat(32) }, 0)
     expect(first).toEqual([])
     const [, ticked] = beatStep(set, { type: 'timer' }, 1000)
-    expect(ticked).toEqual([{ type: 'tell', line: { type: 'turn', atMs: 1000, lateMs: 0 } }])
+    expect(ticked).toEqual([{ type: 'tell', line: { type: 'readMark', atMs: 1000, lateMs: 0 } }])
   })
 
   test('ignores a timer event that is too early', () => {
@@ -52,9 +52,9 @@ describe('the schedule', () => {
     const world = pair()
     world.run(1500)
     const before = world.machine('alice').sent.length
-    world.post('alice', { type: 'report', report: { ...quiet, claims: new Map() }, turnMs: 1500 })
+    world.post('alice', { type: 'report', report: { ...quiet, claims: new Map() }, activeAtMs: 1500 })
     expect(world.machine('alice').sent.length).toBe(before)
-    world.post('alice', { type: 'report', report: { ...quiet, standby: true }, turnMs: 1500 })
+    world.post('alice', { type: 'report', report: { ...quiet, standby: true }, activeAtMs: 1500 })
     expect(world.machine('alice').sent.length).toBe(before + 1)
     world.run(1)
     expect(world.lastHeard('bob')).toMatchObject({ atMs: 1501, report: { standby: true } })
@@ -67,7 +67,7 @@ describe('the schedule', () => {
     world.run(1500)
     const before = world.machine('alice').sent.length
     const say = (changes: Partial<Report>): void =>
-      world.post('alice', { type: 'report', report: { ...quiet, ...changes }, turnMs: 1500 })
+      world.post('alice', { type: 'report', report: { ...quiet, ...changes }, activeAtMs: 1500 })
     for (let pings = 1; pings <= 30; pings += 1) say({ pings })
     expect(world.machine('alice').sent.length).toBe(before + newsAtOnce)
     world.run(49)
@@ -83,7 +83,7 @@ describe('the schedule', () => {
     expect(world.machine('alice').sent.length).toBe(before + newsAtOnce + 2) // the urgent heartbeat contained all waiting changes
     world.run(1000)
     say({ pings: 32 })
-    expect(world.lines('alice', 'turn').map(({ atMs }) => atMs % 1000)).toEqual([0, 0]) // at keepalives only
+    expect(world.lines('alice', 'readMark').map(({ atMs }) => atMs % 1000)).toEqual([0, 0]) // at keepalives only
     expect(world.machine('alice').sent.length).toBe(before + newsAtOnce + 4)
   })
 
@@ -103,7 +103,7 @@ describe('the schedule', () => {
           },
         ],
       ])
-      world.post('alice', { type: 'report', report: { ...quiet, claims } satisfies Report, turnMs: world.nowMs })
+      world.post('alice', { type: 'report', report: { ...quiet, claims } satisfies Report, activeAtMs: world.nowMs })
       return world.machine('alice').sent.length
     }
     const first = say(1)
@@ -115,7 +115,7 @@ describe('the schedule', () => {
     const world = pair()
     world.run(5010)
     expect(world.lastHeard('bob')!.managerAgeMs).toBe(5000)
-    world.post('alice', { type: 'alive', turnMs: 4900 })
+    world.post('alice', { type: 'alive', activeAtMs: 4900 })
     world.run(1500)
     expect(world.lastHeard('bob')!.managerAgeMs).toBe(1100)
     world.run(100_000)
@@ -409,7 +409,7 @@ describe('generations', () => {
   })
 })
 
-describe('turns', () => {
+describe('read marks', () => {
   test('are sent at each keepalive, and when silence reaches a limit', () => {
     const world = newWorld()
     world.start('alice')
@@ -419,11 +419,11 @@ describe('turns', () => {
     expect(heardAtMs).toBe(2001)
     world.kill('bob')
     world.run(12_000)
-    const turns = world.lines('alice', 'turn').map(({ atMs }) => atMs)
-    expect(turns.slice(2)).toEqual([
+    const readMarks = world.lines('alice', 'readMark').map(({ atMs }) => atMs)
+    expect(readMarks.slice(2)).toEqual([
       3000, 4000, 5000, 5001, 6000, 7000, 8000, 9000, 10_000, 11_000, 12_000, 12_001, 13_000, 14_000,
     ])
-    expect(world.lines('alice', 'turn').every(({ lateMs }) => lateMs === 0)).toBe(true)
+    expect(world.lines('alice', 'readMark').every(({ lateMs }) => lateMs === 0)).toBe(true)
   })
 
   test('contain the delay', () => {
@@ -431,10 +431,10 @@ describe('turns', () => {
     world.start('alice')
     world.machine('alice').pausedUntilMs = 1400
     world.run(3000)
-    expect(world.lines('alice', 'turn')).toEqual([
-      { type: 'turn', atMs: 1400, lateMs: 400 },
-      { type: 'turn', atMs: 2000, lateMs: 0 },
-      { type: 'turn', atMs: 3000, lateMs: 0 },
+    expect(world.lines('alice', 'readMark')).toEqual([
+      { type: 'readMark', atMs: 1400, lateMs: 400 },
+      { type: 'readMark', atMs: 2000, lateMs: 0 },
+      { type: 'readMark', atMs: 3000, lateMs: 0 },
     ])
     expect(world.machine('alice').state.counts).toMatchObject({ pauses: 0, longestLateMs: 400 })
   })
@@ -454,7 +454,7 @@ describe('a pause', () => {
     const before = world.machine('alice').lines.length
     world.run(1)
     const linesForManager = world.machine('alice').lines.slice(before)
-    expect(linesForManager.map(({ line }) => line)).toEqual([{ type: 'turn', atMs: 8300, lateMs: 5300 }])
+    expect(linesForManager.map(({ line }) => line)).toEqual([{ type: 'readMark', atMs: 8300, lateMs: 5300 }])
     expect(world.machine('alice').state.counts).toMatchObject({ stale: 6, pauses: 1 })
     world.run(1000)
     expect(world.lastHeard('alice')).toMatchObject({ atMs: 9001, echoedSentAtMs: 8300 })
@@ -471,7 +471,7 @@ describe('a pause', () => {
   test('a peer learns that its heartbeats were read but did not count', () => {
     const world = paused()
     world.run(5800)
-    world.post('alice', { type: 'report', report: { ...quiet, standby: true }, turnMs: 8300 })
+    world.post('alice', { type: 'report', report: { ...quiet, standby: true }, activeAtMs: 8300 })
     const { echoes } = world.machine('alice').sent.at(-1)!.datagram
     expect(echoes).toMatchObject([{ peer: 'bob', counted: false }])
     world.run(2)
@@ -531,9 +531,9 @@ describe('a pause', () => {
     const world = paused()
     world.kill('bob')
     world.run(20_000)
-    const turns = world.lines('alice', 'turn').map(({ atMs }) => atMs)
-    expect(turns).toContain(8300 + timing.warntimeMs)
-    expect(turns).toContain(8300 + timing.deadtimeMs)
+    const readMarks = world.lines('alice', 'readMark').map(({ atMs }) => atMs)
+    expect(readMarks).toContain(8300 + timing.warntimeMs)
+    expect(readMarks).toContain(8300 + timing.deadtimeMs)
   })
 })
 
@@ -586,7 +586,7 @@ describe('managers and settings', () => {
     ).toEqual([
       { type: 'link', peer: 'bob', link: eth0, up: true },
       { type: 'heard', heard },
-      { type: 'turn', atMs: world.nowMs, lateMs: 0 },
+      { type: 'readMark', atMs: world.nowMs, lateMs: 0 },
     ])
   })
 
@@ -607,7 +607,7 @@ describe('managers and settings', () => {
     const [lastHeartbeat] = linesForManager(() => {})
     expect(lastHeartbeat).toMatchObject({ from: 'bob', atMs: expect.closeTo(2500, -3), report: { claims: new Map() } })
     const [goodbye] = linesForManager(world => {
-      world.post('bob', { type: 'report', report: { ...quiet, leaving: true, left: true }, turnMs: world.nowMs })
+      world.post('bob', { type: 'report', report: { ...quiet, leaving: true, left: true }, activeAtMs: world.nowMs })
       world.run(100)
     })
     expect(goodbye?.report?.left).toBe(true)
@@ -619,7 +619,7 @@ describe('managers and settings', () => {
     const { sent } = world.machine('alice')
     const say = (dead: readonly NodeId[]) => {
       const before = sent.length
-      world.post('alice', { type: 'report', report: { ...quiet, dead: new Set(dead) }, turnMs: world.nowMs })
+      world.post('alice', { type: 'report', report: { ...quiet, dead: new Set(dead) }, activeAtMs: world.nowMs })
       return sent.slice(before).map(({ datagram }) => [...datagram.report.dead])
     }
     const [bob, carol] = ['bob', 'carol'] as NodeId[]

@@ -110,9 +110,9 @@ describe('encoding', () => {
   })
 
   test('a peer request travels at the end, unless there is no room for it', () => {
-    const withPeerRequest = (aside?: string): Datagram => ({
+    const withPeerRequest = (peerRequest?: string): Datagram => ({
       ...sample,
-      report: { ...report, readsAsides: true, aside },
+      report: { ...report, readsPeerRequests: true, peerRequest },
     })
     const plain = encode(book, 3, withPeerRequest())
     const longer = encode(book, 3, withPeerRequest('hi'))

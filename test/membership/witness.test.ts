@@ -30,7 +30,7 @@ function after(said: Partial<Datagram>) {
     realtime: false,
   }
   const [set] = beatStep(newBeat, { type: 'settings', config, boot }, 0)
-  const [sending] = beatStep(set, { type: 'report', report: quiet, turnMs: 0 }, 0)
+  const [sending] = beatStep(set, { type: 'report', report: quiet, activeAtMs: 0 }, 0)
   return beatStep(sending, { type: 'datagram', datagram: { ...plain, ...said }, link: eth0 }, 1)[0]
 }
 
@@ -48,8 +48,8 @@ test('the witness can raise a guessed count of starts, but not to its end', () =
 })
 
 test('the witness cannot shorten the grace, nor silence or make peer requests', () => {
-  const { report } = after({ report: { ...quiet, aside: '{}' } }).peers[1]!.lastHeard!
-  expect(report).toMatchObject({ longGrace: true, readsAsides: true, aside: undefined })
+  const { report } = after({ report: { ...quiet, peerRequest: '{}' } }).peers[1]!.lastHeard!
+  expect(report).toMatchObject({ longGrace: true, readsPeerRequests: true, peerRequest: undefined })
 })
 
 test('a witness with a key of its own cannot pass for an earlier release', () => {

@@ -151,7 +151,7 @@ export class Law extends DataHistory {
     const isCutAgain =
       before.standing.isolated && after.standing.isolated && after.members.wokeAtMs > before.members.wokeAtMs
     if (isCutAgain) this.managerResumed(host)
-    if (event.type === 'turn' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
+    if (event.type === 'readMark' && !after.readMarkWasLate && !isBack) this.checkDeaths(host, after)
     if (before.members.peers !== after.members.peers) this.checkDeadReported(host, after)
     const record = this.recordOf(host)
     record.highestCeiling = Math.max(record.highestCeiling, after.disk.saved.epochCeiling)
@@ -308,8 +308,8 @@ export class Law extends DataHistory {
     record.cutFrom.delete(node)
     if (this.isUnheardBy(this.world.host(node), host)) record.cutFrom.add(node)
     const silentMs = nowMs - (record.provenAliveMs.get(node) ?? Number.NEGATIVE_INFINITY)
-    const turnMs = host.manager!.cluster.members.readMarkAtMs + host.clockZeroMs
-    const behindMs = nowMs - turnMs
+    const readMarkAtMs = host.manager!.cluster.members.readMarkAtMs + host.clockZeroMs
+    const behindMs = nowMs - readMarkAtMs
     // If a power switch says that the node is off, the node may be declared dead before it has been silent for deadtime.
     if (host.manager!.cluster.members.peers.get(node)!.fenced !== undefined) return
     this.check(

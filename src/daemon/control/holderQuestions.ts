@@ -94,8 +94,8 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     const ready = [...answers.values()].filter(answer => answer !== undefined)
     // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
     const peers = [...state().members.peers.values()]
-    const isKnown = peers.every(peer => peer.report?.readsAsides)
-    const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsAsides)
+    const isKnown = peers.every(peer => peer.report?.readsPeerRequests)
+    const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsPeerRequests)
     const isFree = question === undefined && ready.length === 0
     const request = isFree
       ? { facts: isKnown ? facts.note() : undefined, notices: isHeard ? notices.note() : undefined }
@@ -108,7 +108,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function publish(next: Report): void {
     report = next
     sent = peerRequestNow()
-    options.publish({ ...next, readsAsides: true, aside: sent })
+    options.publish({ ...next, readsPeerRequests: true, peerRequest: sent })
   }
 
   function update(): void {
@@ -146,7 +146,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function look(): void {
     let now = ''
     for (const { health, report } of state().members.peers.values())
-      now += `${health} ${report && !report.readsAsides} ${report?.aside}\n`
+      now += `${health} ${report && !report.readsPeerRequests} ${report?.peerRequest}\n`
     if (now === seen) return
     seen = now
     const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
@@ -257,13 +257,13 @@ const keyOf = ({ name }: Group): string => fnv1a(name).toString(36)
 /** A version that does not know peer requests would drop the whole heartbeat. */
 const allRead = ({ members }: Cluster): boolean =>
   [...members.peers.values()].every(
-    ({ health, report }) => health === 'dead' || (report?.readsAsides ?? health === 'unseen'),
+    ({ health, report }) => health === 'dead' || (report?.readsPeerRequests ?? health === 'unseen'),
   )
 
 function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const peer = members.peers.get(node)
-  if (peer?.report?.aside === undefined || peer.health === 'dead') return undefined
-  return parseJson(PeerRequest, peer.report.aside) // a later version may use peer requests for something else
+  if (peer?.report?.peerRequest === undefined || peer.health === 'dead') return undefined
+  return parseJson(PeerRequest, peer.report.peerRequest) // a later version may use peer requests for something else
 }
 
 /** Returns a function that runs the work that it is given, one piece after the other. */

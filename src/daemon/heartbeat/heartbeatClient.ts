@@ -101,7 +101,7 @@ export interface HeartbeatClient {
   close(): void
 }
 
-type ReadMark = Extract<Event, { type: 'turn' }>
+type ReadMark = Extract<Event, { type: 'readMark' }>
 
 /** How long tandemd waits for the heartbeat process to send its last heartbeats and exit. */
 const endLimitMs = 1_000
@@ -232,7 +232,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     readMarkAtMs = line.atMs
     if (readMark === undefined) queueMicrotask(passReadMark)
     else postReadMark(readMark)
-    readMark = { type: 'turn', atMs: line.atMs, lateMs: line.lateMs }
+    readMark = { type: 'readMark', atMs: line.atMs, lateMs: line.lateMs }
   }
 
   function passReadMark(): void {
@@ -252,7 +252,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   function tellAlive(mayBatch: boolean): void {
     if (!mayBatch) skipping.stir()
     const skipUntilMs = skipping.begin(options.skipUntilMs?.() ?? 0)
-    send({ type: 'alive', turnMs: nowMs(), mayBatch, skipUntilMs, ...options.holdLimit?.() })
+    send({ type: 'alive', activeAtMs: nowMs(), mayBatch, skipUntilMs, ...options.holdLimit?.() })
   }
 
   function take(value: unknown): void {
@@ -282,7 +282,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       case 'unproven':
       case 'twin':
         return post(line)
-      case 'turn':
+      case 'readMark':
         return takeReadMark(line)
       case 'stats':
         stats = line.stats
@@ -328,7 +328,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     report = next
     skipping.stir()
     if (!ready) return
-    send({ type: 'report', report: toWire(next, told), turnMs: nowMs() })
+    send({ type: 'report', report: toWire(next, told), activeAtMs: nowMs() })
     told = next
   }
 

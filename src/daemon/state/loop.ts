@@ -124,6 +124,6 @@ export function startLoop(
 export const readMarksLast =
   (post: (event: Event) => void): ((event: Event) => void) =>
   event => {
-    if (event.type === 'turn') setImmediate(() => post(event))
+    if (event.type === 'readMark') setImmediate(() => post(event))
     else post(event)
   }

@@ -30,7 +30,7 @@ export function timingFeature({ dirs, say, settings, node }: Daemon, history: Hi
     return {
       fromBeat(event) {
         // A new connection may begin with an older read mark, which has not waited for this node.
-        const own = event.type === 'turn' && event.atMs < joinedMs ? { ...event, atMs: joinedMs } : event
+        const own = event.type === 'readMark' && event.atMs < joinedMs ? { ...event, atMs: joinedMs } : event
         gaps.see(own, tools.settings.timing, tools.heartbeat.links)
       },
       status(status) {

@@ -93,7 +93,7 @@ export function openGapMeter(
         for (const atMs of event.heard.earlierAtMs ?? []) heard(event.heard, atMs, timing)
         heard(event.heard, event.heard.atMs, timing)
       }
-      if (event.type !== 'turn') return
+      if (event.type !== 'readMark') return
       const [day, atMs] = [today(timing.keepaliveMs), nowMs()]
       day.beatDelayMs = Math.max(day.beatDelayMs, Math.round(event.lateMs))
       const waitedMs = atMs - event.atMs

@@ -143,8 +143,8 @@ export class SimulatedHost implements Host {
     // A read mark says that the heartbeat process has read all its sockets, and lets the manager declare silent peers dead.
     // Deliver these events last, so that the manager first sees the heartbeats that arrived during its pause.
     const unread = manager.unread.splice(0)
-    for (const event of unread) if (event.type !== 'turn') this.feed(event)
-    for (const event of unread) if (event.type === 'turn') this.feed(event)
+    for (const event of unread) if (event.type !== 'readMark') this.feed(event)
+    for (const event of unread) if (event.type === 'readMark') this.feed(event)
     if (this.manager === manager && (manager.disconnected || this.beat === undefined)) {
       manager.disconnected = false
       this.connect()
@@ -207,7 +207,7 @@ export class SimulatedHost implements Host {
     }
     tellTerms(this, manager)
     const { lastReport } = manager.cluster
-    if (lastReport !== undefined) sendToBeat(this, { type: 'report', report: lastReport, turnMs: this.localMs })
+    if (lastReport !== undefined) sendToBeat(this, { type: 'report', report: lastReport, activeAtMs: this.localMs })
   }
 
   /**

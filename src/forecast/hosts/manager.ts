@@ -45,7 +45,7 @@ function stepManager(host: Host, manager: Manager, event: Event): void {
     if (host.manager !== manager) return
   }
   tellTerms(host, manager)
-  if (effects.length > 0 || event.type === 'turn') sendToBeat(host, { type: 'alive', turnMs: host.localMs })
+  if (effects.length > 0 || event.type === 'readMark') sendToBeat(host, { type: 'alive', activeAtMs: host.localMs })
   wakeManager(host, manager)
 }
 
@@ -77,7 +77,7 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
       // Heartbeats contain numbers instead of the names of nodes and groups, and the numbers depend on the configuration files. So
       // the manager passes its status report to the heartbeat process only while both use the same version of these files.
       if (host.beat?.sentFiles === host.files)
-        sendToBeat(host, { type: 'report', report: effect.report, turnMs: host.localMs })
+        sendToBeat(host, { type: 'report', report: effect.report, activeAtMs: host.localMs })
       return
     case 'run':
       world.rules.jobBegins(host, effect.job)

@@ -32,7 +32,7 @@ function open({ longGrace = true, exactLease = true } = {}) {
   })
   const reload = () => feature.join!({ settings, heartbeat: { links: () => [] } } as never)
   let hooks = reload()
-  const readMark = (atMs: number) => hooks.fromBeat!({ type: 'turn', atMs, lateMs: 0 })
+  const readMark = (atMs: number) => hooks.fromBeat!({ type: 'readMark', atMs, lateMs: 0 })
   return {
     said,
     readMark,

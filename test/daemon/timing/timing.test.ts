@@ -49,7 +49,7 @@ function hear(gapMs: number, count = 1, boot = 'first'): void {
 function turn(lateMs: number, waitedMs: number): void {
   const link = (name: string, longestGapS: number) =>
     ({ name, state: 'up', received: 1, lost: 0, longestGapS }) as const
-  meter.see({ type: 'turn', atMs: nowMs - waitedMs, lateMs }, timing, () => [link('eth0', 1.02), link('eth1', 6)])
+  meter.see({ type: 'readMark', atMs: nowMs - waitedMs, lateMs }, timing, () => [link('eth0', 1.02), link('eth1', 6)])
 }
 
 const report = ({
