@@ -4,7 +4,10 @@ import { fromConda } from './conda.mjs'
 import { leftOut, testStep } from './steps.mjs'
 
 /** The parts that call Node.js. The core does not, so for the core one version is enough. */
-const unitTests = ['agents', 'beat', 'cli', 'daemon', 'versions'].map(name => `test/${name}`)
+const unitTests =
+  `agents beat bin cli common daemon etc-examples features files programs remote system tools views versions`
+    .split(' ')
+    .map(name => `test/${name}`)
 
 const nodeOf = version =>
   fromConda(version === 'newest' ? 'nodejs' : `nodejs=${version === '18' ? '18.19' : version}`, 'node')

@@ -77,7 +77,12 @@ export const suites = {
     // With --sample, a mutant ends at the first story that fails.
     steps: ({ words }) => [script('mutants', '--sample', '100000', '--seeds', '3000', ...words)],
   },
-  stories: { about: 'only the stories', skipsBuild: true, projects: ['unit'], files: ['test/stories.test.ts'] },
+  stories: {
+    about: 'only the stories',
+    skipsBuild: true,
+    projects: ['unit'],
+    files: ['test/simulator/stories.test.ts'],
+  },
   fencing: {
     about: 'simulated fail-overs with the real fencer',
     skipsBuild: true,

@@ -1,4 +1,4 @@
-/** What holds for the manual as a whole. test/readme.test.ts checks the links and commands of each page. */
+/** What holds for the manual as a whole. test/docs/readme.test.ts checks the links and commands of each page. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type } from '../cli/fake.ts'

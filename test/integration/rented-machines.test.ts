@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { address, blocks, ids, install, providers, standIn, token } from '../agents/cloudStandIns.ts'
+import { address, blocks, ids, install, providers, standIn, token } from '../etc-examples/cloudStandIns.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import {

@@ -1,4 +1,4 @@
-# All that the other modules ask of the machine. It decides nothing. The tests replace it by test/renewer/FakeKernel.pm.
+# All that the other modules ask of the machine. It decides nothing. The tests replace it by test/bin/renewer/FakeKernel.pm.
 package Lease::Kernel;
 use Lease::Common;
 use Errno;

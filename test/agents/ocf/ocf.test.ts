@@ -1,0 +1,171 @@
+/** OCF agents: their instance names, and what they need from Pacemaker. Only the agents that a test has written are run. */
+import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { afterAll, describe, expect, test } from 'vitest'
+import type { BindContext, Bound } from '../../../src/agents/base/agent.ts'
+import type { Host } from '../../../src/agents/base/host.ts'
+import { isProblem } from '../../../src/agents/base/results.ts'
+import { needsOf, sentenceOf } from '../../../src/agents/ocf/needs.ts'
+import { ocf, parseOcf } from '../../../src/agents/ocf/ocf.ts'
+import { monotonicClock } from '../../../src/system/clock.ts'
+import { textFiles } from '../../../src/system/durableFiles.ts'
+import { fileName } from '../../../src/system/logs.ts'
+import { type RunRequest, runner } from '../../../src/system/runner.ts'
+import { installed } from '../../madeUpHost/host.ts'
+
+const root = mkdtempSync(`${tmpdir()}/tandem-ocf-`)
+afterAll(() => rmSync(root, { recursive: true }))
+const noLease = { holdUntilMs: undefined }
+
+function bind(resource: string): Bound {
+  const agent = parseOcf(resource.split('::').slice(1))
+  if (isProblem(agent)) throw new Error(agent.problem)
+  return ocf(agent, { resource, directives: new Map() } as unknown as BindContext)
+}
+
+/** A node on which every agent is a script that keeps a state file in `disk`, named after the instance. */
+function newNode(disk = mkdtempSync(`${root}/disk-`)) {
+  const dir = mkdtempSync(`${root}/node-`)
+  const script = `state=${disk}/$OCF_RESOURCE_INSTANCE
+case $1 in start) echo up >$state ;; stop) rm -f $state ;; monitor) [ -e $state ] || exit 7; grep -q up $state ;; esac`
+  const run = runner(dir, monotonicClock)
+  const calls: RunRequest[] = []
+  const host = {
+    sinceBoot: textFiles(dir),
+    exists: existsSync,
+    run(request: RunRequest) {
+      calls.push(request)
+      return run({ ...request, file: '/bin/sh', args: ['-c', script, 'agent', ...request.args] })
+    },
+  } as unknown as Host
+  const leave = (resource: string, ending: string, text = ''): void =>
+    writeFileSync(`${dir}/${fileName(resource)}.${ending}`, text)
+  return { host, calls, disk, leave, states: () => readdirSync(disk) }
+}
+
+installed({})
+
+describe('the instance name', () => {
+  const resource = 'ocf::test:db::password=hunter2'
+  const long = 'ocf_test_db_password_hunter2'
+  const short = expect.stringMatching(/^db_[0-9a-f]{10}$/)
+
+  test('never shows a parameter on a node without an earlier release, and only running resources get no probes', async () => {
+    const { host, calls, leave } = newNode()
+    const bound = bind(resource)
+    await bound.monitor(host)
+    leave(resource, 'started-by', '/agent\nunsure\n')
+    await bound.start(host, noLease)
+    await bound.monitor(host)
+    await bound.stop(host)
+    leave(resource, 'started-by', '\n')
+    await bound.monitor(host)
+    expect(calls.map(({ env }) => env?.['OCF_RESOURCE_INSTANCE'])).toEqual(Array(5).fill(short))
+    expect(calls.map(({ env }) => env?.['OCF_RESKEY_CRM_meta_interval'])).toEqual(['0', '0', '10000', '0', '0'])
+  })
+
+  test('stays short after a crash between the record of a start and the call of the agent', async () => {
+    const { host, calls, leave } = newNode()
+    await bind(resource).monitor(host)
+    leave(resource, 'started-by', '/agent\nunsure\n')
+    await bind(resource).monitor(host)
+    await bind(resource).stop(host)
+    expect(calls.map(({ env }) => env?.['OCF_RESOURCE_INSTANCE'])).toEqual([short, short, short])
+  })
+
+  test('a probe that the core asks for is one, even after a start', async () => {
+    const { host, calls } = newNode()
+    const bound = bind(resource)
+    await bound.start(host, noLease)
+    await bound.monitor(host, 'probe')
+    await bound.monitor(host)
+    expect(calls.map(({ env }) => env?.['OCF_RESKEY_CRM_meta_interval'])).toEqual(['0', '0', '10000'])
+  })
+
+  test('differs between resources of one agent, and fits into a file name', async () => {
+    const { host, states } = newNode()
+    for (const end of ['a/b', 'a_b']) await bind(`ocf::test:db::x=${'y'.repeat(400)}${end}`).start(host, noLease)
+    expect(states()).toEqual([short, short])
+  })
+
+  test.each([
+    ['its record', { 'started-by': '/agent\n' }],
+    ['the record of a start during which it crashed', { 'started-by': '/agent\nunsure\n', 'start.log': '' }],
+    ['only a log', { 'start.log': '' }],
+    ['its record, after this release had run before it', { 'started-by': '/agent\n', 'no-long-name': '' }],
+  ])('stays long until the stop if an earlier release has left %s', async (_, traces) => {
+    const { host, disk, leave, states } = newNode()
+    writeFileSync(`${disk}/${long}`, 'up')
+    for (const [ending, text] of Object.entries(traces)) leave(resource, ending, text)
+    for (let restarts = 0; restarts < 2; restarts++) {
+      expect(await bind(resource).monitor(host)).toEqual({ status: 'running' })
+      expect([await bind(resource).start(host, noLease), states()]).toEqual([{ ok: true }, [long]])
+    }
+    expect([await bind(resource).stop(host), states()]).toEqual([{ ok: true }, []])
+    await bind(resource).start(host, noLease)
+    expect(states()).toEqual([short])
+  })
+
+  test.each([
+    ['up', long],
+    ['dead', short],
+  ])('a state "%s" that appears with the shared disk is not left behind', async (state, name) => {
+    const { host, disk, leave, states } = newNode()
+    leave(resource, 'monitor.log')
+    const bound = bind(resource)
+    expect((await bound.monitor(host)).status).toBe('stopped')
+    writeFileSync(`${disk}/${long}`, state)
+    expect([await bound.start(host, noLease), states()]).toEqual([{ ok: true }, [name]])
+    await bound.stop(host)
+    expect(states()).toEqual([])
+  })
+
+  test('a start under the short name is found without its record', async () => {
+    const first = newNode()
+    await bind(resource).start(first.host, noLease)
+    const { host, leave, states } = newNode(first.disk)
+    leave(resource, 'start.log')
+    const bound = bind(resource)
+    expect((await bound.monitor(host)).status).toBe('running')
+    await bound.stop(host)
+    expect(states()).toEqual([])
+  })
+
+  test('an iSCSI disk keeps the serial number that its agent derived from the long name', async () => {
+    const { host, calls } = newNode()
+    await bind('ocf::heartbeat:iSCSILogicalUnit::lun=1').monitor(host)
+    await bind('ocf::heartbeat:iSCSILogicalUnit::scsi_sn=own').monitor(host)
+    expect(calls[0]?.env).toMatchObject({ OCF_RESKEY_scsi_id: 'ocf_heartbeat_iS', OCF_RESKEY_scsi_sn: '421472d5' })
+    expect(calls[1]?.env).toMatchObject({ OCF_RESKEY_scsi_sn: 'own' })
+  })
+})
+
+describe('an agent of another provider', () => {
+  function needs(text: string): string {
+    const dir = mkdtempSync(`${root}/agent-`)
+    writeFileSync(`${dir}/db`, `#!/bin/sh\n${text}\n`)
+    writeFileSync(`${dir}/db-common.sh`, 'report() {\n  attrd_updater -n up -U 1\n}\n')
+    return needsOf({ provider: 'own', type: 'db', parameters: {} }, `${dir}/db`).map(sentenceOf).join()
+  }
+  const promote = 'cat <<END\n<resource-agent name="db">\n<action name="promote" timeout="9s"/>\n</resource-agent>\nEND'
+
+  test.each([
+    [promote, 'ocf:own:db needs promotion, but'],
+    [`${promote}\nif ! ocf_is_ms; then\n  exit $OCF_ERR_CONFIGURED\nfi`, 'needs promotion'],
+    ['agent.add_action(name="promote", timeout=10)', 'needs promotion'],
+    ['case $1 in\n  start) crm_attribute -n x -v 1 ;;\nesac', 'program crm_attribute'],
+    ['MON="$HA_SBIN_DIR/crm_mon -1"\ndb_stop()\n{\n  $MON\n}\ndb_stop', 'program crm_mon'],
+    ['. $(dirname $0)/db-common.sh\nreport', 'program attrd_updater'],
+    ['if ocf_is_ms; then\n  true\nelse\n  cibadmin -Q\nfi', 'program cibadmin'],
+  ])('is named for %j', (text, said) => expect(needs(text)).toContain(said))
+
+  test.each([
+    '# crm_attribute is not needed\ntrue # nor crm_mon',
+    '<resource-agent>\n<longdesc>See crm_mon.</longdesc>\n<!-- <action name="promote"/> -->\n</resource-agent>',
+    'ocf_log info "try crm_resource --cleanup"',
+    `${promote}\nscore() {\n  crm_master -v 1\n}\nif ocf_is_ms; then\n  score\nfi\nocf_is_ms && score`,
+    'case $1 in\n  migrate_to)\n    crm_attribute -G ;;\n  start) true ;;\nesac',
+    'if command -v attrd_updater >/dev/null; then\n  attrd_updater -n x\nfi',
+    '. $(dirname $0)/db-common.sh',
+  ])('is not named for %j', text => expect(needs(text)).toBe(''))
+})

@@ -1,0 +1,24 @@
+/** What the builder may not name as a private Node.js. `npm run suite -- deb` builds and installs a package with one. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { inspectNode } from '../../scripts/privateNode.mjs'
+import { needs } from '../needs.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'tandem-private-node-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+const wrapper = join(folder, 'wrapper')
+writeFileSync(wrapper, `#!/bin/sh\nexec ${process.execPath} "$@"\n`, { mode: 0o755 })
+
+describe('with readelf', needs('binutils'), () => {
+  test.each([
+    ['a missing file', join(folder, 'none'), /does not exist; name bin\/node of an unpacked archive/],
+    ['a folder', folder, /is not a compiled program/],
+    ['a script that starts Node.js', wrapper, /is not a compiled program/],
+    ['a program that needs other libraries', '/bin/bash', /is not self-contained: it needs libtinfo/],
+    ['another program', '/bin/true', /is not a Node\.js/],
+  ])('%s is refused', (_, path, why) => {
+    expect(() => inspectNode(path)).toThrow(why)
+  })
+})
