@@ -17,7 +17,7 @@ import { recipesOf, surveyServices } from './recipes.ts'
 import { hasData, type Outline, removeRecord, runRecorded, type SetupRecord, saveRecord, undoOn } from './record.ts'
 import { endGuard, guardFiles, startAgain } from './services.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
-import { type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
+import { isTrue, type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
 
 export interface Run {
   readonly terminal: Terminal
@@ -120,7 +120,9 @@ const readBackStep = ([here]: Pair, { units, group }: Outline, mount: string): S
   says: 'ask the service where its data are, and whether it has its new settings',
   async run() {
     // After a crash during the setup, the other node may have the disk.
-    if ((await script(here.remote, 'mountpoint -q "$1"', [mount])) !== undefined) return undefined
+    const isHere = await isTrue(here.remote, 'mountpoint -q "$1"', [mount])
+    if (typeof isHere === 'string') return isHere
+    if (!isHere) return undefined
     const survey = await surveyServices(here, units, group)
     if (typeof survey === 'string') return survey
     const real = await printedLines(here.remote, 'for path; do realpath -m -- "$path"; done', survey.data)

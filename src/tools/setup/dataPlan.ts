@@ -31,7 +31,7 @@ import {
   reachStep,
   restartStep,
   type Server,
-  serverUnit,
+  serverUnits,
   settingsFile,
   startServerStep,
   whyServerIsUnfit,
@@ -63,7 +63,7 @@ import type { Outline } from './record.ts'
 import { copySettingsSteps, type Edit, editSteps, whyPipes } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
-import { filesStep, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
+import { filesStep, isTrue, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
@@ -131,7 +131,9 @@ interface Asked {
 async function askServices({ pair, answers, data }: Site): Promise<Asked | string> {
   const [here] = pair
   const { units } = answers.services
-  const unit = data.hasDatabase ? ((await serverUnit(here)) ?? 'mariadb') : undefined
+  const installed = data.hasDatabase ? await serverUnits(here) : []
+  if (typeof installed === 'string') return installed
+  const unit = data.hasDatabase ? (installed[0] ?? 'mariadb') : undefined
   const databases = [...units, unit ?? ''].filter(one => recipesOf([one]).some(({ ownData }) => ownData))
   const settings = settingsOf(databases)
   const pipes = (await Promise.all(pair.map(machine => whyPipes(machine, settings)))).find(Boolean)
@@ -227,6 +229,10 @@ export async function planData(
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
   const sections = sectionsFor(site, asked.moved, further, database?.section)
   const hasLogins = recipes.includes(mariadb)
+  const ofDebian = hasLogins && (await hasDebianPassword(here))
+  if (typeof ofDebian === 'string') return ofDebian
+  const ofRoot = hasLogins && (await hasRootPassword(here))
+  if (typeof ofRoot === 'string') return ofRoot
   return {
     programs: all('programs'),
     shown: all('shown'),
@@ -243,10 +249,7 @@ export async function planData(
       units: [...services.units],
       hasSwitches: data.hasSwitches,
       ...(dependents.length > 0 && { dependents }),
-      ...(hasLogins && {
-        hasDebianPassword: await hasDebianPassword(here),
-        hasRootPassword: await hasRootPassword(here),
-      }),
+      ...(hasLogins && { hasDebianPassword: ofDebian, hasRootPassword: ofRoot }),
       ...(disk && { disk: disk.outline }),
       ...(server && { database: { port: server.port, unit: server.unit, roundFloats: data.roundFloats } }),
     },
@@ -341,7 +344,9 @@ async function planEdits(
 ): Promise<Step[] | string> {
   const planned = await Promise.all(
     edits.map(async edit => {
-      const [real = ''] = [await printedLines(pair[0].remote, 'realpath -m -- "$1"', edit.files.slice(0, 1))].flat()
+      const lines = await printedLines(pair[0].remote, 'realpath -m -- "$1"', edit.files.slice(0, 1))
+      if (typeof lines === 'string') return lines
+      const [real = ''] = lines
       const isMoving = moving.some(folder => isWithin(real, folder))
       return editSteps(isMoving ? [pair[0]] : pair.toReversed(), pair[0], edit, ending)
     }),
@@ -509,10 +514,13 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
   if (folders.some(path => moving.some(folder => isWithin(path, folder))))
     return `--mount ${moving[0]}: with --database, each node keeps its own copy of the databases; name another folder`
-  const theirUnit = await serverUnit(there)
+  const theirUnits = await serverUnits(there)
+  if (typeof theirUnits === 'string') return theirUnits
+  const [theirUnit] = theirUnits
   if (theirUnit !== undefined && theirUnit !== server.unit)
     return `${here.name} has the database server ${server.unit}, but ${there.name} has ${theirUnit}; install the same on both`
-  const runsThere = (await there.remote.run(['systemctl', '-q', 'is-active', server.unit])).code === 0
+  const runsThere = await isTrue(there.remote, 'systemctl -q is-active "$1"', [server.unit])
+  if (typeof runsThere === 'string') return runsThere
   // The clients use this network too, so a cable that fails does not stop the replication.
   const { network } = answers.address
   const problem =

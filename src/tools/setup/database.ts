@@ -43,6 +43,7 @@ import {
 import type { Pair } from './networks.ts'
 import { shell, withTrust } from './shell.ts'
 import {
+  isTrue,
   type NewFile,
   type Problem,
   patient,
@@ -83,12 +84,11 @@ const execute = async (remote: Remote, statements: string): Promise<Problem> => 
   return typeof rows === 'string' ? rows : undefined
 }
 
-/** The unit of the installed server; undefined if there is none. */
-export async function serverUnit({ remote }: Machine): Promise<string | undefined> {
+/** The unit of the installed server, if there is one; or the problem. */
+export async function serverUnits({ remote }: Machine): Promise<string[] | string> {
   const find =
     'for unit in mariadb mysql mysqld; do if systemctl cat "$unit" >/dev/null 2>&1; then echo "$unit"; exit; fi; done'
-  const units = await printedLines(remote, find)
-  return typeof units === 'string' ? undefined : units[0]
+  return printedLines(remote, find)
 }
 
 /** Each query prints a row only if the server cannot become a part of a new pair. */
@@ -129,15 +129,15 @@ async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
 const debianCnf = '/etc/mysql/debian.cnf'
 
 /** Whether the scripts of Debian log in to this server with a password, as on Ubuntu and on old installations. */
-export const hasDebianPassword = async ({ remote }: Machine): Promise<boolean> =>
-  (await script(remote, withTrust(`read_file ${debianCnf} | grep -q '^ *password *= *[^ ]'`))) === undefined
+export const hasDebianPassword = ({ remote }: Machine): Promise<boolean | string> =>
+  isTrue(remote, withTrust(`read_file ${debianCnf} | grep -q '^ *password *= *[^ ]'`))
 
 /** Whether root logs in with a password from its own files. */
-export const hasRootPassword = async ({ remote }: Machine): Promise<boolean> =>
-  (await script(
+export const hasRootPassword = ({ remote }: Machine): Promise<boolean | string> =>
+  isTrue(
     remote,
     `${shell('lib-mariadb')}\ncase $login in --no-defaults | *debian.cnf) exit 1 ;; esac; login=--no-defaults; ! sql -e 'DO 1'`,
-  )) === undefined
+  )
 
 export const loginFiles = (ofDebian = false, ofRoot = false): string[] => [
   ...(ofDebian ? [debianCnf] : []),
@@ -171,24 +171,25 @@ const zoneOfEvents: Survey['alike'][number] = {
   isObstacle: true,
 }
 
-/** Names those whose writes a move can split, with the cure; undefined if there are none. */
+/** Names those whose writes a move can split, with the cure; nothing if there are none. Or the problem. */
 export async function sayWriters(
   { remote, name }: Machine,
   accepted: readonly string[] = [],
   own: string = accounts.own,
-): Promise<Problem> {
+): Promise<string[] | string> {
   const version = await query(remote, 'SELECT @@version')
   const words =
-    typeof version === 'string' || flavourOf(version[0]!) === 'MySQL' ? [] : await query(remote, writersQuery)
+    typeof version === 'string' ? version : flavourOf(version[0]!) === 'MySQL' ? [] : await query(remote, writersQuery)
   if (typeof words === 'string') return `the privileges of the accounts on ${name} cannot be read: ${words}`
   const writers = writersIn(words, own, accepted)
-  if (writers.length === 0) return undefined
-  return [
+  if (writers.length === 0) return []
+  const lines = [
     writersText(writers),
     `To end that, type in the client of the database on ${name}:`,
     ...writers.slice(0, mostWriters).map(({ cure }) => `  ${cure};`),
     `Or, ${toAcceptWriters(writers, accepted)}`,
-  ].join('\n')
+  ]
+  return [lines.join('\n')]
 }
 
 /** Returns the server, or the problem. */
@@ -220,8 +221,9 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
   const serverId = Math.max(1, Number(setting('server_id')))
   const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
   const writers = await sayWriters(here)
+  if (typeof writers === 'string') return writers
   const warnings = [
-    ...(writers === undefined ? [] : [writers]),
+    ...writers,
     ...(replicas.length === 0
       ? []
       : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]),
@@ -403,7 +405,8 @@ export function ownFilesStep(there: Machine, server: Server, folders: readonly s
       const theirs = await variablesOf(there)
       const differs = typeof theirs !== 'string' && layout.some(key => theirs.get(key) !== variables.get(key))
       // The datadir may have become a link to a folder that this machine lacks.
-      const hasFiles = (await script(remote, '[ -d "$1/mysql" ]', folders.slice(0, 1))) === undefined
+      const hasFiles = await isTrue(remote, '[ -d "$1/mysql" ]', folders.slice(0, 1))
+      if (typeof hasFiles === 'string') return hasFiles
       const problem = await (differs || !hasFiles
         ? script(remote, shell('mariadb-new-folders'), [unit, ending, program, user, ...folders], patient)
         : script(

@@ -9,7 +9,7 @@ import { failOn, wrap } from '../../system/terminal.ts'
 import type { SetupAnswers } from './answers.ts'
 import { carryOutPlan, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryOutPlan.ts'
 import type { DataAnswers } from './dataAnswers.ts'
-import { serverUnit, usualServer } from './database.ts'
+import { serverUnits, usualServer } from './database.ts'
 import { chooseDisks } from './disks.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
@@ -36,7 +36,9 @@ export async function installServiceHere(
 ): Promise<SetupAnswers | string> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
-  const others = [...lacking, ...(hasDatabase && (await serverUnit(here)) === undefined ? [usualServer.package] : [])]
+  const servers = hasDatabase ? await serverUnits(here) : []
+  if (typeof servers === 'string') return servers
+  const others = [...lacking, ...(hasDatabase && servers.length === 0 ? [usualServer.package] : [])]
   if (others.length === 0) return answers
   const disks = disk && (await chooseDisks(pair, disk.devices, erased))
   if (typeof disks === 'string') return disks

@@ -176,9 +176,9 @@ async function whyLinksLeave(
   if (typeof targets === 'string') return targets
   const sayLink = (target: string): string =>
     `a symbolic link in ${listed(all)} leads to ${target}, which is not replicated`
-  const [missing] = await printedLines(there.remote, 'for path; do [ -d "$path" ] || echo "$path"; done', targets).then(
-    lines => [lines].flat(),
-  )
+  const lacking = await printedLines(there.remote, 'for path; do [ -d "$path" ] || echo "$path"; done', targets)
+  if (typeof lacking === 'string') return lacking
+  const [missing] = lacking
   if (missing !== undefined)
     return `${sayLink(missing)}, and which ${there.name} lacks\nMove that folder below ${all[0]}. Or, if each node may have its own, create it on ${there.name}.`
   for (const target of targets) warn(sayLink(target))

@@ -63,6 +63,9 @@ const placedTables = {
   MySQL: "SELECT PATH FROM information_schema.INNODB_DATAFILES WHERE PATH LIKE '/%'",
 }
 
+/** Old versions, and MySQL without its performance schema, lack some of the tables and columns. */
+const noSuchTable = /^ERROR (1049|1054|1109|1146|1286) /m
+
 /** As `innodb_flush_log_at_trx_commit` for `--loose-innodb-flush-log-at-trx-commit=2`. */
 const nameIn = (line: string): string => line.replace(/^(--)?(loose.)?|\s*=.*/g, '').replaceAll('-', '_')
 const valueIn = (line: string): string => /=\s*(.*)/.exec(line)?.[1] ?? 'ON'
@@ -114,8 +117,13 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
     return `the database server of ${machine.name} reports ${odd}; correct that, and restart ${unit}`
   const inData = (path: string): string => posix.resolve(datadir, path)
   const flavour = flavourOf(setting('version'))
-  // Old versions, and MySQL without its performance schema, lack these tables.
-  const rowsOf = async (text: string): Promise<string[]> => [await query(remote, text)].filter(Array.isArray).flat()
+  const errors: string[] = []
+  const rowsOf = async (text: string): Promise<string[]> => {
+    const rows = await query(remote, text)
+    if (typeof rows !== 'string') return rows
+    if (!noSuchTable.test(rows)) errors.push(rows)
+    return []
+  }
   const persisted = "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) FROM performance_schema.persisted_variables"
   const linked = await printedLines(remote, 'find "$1" -mindepth 1 -maxdepth 1 -type l -xtype d', [datadir])
   if (typeof linked === 'string') return linked
@@ -159,6 +167,7 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       cure: `type in its client: RESET PERSIST ${nameIn(line)}`,
     })),
   ]
+  if (errors[0] !== undefined) return errors[0]
   const server = { machine, unit, variables, user, program, fixed, survey, ...placeOfSettings(lines) }
   const kept = ['datadir', 'socket', ...(setting('port') === '0' ? [] : ['port'])].map(
     name => `${name} = ${setting(name)}`,
@@ -249,6 +258,7 @@ export async function whyReplica(remote: Remote, version: string): Promise<Probl
     remote,
     flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0],
   )
+  if (typeof sources === 'string') return `it cannot be asked whether it is a replica: ${sources}`
   return sources.length > 0
     ? 'it is set up as a replica of another server; end that replication, or make the pair by hand'
     : undefined

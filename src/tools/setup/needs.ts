@@ -142,7 +142,9 @@ export async function findNeeds(
   const own = wanted.filter(file => !held.includes(file))
   const unread = all.filter(file => isCopied(file) && !isAllowed(file) && survey.named.includes(file.path))
   const large = own.find(({ bytes }) => bytes > mostBytes)
-  if (large && (await missingOn(there, [large.path])).length > 0)
+  const largeMissing = large ? await missingOn(there, [large.path]) : []
+  if (typeof largeMissing === 'string') return largeMissing
+  if (large && largeMissing.length > 0)
     return `the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
   const folders = paths.folders.filter(stays).filter(isAllowed)
   const missing =
@@ -163,6 +165,7 @@ export async function findNeeds(
     here,
     lacking.flatMap(({ path }) => (path.startsWith('/run/') ? path : [])),
   )
+  if (typeof ofBoot === 'string') return ofBoot
   const files = [...own.filter(({ bytes }) => bytes <= mostBytes).map(({ path }) => path), ...ofBoot]
   // A link to the data leads nowhere yet, and systemd makes the folders below /run at the start of a service.
   const access = await planAccess(pair, survey.users, [
@@ -171,6 +174,8 @@ export async function findNeeds(
   ])
   if (typeof access === 'string') return access
   const unlike = await Promise.all(survey.alike.map(fact => whyNotAlike(pair, fact)))
+  const unknown = unlike.find(one => typeof one === 'string')
+  if (unknown !== undefined) return unknown
   const [obstacle] = unlike.filter((_, at) => survey.alike[at]!.isObstacle).flat()
   if (obstacle !== undefined) return obstacle
   const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
@@ -216,9 +221,11 @@ async function rightsTo(
   return new Map(valuesOf(lines, 'sees').map(path => [path, chosen.has(path) ? 'own' : 'add']))
 }
 
-async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[]> {
+async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[] | string> {
   const [own = [], theirs = []] = await Promise.all(pair.map(({ remote }) => printedLines(remote, text)))
-  const line = typeof own === 'string' ? undefined : own.find(one => ![theirs].flat().includes(one))
+  if (typeof own === 'string') return own
+  if (typeof theirs === 'string') return theirs
+  const line = own.find(one => !theirs.includes(one))
   return line === undefined ? [] : [warning(line, pair[1].name)]
 }
 
@@ -241,11 +248,9 @@ function sameDataStep([here, there]: Pair, data: readonly string[], { real }: Pa
 }
 
 /** The folders below /run are gone after a boot. */
-async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[]> {
+async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[] | string> {
   const input = folders.map(path => `${path}\n`).join('')
-  const files =
-    input === '' ? [] : await printedLines(remote, 'grep -slFf - /etc/tmpfiles.d/*.conf || :', [], { input })
-  return typeof files === 'string' ? [] : files
+  return input === '' ? [] : printedLines(remote, 'grep -slFf - /etc/tmpfiles.d/*.conf || :', [], { input })
 }
 
 function foldersStep(
@@ -277,7 +282,9 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
       ? has
       : names.filter(name => !/^[\w.@-]+$/.test(name) || !has.map(sameLocale).includes(sameLocale(name)))
   }
-  const [[unknown], missing] = [[await lackedBy(here)].flat(), await lackedBy(there)]
+  const [lackedHere, missing] = [await lackedBy(here), await lackedBy(there)]
+  if (typeof lackedHere === 'string') return lackedHere
+  const [unknown] = lackedHere
   if (unknown !== undefined)
     return `the service uses the locale ${unknown}, which ${here.name} does not have any more, so it would not start again\nInstall that locale.`
   if (typeof missing === 'string') return missing
@@ -296,7 +303,9 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
     says: `add the ${missing.length > 1 ? 'locales' : 'locale'} ${listed(missing)}`,
     async run() {
       const problem = isDebian ? await script(there.remote, shell('add-locales'), official, patient) : undefined
-      const [still] = [problem ?? (await lackedBy(there))].flat()
+      const lacked = problem ?? (await lackedBy(there))
+      if (typeof lacked === 'string') return lacked
+      const [still] = lacked
       return still && `${there.name} still lacks a locale: ${still}`
     },
   }
@@ -311,10 +320,12 @@ async function planAccess([here, there]: Pair, users: readonly string[], paths: 
   const [steps, allowed] = [[] as Step[], new Map<string, readonly string[]>()]
   const mayUse = ({ remote }: Machine, user: string): Promise<string[] | string> =>
     printedLines(remote, shell('may-use'), [user, ...paths])
-  const groupsOn = async ({ remote }: Machine, user: string): Promise<string[]> =>
-    (await remote.run(['id', '-Gn', '--', user])).stdout.match(/\S+/g) ?? []
+  const groupsOn = ({ remote }: Machine, user: string): Promise<string[] | string> =>
+    printedLines(remote, `id -Gn -- "$1" | tr ' ' '\\n'`, [user])
   for (const user of users.filter(name => name !== 'root')) {
     const [own, theirs] = await Promise.all([groupsOn(here, user), groupsOn(there, user)])
+    if (typeof own === 'string') return own
+    if (typeof theirs === 'string') return theirs
     if (own.length === 0) continue // systemd makes the user at each start
     const uses = await mayUse(here, user)
     if (typeof uses === 'string') return uses

@@ -93,6 +93,7 @@ function whileWriting(
     const survey = (await waitStep(here.remote, group).run(interrupt)) ?? (await surveyForTrial(here, record.outline))
     if (typeof survey === 'string') return survey
     const dependents = await dependentsOf(here.remote, units)
+    if (typeof dependents === 'string') return dependents
     const [nodes, password] = [[here.remote, remote], newPassword()]
     const clients = survey.clients.map(client => client(address))
     const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
@@ -107,7 +108,7 @@ function whileWriting(
       if (typeof result === 'string') problems.push(result)
       else terminal.out(`${result.says}\n`)
     }
-    if (holder === here.name && typeof dependents !== 'string') await startAgain(here.remote, dependents)
+    if (holder === here.name) await startAgain(here.remote, dependents)
     problems.push(
       holder === undefined
         ? 'The test data and their account are still there. When the service runs, type the same command again.'

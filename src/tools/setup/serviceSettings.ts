@@ -65,16 +65,21 @@ export async function copySettingsSteps(
     warn(differ)
     return []
   }
-  for (const file of await filesWithOwnAddress(here, copied))
+  const files = await filesWithOwnAddress(here, copied)
+  if (typeof files === 'string') return files
+  for (const file of files)
     warn(`${file} names an address of ${here.name}; see that the service can start with its copy on ${there.name}`)
   return [copyStep(pair, copied, wishes)]
 }
 
-async function filesWithOwnAddress({ remote, interfaces }: Machine, paths: readonly string[]): Promise<string[]> {
+async function filesWithOwnAddress(
+  { remote, interfaces }: Machine,
+  paths: readonly string[],
+): Promise<string[] | string> {
   const addresses = interfaces.filter(({ device }) => device !== 'lo').flatMap(one => one.addresses)
   const input = addresses.map(({ address }) => `${address}\n`).join('')
   const files = await printedLines(remote, shell('search-settings'), [fileOfEachHost, ...paths], { ...patient, input })
-  return typeof files === 'string' ? [] : files.map(pathIn)
+  return typeof files === 'string' ? files : files.map(pathIn)
 }
 
 function copyStep(

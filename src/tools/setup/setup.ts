@@ -18,7 +18,7 @@ import { whyUnfit } from './prepare.ts'
 import { asker } from './questions.ts'
 import { claimHost, hasData, readRecord } from './record.ts'
 import { barOn, openLogins, refuseOn, type Session, type SetupFlags, showStatus } from './session.ts'
-import { type Problem, readTexts, renderSteps } from './steps.ts'
+import { readTexts, renderSteps } from './steps.ts'
 import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
 
@@ -148,10 +148,12 @@ async function again(pair: Pair, session: Session): Promise<number> {
   const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+|::/)
   const ofData = [flags.mount, wantsDisk(flags) ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
   const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence, ...ofData]
-  const other =
-    given
-      .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
-      .find(word => !['', 'none'].includes(word) && !present.includes(word)) ?? (await missingWish(here, flags))
+  const word = given
+    .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
+    .find(word => !['', 'none'].includes(word) && !present.includes(word))
+  const missing = word === undefined ? await missingWish(here, flags) : [word]
+  if (typeof missing === 'string') return refuse(missing)
+  const [other] = missing
   if (other !== undefined)
     return refuse(
       `${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,
@@ -169,11 +171,15 @@ async function again(pair: Pair, session: Session): Promise<number> {
 }
 
 /** What `--check` or `--data` asks for, if the files lack it. */
-async function missingWish({ remote, configuration }: Machine, { check = 'none', data }: SetupFlags): Promise<Problem> {
+async function missingWish(
+  { remote, configuration }: Machine,
+  { check = 'none', data }: SetupFlags,
+): Promise<string[] | string> {
   // With the shortest times, the word is not written.
   const isDeclared = /\sdata=none\s/.test(configuration) || /^deadtime 1\s/m.test(configuration)
-  if (data !== undefined && /^n/i.test(data) && !isDeclared) return 'data=none'
-  if (check === 'none') return undefined
-  const [agentsIni] = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
-  return agentsIni?.includes(check) ? undefined : `check = ${check}`
+  if (data !== undefined && /^n/i.test(data) && !isDeclared) return ['data=none']
+  if (check === 'none') return []
+  const texts = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
+  if (typeof texts === 'string') return texts
+  return texts[0]?.includes(check) ? [] : [`check = ${check}`]
 }

@@ -83,6 +83,19 @@ export async function printedLines(
   return isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result))
 }
 
+/** Whether a script that tests something ends with 0. One that is cut off has not said no, so that returns the problem. */
+export async function isTrue(
+  remote: Remote,
+  text: string,
+  args: readonly string[] = [],
+  options: RunOptions = {},
+): Promise<boolean | string> {
+  const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
+  return result.code === notFinished.lost || result.code === notFinished.timedOut
+    ? failureOf(result)
+    : result.code === 0
+}
+
 /** The values of the lines `KEY VALUE` with this key. */
 export const valuesOf = (lines: readonly string[], key: string): string[] =>
   lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []))

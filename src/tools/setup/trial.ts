@@ -14,7 +14,7 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/verdicts.ts'
 import type { Run } from './carryOutPlan.ts'
-import { isDatabase, sayWriters, serverUnit, usualServer } from './database.ts'
+import { isDatabase, sayWriters, serverUnits, usualServer } from './database.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
@@ -23,7 +23,7 @@ import type { Outline, SetupRecord } from './record.ts'
 import { findInstalled, unitOf } from './services.ts'
 import { shell } from './shell.ts'
 import { askStatus, untilStatus, waitStep } from './start.ts'
-import { type Problem, patient, printedLines, runSteps, type Step, script } from './steps.ts'
+import { isTrue, type Problem, patient, printedLines, runSteps, type Step } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { fileClient, type Writer } from './writers.ts'
 
@@ -58,6 +58,8 @@ export async function outlineOf(here: Machine, name: string | undefined): Promis
   if (typeof installed === 'string') return installed
   const [mount] = group.resources.flatMap(resource => mountOf(resource)?.directory ?? [])
   const units = group.resources.flatMap(one => (one.address ? [] : (unitOf(one.name, installed, here) ?? [])))
+  const servers = group.resources.some(isDatabase) ? await serverUnits(here) : []
+  if (typeof servers === 'string') return servers
   return {
     group: group.name,
     address: address.address,
@@ -65,7 +67,7 @@ export async function outlineOf(here: Machine, name: string | undefined): Promis
     hasSwitches: settings.fences.size > 0,
     // The trial needs no more of these.
     ...(mount !== undefined && { disk: { resource: '', mount, bytes: 0, kept: [] } }),
-    ...(group.resources.some(isDatabase) && { database: { port: 0, unit: await serverUnit(here) } }),
+    ...(group.resources.some(isDatabase) && { database: { port: 0, unit: servers[0] } }),
   }
 }
 
@@ -91,7 +93,8 @@ export async function whyMoveMaySplit(here: Machine, { group, database }: Outlin
   const operations = resource && settings!.operations.get(resource.name)
   const read = operations && readMysqlSettings(resource.args, resource.name, settings!.self, operations)
   const known = read && !isProblem(read) ? read : undefined
-  return sayWriters(here, known?.acceptedWriters, known?.user)
+  const writers = await sayWriters(here, known?.acceptedWriters, known?.user)
+  return typeof writers === 'string' ? writers : writers[0]
 }
 
 /** The ports that the service has on all addresses. One that it has drawn by chance is another one after a move. */
@@ -105,9 +108,12 @@ const publicPorts = ({ ports, listens }: Survey): number[] => [
 async function whyNotReached(from: Remote, address: string, survey: Survey): Promise<Problem> {
   // A service may open its port a moment after its start.
   const connect = `for _ in $(seq 30); do timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null && exit; sleep 1; done; exit 1`
-  for (const port of publicPorts(survey))
-    if ((await script(from, connect, [address, `${port}`], patient)) !== undefined)
+  for (const port of publicPorts(survey)) {
+    const isOpen = await isTrue(from, connect, [address, `${port}`], patient)
+    if (typeof isOpen === 'string') return isOpen
+    if (!isOpen)
       return `${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
+  }
   return undefined
 }
 
@@ -155,7 +161,9 @@ export async function runTrial(
   const [here, there] = pair
   const { outline } = record
   const { group, address, units, database } = outline
-  const [since = '0'] = [await printedLines(there.remote, 'date +%s')].flat()
+  const now = await printedLines(there.remote, 'date +%s')
+  if (typeof now === 'string') return now
+  const [since = '0'] = now
   const writes = (from: Machine, to: Machine): Step => ({
     node: from.name,
     says: `use the service on ${to.name}, through ${address}`,
@@ -176,17 +184,14 @@ export async function runTrial(
   const all = [...units, ...(database?.unit ? [database.unit] : [])].join(' ')
   const words = interrupt.aborted
     ? []
-    : [
-        await printedLines(there.remote, shell('last-words'), [
-          since,
-          all,
-          accountsOf(survey).join(' '),
-          ...survey.logs,
-        ]),
-      ].flat()
+    : await printedLines(there.remote, shell('last-words'), [since, all, accountsOf(survey).join(' '), ...survey.logs])
   return [
     why,
-    ...(words.length === 0 ? [] : [`The service has said on ${there.name}:`, ...words.map(line => `  ${clean(line)}`)]),
+    ...(typeof words === 'string'
+      ? [`The logs on ${there.name} cannot be read: ${words}`]
+      : words.length === 0
+        ? []
+        : [`The service has said on ${there.name}:`, ...words.map(line => `  ${clean(line)}`)]),
     await bringBack(pair, outline, terminal),
     `Do not count on ${there.name} yet. ${interrupt.aborted ? 'To try it' : 'Correct the cause; to try it again'}, type: ${toProve(record.hosts)}`,
   ].join('\n')

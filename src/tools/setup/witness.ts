@@ -28,8 +28,9 @@ export async function findWitnessLink(pair: Pair, network: Network, witness: Mac
   const [own, other] = network
   if (pair.some(({ name }) => name === witness.name))
     return `--witness: ${witness.name} is a node of the pair; name a third host`
-  const route = await printedLines(witness.remote, 'ip -o route get "$1"', [own.address])
-  const source = typeof route === 'string' ? undefined : / src (\S+)/.exec(route[0] ?? '')?.[1]
+  const route = await printedLines(witness.remote, 'ip -o route get "$1" || :', [own.address])
+  if (typeof route === 'string') return route
+  const source = / src (\S+)/.exec(route[0] ?? '')?.[1]
   const theirs = witness.interfaces.flatMap(({ addresses }) => addresses).find(({ address }) => address === source)
   if (theirs === undefined) return `${witness.name} has no route to ${own.address}, the address of ${pair[0].name}`
   // Both nodes read the ucast line to the witness.
