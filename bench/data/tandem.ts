@@ -1,7 +1,7 @@
 /** Tandem on the guests, with the files of `tandem setup --disk`. */
 import { guests, type Laboratory } from '../../test/lab/laboratory.ts'
 import { statusOf } from '../../test/lab/pair.ts'
-import { installed, startWitness, witnessPromises } from '../../test/lab/protection.ts'
+import { installed, startWitness, witnessHasPledged } from '../../test/lab/protection.ts'
 import { haCfOfWitness } from '../../test/lab/settings.ts'
 import { type Guards, haCfOfSetup, installTandem } from '../../test/lab/setupFiles.ts'
 import { promisedFor } from '../../test/lab/witness/judge.ts'
@@ -18,7 +18,7 @@ export async function startTandem(lab: Laboratory, player: TandemPlayer, guards:
   return {
     async wellOn() {
       const statuses = await Promise.all(guests.map(guest => statusOf({ lab, root: installed }, guest)))
-      const isSettled = statuses.every(status => status?.state === 'ok') && !(endWitness && witnessPromises(lab))
+      const isSettled = statuses.every(status => status?.state === 'ok') && !(endWitness && witnessHasPledged(lab))
       return isSettled ? promisedFor(statuses) : undefined
     },
     marks: async guest => marksInHistory(await lab.sh(guest, 'tail -n 50 /var/lib/tandem/records.jsonl')),

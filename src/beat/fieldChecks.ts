@@ -146,7 +146,7 @@ const isSuspension = hasFields<Omit<Suspension, 'disarmedWhy' | 'maintainedWhy'>
 
 const isRecord = hasFields<ToldRecord>({
   id: isDigest,
-  promised: isEpoch,
+  highestBallot: isEpoch,
   ballot: isEpoch,
   only: isMissingOr(isText),
   isInStep: isBoolean,
@@ -172,7 +172,7 @@ export const reportChecks: FieldChecks<WireReport> = {
   groupsDigest: isDigest,
   dead: isList(isText, mostNodes),
   idle: isList(isText, mostNodes),
-  exempt: isMissingOr(isList(isText, mostNodes)),
+  pledgedTo: isMissingOr(isList(isText, mostNodes)),
   suspension: isMissingOr(isSuspension),
   records: isMissingOr(isList(isRecord, mostRecords)),
   counters: isMissingOr(isList(hasFields<Counter>({ node: isText, count: isCounter }), mostCounters)),

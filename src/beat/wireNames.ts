@@ -9,6 +9,10 @@
 /** The name in the code, and the name in the lines. */
 const fields = {
   activeAtMs: 'turnMs',
+  pledgedTo: 'exempt',
+  hiddenPledge: 'hiddenPromise',
+  reliesOnPledge: 'reliesOnPromise',
+  highestBallot: 'promised',
   mayBatch: 'calm',
   skipUntilMs: 'restUntilMs',
   peerRequest: 'aside',

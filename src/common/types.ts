@@ -285,7 +285,7 @@ export interface DataRecord {
   /** A hash of the name of the replicated resource. */
   readonly id: number
   /** The highest ballot that this host knows of. It confirms no record with a lower one. */
-  readonly promised: Epoch
+  readonly highestBallot: Epoch
   /** The ballot of the record. Its counter is 0 while there is none yet. */
   readonly ballot: Epoch
   /** The only node that surely has every confirmed write; undefined: both have. */
@@ -362,8 +362,8 @@ export const nodeFlags = [
   /** The node cannot write its state folder, so it takes no groups from a node that may be alive. */
   'unwritable',
   /**
-   * The node may be cut off, and promises to start none of its stopped groups for at least a deadtime after this report. If the
-   * network fails in one direction only, the peer still receives this promise. It then knows that its groups will not be taken
+   * The node may be cut off, and pledges to start none of its stopped groups for at least a deadtime after this report. If the
+   * network fails in one direction only, the peer still receives this pledge. It then knows that its groups will not be taken
    * over, and keeps them running.
    */
   'startsNothing',
@@ -405,14 +405,14 @@ export const nodeFlags = [
   'asksMark',
   /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
   'longGrace',
-  /** The node has a promise not to call a peer dead that `exempt` does not list: it is not saved yet, or is being withdrawn. */
-  'hiddenPromise',
+  /** The node has a pledge not to call a peer dead that `pledgedTo` does not list: it is not saved yet, or is being withdrawn. */
+  'hiddenPledge',
   /** The node has a witness or is one, and its release keeps records of who has the data; see `core/records.ts`. */
   'keepsRecords',
   /** It has lost its records, or never had any, and has not yet learned them from both other hosts. */
   'lacksRecords',
-  /** The node has saved, or is about to save, that a peer will not call it dead. Until it has removed that, the promise must hold. */
-  'reliesOnPromise',
+  /** The node has saved, or is about to save, that a peer will not call it dead. Until it has removed that, the pledge must hold. */
+  'reliesOnPledge',
   /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. Not set beside an earlier release. */
   'hasCounters',
 ] as const
@@ -436,10 +436,10 @@ export interface Report extends NodeFlags {
   readonly fenceTurnMs?: number | undefined
   /** Peers that the sender calls dead. Peers that were shut down are among them. */
   readonly dead: ReadonlySet<NodeId>
-  /** Peers from which the sender has received a promise to start no groups. The sender may take groups that they have stopped. */
+  /** Peers from which the sender has received a pledge to start no groups. The sender may take groups that they have stopped. */
   readonly idle: ReadonlySet<NodeId>
-  /** Only with a witness: the nodes that the sender has promised not to declare dead; see `core/pledges.ts`. */
-  readonly exempt?: readonly NodeId[] | undefined
+  /** Only with a witness: the nodes that the sender has pledged not to declare dead; see `core/pledges.ts`. */
+  readonly pledgedTo?: readonly NodeId[] | undefined
   /**
    * The newest `tandem disarm` or `tandem maintenance` order that the sender has saved on disk. The other nodes take this as its
    * confirmation that it obeys the order. Missing if there never was such an order.

@@ -12,7 +12,7 @@ import type { Next, NodeId, Timing } from '../common/types.ts'
 import { afterIsolation } from '../membership/judgement.ts'
 import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
 import { hasData, safetyClass } from '../resources/safetyClass.ts'
-import { adoptNewTimes, holdingTimes, mayPromise, obeysPings } from './changedFiles.ts'
+import { adoptNewTimes, holdingTimes, mayPledge, obeysPings } from './changedFiles.ts'
 import { updateConnectivity } from './connectivity.ts'
 import type { ClusterConfig, Effect, Known } from './events.ts'
 import { keepLost, withoutNewDeadtime } from './lostNodes.ts'
@@ -32,12 +32,12 @@ import {
   takeoverGoesOn,
 } from './silence.ts'
 import { type Cluster, neverAsked, noEffects, type Silence, type Standing } from './state.ts'
-import { isDisarmed, keepPromises, maintainedNow, mayHoldOnUntilMs, suspensionNotes } from './suspension.ts'
+import { isDisarmed, keepPeerPledges, maintainedNow, mayHoldOnUntilMs, suspensionNotes } from './suspension.ts'
 import { announceEnds } from './suspensionMerge.ts'
 import { byMajority, majorityOf, pingedAtMs, safeUntilMs, supportedAtMs, voteAgeMs, votesAgainst } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
-  const told = announceEnds(keepPromises(before, keepLost(before, c)))
+  const told = announceEnds(keepPeerPledges(before, keepLost(before, c)))
   const [judged, notes] = judgeStanding(before, adoptNewTimes(told), nowMs)
   return [updateConnectivity(judged, before, nowMs), notes]
 }
@@ -87,18 +87,18 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
 }
 
 /**
- * What this node may do when its manager starts. The previous manager may have promised the peers to start no groups, and they may
- * still rely on that. So, if the settings allow such a promise, it counts as having lasted until now.
+ * What this node may do when its manager starts. The previous manager may have pledged the peers to start no groups, and they may
+ * still rely on that. So, if the settings allow such a pledge, it counts as having lasted until now.
  */
 export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
-  const hasPromised = mayPromise(config) || known.promises // rule: promise-outlives-changed-files
-  const promiseEndedMs = hasPromised ? nowMs : Number.NEGATIVE_INFINITY
+  const hasPledged = mayPledge(config) || known.mayPledge // rule: pledge-outlives-changed-files
+  const pledgeEndedMs = hasPledged ? nowMs : Number.NEGATIVE_INFINITY
   return {
     isolated: false,
     startsNothing: false,
-    promiseEndedMs,
+    pledgeEndedMs,
     isIdle: false,
-    idleUntilMs: promiseEndedMs,
+    idleUntilMs: pledgeEndedMs,
     silences: new Map(),
     disarmed: false,
     maintained: new Set(),
@@ -116,7 +116,7 @@ export function judge(c: Cluster, nowMs: number): Standing {
   // A manager that has fallen behind has unread heartbeats, and could wrongly think that it is cut off. It keeps its last result.
   const isolated = c.readMarkWasLate ? standing.isolated : isolationOf(c)
   const startsNothing = isolated !== false || [...members.peers.values()].some(peer => forbidsStarts(c, peer))
-  const promiseEndedMs = standing.startsNothing && !startsNothing ? nowMs : standing.promiseEndedMs
+  const pledgeEndedMs = standing.startsNothing && !startsNothing ? nowMs : standing.pledgeEndedMs
   const isIdle = startsNothing || c.standby || !c.disk.writable
   const idleUntilMs = standing.isIdle && !isIdle ? nowMs : standing.idleUntilMs
   const disarmed = isDisarmed(c)
@@ -124,20 +124,20 @@ export function judge(c: Cluster, nowMs: number): Standing {
   const silences = new Map<NodeId, Silence>()
   const dead = [...members.peers.values()].filter(peer => peer.health === 'dead')
   if (dead.length > 0) {
-    const judged = { ...c, standing: { ...standing, startsNothing, promiseEndedMs, idleUntilMs } }
+    const judged = { ...c, standing: { ...standing, startsNothing, pledgeEndedMs, idleUntilMs } }
     for (const peer of dead) silences.set(peer.node, silenceOf(judged, peer, nowMs))
   }
   const same =
     standing.isolated === isolated &&
     standing.startsNothing === startsNothing &&
     standing.isIdle === isIdle &&
-    standing.promiseEndedMs === promiseEndedMs &&
+    standing.pledgeEndedMs === pledgeEndedMs &&
     standing.disarmed === disarmed &&
     standing.maintained.size === maintained.length &&
     maintained.every(group => standing.maintained.has(group)) &&
     sameEntries(standing.silences, silences)
   if (same) return standing
-  const told = { isolated, startsNothing, promiseEndedMs, isIdle, idleUntilMs }
+  const told = { isolated, startsNothing, pledgeEndedMs, isIdle, idleUntilMs }
   return { ...told, silences, disarmed, maintained: new Set(maintained) }
 }
 
@@ -145,7 +145,7 @@ const sameEntries = (a: Standing['silences'], b: Standing['silences']): boolean 
   a.size === b.size && (a.size === 0 || [...a].every(([node, silence]) => b.get(node) === silence))
 
 /**
- * True if this node must not start any group while that peer is silent. This node then promises in its heartbeats to start nothing
+ * True if this node must not start any group while that peer is silent. This node then pledges in its heartbeats to start nothing
  * (`startsNothing`), even before deadtime is over. If the peer still receives them, it knows that it can keep its addresses.
  */
 function forbidsStarts(c: Cluster, peer: Peer): boolean {
@@ -159,8 +159,8 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
   if (policy !== 'ask') return policy === 'wait'
   const { outcome, sentAtMs } = outside.inquiries.get(peer.node) ?? neverAsked
   if (members.readMarkAtMs - sentAtMs > answerAgeMs(config.timing)) return false
-  if (outcome === 'unable') return !takeoverGoesOn(c, peer) // rule: failed-probe-causes-no-promise
-  if (outcome === 'answered') return !hasStoppedAnswering(c, peer) // rule: promise-ends-with-the-answers
+  if (outcome === 'unable') return !takeoverGoesOn(c, peer) // rule: failed-probe-causes-no-pledge
+  if (outcome === 'answered') return !hasStoppedAnswering(c, peer) // rule: pledge-ends-with-the-answers
   return outcome === 'alive' && !hasAddressOnlyGroup(c, peer)
 }
 

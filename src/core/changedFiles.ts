@@ -20,11 +20,11 @@ import type { ClusterConfig, Known, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
 
 /**
- * Whether a node with these settings can ever promise to start no groups (`startsNothing`). Fence lines are such a promise too: a
+ * Whether a node with these settings can ever pledge to start no groups (`startsNothing`). Fence lines are such a pledge too: a
  * peer keeps its groups because this node would switch it off first.
  */
-export const mayPromise = ({ splitPolicy, pings, nodes, unfencedTakeover, fencing }: ClusterConfig): boolean =>
-  fencing || // rule: fence-lines-are-a-promise
+export const mayPledge = ({ splitPolicy, pings, nodes, unfencedTakeover, fencing }: ClusterConfig): boolean =>
+  fencing || // rule: fence-lines-are-a-pledge
   splitPolicy !== 'take' ||
   pings.length > 0 ||
   nodes.length > 2 ||
@@ -35,7 +35,7 @@ const knownFrom = (config: ClusterConfig): Known => ({
   warntimeMs: config.timing.warntimeMs,
   deadtimeMs: config.timing.deadtimeMs,
   pings: config.pings.length > 0,
-  promises: mayPromise(config),
+  mayPledge: mayPledge(config),
   splitPolicy: config.splitPolicy,
   partner: config.nodes.length === 2 ? config.nodes[config.nodes[0] === config.self ? 1 : 0] : undefined,
 })
@@ -45,7 +45,7 @@ export const sameKnown = (a: Known, b: Known | undefined): boolean =>
   a.deadtimeMs === b.deadtimeMs &&
   a.keepaliveMs === b.keepaliveMs &&
   a.pings === b.pings &&
-  a.promises === b.promises &&
+  a.mayPledge === b.mayPledge &&
   a.splitPolicy === b.splitPolicy &&
   a.partner === b.partner
 

@@ -29,8 +29,8 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksMark: !c.disk.writable,
   longGrace: true,
-  hiddenPromise: hasHiddenPledge(c),
-  reliesOnPromise: reliesOnPledge(c),
+  hiddenPledge: hasHiddenPledge(c),
+  reliesOnPledge: reliesOnPledge(c),
   keepsRecords: c.records !== undefined,
   lacksRecords: lacksRecords(c),
   hasCounters: c.counters !== undefined,

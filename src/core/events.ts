@@ -109,7 +109,7 @@ export interface OwnSuspension extends Suspension {
    * For each other node: the `disarm` or `maintenance` order that it reported last, with end times by the clock of this node. After
    * a restart, this node relies on the saved entry until it hears that node again.
    */
-  readonly promises: readonly { readonly node: NodeId; readonly reported: Suspension }[]
+  readonly peerPledges: readonly { readonly node: NodeId; readonly reported: Suspension }[]
 }
 
 /** Whether operators have stopped a group. The reason is known on the node where the order was given. */
@@ -136,8 +136,8 @@ export interface GroupFailures {
 export interface Known extends FormerTimes {
   /** ha.cf listed ping nodes. */
   readonly pings: boolean
-  /** With these settings, this node may have promised its peers to start no groups (flag `startsNothing`). */
-  readonly promises: boolean
+  /** With these settings, this node may have pledged its peers to start no groups (flag `startsNothing`). */
+  readonly mayPledge: boolean
   readonly splitPolicy: SplitPolicy
   /** The other node of a pair. After a third node is added, this stays set until the other node has the new ha.cf too. */
   readonly partner?: string | undefined

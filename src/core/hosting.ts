@@ -93,7 +93,7 @@ const reasons: readonly Reason[] = [
 function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host | undefined {
   const claim = claimOf(c, group, node)
   if (node === c.config.self) {
-    // This node's own promise to start no groups does not rule it out here: `starting.ts` checks that for each group.
+    // This node's own pledge to start no groups does not rule it out here: `starting.ts` checks that for each group.
     const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
     const isLast = flags.unwritable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, node))
     // An order is refused by `starting.ts`, unless it accepts the loss.

@@ -236,7 +236,7 @@ export const settledAtMs = ({ config: { timing } }: Cluster, { upSinceMs }: Peer
 
 /** Is the owner dead (and fenced, if fencing is configured), or shut down, or isolated with the group stopped? */
 function hasReleased(c: Cluster, group: Group, owner: Peer): boolean {
-  // The owner is alive, but has promised to start no groups. If this node has promised the same, it leaves the group there:
+  // The owner is alive, but has pledged to start no groups. If this node has pledged the same, it leaves the group there:
   // otherwise the two nodes would take it from each other without end.
   if (owner.health !== 'dead') return !c.standing.startsNothing && isReleasedBy(c, group, owner)
   if (silence(c, owner) === 'disarmed') return false

@@ -183,7 +183,7 @@ function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Or
     ]
   const declared = declareLost(c, reason)
   const { isolated } = judge(declared, c.members.readMarkAtMs)
-  // A promise to a living peer refuses no order with that risk. The start still waits for its end.
+  // A pledge to a living peer refuses no order with that risk. The start still waits for its end.
   const [next, answer] = takeover({ ...declared, standing: { ...c.standing, isolated } }, scope, 'two-holders')
   if (!answer.ok) return [c, answer]
   const starts = ({ name, resources }: Group): boolean => {

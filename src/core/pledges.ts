@@ -68,7 +68,7 @@ function nextState(c: Cluster, peer: Peer, pledge: Pledge, nowMs: number): Pledg
     case 'withdrawn': {
       if (needsPledge(c, peer)) return given
       if (isLastPeer(c, peer)) return pledge
-      const isRemembered = peer.report?.reliesOnPromise === true // rule: pledge-outlasts-its-copy
+      const isRemembered = peer.report?.reliesOnPledge === true // rule: pledge-outlasts-its-copy
       if (knowsSince(c, peer.node, pledge.atMs) && !isRemembered) return none
       if (isDead && hasWitness) return given // rule: pledge-outlives-node
       return pledge
@@ -122,7 +122,7 @@ function hasNothingToKeep({ config, records }: Cluster, { node, report }: Peer):
 }
 
 /** The pledges for the heartbeats of this host. */
-export function pledgesToReport({ pledges, disk }: Cluster): Report['exempt'] {
+export function pledgesToReport({ pledges, disk }: Cluster): Report['pledgedTo'] {
   const nodes = disk.saved.pledgedTo?.filter(node => pledges.get(node)?.is === 'given') // rule: pledge-is-saved-first
   return nodes?.length ? nodes : undefined
 }
@@ -151,10 +151,10 @@ export function updatePledgedBy(c: Cluster, nowMs: number): Cluster {
   if (config.witness === undefined) return c
   const stands = ({ node, report }: Peer): boolean => {
     const { saidAtMs, countedAtMs } = members.traces.get(node)!
-    const isListed = report?.exempt?.includes(config.self) === true && report.keepsRecords
+    const isListed = report?.pledgedTo?.includes(config.self) === true && report.keepsRecords
     if (!c.pledgedBy?.includes(node)) return isListed && nowMs - saidAtMs < voteAgeMs(config.timing) / 2
     // After a restart, the first heartbeat of the peer may not acknowledge one of this node yet.
-    return report === undefined || isListed || (report.hiddenPromise && countedAtMs < members.bornAtMs)
+    return report === undefined || isListed || (report.hiddenPledge && countedAtMs < members.bornAtMs)
   }
   const nodes = c.leaving === undefined ? [...members.peers.values()].filter(stands).map(({ node }) => node) : []
   if (nodes.join() === (c.pledgedBy ?? []).join()) return c
@@ -168,12 +168,12 @@ export const reliesOnPledge = ({ pledgedBy, disk }: Cluster): boolean =>
 export const hasPledge = ({ config, pledges, members, pledgedBy }: Cluster, node: NodeId): boolean =>
   pledges.has(node) ||
   (node === config.self && pledgedBy !== undefined) ||
-  [...members.peers.values()].some(({ report }) => report?.exempt?.includes(node))
+  [...members.peers.values()].some(({ report }) => report?.pledgedTo?.includes(node))
 
 /** True if this node has woken from a pause with its groups, and hears only the witness, whose pledge has gone to the partner. */
 export function wokeReplaced(c: Cluster): boolean {
   const { config, members } = c
-  const nodes = (config.witness && members.peers.get(config.witness)?.report?.exempt) ?? []
+  const nodes = (config.witness && members.peers.get(config.witness)?.report?.pledgedTo) ?? []
   const isUnheardSince = ({ node, fenced }: Peer): boolean =>
     fenced === undefined && members.traces.get(node)!.arrivedAtMs < members.wokeAtMs
   if (nodes.includes(config.self) || !partners(c).some(peer => nodes.includes(peer.node) && isUnheardSince(peer)))

@@ -1,10 +1,10 @@
 /**
  * Changes the records of `records.ts`. Each is one register of CASPaxos on the three hosts; `test/model/record.pml` is the model.
  *
- * A host reports what it has saved, and copies the highest promise and the newest record that it hears. A node that wants a change
- * promises a new ballot. When a second host reports that promise, the node has heard the newest record of a majority, and saves the
- * change with its ballot. The change is safe once a second host reports it, and neither has promised a later ballot. No step
- * depends on a clock, so a frozen host may wake at any time.
+ * A host reports what it has saved, and copies the highest ballot and the newest record that it hears. A node that wants a change
+ * begins a higher ballot. When a second host reports that ballot, the node has heard the newest record of a quorum, and saves the
+ * change with its ballot. The change is safe once a second host reports it, and neither knows a higher ballot. No step depends on a
+ * clock, so a frozen host may wake at any time.
  */
 
 import type { DataRecord, Epoch, Group, NodeId } from '../common/types.ts'
@@ -99,15 +99,15 @@ function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
     const own = withId(c.records!.list, told.id)
     if (own === undefined || own.ballot.counter === 0) return false
     const known = [own, withId(theirs, told.id) ?? own]
-    const isNews = (field: 'promised' | 'ballot'): boolean =>
+    const isNews = (field: 'highestBallot' | 'ballot'): boolean =>
       known.every(one => compareEpochs(told[field], one[field]) > 0)
-    return isNews('promised') || isNews('ballot') // rule: false-record-waits-for-a-break
+    return isNews('highestBallot') || isNews('ballot') // rule: false-record-waits-for-a-break
   })
 }
 
 /**
  * Drops all records. What they forbade goes over to the rules that apply without them: a dirty flag on the node that was left out, a
- * claim of the newest data on the other one, and a promise on the witness.
+ * claim of the newest data on the other one, and a pledge on the witness.
  */
 function forgotten(c: Cluster, isWhole: boolean): Cluster {
   const { config, dirtyFlags, records } = c
@@ -125,7 +125,7 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
   }
 }
 
-/** This host has gone back in time, so it may have forgotten records and promises. It keeps those that an order has just made. */
+/** This host has gone back in time, so it may have forgotten records and pledges. It keeps those that an order has just made. */
 export function withLostRecords(c: Cluster, isOrdered: (group: Group) => boolean): Cluster {
   if (c.records === undefined) return c
   const list = c.config.groups.flatMap(group =>
@@ -156,7 +156,7 @@ const noBallot = ({ records }: Cluster): Epoch => ({ counter: 0, minter: records
 
 const blank = (c: Cluster, id: number): KeptRecord => ({
   id,
-  promised: noBallot(c),
+  highestBallot: noBallot(c),
   ballot: noBallot(c),
   isSafe: false,
 })
@@ -166,12 +166,12 @@ const isUsed = ({ config }: Cluster, id: number): boolean => config.groups.some(
 function copied(c: Cluster): Cluster {
   let { list } = c.records!
   for (const { report } of keepers(c))
-    for (const { id, promised, ballot, only } of report!.records!) {
+    for (const { id, highestBallot, ballot, only } of report!.records!) {
       const known = withId(list, id)
       if (known === undefined && c.config.self !== c.config.witness && !isUsed(c, id)) continue
       let record = known ?? blank(c, id)
-      if (!isPlausible(record.promised.counter, promised.counter)) continue
-      if (compareEpochs(promised, record.promised) > 0) record = { ...record, promised }
+      if (!isPlausible(record.highestBallot.counter, highestBallot.counter)) continue
+      if (compareEpochs(highestBallot, record.highestBallot) > 0) record = { ...record, highestBallot }
       if (compareEpochs(ballot, record.ballot) > 0) record = { ...record, ballot, only, isSafe: false } // rule: newest-record-is-copied
       if (record !== known) list = replaced(list, record)
     }
@@ -192,13 +192,13 @@ function withoutUnused(c: Cluster): Cluster {
   )
 }
 
-/** Has a second host saved the record, and has neither promised a later ballot? */
-function isConfirmed(c: Cluster, { id, ballot, promised }: KeptRecord): boolean {
+/** Has a second host saved the record, and does neither know a higher ballot? */
+function isConfirmed(c: Cluster, { id, ballot, highestBallot }: KeptRecord): boolean {
   const has = (list: readonly DataRecord[] | undefined): boolean => {
     const one = withId(list, id)
-    return one !== undefined && sameEpoch(one.ballot, ballot) && sameEpoch(one.promised, ballot)
+    return one !== undefined && sameEpoch(one.ballot, ballot) && sameEpoch(one.highestBallot, ballot)
   }
-  if (c.config.self === c.config.witness || ballot.counter === 0 || !sameEpoch(promised, ballot)) return false
+  if (c.config.self === c.config.witness || ballot.counter === 0 || !sameEpoch(highestBallot, ballot)) return false
   return has(savedList(c)) && keepers(c).some(({ report }) => has(report!.records)) // rule: second-host-confirms-record
 }
 
@@ -213,10 +213,13 @@ function overruled(c: Cluster, group: Group): Cluster {
   const record = recordOf(c, group)
   if (record === undefined || !c.accepted.has(key)) return c
   const takes = c.groups.get(group.name)!.assignment.owner === self && !isStoppedByOperator(c, group.name)
-  const ballot = { counter: record.promised.counter + orderedStep, minter: self }
+  const ballot = { counter: record.highestBallot.counter + orderedStep, minter: self }
   const next =
     takes && !mayWriteAlone(c, group)
-      ? withList(c, replaced(c.records!.list, { id: record.id, promised: ballot, ballot, only: self, isSafe: true }))
+      ? withList(
+          c,
+          replaced(c.records!.list, { id: record.id, highestBallot: ballot, ballot, only: self, isSafe: true }),
+        )
       : c
   if (c.lost.has(partner.node) || (!takes && !isHeard(partner))) return next
   return { ...next, accepted: new Set([...c.accepted].filter(one => one !== key)) } // rule: accepted-loss-counts-once
@@ -261,24 +264,24 @@ function propose(c: Cluster, group: Group, nowMs: number): Cluster {
   const hosts = keepers(c).filter(isHeard)
   const isFirst = record.ballot.counter === 0
   if (wish === undefined || !isWhole || (isFirst && hosts.length < 2)) return c
-  const isUnderWay = sameEpoch(record.promised, record.ballot)
+  const isUnderWay = sameEpoch(record.highestBallot, record.ballot)
   if (!isFirst && record.only === wish.only && (isUnderWay || mayWriteAlone(c, group))) return c
   const proposal = c.proposals.get(id)
   const proposals = new Map(c.proposals)
-  if (proposal !== undefined && sameEpoch(proposal.ballot, record.promised)) {
+  if (proposal !== undefined && sameEpoch(proposal.ballot, record.highestBallot)) {
     const { ballot } = proposal
-    const hasPromised = ({ report }: Peer): boolean =>
-      sameEpoch(withId(report!.records, id)?.promised ?? noBallot(c), ballot)
-    if (!keepers(c).some(hasPromised)) return c // rule: change-waits-for-promise
+    const knowsBallot = ({ report }: Peer): boolean =>
+      sameEpoch(withId(report!.records, id)?.highestBallot ?? noBallot(c), ballot)
+    if (!keepers(c).some(knowsBallot)) return c // rule: change-waits-for-second-host
     proposals.delete(id) // rule: ballot-is-used-once
     return withList({ ...c, proposals }, replaced(list, { ...record, ballot, only: wish.only, isSafe: false }))
   }
   if (hosts.length === 0 || !c.disk.writable) return c
   // The partner has a later ballot. It gets time to finish, or the two would outbid each other without end.
   if (proposal !== undefined && nowMs - proposal.atMs < timing.keepaliveMs) return { ...c, awaitsHeartbeat: true }
-  const promised = { counter: record.promised.counter + 1, minter: self }
-  proposals.set(id, { ballot: promised, atMs: nowMs })
-  return withList({ ...c, proposals }, replaced(list, { ...record, promised }))
+  const highestBallot = { counter: record.highestBallot.counter + 1, minter: self }
+  proposals.set(id, { ballot: highestBallot, atMs: nowMs })
+  return withList({ ...c, proposals }, replaced(list, { ...record, highestBallot }))
 }
 
 /** True while a host that shuts down is still needed as the second one: it leaves a node alone that has no record for that yet. */

@@ -3,7 +3,7 @@
  * or only one has. This file answers all questions from the record; `recordKeeping.ts` changes it.
  *
  * A group gets its first record when it runs, and all three hosts have been heard and can keep one. Until then, and beside an earlier
- * release, the rules of `newestData.ts` and the promises of the witness apply.
+ * release, the rules of `newestData.ts` and the pledges of the witness apply.
  */
 import { fnv1a } from '../common/digest.ts'
 import type { AloneAnswer, DataRecord, Group, GroupName, NodeId, Report, Resource } from '../common/types.ts'
@@ -61,7 +61,7 @@ export function mayWriteAlone(c: Cluster, group: Group): boolean {
   const record = recordOf(c, group)
   if (record?.only !== c.config.self) return false // rule: alone-needs-record
   // The manager before a reload may have been saving the change for which it had begun that ballot.
-  const isChanging = record.promised.minter === c.config.self && !sameEpoch(record.promised, record.ballot)
+  const isChanging = record.highestBallot.minter === c.config.self && !sameEpoch(record.highestBallot, record.ballot)
   return record.isSafe && !isChanging // rule: record-is-safe-on-two-hosts
 }
 
@@ -104,7 +104,7 @@ export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
   if (isInvalid(c, group, self)) return { is: 'refused', why: 'the copy on this node is invalid' } // rule: invalid-copy-confirms-nothing
   const why = `${partner.node} has gone on alone, and may have confirmed writes that this node lacks`
   if (recordOf(c, group) === undefined) {
-    const hasPledge = c.members.peers.get(witness)!.report?.exempt?.includes(partner.node) === true
+    const hasPledge = c.members.peers.get(witness)!.report?.pledgedTo?.includes(partner.node) === true
     const mayBeAhead = leftUnreplicated(partner) || (hasPledge && partner.health === 'dead')
     return mayBeAhead && partner.fenced === undefined ? { is: 'pending', why } : { is: 'unrecorded' } // rule: no-writes-after-lone-partner
   }
@@ -122,16 +122,16 @@ export const lacksRecords = (c: Cluster): boolean => c.records !== undefined && 
 /** The records for the heartbeats of this node. */
 export function recordsToReport(c: Cluster): Report['records'] {
   const inStep = c.config.groups.filter(({ name }) => c.findings.get(name)?.is === 'in-step').map(recordIdOf)
-  return savedList(c)?.map(({ id, promised, ballot, only }) => ({
+  return savedList(c)?.map(({ id, highestBallot, ballot, only }) => ({
     id,
-    promised,
+    highestBallot,
     ballot,
     only,
     isInStep: only === c.config.self && inStep.includes(id),
   }))
 }
 
-/** For a way back to an earlier release, these are saved in its terms too: as dirty flags, and on the witness as promises. */
+/** For a way back to an earlier release, these are saved in its terms too: as dirty flags, and on the witness as pledges. */
 export const leftOutGroups = (c: Cluster): readonly GroupName[] =>
   c.config.groups.filter(group => isLeftOut(c, group, c.config.self)).map(({ name }) => name)
 

@@ -46,7 +46,7 @@ export function reportOf(c: Cluster, claims = claimsOf(c)): Report {
     ...(c.config.fenceTurnMs !== undefined && { fenceTurnMs: c.config.fenceTurnMs }),
     dead: deadOf(c),
     idle: idleOf(c),
-    exempt: pledgesToReport(c),
+    pledgedTo: pledgesToReport(c),
     ...(c.records !== undefined && { records: recordsToReport(c) }),
     ...(c.counters !== undefined && { counters: countersToReport(c), copies: copiesToReport(c) }),
     suspension: c.disk.saved.suspension, // rule: confirm-suspension-after-saving

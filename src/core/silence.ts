@@ -35,13 +35,13 @@ export function silenceFor(c: Cluster, group: Group, peer: Peer): Silence {
   const told = silence(c, peer)
   const why = told === 'disarmed' && !mayRun(c, group.name, peer) ? verdictOn(c, peer, c.decidedAtMs) : told
   const mine = group.homes[0] === c.config.self
-  const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byMajority(c) && !hasPromised(c, peer) // rule: only-home-takes-beside-live-host
+  const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byMajority(c) && !hasPledgedNoStart(c, peer) // rule: only-home-takes-beside-live-host
   if (unheld && safetyClass(group) === 'at-least-one') return 'free' // rule: no-data-taken-from-live-host
   return seemsOff(why) && waitsUnfenced(c, group, peer) ? 'waits' : why // rule: no-data-taken-without-fencing
 }
 
 /** Nothing indicates that the silent peer is alive. */
-export const seemsOff = (why: Silence): boolean => why === 'free' || why === 'promised'
+export const seemsOff = (why: Silence): boolean => why === 'free' || why === 'pledged-no-start'
 
 /** With `unfenced_takeover no`, a group with data stays with a silent node, because that node may still write to the data. */
 export function waitsUnfenced(c: Cluster, group: Group, peer: Peer): boolean {
@@ -85,7 +85,7 @@ export interface Evidence {
   readonly policy: SplitPolicy
   readonly probes: () => Silence
   readonly isOutvoted: boolean
-  readonly hasPromised: boolean
+  readonly hasPledgedNoStart: boolean
 }
 
 /** Whether groups may be taken from a silent node (`free`), or why not. The first line that applies counts. */
@@ -97,7 +97,7 @@ export function verdictBy(x: Evidence): Silence {
   const why = x.isAlone ? verdictAlone(x) : 'free' // rule: two-node-rules-not-for-majority
   if (why !== 'free') return why
   if (x.isOutvoted) return 'outvoted' // rule: majority-confirms-death
-  return x.hasPromised ? 'promised' : 'free'
+  return x.hasPledgedNoStart ? 'pledged-no-start' : 'free'
 }
 
 function verdictAlone(x: Evidence): Silence {
@@ -121,7 +121,7 @@ const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
     policy: policyTowards(c, peer),
     probes: () => answerOf(c, peer),
     isOutvoted: byMajority(c) && votesAgainst(c, peer.node, nowMs) < majorityOf(c.config.nodes.length),
-    hasPromised: hasPromised(c, peer),
+    hasPledgedNoStart: hasPledgedNoStart(c, peer),
   })
 
 /**
@@ -140,9 +140,9 @@ export const otherVersions = ({ members, config }: Cluster): readonly NodeId[] =
     .filter(peer => peer.node !== config.witness && hasOtherVersion(members, peer))
     .map(({ node }) => node)
 
-export const hasPromised = ({ members, standing }: Cluster, peer: Peer): boolean =>
+export const hasPledgedNoStart = ({ members, standing }: Cluster, peer: Peer): boolean =>
   standing.startsNothing ||
-  members.readMarkAtMs - Math.max(standing.idleUntilMs, standing.promiseEndedMs) < deadtimeOf(members, peer)
+  members.readMarkAtMs - Math.max(standing.idleUntilMs, standing.pledgeEndedMs) < deadtimeOf(members, peer)
 
 export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): boolean =>
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
@@ -234,7 +234,7 @@ function isLastLease(c: Cluster, peer: Peer): boolean {
 
 /**
  * Whether that last lease seems to be over: the probe after its last answer has had none for half a keepalive. That allows no take-over. It
- * only ends the promise to start nothing, which binds for a deadtime more.
+ * only ends the pledge to start nothing, which binds for a deadtime more.
  */
 export function hasStoppedAnswering(c: Cluster, peer: Peer): boolean {
   const { answeredAtMs } = c.outside.inquiries.get(peer.node) ?? neverAsked
@@ -280,7 +280,7 @@ export const longestRoundMs = 6_000
 
 /**
  * Has the peer been silent for so long that this node probes whether it is alive? Probing begins before deadtime: if the peer is
- * alive, this node promises not to take over, and the peer must get that promise before its addresses expire.
+ * alive, this node pledges not to take over, and the peer must get that pledge before its addresses expire.
  */
 export const isSilent = (c: Cluster, peer: Peer): boolean =>
   c.members.readMarkAtMs - c.members.traces.get(peer.node)!.heardAtMs >=
@@ -405,7 +405,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   },
   alive: mayLive,
   deserted: mayLive,
-  promised: {
+  'pledged-no-start': {
     says: (_, node) =>
       `this node has just told ${node} that it starts no groups, and ${node} may rely on that; so this node waits until deadtime has passed`,
     override: 'two-holders',

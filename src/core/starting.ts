@@ -46,7 +46,7 @@ interface Case {
   readonly kind: Kind
   /** For a dead node: may the group be taken from it? */
   readonly silence: Silence
-  /** The peer has stopped the group and promised to start nothing, so this node may start it before the peer confirms the move. */
+  /** The peer has stopped the group and pledged to start nothing, so this node may start it before the peer confirms the move. */
   readonly isReleased: boolean
   /** `supportedAtMs`, which is the same for all peers. */
   readonly supportedMs: number
@@ -202,7 +202,12 @@ const constraints: readonly Constraint[] = [
     says: (_, node) => `waits until ${node} has saved that this node has all data`,
     passes: true,
   },
-  { ...silences.promised, code: 'promised', of: 'alive', when: ({ c, peer }) => mayTakeOurs(c, peer) },
+  {
+    ...silences['pledged-no-start'],
+    code: 'pledged-no-start',
+    of: 'alive',
+    when: ({ c, peer }) => mayTakeOurs(c, peer),
+  },
   {
     code: 'other-files',
     of: 'alive',
@@ -407,13 +412,13 @@ export function isReleasedBy({ members, config }: Cluster, { name }: Group, { no
 }
 
 /**
- * Might that peer take over a group that is stopped here? It might while this node promises to start no groups. After the promise
+ * Might that peer take over a group that is stopped here? It might while this node pledges to start no groups. After the pledge
  * ends, it still might, until it confirms the end or a deadtime has passed.
  */
 function mayTakeOurs(c: Cluster, peer: Peer): boolean {
-  const { startsNothing, promiseEndedMs } = c.standing
+  const { startsNothing, pledgeEndedMs } = c.standing
   return (
-    startsNothing || (!knowsWeStart(c, peer) && c.members.readMarkAtMs - promiseEndedMs < deadtimeOf(c.members, peer))
+    startsNothing || (!knowsWeStart(c, peer) && c.members.readMarkAtMs - pledgeEndedMs < deadtimeOf(c.members, peer))
   )
 }
 
@@ -453,7 +458,7 @@ export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words
 function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll = false): boolean {
   const { code, node, override, isNotOffered, passes } = obstacle
   const isClear = (tried: Cluster): boolean =>
-    obstacles(tried, group).every(one => one.passes || one.code === 'promised')
+    obstacles(tried, group).every(one => one.passes || one.code === 'pledged-no-start')
   if (passes || !isClear(declareLost(c, ''))) return false
   if (code === 'outvoted') return lacksMajority(c)
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false

@@ -259,7 +259,7 @@ export type Silence =
   /** Like `alive`, but for so long that the home of such a group would have taken it by now. So another node may take it too. */
   | 'deserted'
   /** Less than a deadtime ago this node reported that it starts nothing. The silent node may rely on that and keep its groups. */
-  | 'promised'
+  | 'pledged-no-start'
   | 'unable-to-ask'
 
 /** Whether this node is cut off, and whether it may start and take over groups. The object is replaced only when that changes. */
@@ -268,8 +268,8 @@ export interface Standing {
   readonly isolated: Isolation | false
   /** This node starts no groups, and reports that to the other nodes; see `nodeFlags` in `types.ts`. */
   readonly startsNothing: boolean
-  /** When this node last withdrew its promise to start no groups (`startsNothing`). */
-  readonly promiseEndedMs: number
+  /** When this node last withdrew its pledge to start no groups (`startsNothing`). */
+  readonly pledgeEndedMs: number
   /** This node takes no groups, because `startsNothing` is true, or it is in standby, or it cannot write its state. */
   readonly isIdle: boolean
   /** When `isIdle` last ended. */

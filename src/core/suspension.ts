@@ -74,7 +74,7 @@ export const maintainedNow = ({ suspension, members }: Cluster): readonly GroupN
 export function isProtected(c: Cluster, peer: Peer): boolean {
   if (isDisarmed(c)) return true // rule: no-takeover-while-disarmed
   const { suspension, members } = c
-  return suspension !== undefined && suspension.boundEndMs > members.readMarkAtMs && !hasConfirmed(suspension, peer) // rule: promise-lasts-until-peer-confirms
+  return suspension !== undefined && suspension.boundEndMs > members.readMarkAtMs && !hasConfirmed(suspension, peer) // rule: pledge-lasts-until-peer-confirms
 }
 
 function hasConfirmed(own: OwnSuspension, peer: Peer): boolean {
@@ -91,21 +91,23 @@ export const knowsEachEnd = (own: OwnSuspension, peer: Peer): boolean =>
  * is the copy that this node has saved.
  */
 const reportedBy = (own: OwnSuspension, { node, boot, report }: Peer): Suspension | undefined =>
-  boot === '' ? own.promises.find(promise => promise.node === node)?.reported : report?.suspension // rule: promises-survive-restart
+  boot === '' ? own.peerPledges.find(pledge => pledge.node === node)?.reported : report?.suspension // rule: pledges-survive-restart
 
 /** Stores which `disarm` or `maintenance` order each peer has confirmed, so that this node still knows that after a restart. */
-export function keepPromises(was: Cluster, c: Cluster): Cluster {
+export function keepPeerPledges(was: Cluster, c: Cluster): Cluster {
   const { suspension, members } = c
   if (suspension === undefined || (was.suspension === suspension && was.members.peers === members.peers)) return c
-  const promises = [...members.peers.values()].flatMap(peer => {
+  const peerPledges = [...members.peers.values()].flatMap(peer => {
     const reported = reportedBy(suspension, peer)
     return reported === undefined ? [] : [{ node: peer.node, reported }]
   })
-  const same = promises.every(({ node, reported }, at) => {
-    const before = suspension.promises[at]
+  const same = peerPledges.every(({ node, reported }, at) => {
+    const before = suspension.peerPledges[at]
     return before?.node === node && before.reported === reported
   })
-  return same && promises.length === suspension.promises.length ? c : { ...c, suspension: { ...suspension, promises } }
+  return same && peerPledges.length === suspension.peerPledges.length
+    ? c
+    : { ...c, suspension: { ...suspension, peerPledges } }
 }
 
 /** The nodes that have not yet confirmed saving the newest `disarm` or `maintenance` order. This node may be one of them. */
@@ -119,21 +121,21 @@ export function unconfirmed(c: Cluster): readonly NodeId[] {
 }
 
 /** Until when `tandem disarm` allows this node to keep all its groups even if it hears no other node. */
-export const mayHoldOnUntilMs = (c: Cluster): number => promisedUntilMs(c, suspension => suspension.disarmedEndMs)
+export const mayHoldOnUntilMs = (c: Cluster): number => pledgedUntilMs(c, suspension => suspension.disarmedEndMs)
 
 /** Until when this node may keep a group in maintenance although it hears no other node. */
 export const mayKeepUntilMs = (c: Cluster, group: GroupName): number =>
-  promisedUntilMs(c, suspension => maintainedEndOf(suspension, group)) // rule: each-group-has-its-end
+  pledgedUntilMs(c, suspension => maintainedEndOf(suspension, group)) // rule: each-group-has-its-end
 
 /**
  * Until when a `disarm` or `maintenance` order lets this node keep groups without contact to its peers: the earliest end time that
  * any node has confirmed, minus the time that this node needs to stop the groups.
  */
-function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number): number {
+function pledgedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number): number {
   const { suspension, config } = c
   if (suspension === undefined) return Number.NEGATIVE_INFINITY
   let untilMs = endOf(suspension) // rule: own-end-limits-suspension
-  for (const peer of partners(c)) untilMs = Math.min(untilMs, promiseOf(peer, suspension, endOf))
+  for (const peer of partners(c)) untilMs = Math.min(untilMs, pledgeOf(peer, suspension, endOf))
   return untilMs - releaseMs(config.timing) // rule: release-before-suspension-ends
 }
 
@@ -142,7 +144,7 @@ function promisedUntilMs(c: Cluster, endOf: (suspension: Suspension) => number):
  * is newer than ours, that order may allow take-overs again, so this node relies on nothing. A peer that was shut down must have
  * confirmed the order too, because it may start again unnoticed.
  */
-function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspension) => number): number {
+function pledgeOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspension) => number): number {
   const reported = reportedBy(own, peer)
   const counts = reported !== undefined && compareEpochs(reported.epoch, own.epoch) <= 0
   return counts ? endOf(reported) : Number.NEGATIVE_INFINITY // rule: rely-only-on-confirmed-suspension
@@ -150,7 +152,7 @@ function promiseOf(peer: Peer, own: OwnSuspension, endOf: (suspension: Suspensio
 
 /** Has that silent peer confirmed a `tandem disarm` that is still in effect? Then it takes over no groups. */
 const takesNothing = ({ suspension, members }: Cluster, peer: Peer): boolean =>
-  suspension !== undefined && promiseOf(peer, suspension, reported => reported.disarmedEndMs) > members.readMarkAtMs
+  suspension !== undefined && pledgeOf(peer, suspension, reported => reported.disarmedEndMs) > members.readMarkAtMs
 
 /**
  * For `tandem status`: would `to` hold back if `from` died now, although this node knows of no such order? The nodes may disagree

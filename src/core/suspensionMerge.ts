@@ -59,9 +59,9 @@ export const nextEpoch = ({ config, suspension }: Cluster, heard?: Suspension): 
 })
 
 /** What each new suspension takes over from the former one, whether an order or a peer has brought it. */
-const promisesOf = (own: OwnSuspension | undefined): Pick<OwnSuspension, 'boundEndMs' | 'promises'> => ({
-  boundEndMs: boundEndAfter(own), // rule: arming-keeps-earlier-promise
-  promises: own?.promises ?? [],
+const pledgesOf = (own: OwnSuspension | undefined): Pick<OwnSuspension, 'boundEndMs' | 'peerPledges'> => ({
+  boundEndMs: boundEndAfter(own), // rule: arming-keeps-earlier-pledge
+  peerPledges: own?.peerPledges ?? [],
 })
 
 /** The suspension that follows the own one, and perhaps one that was heard, and has these orders. */
@@ -74,7 +74,7 @@ export function following(c: Cluster, epoch: Epoch, subjects: Subjects, heard?: 
     ...summaryOf(orders),
     details: { orders, seen: seenBy(c, epoch, [own, heard]) },
     ...(isGuess && { isGuess }),
-    ...promisesOf(own),
+    ...pledgesOf(own),
   }
 }
 
@@ -163,7 +163,7 @@ function compareClocks(c: Cluster, own: OwnSuspension, told: Told): Cluster {
 /** The reported suspension in place of the own one. A reason is not sent, so it is kept for an order that this node has too. */
 function adopted(c: Cluster, theirs: Suspension, nowMs: number): OwnSuspension {
   const own = c.suspension
-  if (theirs.details === undefined) return { ...theirs, ...promisesOf(own) }
+  if (theirs.details === undefined) return { ...theirs, ...pledgesOf(own) }
   const ours = own === undefined ? [] : ordersOf(own)
   const orders = theirs.details.orders.map(order => {
     const same = ours.find(one => sameEpoch(one.epoch, order.epoch) && isDisarm(one) === isDisarm(order))

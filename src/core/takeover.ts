@@ -165,12 +165,12 @@ function expected({ c, from, to, peer, flags }: Case): Evidence {
     byMajority: byMajority(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: pings.length > 0 && pingsReachedBy(c, to) === 0,
-    hasPledge: hasPledge(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPromise), // rule: no-promise-while-pledge-may-return
+    hasPledge: hasPledge(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPledge), // rule: no-promise-while-pledge-may-return
     isUnproven: false,
     policy: policyTowards(c, peer),
     probes: () => (flags.noTakeover ? 'unable-to-ask' : flags.takesOnlyAddresses ? 'alive' : 'free'),
     isOutvoted: byMajority(c) && voters.length < majorityOf(nodes.length),
-    hasPromised: false,
+    hasPledgedNoStart: false,
   }
 }
 

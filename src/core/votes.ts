@@ -36,7 +36,7 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
 export function supportedAtMs({ config, members, pledgedBy }: Cluster): number {
   const { self, witness } = config
   const hasPledged = (node: NodeId): boolean =>
-    members.peers.get(node)!.report?.exempt?.includes(self) === true || pledgedBy?.includes(node) === true
+    members.peers.get(node)!.report?.pledgedTo?.includes(self) === true || pledgedBy?.includes(node) === true
   const counted: number[] = []
   for (const [node, trace] of members.traces)
     counted.push(witness !== undefined && hasPledged(node) ? Number.POSITIVE_INFINITY : trace.countedAtMs) // rule: node-with-pledge-needs-no-support
@@ -45,17 +45,17 @@ export function supportedAtMs({ config, members, pledgedBy }: Cluster): number {
 
 /**
  * The earliest time at which that peer may take over our groups: a deadtime after the last heartbeat of ours that it acknowledged,
- * or after its last promise to start nothing. If the nodes have different deadtimes, the longer one applies.
+ * or after its last pledge to start nothing. If the nodes have different deadtimes, the longer one applies.
  */
 export function safeUntilMs(c: Cluster, { node, deadtimeMs }: Peer): number {
   const { countedAtMs, startsNothingAtMs } = c.members.traces.get(node)!
   return Math.max(countedAtMs, startsNothingAtMs) + Math.max(holdingTimes(c).deadtimeMs, deadtimeMs)
 }
 
-/** Has that peer learned that our promise to start no groups has ended? Until then it may take groups that are stopped here. */
+/** Has that peer learned that our pledge to start no groups has ended? Until then it may take groups that are stopped here. */
 export function knowsWeStart({ members, standing, config }: Cluster, { node, report }: Peer): boolean {
   const { echoedSentAtMs = Number.NEGATIVE_INFINITY } = members.traces.get(node)!
-  return !standing.startsNothing && echoedSentAtMs > standing.promiseEndedMs && report?.idle.has(config.self) === false
+  return !standing.startsNothing && echoedSentAtMs > standing.pledgeEndedMs && report?.idle.has(config.self) === false
 }
 
 /** The time at which this node sent the newest ping that any ping node has answered. */

@@ -53,7 +53,7 @@ export function forecast(model: Model, actions: readonly TimedAction[], sinceMs 
   }
 }
 
-/** The longest time that the core waits without a visible change: two deadtimes, as for a promise that ends after a silence. */
+/** The longest time that the core waits without a visible change: two deadtimes, as for a pledge that ends after a silence. */
 const quietMs = ({ timing, deadpingMs }: Model): number =>
   2 * Math.max(timing.deadtimeMs, deadpingMs) + 4 * timing.keepaliveMs
 

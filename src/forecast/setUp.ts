@@ -47,7 +47,7 @@ function fillDisks(world: ForecastWorld, { groups, standby }: Present): void {
       if ((failed && !runs) || [...outdatedOn, ...unreadyOn].includes(host.node)) {
         world.services.addFaults(host, (resources.find(({ drbd }) => drbd) ?? last).name, ['start-fails'])
       }
-      // Tandem repeats the stop. The forecast must not promise that it succeeds.
+      // Tandem repeats the stop. The forecast must not claim that it succeeds.
       if (blocked) world.services.addFaults(host, last.name, ['stop-fails'])
       if (runs && owner === host.node) for (const one of instancesOf(host.machine, world.groupOf(name))) begin(one, 0)
     }

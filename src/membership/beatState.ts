@@ -69,7 +69,7 @@ export interface LeaseTerms extends FormerTimes {
   readonly hasServices?: boolean
   /** Peers that the manager calls dead, or has never heard. It may know that from before the start of this process. */
   readonly away?: readonly NodeId[]
-  /** Peers that count as acknowledging: an operator has declared them lost, or they have promised not to call this node dead. */
+  /** Peers that count as acknowledging: an operator has declared them lost, or they have pledged not to call this node dead. */
   readonly lost?: readonly NodeId[]
 }
 

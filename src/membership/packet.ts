@@ -22,7 +22,7 @@
  *     echoes  their number; for each: index and flags, 8 bytes of boot, seq varint, age varint, 6 bytes of gen if refused
  *     report  flags, with fence_turn above their 32 bits; split_policy, config digest, groups digest,
  *             dead nodes and idle nodes (2 bytes each, one bit per node),
- *             if flagged in split_policy: exempt nodes, in the same form;
+ *             if flagged in split_policy: the nodes in pledgedTo, in the same form;
  *             if flagged there, from version 2 on: the number of records; for each: id, nodes and flag, two ballot varints;
  *             if flagged there, from version 3 on: the number of counters; for each: node, count varint;
  *             the number of copies; for each: id, state, and the node and varint of its choice;

@@ -18,15 +18,15 @@ const inStepFlag = 64
 /** Skips the records that name a node which a reload has just removed: the manager is about to send new ones. */
 export function writeRecords(to: Writer, book: Codebook, records: readonly ToldRecord[]): void {
   const indexOf = (node: NodeId): number => book.indexOf.get(node) ?? bothNodes
-  const fits = ({ promised, ballot, only }: ToldRecord): boolean =>
-    [promised.minter, ballot.minter, only ?? ballot.minter].every(node => indexOf(node) < bothNodes)
+  const fits = ({ highestBallot, ballot, only }: ToldRecord): boolean =>
+    [highestBallot.minter, ballot.minter, only ?? ballot.minter].every(node => indexOf(node) < bothNodes)
   const written = records.filter(fits)
   writeUint(to, 1, written.length)
-  for (const { id, promised, ballot, only, isInStep } of written) {
+  for (const { id, highestBallot, ballot, only, isInStep } of written) {
     writeUint(to, 4, id)
-    const nodes = indexOf(promised.minter) + 4 * indexOf(ballot.minter) + 16 * (only ? indexOf(only) : bothNodes)
+    const nodes = indexOf(highestBallot.minter) + 4 * indexOf(ballot.minter) + 16 * (only ? indexOf(only) : bothNodes)
     writeUint(to, 1, nodes + (isInStep ? inStepFlag : 0))
-    writeVarint(to, promised.counter)
+    writeVarint(to, highestBallot.counter)
     writeVarint(to, ballot.counter)
   }
 }
@@ -39,12 +39,12 @@ export function readRecords(from: Reader, nodes: readonly NodeId[]): readonly To
   while (records.length < count && from.fault === undefined) {
     const id = readUint(from, 4)
     const word = readByte(from)
-    const promised = { minter: nodeAt(from, nodes, word % 4), counter: readCounter(from) }
+    const highestBallot = { minter: nodeAt(from, nodes, word % 4), counter: readCounter(from) }
     const ballot = { minter: nodeAt(from, nodes, (word >> 2) % 4), counter: readCounter(from) }
     const index = (word >> 4) % 4
     const only = index === bothNodes ? undefined : nodeAt(from, nodes, index)
-    if (word >= 2 * inStepFlag || ballot.counter > promised.counter) from.fault ??= 'malformed'
-    records.push({ id, promised, ballot, only, isInStep: word >= inStepFlag })
+    if (word >= 2 * inStepFlag || ballot.counter > highestBallot.counter) from.fault ??= 'malformed'
+    records.push({ id, highestBallot, ballot, only, isInStep: word >= inStepFlag })
   }
   return records
 }
@@ -55,7 +55,7 @@ const sameRecord = (a: ToldRecord, b: ToldRecord): boolean =>
   a.id === b.id &&
   a.only === b.only &&
   a.isInStep === b.isInStep &&
-  sameBallot(a.promised, b.promised) &&
+  sameBallot(a.highestBallot, b.highestBallot) &&
   sameBallot(a.ballot, b.ballot)
 
 export function sameRecords(a: Report['records'], b: Report['records']): boolean {

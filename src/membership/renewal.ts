@@ -61,11 +61,11 @@ const countedAtMs = ({ countedSentAtMs }: BeatPeer): number => countedSentAtMs ?
 function byContact(step: Step, terms: LeaseTerms, timing: Timing): number {
   const { state, config, nowMs } = step
   if (state.peers.length > 1) {
-    const exempts = ({ lastHeard }: BeatPeer): boolean =>
-      terms.hasWitness && lastHeard?.report.exempt?.includes(config.self) === true
+    const hasPledged = ({ lastHeard }: BeatPeer): boolean =>
+      terms.hasWitness && lastHeard?.report.pledgedTo?.includes(config.self) === true
     const isLost = ({ name }: BeatPeer): boolean => terms.lost?.includes(name) === true // rule: renewal-counts-lost-nodes
     const counted = state.peers.map(peer =>
-      exempts(peer) || isLost(peer) ? Number.POSITIVE_INFINITY : countedAtMs(peer),
+      hasPledged(peer) || isLost(peer) ? Number.POSITIVE_INFINITY : countedAtMs(peer),
     )
     return holdWhileSupported(supportOf(counted), timing, nowMs) // rule: renewal-needs-majority
   }

@@ -24,10 +24,10 @@ const flags = ['suspension', ...nodeFlags] as const
 const turnScale = 2 ** 32
 const turnValues = 2 ** 15
 /**
- * A bit in the byte that holds split_policy. If it is set, the report also lists the nodes that the sender has promised not to
+ * A bit in the byte that holds split_policy. If it is set, the report also lists the nodes that the sender has pledged not to
  * declare dead.
  */
-const exemptFlag = 16
+const pledgeFlag = 16
 /** Another one: the report has records of who has the data. A reader of version 1 refuses that. */
 const recordsFlag = 32
 /** And one that it refuses too: the suspension has details. */
@@ -55,9 +55,9 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   const suspendedBy = suspension && book.indexOf.get(suspension.epoch.minter)
   const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined })
   writeVarint(to, bits + (report.fenceTurnMs ?? 0) * turnScale)
-  const exempt = new Set(report.exempt)
+  const pledgedTo = new Set(report.pledgedTo)
   const parts =
-    (exempt.size > 0 ? exemptFlag : 0) +
+    (pledgedTo.size > 0 ? pledgeFlag : 0) +
     (report.records === undefined ? 0 : recordsFlag) +
     (report.counters === undefined ? 0 : countersFlag) +
     (suspendedBy !== undefined && suspension?.details ? detailsFlag : 0)
@@ -66,7 +66,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   writeUint(to, 4, report.groupsDigest)
   writeUint(to, 2, maskOf(book, report.dead))
   writeUint(to, 2, maskOf(book, report.idle))
-  if (exempt.size > 0) writeUint(to, 2, maskOf(book, exempt))
+  if (pledgedTo.size > 0) writeUint(to, 2, maskOf(book, pledgedTo))
   if (report.records !== undefined) writeRecords(to, book, report.records)
   if (report.counters !== undefined) writeCounters(to, book, report)
   writeUint(to, 1, Math.min(report.pings, 255))
@@ -130,13 +130,13 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const { suspension: isSuspended, ...states } = flagsIn(bits, flags)
   const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const policy = readByte(from)
-  const splitPolicy = splitPolicies[policy % exemptFlag]
+  const splitPolicy = splitPolicies[policy % pledgeFlag]
   if (splitPolicy === undefined) from.fault ??= 'malformed'
   const configDigest = readUint(from, 4)
   const groupsDigest = readUint(from, 4)
   const dead = readNodes(from, nodes)
   const idle = readNodes(from, nodes)
-  const exempt = policy & exemptFlag ? { exempt: [...readNodes(from, nodes)] } : {}
+  const pledgedTo = policy & pledgeFlag ? { pledgedTo: [...readNodes(from, nodes)] } : {}
   const records = policy & recordsFlag ? { records: readRecords(from, nodes) } : {}
   const counters = policy & countersFlag ? readCounters(from, nodes) : {}
   const pings = readByte(from)
@@ -153,7 +153,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
     ...turn,
     dead,
     idle,
-    ...exempt,
+    ...pledgedTo,
     ...records,
     ...counters,
     pings,
@@ -194,7 +194,7 @@ export function sameReport(a: Report, b: Report): boolean {
     a.peerRequest === b.peerRequest &&
     sameNodes(a.dead, b.dead) &&
     sameNodes(a.idle, b.idle) &&
-    sameList(a.exempt ?? [], b.exempt ?? []) &&
+    sameList(a.pledgedTo ?? [], b.pledgedTo ?? []) &&
     sameRecords(a.records, b.records) &&
     sameCounters(a, b) &&
     sameSuspension(a.suspension, b.suspension) &&
@@ -221,8 +221,8 @@ export function sameNodes(a: ReadonlySet<NodeId>, b: ReadonlySet<NodeId>): boole
 
 /**
  * The sender of `heard` cannot declare this node dead until a deadtime after the returned time. Usually that time is when this node
- * sent the heartbeat that the sender acknowledges. But the sender might have just withdrawn a promise (`exempt`) never to declare
- * this node dead. Then it is the arrival time of `heard`, because the promise holds until the sender accepts a later heartbeat of
+ * sent the heartbeat that the sender acknowledges. But the sender might have just withdrawn a pledge (`pledgedTo`) never to declare
+ * this node dead. Then it is the arrival time of `heard`, because the pledge holds until the sender accepts a later heartbeat of
  * this node.
  *
  * @param peers all other nodes
@@ -233,6 +233,6 @@ export function supportedUntilMs(
   heard: { readonly report: Report; readonly echoedSentAtMs: number | undefined; readonly atMs: number },
 ): number {
   const { report, echoedSentAtMs = Number.NEGATIVE_INFINITY, atMs } = heard
-  const isExempt = (exempt: Report['exempt'] = []): boolean => exempt.some(node => !peers.has(node))
-  return isExempt(before?.exempt) && !isExempt(report.exempt) ? atMs : echoedSentAtMs // rule: end-of-pledge-is-support
+  const pledgesToUs = (pledgedTo: Report['pledgedTo'] = []): boolean => pledgedTo.some(node => !peers.has(node))
+  return pledgesToUs(before?.pledgedTo) && !pledgesToUs(report.pledgedTo) ? atMs : echoedSentAtMs // rule: end-of-pledge-is-support
 }

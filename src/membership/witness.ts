@@ -1,5 +1,5 @@
 /**
- * What a node takes from the host that its own ha.cf calls the witness: that it lives, its votes and promises, and its copies of
+ * What a node takes from the host that its own ha.cf calls the witness: that it lives, its votes and pledges, and its copies of
  * records and counters. A witness may be in other hands, so all else is replaced by a value that has no effect.
  *
  * Both functions name each field, so a new one does not compile until it is decided whether a witness may say it.
@@ -18,16 +18,16 @@ const noNodes: ReadonlySet<NodeId> = new Set()
 /** @param own the last report of this node. */
 export function witnessReport(told: Report, witness: NodeId, own: Report | undefined): Report {
   // Only the nodes make ballots, and only they have data.
-  const isCopy = ({ id, promised, ballot, only }: ToldRecord): boolean =>
-    ![promised.minter, ballot.minter, only].includes(witness) && // rule: witness-makes-no-record
-    isInReach(promised.counter, own?.records?.find(one => one.id === id)?.promised.counter)
+  const isCopy = ({ id, highestBallot, ballot, only }: ToldRecord): boolean =>
+    ![highestBallot.minter, ballot.minter, only].includes(witness) && // rule: witness-makes-no-record
+    isInReach(highestBallot.counter, own?.records?.find(one => one.id === id)?.highestBallot.counter)
   const isCount = ({ count }: Counter): boolean =>
     isInReach(count, own?.counters?.find(one => one.node === witness)?.count)
   return {
     // Its votes.
     dead: told.dead,
-    exempt: told.exempt,
-    hiddenPromise: told.hiddenPromise,
+    pledgedTo: told.pledgedTo,
+    hiddenPledge: told.hiddenPledge,
     records: told.records?.filter(isCopy).map(record => ({ ...record, isInStep: false })),
     counters: told.counters?.filter(isCount),
     // Whether it can vote.
@@ -65,7 +65,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     sharesTurn: false,
     poorPings: false,
     asksMark: false,
-    reliesOnPromise: false,
+    reliesOnPledge: false,
     // Without these, the nodes would hold back starts and peer requests, and shorten their grace.
     unlistedSettled: true, // rule: witness-holds-back-no-start
     readsPeerRequests: true,

@@ -7,7 +7,7 @@ import { alpha, beta } from './config.ts'
 import { gamma, type Host, threeHosts } from './threeHosts.ts'
 
 const stateOn = ({ c }: Host, node: NodeId = alpha): string => c.pledges.get(node)?.is ?? 'none'
-const listedBy = ({ c }: Host): readonly NodeId[] => c.lastReport!.exempt ?? []
+const listedBy = ({ c }: Host): readonly NodeId[] => c.lastReport!.pledgedTo ?? []
 
 /** beta is dead, and the witness has given its pledge to alpha. */
 function given() {

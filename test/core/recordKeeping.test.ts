@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { alpha, beta } from './config.ts'
 import { rivals, threeHosts } from './threeHosts.ts'
 
-test('a node goes on alone only after it and a second host have saved first the promise, and then the record', () => {
+test('a node goes on alone only after it and a second host have saved first the ballot, and then the record', () => {
   const { primary, witness, talk } = threeHosts()
   expect([primary.record(), witness.record()]).toEqual(['both', 'both'])
   primary.disk = witness.disk = 'hangs'

@@ -1,4 +1,4 @@
-/** Suspensions: when they end, and until when a node may rely on the promises of its peers. */
+/** Suspensions: when they end, and until when a node may rely on the pledges of its peers. */
 
 import { describe, expect, test } from 'vitest'
 import { maintenancesOf, sharedPart, withEnds } from '../../src/common/suspension.ts'
@@ -159,7 +159,7 @@ describe('a node without contact', () => {
     expect(holdLimit(one.cluster())).toEqual(limit)
   })
 
-  test('keeps its groups until a deadtime and a lease before the earliest promised end', () => {
+  test('keeps its groups until a deadtime and a lease before the earliest pledged end', () => {
     const one = node()
     one.hear()
     one.order({ verb: 'disarm', forMs: 60_000 })
@@ -191,7 +191,7 @@ describe('a node without contact', () => {
     expect(mayHoldOnUntilMs(one.cluster())).toBeGreaterThan(one.nowMs())
   })
 
-  test('still relies on the promise after another order, but not after `arm`', () => {
+  test('still relies on the pledge after another order, but not after `arm`', () => {
     const one = node()
     one.order({ verb: 'disarm', forMs: 60_000 })
     one.hear({ suspension: { ...one.cluster().suspension!, disarmedEndMs: 59_000 } })
@@ -230,7 +230,7 @@ describe('a take-over', () => {
   })
 
   test('is still suspended after a restart of this node', () => {
-    const suspension = { ...suspensionOf(1, 130_000), boundEndMs: 0, promises: [] }
+    const suspension = { ...suspensionOf(1, 130_000), boundEndMs: 0, peerPledges: [] }
     const one = node({ suspension })
     expect(one.cluster().standing.disarmed).toBe(true)
     one.wait(25_000) // initdead is over

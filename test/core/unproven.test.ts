@@ -10,13 +10,13 @@ function meeting(): Core {
   return core
 }
 
-test('while they are the latest, this node promises to start nothing', () => {
+test('while they are the latest, this node pledges to start nothing', () => {
   const core = meeting()
   core.silence(5_000)
   expect(core.cluster().standing.startsNothing).toBe(true)
 })
 
-test('after a proper heartbeat they cause no promise, which would delay a take-over by a deadtime', () => {
+test('after a proper heartbeat they cause no pledge, which would delay a take-over by a deadtime', () => {
   const core = meeting()
   core.hear()
   core.silence(5_000)

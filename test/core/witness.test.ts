@@ -46,7 +46,7 @@ test.each<[string, (host: Host) => Partial<Report>]>([
     ({ c }) => ({
       records: c.lastReport!.records!.map(one => ({
         ...one,
-        promised: epoch(9, gamma),
+        highestBallot: epoch(9, gamma),
         ballot: epoch(9, gamma),
         only: beta,
       })),
@@ -55,12 +55,12 @@ test.each<[string, (host: Host) => Partial<Report>]>([
   [
     'a record for itself',
     ({ c }) => ({
-      records: c.lastReport!.records!.map(one => ({ ...one, promised: epoch(9), ballot: epoch(9), only: gamma })),
+      records: c.lastReport!.records!.map(one => ({ ...one, highestBallot: epoch(9), ballot: epoch(9), only: gamma })),
     }),
   ],
   [
     'a ballot that leaves no room',
-    ({ c }) => ({ records: c.lastReport!.records!.map(one => ({ ...one, promised: epoch(2 ** 47) })) }),
+    ({ c }) => ({ records: c.lastReport!.records!.map(one => ({ ...one, highestBallot: epoch(2 ** 47) })) }),
   ],
 ])('a node does not take %s from the witness', (_, lie) => {
   const { primary, witness } = threeHosts()

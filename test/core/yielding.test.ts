@@ -10,7 +10,7 @@ test.each([
   ['that is silent and lives', 'cut alpha beta', []],
 ])('beside a peer %s, these groups get a missing address back before its lapse is known', (_, fault, expected) => {
   const world = new SimulatedWorld(readSetting('world policy=ask pings=gateway groups=web:10.0.0.9;lb:10.0.0.8'))
-  // With a stopped group that it might take, alpha does not promise to start nothing.
+  // With a stopped group that it might take, alpha does not pledge to start nothing.
   for (const line of ['start all', 'order alpha stop lb', fault]) {
     act(world, line)
     world.run(world.nowMs + 40_000)

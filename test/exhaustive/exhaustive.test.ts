@@ -35,14 +35,14 @@ test.each(['disk', 'witness'])(
     const cluster = sides[0].cluster!
     const [alpha, beta] = cluster.config.nodes
     const ballot = { counter: 7, minter: alpha }
-    const record = { id: 1, promised: ballot, ballot, isSafe: true }
+    const record = { id: 1, highestBallot: ballot, ballot, isSafe: true }
     const records = (fields: object, isWhole = true) => ({
       pair: [alpha, beta],
       isWhole,
       list: [{ ...record, ...fields }],
     })
     const later = { counter: 8, minter: alpha }
-    const kept = [{}, { id: 2 }, { only: alpha }, { isSafe: false }, { promised: later }, { ballot: later }].map(
+    const kept = [{}, { id: 2 }, { only: alpha }, { isSafe: false }, { highestBallot: later }, { ballot: later }].map(
       fields => records(fields),
     )
     const reported = [{ records: [{ ...record, isInStep: true }] }, { records: [{ ...record, isInStep: false }] }]

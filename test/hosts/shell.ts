@@ -13,7 +13,7 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /**
- * The limit of a wait that tests no promised time. It leaves room for a busy machine, and is still shorter than the 30 s after which
+ * The limit of a wait that tests no guaranteed time. It leaves room for a busy machine, and is still shorter than the 30 s after which
  * the daemon repeats checks by itself, so a missed event fails the wait.
  */
 export const patienceMs = 20_000

@@ -87,12 +87,12 @@ export async function protect(
   checkout: string,
   protection: Protection,
   onLine: (line: string) => void,
-): Promise<Need> {
+): Pledge<Need> {
   if (protection === 'watchdog') startWitness(lab, checkout, haCfOfWitness(haCfWith(protection)), onLine)
   else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
     return program(false, 'fence-agents')
   else if (!(await lab.startBoards(onLine))) return ofHost(false, 'management boards')
-  await Promise.all(
+  await Pledge.all(
     guests.map(async guest => {
       await lab.write(guest, '/etc/ha.d/ha.cf', haCfWith(protection))
       await lab.write(guest, '/etc/ha.d/haresources', haResources)
@@ -139,7 +139,7 @@ export function bootWitness(
 }
 
 /** Changes ha.cf of the witness and of both nodes with a script for sed, and reloads it. */
-export async function editHaCf(lab: Laboratory, checkout: string, script: string): Promise<void> {
+export async function editHaCf(lab: Laboratory, checkout: string, script: string): Pledge<void> {
   const folder = join(lab.dir, 'witness')
   const run = promisify(execFile)
   await run('sed', ['-i', script, join(folder, 'config/ha.cf')])
@@ -148,8 +148,8 @@ export async function editHaCf(lab: Laboratory, checkout: string, script: string
     await lab.sh(guest, `sed -i '${script}' /etc/ha.d/ha.cf && ${installed}/bin/tandem reload`)
 }
 
-/** After the return of a node, the witness keeps its promise not to call the other one dead for some seconds (`pledges.ts`). */
-export function witnessPromises({ dir }: Laboratory): boolean {
+/** After the return of a node, the witness keeps its pledge not to call the other one dead for some seconds (`pledges.ts`). */
+export function witnessHasPledged({ dir }: Laboratory): boolean {
   const folder = join(dir, 'witness/state')
   const files = readdirSync(folder).filter(name => name.endsWith('.json'))
   return files.some(name => /"exempt":\s*\[\s*"/.test(readFileSync(join(folder, name), 'utf8')))

@@ -5,7 +5,7 @@ import { longestGapMs, untilUnderLoad } from './deaths.ts'
 import { group, secondGroup } from './files.ts'
 import { type GuestName, guests, other } from './laboratory.ts'
 import { checkJournal, ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
-import { type Protection, witnessPromises } from './protection.ts'
+import { type Protection, witnessHasPledged } from './protection.ts'
 import { ensureOnce, startWatch, type Watch } from './watch.ts'
 
 export interface Scene {
@@ -123,7 +123,7 @@ async function untilProtected(pair: Pair, protection: Protection): Promise<void>
       90_000,
       async () => {
         if (protection === 'watchdog')
-          return !witnessPromises(pair.lab) && (await pair.lab.sh(guest, 'cat /sys/module/softdog/refcnt')) !== '0'
+          return !witnessHasPledged(pair.lab) && (await pair.lab.sh(guest, 'cat /sys/module/softdog/refcnt')) !== '0'
         const upS = Number.parseFloat(await pair.lab.sh(other(guest), 'cat /proc/uptime'))
         const peer = (await statusOf(pair, guest))?.nodes.find(({ name }) => name !== guest)
         return peer?.fenceTestedS !== undefined && peer.fenceTestedS < upS

@@ -19,7 +19,7 @@ const groups = Array.from({ length: mostGroups }, (_, at) => `group-${at}` as Gr
 const book = codebook('tandem', nodes, groups, fnv1a)
 
 const ballot = { counter: 2, minter: bob }
-const record = { id: 0x01020304, promised: { counter: 300, minter: alice }, ballot, only: bob, isInStep: true }
+const record = { id: 0x01020304, highestBallot: { counter: 300, minter: alice }, ballot, only: bob, isInStep: true }
 const heartbeat = (more: Partial<Report>): Datagram => ({
   ...{ version: 2, reads: 2, from: alice, gen: 5, boot: '00'.repeat(16), seq: 1, managerAgeMs: 0, realtime: true },
   ...{ deadtimeMs: 10_000, keepaliveMs: 1_000, echoes: [] },
@@ -34,9 +34,9 @@ const node = fc.constantFrom(...nodes)
 const counter = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: highestCounter }))
 const anyRecord = fc
   .tuple(fc.nat(2 ** 32 - 1), node, node, counter, counter, fc.option(node, { nil: undefined }), fc.boolean())
-  .map(([id, promiser, minter, a, b, only, isInStep]) => ({
+  .map(([id, minterOfHighest, minter, a, b, only, isInStep]) => ({
     ...{ id, only, isInStep },
-    promised: { minter: promiser, counter: Math.max(a, b) },
+    highestBallot: { minter: minterOfHighest, counter: Math.max(a, b) },
     ballot: { minter, counter: Math.min(a, b) },
   }))
 
@@ -49,10 +49,10 @@ describe('the encoding', () => {
 
   property.prop([fc.option(fc.array(anyRecord), { nil: undefined }), fc.boolean()], { numRuns: runs(200) })(
     'gives back any records, and tells an empty list from none',
-    (records, isExempt) => {
-      const sent = heartbeat({ records, ...(isExempt && { exempt: [bob] }) })
+    (records, hasPledge) => {
+      const sent = heartbeat({ records, ...(hasPledge && { pledgedTo: [bob] }) })
       const { report } = decode(book, encode(book, 1, sent)) as Datagram
-      expect([report.records, report.exempt]).toEqual([records, sent.report.exempt])
+      expect([report.records, report.pledgedTo]).toEqual([records, sent.report.pledgedTo])
     },
   )
 
@@ -64,7 +64,7 @@ describe('the encoding', () => {
   test.each([
     ['too many records', (mostRecords + 1).toString(16) + '01020304140202'.repeat(mostRecords + 1)],
     ['an unknown flag', '0101020304940202'],
-    ['a ballot above the promise', '0101020304140203'],
+    ['a ballot above the highest ballot', '0101020304140203'],
     ['a fourth node as minter', '0101020304170202'],
   ])('refuses %s', (_what, hex) => {
     const from = reader(Buffer.from(hex, 'hex'))
@@ -87,7 +87,12 @@ describe('the encoding', () => {
       because: 'takeover',
     } as const
     const claim: Claim = { ...plainClaim, assignment, state: 'running', halts: 500, contents: 0xdeadbeef }
-    const records = Array.from({ length: mostRecords }, (_, id) => ({ ...record, id, promised: epoch, ballot: epoch }))
+    const records = Array.from({ length: mostRecords }, (_, id) => ({
+      ...record,
+      id,
+      highestBallot: epoch,
+      ballot: epoch,
+    }))
     const bytes = encode(book, 1, heartbeat({ records, claims: new Map(groups.map(name => [name, claim])) }))
     expect(bytes.length).toBeGreaterThan(longestRecordsBytes)
     expect(bytes.length + tagBytes).toBeLessThanOrEqual(longestBytes)
@@ -100,7 +105,7 @@ test.each([
   { only: undefined },
   { isInStep: false },
   { ballot: { ...ballot, counter: 3 } },
-  { promised: { counter: 300, minter: bob } },
+  { highestBallot: { counter: 300, minter: bob } },
 ])('a report is new if a record differs by %o', change => {
   const before = { ...quiet, records: [record] }
   expect(sameReport(before, { ...quiet, records: [{ ...record }] })).toBe(true)

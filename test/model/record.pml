@@ -1,9 +1,9 @@
 /*
  * The record of who has the data (src/core/records.ts), for the model checker spin: two nodes, a witness, and a client that writes.
  *
- * The record is one register of CASPaxos (Rystsov, 2018). Hosts send their saved state, not requests, so one report is prepare,
- * promise, accept and acknowledgement at once. Each host copies the highest promise and the newest record that it hears. That is
- * an acceptance in the sense of Paxos only while it has promised no later ballot.
+ * The record is one register of CASPaxos (Rystsov, 2018). Hosts send their saved state, not requests, so one report stands for
+ * all messages of both phases of Paxos. Each host copies the highest ballot and the newest record that it hears. That is an
+ * acceptance in the sense of Paxos only while it knows no higher ballot.
  *
  * - Lost and late messages: a host may hear any report that another has ever sent, at any time, again and again, or never.
  * - Freezes: there is no clock, and no host has to take a step. Either node may ask to write alone at any time.
@@ -29,8 +29,8 @@
 #define LOOK_NEEDS_WAITING   (WITHOUT != 5)  /* that look counts only if writes wait for the partner again */
 #define QUESTION_ENDS_LOOK   (WITHOUT != 6)  /* and only if the node has not asked to write alone since the look began */
 #define HAND_OVER_NEEDS_LOOK (WITHOUT != 7)  /* a node agrees to a record without itself only after such a look */
-#define PROMISE_BINDS        (WITHOUT != 8)  /* a host that has promised a later ballot does not count as one that has saved the record */
-#define PROPOSER_READS       (WITHOUT != 9)  /* a change waits until a second host has promised its ballot, and told its record */
+#define BALLOT_BINDS         (WITHOUT != 8)  /* a host that knows a higher ballot does not count as one that has saved the record */
+#define PROPOSER_READS       (WITHOUT != 9)  /* a change waits until a second host has saved its ballot, and told its record */
 #define BALLOT_IS_USED_ONCE  (WITHOUT != 10) /* each change has a new ballot */
 #define SAVED_BEFORE_SENT    (WITHOUT != 11) /* a host reports only what it has saved */
 #define LEARN_FROM_BOTH      (WITHOUT != 12) /* a host that has lost its state counts only after it has learned from both others */
@@ -45,7 +45,7 @@
 #define other(n) (1 - n)
 
 /* What each host has saved. Node 0 has the odd ballots, node 1 the even ones. */
-byte promised[3], accepted[3], record[3] = BOTH;
+byte highestBallot[3], accepted[3], record[3] = BOTH;
 bit isSafe[3] = 1; /* it knows that a second host has the record; always 1 on the witness, which does not need that */
 
 /* The reports that are on their way: for each sender and pair of ballots, the record plus 1. */
@@ -54,7 +54,7 @@ byte sent[3 * SIDE * SIDE];
 #define report(host, p, a) sent[(host * SIDE + p) * SIDE + a]
 
 /* What a manager has in memory. */
-bit isProposing[3], hasPromise[3];
+bit isProposing[3], isPrepared[3];
 bit isInStep[2] = 1; /* its agent has found that the partner has every write */
 
 /* The host that has lost its state, and the hosts that it has learned from since. */
@@ -71,20 +71,20 @@ byte h, from, p, a;
 
 #define mayWriteAlone(n) (!ALONE_NEEDS_RECORD || (n != newcomer && (!isInvalid[n] || !INVALID_WRITES_NOT) && \
   record[n] == n && (isSafe[n] || !SAFE_ON_TWO_HOSTS)))
-#define mayChange(n) (isProposing[n] && (hasPromise[n] || !PROPOSER_READS) && (record[n] != other(n) || !ONLY_COMPLETE_COPY) && \
+#define mayChange(n) (isProposing[n] && (isPrepared[n] || !PROPOSER_READS) && (record[n] != other(n) || !ONLY_COMPLETE_COPY) && \
   (!isInvalid[n] || !INVALID_CHANGES_NOT))
-#define nextBallot(n) (promised[n] + 1 + (promised[n] + n) % 2)
+#define nextBallot(n) (highestBallot[n] + 1 + (highestBallot[n] + n) % 2)
 
-#define confirms(r) (a == accepted[r] && ((p == a && promised[r] == a) || !PROMISE_BINDS))
+#define confirms(r) (a == accepted[r] && ((p == a && highestBallot[r] == a) || !BALLOT_BINDS))
 
 /* Whether the report (p, a) can change host r, now or later. The others are dropped, which keeps the search small. */
-#define isNews(r) (p > promised[r] || a > accepted[r] || \
-  (confirms(r) && !isSafe[r]) || (p == promised[r] && isProposing[r] && !hasPromise[r]))
+#define isNews(r) (p > highestBallot[r] || a > accepted[r] || \
+  (confirms(r) && !isSafe[r]) || (p == highestBallot[r] && isProposing[r] && !isPrepared[r]))
 
 /* Ends a step: each host repeats its state in its heartbeats. */
 inline send() {
   for (h : 0 .. 2) {
-    if :: h != newcomer -> report(h, promised[h], accepted[h]) = record[h] + 1 :: else fi;
+    if :: h != newcomer -> report(h, highestBallot[h], accepted[h]) = record[h] + 1 :: else fi;
     for (p : 0 .. BALLOTS) {
       for (a : 0 .. p) {
         if :: report(h, p, a) && !isNews((h + 1) % 3) && !isNews((h + 2) % 3) -> report(h, p, a) = 0 :: else fi
@@ -94,29 +94,29 @@ inline send() {
   h = 0; from = 0; p = 0; a = 0
 }
 
-inline promise(n, ballot) { promised[n] = ballot; isProposing[n] = 0; hasPromise[n] = 0 }
+inline setHighest(n, ballot) { highestBallot[n] = ballot; isProposing[n] = 0; isPrepared[n] = 0 }
 
 inline accept(n, ballot, value) { record[n] = value; accepted[n] = ballot; isSafe[n] = (n == WITNESS) }
 
 inline change(n, value) {
-  accept(n, promised[n], value);
-  if :: BALLOT_IS_USED_ONCE -> promise(n, promised[n]) :: else fi;
+  accept(n, highestBallot[n], value);
+  if :: BALLOT_IS_USED_ONCE -> setHighest(n, highestBallot[n]) :: else fi;
   send()
 }
 
-/* Host h hears that host `from` has promised the ballot p, and has accepted its record with the ballot a. */
+/* Host h hears that host `from` has the highest ballot p, and has accepted its record with the ballot a. */
 inline hear() {
   if :: a > accepted[h] -> accept(h, a, report(from, p, a) - 1) :: else fi;
-  if :: p > promised[h] -> promise(h, p) :: else fi;
+  if :: p > highestBallot[h] -> setHighest(h, p) :: else fi;
   if :: confirms(h) -> isSafe[h] = 1 :: else fi;
-  if :: isProposing[h] && p == promised[h] -> hasPromise[h] = 1 :: else fi;
+  if :: isProposing[h] && p == highestBallot[h] -> isPrepared[h] = 1 :: else fi;
   send()
 }
 
 /* The newcomer h learns from a report that was sent after its loss. That host refuses its older heartbeats from now on. */
 inline learn(teacher) {
   h = newcomer;
-  if :: promised[teacher] > promised[h] -> promised[h] = promised[teacher] :: else fi;
+  if :: highestBallot[teacher] > highestBallot[h] -> highestBallot[h] = highestBallot[teacher] :: else fi;
   if :: accepted[teacher] > accepted[h] -> accept(h, accepted[teacher], record[teacher]) :: else fi;
   hasTaught[teacher] = 1;
   if
@@ -128,7 +128,7 @@ inline learn(teacher) {
   send()
 }
 
-inline lose(n) { hasLost = 1; promise(n, 0); accept(n, 0, BOTH) }
+inline lose(n) { hasLost = 1; setHighest(n, 0); accept(n, 0, BOTH) }
 
 /* The agents look after each step of the world, and no restart ends their finding. That allows all that slower agents could do.
  * They take an invalid copy for equal. */
@@ -146,11 +146,11 @@ inline restore(n) {
 inline stepOfNode(n) {
   if
   /* The manager. It may make any change that the rules allow. */
-  :: d_step { n != newcomer && nextBallot(n) <= BALLOTS -> promise(n, nextBallot(n)); isProposing[n] = 1; send() }
+  :: d_step { n != newcomer && nextBallot(n) <= BALLOTS -> setHighest(n, nextBallot(n)); isProposing[n] = 1; send() }
   :: d_step { mayChange(n) -> change(n, n) }
   :: d_step { mayChange(n) && (isInStep[n] || !RETURN_NEEDS_LOOK) -> change(n, BOTH) }
   :: d_step { mayChange(n) && (isInStep[n] || !HAND_OVER_NEEDS_LOOK) -> change(n, other(n)) }
-  :: d_step { isProposing[n] -> promise(n, promised[n]); send() } /* it restarts */
+  :: d_step { isProposing[n] -> setHighest(n, highestBallot[n]); send() } /* it restarts */
   /* DRBD's handler, or the agent of a database, asks the core: for a primary that has lost its partner, or for a take-over. */
   :: d_step { mayWriteAlone(n) -> isInStep[n] = isInStep[n] && !QUESTION_ENDS_LOOK; isAlone[n] = 1; assert(hasAll[n]); look() }
   /* The replication makes writes wait for the partner again, or brings the partner up to date. */
@@ -171,7 +171,7 @@ inline stepOfHost(n) {
        n != newcomer ->
        h = n;
        if :: from = (n + 1) % 3 :: from = (n + 2) % 3 fi;
-       do :: p < promised[from] || (from == newcomer && p < BALLOTS) -> p++ :: break od;
+       do :: p < highestBallot[from] || (from == newcomer && p < BALLOTS) -> p++ :: break od;
        do :: a < p -> a++ :: break od;
        d_step {
          if

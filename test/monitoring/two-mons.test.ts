@@ -24,7 +24,7 @@ const clusterIntervalS = isLong ? 10 : 2
 const failureDurationS = isLong ? 10 : 2
 /** mon answers its partner only between its other work, so a shorter limit gives false alarms on a busy machine. */
 const timeoutS = isLong ? 10 : 5
-/** The README promises interval + 15 s with a timeout of 10 s. */
+/** The README states interval + 15 s with a timeout of 10 s. */
 const toldWithinS = intervalS + timeoutS + 5
 /**
  * mon works in steps of a second. It reads a result 1 or 2 s after the start of the check, counts `interval` from then on, and needs
@@ -111,16 +111,16 @@ function expecting(node: TestNode, channel: 'mail' | 'push' = 'mail'): (text: Re
 
 /**
  * Repeats a fault, each time at another point of mon's interval. `round` waits for the messages, and returns how long they took, in
- * ms. Only the long form, which is for an idle machine, compares that with the promise of the README.
+ * ms. Only the long form, which is for an idle machine, compares that with the figure of the README.
  */
-async function measure(what: string, promisedS: number, round: () => Promise<number>): Promise<void> {
+async function measure(what: string, statedS: number, round: () => Promise<number>): Promise<void> {
   const seconds: number[] = []
   for (let i = 0; i < count; i++) {
     await sleep((i / count) * intervalS * 1_000)
     seconds.push(Math.round((await round()) / 100) / 10)
   }
   console.log(`${what}: told after ${seconds.join(' ')} s; ${JSON.stringify(spread(seconds))}`)
-  if (isLong) expect(Math.max(...seconds)).toBeLessThanOrEqual(promisedS)
+  if (isLong) expect(Math.max(...seconds)).toBeLessThanOrEqual(statedS)
 }
 
 describe('recipe two-mons', needs('root', 'mon', 'openssh-server', 'curl', 'openssl'), () => {

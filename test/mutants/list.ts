@@ -60,7 +60,7 @@ export const mutants: readonly Mutant[] = [
   ...witnessMutants,
   {
     name: 'a node takes over at once when its fence lines are removed',
-    rule: 'fence-lines-are-a-promise',
+    rule: 'fence-lines-are-a-pledge',
     part: 'fencing',
     becomes: 'false',
   },
@@ -198,9 +198,9 @@ export const mutants: readonly Mutant[] = [
     becomes: "if (x.isUnproven) return 'unproven'; const",
   },
   {
-    name: 'changed files cancel a promise',
-    rule: 'promise-outlives-changed-files',
-    part: ' || known.promises',
+    name: 'changed files cancel a pledge',
+    rule: 'pledge-outlives-changed-files',
+    part: ' || known.mayPledge',
     becomes: '',
   },
   {
@@ -377,7 +377,7 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'a node that has promised to start nothing starts a group again whose stop has failed once',
+    name: 'a node that has pledged to start nothing starts a group again whose stop has failed once',
     rule: 'failed-stop-is-no-restart',
     becomes: '',
   },
@@ -773,8 +773,8 @@ export const mutants: readonly Mutant[] = [
     becomes: 'const isRenewed = false',
   },
   {
-    name: 'the promise to start nothing outlasts the answers of leased addresses',
-    rule: 'promise-ends-with-the-answers',
+    name: 'the pledge to start nothing outlasts the answers of leased addresses',
+    rule: 'pledge-ends-with-the-answers',
     part: '!hasStoppedAnswering(c, peer)',
     becomes: 'true',
   },
@@ -925,20 +925,20 @@ export const mutants: readonly Mutant[] = [
     becomes: 'return echoedSentAtMs',
   },
   {
-    name: 'a witness forgets its promise',
+    name: 'a witness forgets its pledge',
     rule: 'pledge-survives-restart',
     part: 'others.includes(node)',
     becomes: 'false',
   },
-  { name: 'a witness breaks its promise', rule: 'node-with-pledge-is-not-reported-dead', becomes: '' },
-  { name: 'the other node breaks its promise', rule: 'node-with-pledge-keeps-its-groups', becomes: '' },
+  { name: 'a witness breaks its pledge', rule: 'node-with-pledge-is-not-reported-dead', becomes: '' },
+  { name: 'the other node breaks its pledge', rule: 'node-with-pledge-keeps-its-groups', becomes: '' },
   {
-    name: 'a promise ends before the other node knows it',
+    name: 'a pledge ends before the other node knows it',
     rule: 'pledge-ends-when-it-is-known',
     becomes: 'sinceMs > 0',
   },
   {
-    name: 'a promise to a node that has died ends, so that no operator can order a take-over',
+    name: 'a pledge to a node that has died ends, so that no operator can order a take-over',
     rule: 'pledge-outlives-node',
     becomes: '',
   },
@@ -948,7 +948,7 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'the promise to a node that writes alone ends before its data are replicated again',
+    name: 'the pledge to a node that writes alone ends before its data are replicated again',
     rule: 'pledge-lasts-until-replication',
     becomes: '',
   },
@@ -959,13 +959,13 @@ export const mutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'a promise is not saved before it is made',
+    name: 'a pledge is not saved before it is made',
     rule: 'pledge-is-saved-first',
     part: 'disk.saved.pledgedTo?',
     becomes: '[...pledges.keys()]',
   },
   {
-    name: 'the witness leaves without a promise',
+    name: 'the witness leaves without a pledge',
     rule: 'pledge-before-leaving',
     part: 'disk.writable',
     becomes: 'false',
@@ -1132,12 +1132,12 @@ export const mutants: readonly Mutant[] = [
   { name: 'take over while disarmed', rule: 'no-takeover-while-disarmed', part: 'true', becomes: 'false' },
   {
     name: 'take over after arming from a peer that has not confirmed',
-    rule: 'promise-lasts-until-peer-confirms',
+    rule: 'pledge-lasts-until-peer-confirms',
     becomes: 'return false',
   },
   {
-    name: 'an end, ordered or learned, forgets earlier promises',
-    rule: 'arming-keeps-earlier-promise',
+    name: 'an end, ordered or learned, forgets earlier pledges',
+    rule: 'arming-keeps-earlier-pledge',
     becomes: 'boundEndMs: 0,',
   },
   {
@@ -1244,8 +1244,8 @@ export const mutants: readonly Mutant[] = [
     becomes: 'return false',
   },
   {
-    name: 'promises of peers are forgotten at a restart',
-    rule: 'promises-survive-restart',
+    name: 'pledges of peers are forgotten at a restart',
+    rule: 'pledges-survive-restart',
     becomes: 'report?.suspension',
   },
 

@@ -5,8 +5,8 @@ export const probeMutants: readonly Mutant[] = [
   { name: 'a service without carrier begins to stop at deadtime', rule: 'service-is-released-in-time', becomes: '' },
   { name: 'a failed probe pauses a take-over', rule: 'failed-probe-pauses-no-takeover', becomes: '' },
   {
-    name: 'a failed probe during a take-over causes a promise',
-    rule: 'failed-probe-causes-no-promise',
+    name: 'a failed probe during a take-over causes a pledge',
+    rule: 'failed-probe-causes-no-pledge',
     part: '!takeoverGoesOn(c, peer)',
     becomes: 'true',
   },

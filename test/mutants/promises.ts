@@ -2,19 +2,19 @@ import type { Mutant } from './list.ts'
 
 export const promiseMutants: readonly Mutant[] = [
   {
-    name: 'a rebuilt witness calls a node dead that still relies on its promise',
+    name: 'a rebuilt witness calls a node dead that still relies on its pledge',
     rule: 'rebuilt-witness-pledges-to-both',
     part: '!records?.isWhole',
     becomes: 'false',
   },
   {
-    name: 'new daemons do not know that the witness has promised not to call their node dead',
+    name: 'new daemons do not know that the witness has pledged not to call their node dead',
     rule: 'pledge-is-remembered',
     part: 'config.witness && saved.pledgedBy',
     becomes: 'undefined',
   },
   {
-    name: 'a promise ends while its node still has it on disk',
+    name: 'a pledge ends while its node still has it on disk',
     rule: 'pledge-outlasts-its-copy',
     becomes: 'const isRemembered = false',
   },

@@ -1,4 +1,4 @@
-/** Mutants for the record of who has the data, and for the promises of the witness that stand in while there is none. */
+/** Mutants for the record of who has the data, and for the pledges of the witness that stand in while there is none. */
 import type { Mutant } from './list.ts'
 
 export const recordMutants: readonly Mutant[] = [
@@ -13,21 +13,21 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'the witness promises a replaced primary that it may go on',
+    name: 'the witness pledges to a replaced primary that it may go on',
     rule: 'no-pledge-to-replaced-node',
     part: 'return none',
     becomes: 'return given',
   },
   {
-    name: 'the witness promises a node that has old data and runs nothing',
+    name: 'the witness gives its pledge to a node that has old data and runs nothing',
     rule: 'no-pledge-to-left-out-node',
     part: 'return none',
     becomes: 'return given',
   },
   {
-    name: 'status promises a take-over while the promise of the witness may return',
+    name: 'status promises a take-over while the pledge of the witness may return',
     rule: 'no-promise-while-pledge-may-return',
-    part: ' || voters.some(voter => flagsOf(c, voter).hiddenPromise)',
+    part: ' || voters.some(voter => flagsOf(c, voter).hiddenPledge)',
     becomes: '',
   },
   {
@@ -91,8 +91,8 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '> 0 && record.ballot.counter === 0',
   },
   {
-    name: 'a change does not wait for the promise of a second host',
-    rule: 'change-waits-for-promise',
+    name: 'a change does not wait until a second host has its ballot',
+    rule: 'change-waits-for-second-host',
     becomes: '',
   },
   {

@@ -56,7 +56,7 @@ export class ArbitrationRules extends HeartbeatRules {
     if ((outcome === 'silent' || wasFree) && this.world.host(node).powered) wrongSilenceMs.set(node, this.world.nowMs)
   }
 
-  /** Rule L12: once unanswered probes have allowed a take-over, a probe that fails neither pauses it nor causes a promise. */
+  /** Rule L12: once unanswered probes have allowed a take-over, a probe that fails neither pauses it nor causes a pledge. */
   private checkTakeoverGoesOn(host: Host, node: NodeId): void {
     const { manager } = host
     const { members, groups } = manager!.cluster
@@ -114,11 +114,11 @@ export class ArbitrationRules extends HeartbeatRules {
     })
   }
 
-  /** True if `host` has promised the node `to` not to take over the group, and that promise is still valid. */
-  protected hasPromised(host: Host, name: GroupName, to: Host): boolean {
+  /** True if `host` has pledged to the node `to` not to take over the group, and that pledge is still valid. */
+  protected hasPledged(host: Host, name: GroupName, to: Host): boolean {
     const { nowMs } = this.world
-    const { promises, sentSuspension } = this.recordOf(to)
-    const reported = promises.get(host.node)
+    const { pledges, sentSuspension } = this.recordOf(to)
+    const reported = pledges.get(host.node)
     if (reported === undefined || (sentSuspension !== undefined && compareEpochs(sentSuspension, reported.epoch) > 0))
       return false
     return reported.disarmedEndMs > nowMs || maintainedAt(reported, nowMs).includes(name)
@@ -126,12 +126,12 @@ export class ArbitrationRules extends HeartbeatRules {
 
   /**
    * True if this host may keep the group although it is cut off, because no other node may take it: fail-over is disarmed, the
-   * group is in maintenance, or the other node has promised to take nothing.
+   * group is in maintenance, or the other node has pledged to take nothing.
    */
   private mayKeep(host: Host, name: GroupName): boolean {
     const { hosts, nowMs } = this.world
     if (hosts.some(other => this.pledgesTo(other, host))) return true
-    // It cannot know that the host which has made it that promise was rebuilt. S1 still forbids a second holder.
+    // It cannot know that the host which has given it that pledge was rebuilt. S1 still forbids a second holder.
     if (this.recordOf(host).excuses.forgetfulPeers.size > 0) return true
     return hosts.every(other => {
       const suspension = other.manager?.cluster.suspension
@@ -141,11 +141,11 @@ export class ArbitrationRules extends HeartbeatRules {
       const maintained = suspension === undefined ? maintainedAt(kept, nowMs) : maintainedAt(suspension, nowMs - zeroMs)
       const has = endMs > nowMs || maintained.includes(name)
       const owes = (suspension === undefined ? (kept?.boundEndMs ?? 0) : suspension.boundEndMs + zeroMs) > nowMs
-      return other === host || has || owes || this.hasPromised(other, name, host)
+      return other === host || has || owes || this.hasPledged(other, name, host)
     })
   }
 
-  /** True if the first host has promised not to declare the second host dead. */
+  /** True if the first host has pledged not to declare the second host dead. */
   protected pledgesTo({ manager, disk }: Host, { node }: Host): boolean {
     return manager?.cluster.pledges.has(node) ?? disk.saved?.pledgedTo?.includes(node) ?? false
   }
@@ -264,7 +264,7 @@ export class ArbitrationRules extends HeartbeatRules {
     this.check(
       accepted || !world.hosts.some(other => this.pledgesTo(other, world.host(node))),
       'S2 pledge',
-      () => `${doing()}: a node has promised not to call ${node} dead`,
+      () => `${doing()}: a node has pledged not to call ${node} dead`,
     )
     if (nodes.length > 2) {
       const votes = nodes.filter(voter => voter !== node && this.hasReportedDead(world.host(voter), node)).length

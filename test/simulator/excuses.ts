@@ -19,7 +19,7 @@ export class Excuses {
   forgottenEpoch = -1
   /** The peers that may still tell this host that it has lost its state, or has gone back. */
   readonly mayTellOfLoss = new Set<NodeId>()
-  /** The peers that have lost their state folder, and with it a promise on which this host still relies. */
+  /** The peers that have lost their state folder, and with it a pledge on which this host still relies. */
   readonly forgetfulPeers = new Set<NodeId>()
 
   accept(risk: string, group: GroupName, peer: NodeId, isSaved: boolean): void {

@@ -125,7 +125,7 @@ export class HeartbeatRules {
       record.excuses.mayTellOfLoss.add(other.node)
       const pledgedBy = other.manager?.cluster.pledgedBy ?? other.disk.saved?.pledgedBy
       if (pledgedBy?.includes(host.node)) this.recordOf(other).excuses.forgetfulPeers.add(host.node)
-      this.recordOf(other).promises.delete(host.node)
+      this.recordOf(other).pledges.delete(host.node)
     }
   }
 
@@ -171,7 +171,7 @@ export class HeartbeatRules {
     record.accepted.set(from, { boot, gen, seq, atMs: nowMs })
     record.missedSinceMs.delete(from)
     record.heardDeadtimeMs.set(from, datagram.deadtimeMs)
-    this.recordPromise(host, datagram)
+    this.recordPledge(host, datagram)
     // Heartbeats that a node sent before it was fenced can still arrive. They do not prove that it is alive.
     const peer = host.manager?.cluster.members.peers.get(from)
     const fenced = peer?.fenced !== undefined && peer.boot === boot
@@ -186,13 +186,13 @@ export class HeartbeatRules {
     }
   }
 
-  /** Records until when the sender promises to take no group from this host. */
-  private recordPromise(host: Host, { from, boot, seq, report }: Datagram): void {
+  /** Records until when the sender pledges to take no group from this host. */
+  private recordPledge(host: Host, { from, boot, seq, report }: Datagram): void {
     const sentMs = this.sentMs.get(boot)![seq]
-    const { promises } = this.recordOf(host)
-    if (report?.suspension === undefined || sentMs === undefined) promises.delete(from)
+    const { pledges } = this.recordOf(host)
+    if (report?.suspension === undefined || sentMs === undefined) pledges.delete(from)
     else
-      promises.set(
+      pledges.set(
         from,
         withEnds(report.suspension, leftMs => sentMs + leftMs),
       )

@@ -64,7 +64,7 @@ function checkLater(host: Host, group: GroupName, at: number): void {
  *
  * - `ok`, `full`, `hangs`: the condition of the disk.
  * - `backup` makes a backup. `restored` puts it back, and `copied OTHER` takes the folder of another node; the node must be off.
- * - `lost` deletes the folder. So does `gone`, even if the folder holds promises.
+ * - `lost` deletes the folder. So does `gone`, even if the folder holds pledges.
  */
 export function changeDisk(host: Host, how: string, other: Host | undefined): boolean {
   const { disk } = host
@@ -72,7 +72,7 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
   else if (how === 'backup') disk.backup = afterBoot(disk)
   else {
     const contents = how === 'restored' ? disk.backup : other?.disk
-    if ((how !== 'gone' && hasPromises(host)) || (contents !== undefined && host.powered)) return false
+    if ((how !== 'gone' && hasPledges(host)) || (contents !== undefined && host.powered)) return false
     Object.assign(disk, afterBoot(contents ?? { saved: undefined, gen: 0 }))
     host.world.rules.diskLost?.(host)
   }
@@ -88,10 +88,10 @@ export function setClockBack({ disk, powered }: Host, byMs: number, isOlder: boo
 }
 
 /**
- * True if the node has saved a promise to its peers not to take over their groups. If it forgot that promise, a group could run on
+ * True if the node has saved a pledge to its peers not to take over their groups. If it forgot that pledge, a group could run on
  * two nodes.
  */
-function hasPromises({ disk: { saved }, world }: Host): boolean {
+function hasPledges({ disk: { saved }, world }: Host): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
   return Boolean(saved?.pledgedTo?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
 }

@@ -100,11 +100,11 @@ export class Law extends DataHistory {
     for (const other of this.world.hosts) {
       const theirs = instancesOf(other.machine, host.groupOf(job.group)).slice(firstNew, job.last + 1)
       const held = other !== host && theirs.some(instance => isLive(instance, nowMs) && !instance.misreported)
-      const broken = held && this.hasPromised(host, job.group, other)
+      const broken = held && this.hasPledged(host, job.group, other)
       this.check(
         !broken,
-        'S2 promise',
-        () => `${host.node} starts ${job.group}, although it promised ${other.node} not to`,
+        'S2 pledge',
+        () => `${host.node} starts ${job.group}, although it pledged to ${other.node} not to`,
       )
     }
     // A node that has just resumed has not yet read the heartbeats that arrived during its pause.

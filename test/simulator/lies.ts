@@ -8,11 +8,11 @@ const saying =
   (fields: (told: Datagram, theirs: Report) => Partial<Report>): Lie =>
   (told, theirs) => ({ report: { ...told.report, ...fields(told, theirs) } })
 
-const promising = (counter: number, by?: NodeId): Lie =>
+const withBallot = (counter: number, by?: NodeId): Lie =>
   saying(({ report, from }) => ({
     records: report.records?.map(record => {
       const ballot = { counter, minter: by ?? from }
-      return { ...record, promised: ballot, ballot, only: 'beta' as NodeId }
+      return { ...record, highestBallot: ballot, ballot, only: 'beta' as NodeId }
     }),
   }))
 
@@ -24,11 +24,11 @@ export const lies = {
     suspension: { epoch: { counter: 9, minter: from }, disarmedEndMs: 3_600_000, maintainedEndMs: 0, groups: [] },
   })),
   'fourth-node': saying(({ report }) => ({ nodes: [...report.nodes, '#00000001' as NodeId] })),
-  'own-record': promising(99),
-  'last-ballot': promising(2 ** 47, 'beta' as NodeId),
-  'record-for-beta': promising(99, 'beta' as NodeId),
+  'own-record': withBallot(99),
+  'last-ballot': withBallot(2 ** 47, 'beta' as NodeId),
+  'record-for-beta': withBallot(99, 'beta' as NodeId),
   restored: saying(({ report }) => ({ counters: report.counters?.map(({ node }) => ({ node, count: 999 })) })),
   'both-dead': saying(({ report, from }) => ({ dead: new Set(report.nodes.filter(node => node !== from)) })),
-  'pledge-to-both': saying(({ report, from }) => ({ exempt: report.nodes.filter(node => node !== from) })),
+  'pledge-to-both': saying(({ report, from }) => ({ pledgedTo: report.nodes.filter(node => node !== from) })),
   deaf: ({ echoes }) => ({ echoes: echoes.map(echo => ({ ...echo, counted: false })) }),
 } satisfies Record<string, Lie>

@@ -145,7 +145,7 @@ class ColdStartRules extends StopOrderRules {
   }
 }
 
-/** Rule S22. It holds if the node has taken the group by itself, or if the answer to the order has promised it. */
+/** Rule S22. It holds if the node has taken the group by itself, or if the answer to the order has said so. */
 class UnsavedDataRules extends ColdStartRules {
   /** For each group: the host that alone has its newest data, and the manager that knows it. */
   private readonly unsaved = new Map<GroupName, { readonly host: Host; readonly manager: Host['manager'] }>()

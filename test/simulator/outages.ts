@@ -166,7 +166,7 @@ const allowed: readonly Outage[] = [
   },
   {
     endedBy: 'fault',
-    reason: 'The witness has promised not to call the silent node dead, so that node keeps its groups.',
+    reason: 'The witness has pledged not to call the silent node dead, so that node keeps its groups.',
     when: ({ host, others }) =>
       others.some(
         silent =>

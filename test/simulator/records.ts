@@ -10,10 +10,10 @@ export interface DatagramId {
 }
 
 /**
- * A promise in the heartbeats of a node: it takes over no group while fail-over is disarmed, and none of `groups` while they are in
- * maintenance. The promise ends early when the receiver reports a newer `disarm` or `maintenance` state (a higher `epoch`).
+ * A pledge in the heartbeats of a node: it takes over no group while fail-over is disarmed, and none of `groups` while they are in
+ * maintenance. The pledge ends early when the receiver reports a newer `disarm` or `maintenance` state (a higher `epoch`).
  */
-export type ReceivedPromise = Suspension
+export type ReceivedPledge = Suspension
 
 /** What the rule checks remember about one host. */
 export interface HostRecord {
@@ -75,8 +75,8 @@ export interface HostRecord {
   /** When this host was cut off from all other nodes and ping nodes; NaN: a connection has been restored since. */
   unpluggedMs: number
   readonly excuses: Excuses
-  /** The latest promise of each peer not to take over groups from this host. Its end times are in the global simulation time. */
-  readonly promises: Map<NodeId, ReceivedPromise>
+  /** The latest pledge of each peer not to take over groups from this host. Its end times are in the global simulation time. */
+  readonly pledges: Map<NodeId, ReceivedPledge>
   /** The version number of the newest `disarm` or `maintenance` state that this host has sent in its heartbeats. */
   sentSuspension: Epoch | undefined
   standbyOrdered: boolean
@@ -123,7 +123,7 @@ export const newHostRecord = (): HostRecord => ({
   reportedDeadMs: new Map(),
   unpluggedMs: Number.NEGATIVE_INFINITY,
   excuses: new Excuses(),
-  promises: new Map(),
+  pledges: new Map(),
   sentSuspension: undefined,
   standbyOrdered: false,
   newestData: new Set(),

@@ -200,7 +200,7 @@ function holderAfter(c: Cluster, group: GroupName, afterMs: number): NodeId | un
   const witness = record === undefined && config.witness && members.peers.get(config.witness)
   const owner = members.peers.get(assignment.owner)
   // Skip an owner that this node has never heard (`gen` is 0): it might have replicated all its data before it died.
-  if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.exempt?.includes(owner.node))
+  if (witness && owner?.health === 'dead' && owner.gen > 0 && witness.report?.pledgedTo?.includes(owner.node))
     return owner.node
   for (const peer of members.peers.values()) {
     const { node, health, unresponsive, report } = peer

@@ -52,6 +52,7 @@ export const StoredSuspension = v.object({
   ...StoredReport.entries,
   boundEndMs: v.number(),
   isGuess: v.optional(v.boolean()),
+  /** `peerPledges` in the core. */
   promises: v.array(v.object({ node: Name, ...StoredReport.entries })),
   disarmedWhy: v.optional(v.string()),
   maintainedWhy: v.optional(v.string()),
@@ -79,6 +80,7 @@ export const savedSchema = {
       warntimeMs: v.number(),
       deadtimeMs: v.number(),
       pings: v.boolean(),
+      /** `mayPledge` in the core. */
       promises: v.optional(v.boolean(), true),
       splitPolicy: v.optional(v.picklist(splitPolicies), 'take'),
       partner: v.optional(Name),
@@ -146,6 +148,7 @@ export const savedSchema = {
       list: v.array(
         v.object({
           id: Count,
+          /** `highestBallot` in the core. */
           promised: StoredEpoch,
           ballot: StoredEpoch,
           only: v.optional(Name),
@@ -199,7 +202,7 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
   const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
   const { pledgedTo, pledgedBy, records, counters, copies, suspension, lost, bans } = saved
   return {
-    ...(known && { known }),
+    ...(known && { known: renamed(known, 'mayPledge', 'promises') }),
     epochCeiling,
     standby,
     newestData: [...newestData],
@@ -213,12 +216,22 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     promises: records && [...(pledgedTo ?? [])],
     exempt: (pledgedTo || records) && [...new Set([...(pledgedTo ?? []), ...loneNodes(saved)])],
     promisers: pledgedBy && { boot: now.boot, nodes: [...pledgedBy] },
-    records: records && { ...records, pair: [...records.pair], list: [...records.list] },
+    records: records && {
+      ...records,
+      pair: [...records.pair],
+      list: records.list.map(one => renamed(one, 'highestBallot', 'promised')),
+    },
     counters: counters && { ...counters, list: [...counters.list] },
     copies: copies && [...copies],
     bans: bans && { boot: now.boot, groups: [...bans] },
     lost: lost && { boot: now.boot, nodes: [...lost].map(([node, one]) => ({ node, ...one })) },
   }
+}
+
+/** A key has another name in the file than in the core. It keeps its place, so that the same state gives the same text. */
+function renamed<Value extends object, From extends keyof Value, To extends string>(value: Value, from: From, to: To) {
+  const entries = Object.entries(value).map(([key, field]) => [key === from ? to : key, field])
+  return Object.fromEntries(entries) as Omit<Value, From> & Record<To, Value[From]>
 }
 
 const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
@@ -262,7 +275,7 @@ export function savedOf(
   const failed = failures?.boot === now.boot ? failures.groups : []
   const moved = moves?.boot === now.boot ? moves.groups : []
   return {
-    ...(known && { known }),
+    ...(known && { known: renamed(known, 'promises', 'mayPledge') }),
     epochCeiling,
     standby,
     newestData: newestData as GroupName[],
@@ -288,7 +301,12 @@ export function savedOf(
     ),
     ...(promises && { pledgedTo: promises as NodeId[] }),
     ...(promisers?.boot === now.boot && { pledgedBy: promisers.nodes as NodeId[] }),
-    ...(records && { records: records as unknown as Records }),
+    ...(records && {
+      records: {
+        ...records,
+        list: records.list.map(one => renamed(one, 'promised', 'highestBallot')),
+      } as unknown as Records,
+    }),
     ...(counters && { counters: counters as unknown as Counters }),
     ...(copies && { copies: copies as CopyState[] }),
     ...(suspension && { suspension: restoredSuspension(suspension, now) }),
@@ -298,15 +316,19 @@ export function savedOf(
 }
 
 export function storedSuspension(own: OwnSuspension, now: Clocks): StoredSuspension {
-  const { promises, boundEndMs, isGuess, disarmedWhy, maintainedWhy } = own
+  const { peerPledges, boundEndMs, isGuess, disarmedWhy, maintainedWhy } = own
   return {
     ...reportToKeep(own),
     boundEndMs,
     ...(isGuess && { isGuess }),
     ...(disarmedWhy === undefined ? {} : { disarmedWhy }),
     ...(maintainedWhy === undefined ? {} : { maintainedWhy }),
-    promises: promises.map(({ node, reported }) => ({ node, ...reportToKeep(reported), ...earliestEndOf(reported) })),
-    writtenAt: timeOfWrite([own, ...promises.map(({ reported }) => reported)], boundEndMs, now),
+    promises: peerPledges.map(({ node, reported }) => ({
+      node,
+      ...reportToKeep(reported),
+      ...earliestEndOf(reported),
+    })),
+    writtenAt: timeOfWrite([own, ...peerPledges.map(({ reported }) => reported)], boundEndMs, now),
   }
 }
 
@@ -352,7 +374,10 @@ export function restoredSuspension(kept: StoredSuspension, now: Clocks): OwnSusp
     ...restoredReport(kept),
     boundEndMs: end(boundEndMs),
     ...((kept.isGuess || (hasBooted && wasInForce)) && { isGuess: true }),
-    promises: promises.map(({ node, ...reported }) => ({ node: node as NodeId, reported: restoredReport(reported) })),
+    peerPledges: promises.map(({ node, ...reported }) => ({
+      node: node as NodeId,
+      reported: restoredReport(reported),
+    })),
     ...(disarmedWhy === undefined ? {} : { disarmedWhy }),
     ...(maintainedWhy === undefined ? {} : { maintainedWhy }),
   }

@@ -58,8 +58,9 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
     // peer is alive. In the second case the state is `asking`, but no check runs.
     const peer = c.members.peers.get(node)!
     const idle = silence === 'free' || (silence === 'asking' && !mustAsk(c, peer))
-    // While a group waits for a person, the promise to start nothing does not end with deadtime.
-    const waits = silence === 'promised' && c.config.groups.some(group => silenceFor(c, group, peer) === 'waits')
+    // While a group waits for a person, the pledge to start nothing does not end with deadtime.
+    const waits =
+      silence === 'pledged-no-start' && c.config.groups.some(group => silenceFor(c, group, peer) === 'waits')
     const text = idle ? undefined : silenceText(c, node, waits ? 'waits' : silence)
     if (text === undefined) return []
     return [{ ...problem('SILENT', text), ...(silence === 'not-fenced' && { commands: confirmAdvice(node).commands }) }]

@@ -31,7 +31,7 @@ export function save(host: Host, manager: Manager, saved: Saved, isRoutine = fal
   })
 }
 
-/** What a node reads from its disk after a reboot. The real manager discards saved failures, moves, bans, lost nodes and promises to it then. */
+/** What a node reads from its disk after a reboot. The real manager discards saved failures, moves, bans, lost nodes and pledges to it then. */
 export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
   saved: saved && {
     ...saved,
@@ -56,9 +56,12 @@ export function shifted(saved: Saved, byMs: number): Saved {
   const { suspension } = saved
   if (suspension === undefined) return saved
   const shift = (endMs: number): number => (endMs === 0 ? 0 : endMs + byMs)
-  const promises = suspension.promises.map(({ node, reported }) => ({ node, reported: withEnds(reported, shift) }))
+  const peerPledges = suspension.peerPledges.map(({ node, reported }) => ({
+    node,
+    reported: withEnds(reported, shift),
+  }))
   return {
     ...saved,
-    suspension: { ...withEnds(suspension, shift), boundEndMs: shift(suspension.boundEndMs), promises },
+    suspension: { ...withEnds(suspension, shift), boundEndMs: shift(suspension.boundEndMs), peerPledges },
   }
 }

@@ -10,14 +10,14 @@ const back = 'tandem migrate --back'
 function planWith(
   { groups, warnings }: KeepalivedPlan,
   steps: readonly string[],
-  promise: string,
+  assurance: string,
   width: number,
 ): string {
   return [
     ...groups.map(({ on, words }) => item(`  ${on} has `, words.join(' '), width)),
     '\nPlan:\n',
     ...steps.map((text, at) => item(`  ${at + 1}. `, text, width)),
-    item('', promise, width),
+    item('', assurance, width),
     ...(warnings.length > 0 ? ['\n'] : []),
     ...warnings.map(text => item('warning: ', text, width)),
   ].join('')
@@ -35,8 +35,8 @@ export function forwardText(plan: KeepalivedPlan, writes: readonly string[], wid
       : []),
     'Start tandemd on both nodes. It adopts the addresses where they are.',
   ]
-  const promise = `No address moves. For some seconds, no node would take over. If a step fails, keepalived is started again. To go back later, type: ${back}`
-  return planWith(plan, steps, promise, width)
+  const assurance = `No address moves. For some seconds, no node would take over. If a step fails, keepalived is started again. To go back later, type: ${back}`
+  return planWith(plan, steps, assurance, width)
 }
 
 export function backText(plan: KeepalivedPlan, width: number): string {

@@ -263,9 +263,9 @@ describe('the nodes do not hear each other, and a witness hears both', () => {
   test('the copy here is marked as outdated as soon as the witness lets the owner go on alone', async () => {
     const { pass, see, outdated } = lab()
     const gamma = 'gamma' as NodeId
-    const withWitness = (exempt: readonly NodeId[]) => (c: Cluster) => {
+    const withWitness = (pledgedTo: readonly NodeId[]) => (c: Cluster) => {
       const peer = c.members.peers.get(beta)!
-      const witness = { ...peer, node: gamma, report: { ...peer.report!, exempt } }
+      const witness = { ...peer, node: gamma, report: { ...peer.report!, pledgedTo } }
       const group = c.groups.get(web)!
       return {
         ...c,

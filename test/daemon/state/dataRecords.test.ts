@@ -35,7 +35,7 @@ describe('the state file', () => {
     }
   }
 
-  test('keeps the records over a reboot, and makes no promise of them', async () => {
+  test('keeps the records over a reboot, and makes no pledge of them', async () => {
     const { primary, witness } = withLonePrimary()
     for (const { onDisk } of [primary, witness]) {
       const { write, read } = stateFolder()
@@ -62,13 +62,13 @@ describe('the state file', () => {
       expect(await earlier(host)).toEqual({ readableBy: 1, newestData: [], marked: [], exempt: [] })
   })
 
-  test('of version 3 with a promise opens, and the witness goes on making that promise', async () => {
+  test('of version 3 with a pledge opens, and the witness keeps that pledge', async () => {
     const { file, read, write } = stateFolder()
     const three = { version: 3, readableBy: 1, generation: 4, epochCeiling: 16, standby: false }
     writeFileSync(file, JSON.stringify({ ...three, newestData: [], halts: [], exempt: [beta] }))
     const { witness, restarted } = threeHosts()
     const upgraded = restarted({ ...witness, onDisk: await read() })
-    expect(upgraded.c.lastReport).toMatchObject({ exempt: [beta], lacksRecords: true })
+    expect(upgraded.c.lastReport).toMatchObject({ pledgedTo: [beta], lacksRecords: true })
     await write(upgraded.onDisk)
     expect(await read()).toMatchObject({ pledgedTo: [beta], records: { isWhole: false } })
   })
@@ -108,10 +108,10 @@ describe('an agent', () => {
     expect(secondary.view().holderAfter(web, 0)).toBeUndefined()
   })
 
-  test('does not take a promise of the witness to a dead partner for writes', () => {
+  test('does not take a pledge of the witness to a dead partner for writes', () => {
     const { secondary, witness, pass } = threeHosts()
     pass(12, secondary)
-    secondary.hear(witness, { exempt: [alpha] })
+    secondary.hear(witness, { pledgedTo: [alpha] })
     expect(secondary.view().holderAfter(web, 0)).toBeUndefined()
   })
 

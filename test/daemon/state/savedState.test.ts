@@ -26,7 +26,7 @@ const suspension: OwnSuspension = {
   maintainedEndMs: 0,
   boundEndMs: 4_000_000,
   groups: [web],
-  promises: [
+  peerPledges: [
     {
       node: beta,
       reported: { epoch: { counter: 3, minter: alpha }, disarmedEndMs: 4_900_000, maintainedEndMs: 0, groups: [] },
@@ -46,7 +46,7 @@ test('after a restart of the kernel the wall clock shows how much time has passe
   const ends = { disarmedEndMs: 20_000 + 2_000_000 - 600_000, boundEndMs: 20_000 + 1_000_000 - 600_000 }
   expect(restoredSuspension(kept, now)).toMatchObject({
     ...ends,
-    promises: [{ reported: { disarmedEndMs: 20_000 + 1_900_000 - 600_000 } }],
+    peerPledges: [{ reported: { disarmedEndMs: 20_000 + 1_900_000 - 600_000 } }],
   })
   expect(restoredSuspension(kept, { ...now, wallMs: written.wallMs + 6_000_000 })).toMatchObject({
     disarmedEndMs: 0,
@@ -107,12 +107,12 @@ test('each group keeps its end over a reboot; an earlier release finds the lates
     { epoch, endMs: 4_000_000, groups: ['web' as GroupName] },
   ]
   const reported = { epoch, ...summaryOf(orders), details: { orders, seen: [epoch] } }
-  const own = { ...reported, boundEndMs: 0, promises: [{ node: alpha, reported }] }
+  const own = { ...reported, boundEndMs: 0, peerPledges: [{ node: alpha, reported }] }
   const stored = v.parse(StoredSuspension, JSON.parse(JSON.stringify(storedSuspension(own, written))))
   expect(stored).toMatchObject({ maintainedEndMs: 9_000_000, promises: [{ maintainedEndMs: 4_000_000 }] })
   expect(restoredSuspension(stored, written)).toMatchObject({
     ...reported,
-    promises: [{ reported: { maintainedEndMs: 9_000_000 } }],
+    peerPledges: [{ reported: { maintainedEndMs: 9_000_000 } }],
   })
   expect(restoredSuspension(stored, { ...written, boot: 'two', monotonicMs: 0 })).toMatchObject({
     isGuess: true,
@@ -127,4 +127,27 @@ test('a ban is kept until the next reboot', () => {
     JSON.parse(JSON.stringify(storedOf({ ...nothingSaved, bans }, written))),
   )
   expect([savedOf(stored, written).bans, savedOf(stored, { ...written, boot: 'two' }).bans]).toEqual([bans, undefined])
+})
+
+test('the file keeps its own names for pledges and ballots, and the order of its keys', () => {
+  const epoch = { counter: 2, minter: alpha }
+  const times = { warntimeMs: 5, deadtimeMs: 10 }
+  const text = JSON.stringify(
+    storedOf(
+      {
+        ...nothingSaved,
+        known: { ...times, pings: false, mayPledge: false, splitPolicy: 'ask' },
+        pledgedTo: [alpha],
+        pledgedBy: [alpha],
+        records: { pair: [alpha], isWhole: true, list: [{ id: 1, highestBallot: epoch, ballot: epoch, isSafe: true }] },
+      },
+      written,
+    ),
+  )
+  expect(text).toContain('"pings":false,"promises":false,"splitPolicy":"ask"')
+  expect(text).toContain('"promises":["alpha"],"exempt":["alpha"],"promisers":{"boot":"one","nodes":["alpha"]}')
+  expect(text).toContain('{"id":1,"promised":{"counter":2,"minter":"alpha"},"ballot":')
+  const saved = savedOf(JSON.parse(text), written)
+  expect([saved.known!.mayPledge, saved.records!.list[0]!.highestBallot]).toEqual([false, epoch])
+  expect(JSON.stringify(storedOf(saved, written))).toBe(text)
 })

@@ -3,7 +3,7 @@ import type { Status } from '../../../src/protocol/status.ts'
 import { beforeCounters, beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
 import { type GuestName, guests } from '../laboratory.ts'
 import { ensure, statusOf, until } from '../pair.ts'
-import { witnessPromises } from '../protection.ts'
+import { witnessHasPledged } from '../protection.ts'
 import type { HostName } from '../settings.ts'
 import { cutOff, type Scene, type Stage } from './judge.ts'
 import { statusOfWitness } from './packages.ts'
@@ -24,10 +24,10 @@ const treeOf = ({ packages }: Site, programs: Programs): string =>
 const has = (site: Site, host: HostName, programs: Programs): boolean =>
   site.packages.treeOn(host) === treeOf(site, programs)
 
-const statusOn = async ({ pair }: Site, host: HostName): Promise<Status | undefined> =>
+const statusOn = async ({ pair }: Site, host: HostName): Pledge<Status | undefined> =>
   host === 'w' ? statusOfWitness(pair.lab) : ((await statusOf(pair, host)) as Status | undefined)
 
-async function change(site: Site, host: HostName, to: Programs): Promise<void> {
+async function change(site: Site, host: HostName, to: Programs): Pledge<void> {
   if (has(site, host, to)) return
   console.log(
     `  ${new Date().toISOString().slice(11, 21)} ${host} ${to === 'new' ? 'is upgraded' : `goes back to ${to}`}`,
@@ -39,7 +39,7 @@ async function change(site: Site, host: HostName, to: Programs): Promise<void> {
  * Waits until the cluster has a record or, beside a host that knows none, until the other hosts warn. No host may have an error.
  * Other warnings do not count: a busy machine causes some that last for an hour.
  */
-async function untilCalm(site: Site): Promise<void> {
+async function untilCalm(site: Site): Pledge<void> {
   const knowsRecords = (host: HostName): boolean => !has(site, host, beforeRecords)
   const hasRecords = hosts.every(knowsRecords)
   const counts = (host: HostName): boolean => knowsRecords(host) && !has(site, host, beforeCounters)
@@ -52,7 +52,7 @@ async function untilCalm(site: Site): Promise<void> {
       allDataOn: hasRecords && host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
-    async function isCalm(): Promise<boolean> {
+    async function isCalm(): Pledge<boolean> {
       const status = await statusOn(site, host)
       if (status === undefined) return false
       found = JSON.stringify({
@@ -70,7 +70,7 @@ async function untilCalm(site: Site): Promise<void> {
   }
 }
 
-async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs): Promise<void> {
+async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs): Pledge<void> {
   for (const role of order) {
     await change(stage.site, hostIn(stage, role), to)
     await untilCalm(stage.site)
@@ -79,14 +79,14 @@ async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs):
 
 const usualOrder: readonly Role[] = ['witness', 'spare', 'active']
 
-const roleChanges = ({ pair }: Site, guest: GuestName): Promise<string> =>
+const roleChanges = ({ pair }: Site, guest: GuestName): Pledge<string> =>
   pair.lab.sh(guest, "dmesg | grep -c 'role( ' || :")
 
 /** Fails if the action ends the server, changes a role of DRBD, begins a full copy, or adds or removes an address on either node. */
-async function withoutMove({ site, active }: Stage, action: () => Promise<void>): Promise<void> {
+async function withoutMove({ site, active }: Stage, action: () => Pledge<void>): Pledge<void> {
   const { lab } = site.pair
-  const facts = async (): Promise<string> => {
-    const roles = await Promise.all(guests.map(guest => roleChanges(site, guest)))
+  const facts = async (): Pledge<string> => {
+    const roles = await Pledge.all(guests.map(guest => roleChanges(site, guest)))
     // A restart that outlasts the deadtime costs a resync of some blocks. The disk has 32 MB.
     const copies = await lab.sh(active, "dmesg | grep -cE 'will sync [0-9]{5,} KB' || :")
     return `server ${await lab.sh(active, 'cat /run/journal.pid')}, changes of role ${roles.join(' and ')}, full copies ${copies}`
@@ -137,7 +137,7 @@ const withOldCopy = (from: Programs, to: Programs, end: 'switchOff' | 'shutDown'
     stage.cut(cutOff(spare))
     await stage.wait(0.25)
     await stage.untilConfirms(active)
-    await until('the promise of the witness', limitMs, async () => witnessPromises(site.pair.lab))
+    await until('the pledge of the witness', limitMs, async () => witnessHasPledged(site.pair.lab))
     await stage.wait(0.25)
     await stage[end](active)
     stage.heal()
