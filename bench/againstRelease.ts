@@ -1,11 +1,11 @@
 /** Idle cost and fail-over time of this tree and of a release. Both run at the same time, so both feel the same noise. */
 import type { Host } from '../test/hosts/host.ts'
 import type { Lab } from '../test/hosts/lab.ts'
+import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep } from '../test/hosts/shell.ts'
 import { spread } from '../test/hosts/stats.ts'
-import type { Testbed } from '../test/hosts/testbed.ts'
 import { builtRelease, type Release } from '../test/released/releases.ts'
 import { losePower, usualPair } from './busy.ts'
 import { type ClusterSpec, startCluster, timingLines } from './clusterSpec.ts'
@@ -63,8 +63,8 @@ interface IdleCost {
   readonly privateMib: number
 }
 
-async function idleCost(testbeds: readonly Testbed[], seconds: number): Promise<IdleCost> {
-  const hosts = testbeds.flatMap(({ lab }) => lab.hosts)
+async function idleCost(clusters: readonly MeasuredCluster[], seconds: number): Promise<IdleCost> {
+  const hosts = clusters.flatMap(({ lab }) => lab.hosts)
   const mean = (of: (host: Host) => number): number => sum(hosts.map(of)) / hosts.length
   const before = mean(processorSeconds)
   const end = sleep(seconds * 1000).then(() => mean(processorSeconds))
@@ -76,12 +76,12 @@ async function idleCost(testbeds: readonly Testbed[], seconds: number): Promise<
   return { msInMinute: (((await end) - before) * 60_000) / seconds, privateMib: spread(looks).median }
 }
 
-async function failOverMs(testbeds: readonly Testbed[], losses: number): Promise<number> {
+async function failOverMs(clusters: readonly MeasuredCluster[], losses: number): Promise<number> {
   const times: number[] = []
   await Promise.all(
-    testbeds.map(async testbed => {
-      testbed.lab.observer.probe(20, testbed.address)
-      for (let nth = 0; nth < losses; nth++) times.push(Number((await losePower.run(testbed))['served_ms']))
+    clusters.map(async cluster => {
+      cluster.lab.observer.probe(20, cluster.address)
+      for (let nth = 0; nth < losses; nth++) times.push(Number((await losePower.run(cluster))['served_ms']))
     }),
   )
   return spread(times).median
@@ -99,12 +99,12 @@ async function compareWith(timing: Timing, plan: ComparisonPlan): Promise<Compar
   const labs: Lab[] = []
   const close = async (): Promise<void> => void (await Promise.all(labs.map(lab => lab.close())))
   closeOnSignal(close)
-  const start = (tree: string): Promise<Testbed[]> =>
+  const start = (tree: string): Promise<MeasuredCluster[]> =>
     Promise.all(Array.from({ length: pairs }, () => startCluster(root, pairWith(timing), lab => labs.push(lab), tree)))
   try {
     const versions = await Promise.all([builtRelease(release), root].map(start))
     await sleep(warmUpMs)
-    const costs = await Promise.all(versions.map(testbeds => idleCost(testbeds, seconds)))
+    const costs = await Promise.all(versions.map(clusters => idleCost(clusters, seconds)))
     const times = `${timing.keepaliveMs} ms / ${timing.deadtimeMs / 1000} s`
     const idle = (figure: string, key: keyof IdleCost): Comparison =>
       comparison(
@@ -117,7 +117,7 @@ async function compareWith(timing: Timing, plan: ComparisonPlan): Promise<Compar
       idle('idle private memory of a node, MiB', 'privateMib'),
     ]
     if (timing !== usualPair.timing || losses === 0) return rows
-    const failOvers = await Promise.all(versions.map(testbeds => failOverMs(testbeds, losses)))
+    const failOvers = await Promise.all(versions.map(clusters => failOverMs(clusters, losses)))
     return [...rows, comparison(`${times}: fail-over after a power loss, median ms`, mostFailOverRatio, failOvers)]
   } finally {
     await close()

@@ -1,10 +1,10 @@
 /** `npm run bench`: runs each case many times with each timing, and prints medians and ranges. */
 import { parseArgs } from 'node:util'
+import { type MeasuredCluster, startServing } from '../test/hosts/measuredCluster.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal, setUp } from '../test/hosts/setup.ts'
 import { nowMs } from '../test/hosts/shell.ts'
 import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
-import { startTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { coldStart, healedCut, idle, soak } from './benchCases.ts'
 import { missedLimits } from './caseLimits.ts'
 import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
@@ -127,14 +127,14 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
   const timing = timings[name]!
   const rows: Record<string, Row[]> = {}
   const say = (text: string) => console.error(`# ${name} ${text}`)
-  const open = async (): Promise<Testbed> => {
-    const testbed = await setUp({ root, timing, haresources: resources, live: false, say: () => {} })
-    current = testbed
-    await startTestbed(testbed)
-    return testbed
+  const open = async (): Promise<MeasuredCluster> => {
+    const cluster = await setUp({ root, timing, haresources: resources, live: false, say: () => {} })
+    current = cluster
+    await startServing(cluster)
+    return cluster
   }
-  let current: Testbed | undefined
-  let testbed: Testbed | undefined
+  let current: MeasuredCluster | undefined
+  let cluster: MeasuredCluster | undefined
   closeOnSignal(async () => current?.lab.close())
   try {
     for (const key of wanted) {
@@ -146,8 +146,8 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
       for (let i = 1; i <= Math.min(runs, maxRuns); i++) {
         const fromMs = nowMs()
         try {
-          testbed ??= await open()
-          const row = await run(testbed)
+          cluster ??= await open()
+          const row = await run(cluster)
           rows[key] = [...(rows[key] ?? []), row]
           say(
             `${key} ${i}/${Math.min(runs, maxRuns)} ${JSON.stringify(row)} (${((nowMs() - fromMs) / 1000).toFixed(0)} s)`,
@@ -157,7 +157,7 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
           failures.push(what)
           console.error(`# FAILED ${what}`)
           await current?.lab.close()
-          testbed = undefined
+          cluster = undefined
           if (failures.length >= 10) return rows
         }
       }

@@ -1,37 +1,37 @@
 /** Cases that only the bench runs: a cut that heals, a cold start, an idle cluster, many moves. */
 
 import { crash, cut, heal, reboot } from '../test/hosts/lab.ts'
-import { longestGap, overlapMs } from '../test/hosts/observer.ts'
-import { nowMs, sleep, until } from '../test/hosts/shell.ts'
-import type { Row } from '../test/hosts/stats.ts'
 import {
   beginMeasurement,
   changedAt,
   figures,
+  type MeasuredCluster,
   note,
   roles,
-  type Testbed,
   tenths,
   waitUntilServedBy,
   waitUntilServing,
-} from '../test/hosts/testbed.ts'
+} from '../test/hosts/measuredCluster.ts'
+import { longestGap, overlapMs } from '../test/hosts/observer.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
 import { seeded } from '../test/seed.ts'
 import { memoryOf, processorSeconds } from './usage.ts'
 
 const random = seeded('bench benchCases')
 
 /** Disconnects the active host without loss of carrier. Connects it again 2 s or more after the other host has taken over. */
-export async function healedCut(testbed: Testbed): Promise<Row> {
-  const { lab, address, timing } = testbed
-  const measurement = await beginMeasurement(testbed)
+export async function healedCut(cluster: MeasuredCluster): Promise<Row> {
+  const { lab, address, timing } = cluster
+  const measurement = await beginMeasurement(cluster)
   const { active, standby } = measurement
-  const cutMs = note(testbed, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
-  await waitUntilServedBy(testbed, standby, 2 * timing.deadtimeMs + 10_000)
+  const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
+  await waitUntilServedBy(cluster, standby, 2 * timing.deadtimeMs + 10_000)
   await sleep(2000 + random() * 2 * timing.keepaliveMs)
-  const { outage } = figures(testbed, measurement, cutMs)
+  const { outage } = figures(cluster, measurement, cutMs)
   const both = lab.observer.holders(address)
-  const healMs = note(testbed, `${active.name} is connected again`, await heal(lab, active))
-  await waitUntilServing(testbed)
+  const healMs = note(cluster, `${active.name} is connected again`, await heal(lab, active))
+  await waitUntilServing(cluster)
   const oneMs = lab.observer.holdings.findLast(one => one.address === address)?.atMs ?? healMs
   await sleep(Math.max(3000, timing.deadtimeMs)) // time for a wrong second move
   const moves = lab.observer.holdings.filter(one => one.atMs > oneMs).length
@@ -53,9 +53,9 @@ export async function healedCut(testbed: Testbed): Promise<Row> {
 }
 
 /** Starts the second of two nodes and measures the time until the client gets its first answer. */
-export async function coldStart(testbed: Testbed): Promise<Row> {
-  const { lab, product } = testbed
-  await waitUntilServing(testbed)
+export async function coldStart(cluster: MeasuredCluster): Promise<Row> {
+  const { lab, product } = cluster
+  await waitUntilServing(cluster)
   for (const host of lab.hosts) {
     product.release(host)
     await crash(lab, host)
@@ -65,14 +65,14 @@ export async function coldStart(testbed: Testbed): Promise<Row> {
   product.start(first)
   await until(`tandemd on ${first.name} to be up`, 20_000, async () => (await product.status(first)) !== undefined)
   await sleep(1500 + random() * 500)
-  const early = lab.observer.holders(testbed.address).length
+  const early = lab.observer.holders(cluster.address).length
   lab.observer.forget()
-  const startMs = note(testbed, `start of the second tandemd, on ${second.name}`)
+  const startMs = note(cluster, `start of the second tandemd, on ${second.name}`)
   product.start(second)
   await until('a first answer', 60_000, () => lab.observer.answers.length > 0, 5)
   const answerMs = lab.observer.answers[0]!.atMs
-  const addressMs = lab.hosts.flatMap(host => changedAt(testbed, host, true, startMs) ?? []).sort((a, b) => a - b)[0]
-  await waitUntilServing(testbed)
+  const addressMs = lab.hosts.flatMap(host => changedAt(cluster, host, true, startMs) ?? []).sort((a, b) => a - b)[0]
+  await waitUntilServing(cluster)
   return {
     first_answer_ms: tenths(answerMs - startMs),
     address_ms: tenths((addressMs ?? Number.NaN) - startMs),
@@ -81,9 +81,9 @@ export async function coldStart(testbed: Testbed): Promise<Row> {
 }
 
 /** Measures processor time and memory of all processes of Tandem on each host while the cluster is idle. */
-export async function idle(testbed: Testbed, seconds = 60): Promise<Row> {
-  const measurement = await beginMeasurement(testbed)
-  testbed.lab.observer.probe(0, testbed.address)
+export async function idle(cluster: MeasuredCluster, seconds = 60): Promise<Row> {
+  const measurement = await beginMeasurement(cluster)
+  cluster.lab.observer.probe(0, cluster.address)
   await sleep(1000)
   const hosts = [measurement.active, measurement.standby]
   const before = hosts.map(processorSeconds)
@@ -99,19 +99,19 @@ export async function idle(testbed: Testbed, seconds = 60): Promise<Row> {
     row[`${role}_private_dirty_mib`] = tenths(memory.dirtyKib / 1024)
     row[`${role}_processes`] = memory.processes
   }
-  row['moves'] = testbed.lab.observer.holdings.length
-  testbed.lab.observer.probe(5, testbed.address)
+  row['moves'] = cluster.lab.observer.holdings.length
+  cluster.lab.observer.probe(5, cluster.address)
   return row
 }
 
 /** Moves the group many times and measures how much the private memory of the processes grows. */
-export async function soak(testbed: Testbed, moves = 1000): Promise<Row> {
-  await waitUntilServing(testbed)
-  const dirty = () => testbed.lab.hosts.map(host => memoryOf(host).dirtyKib / 1024)
-  await move(testbed, 20) // before the first measurement, because memory grows in the first moves
+export async function soak(cluster: MeasuredCluster, moves = 1000): Promise<Row> {
+  await waitUntilServing(cluster)
+  const dirty = () => cluster.lab.hosts.map(host => memoryOf(host).dirtyKib / 1024)
+  await move(cluster, 20) // before the first measurement, because memory grows in the first moves
   const before = dirty()
   const fromMs = nowMs()
-  await move(testbed, moves)
+  await move(cluster, moves)
   const after = dirty()
   return {
     moves,
@@ -121,12 +121,12 @@ export async function soak(testbed: Testbed, moves = 1000): Promise<Row> {
   }
 }
 
-async function move(testbed: Testbed, times: number): Promise<void> {
+async function move(cluster: MeasuredCluster, times: number): Promise<void> {
   for (let i = 0; i < times; i++) {
-    const { standby } = roles(testbed)
-    await testbed.product.takeover(standby)
-    const moved = () => testbed.lab.observer.holders(testbed.address).join() === standby.name
+    const { standby } = roles(cluster)
+    await cluster.product.takeover(standby)
+    const moved = () => cluster.lab.observer.holders(cluster.address).join() === standby.name
     await until(`move ${i + 1} to ${standby.name}`, 30_000, moved)
-    testbed.lab.observer.forget()
+    cluster.lab.observer.forget()
   }
 }

@@ -4,11 +4,11 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { mistakes } from '../test/config/largeFiles.ts'
 import { type Host, runIn } from '../test/hosts/host.ts'
 import { clientAddress, crash, forget, reboot } from '../test/hosts/lab.ts'
+import { type MeasuredCluster, roles, tenths } from '../test/hosts/measuredCluster.ts'
 import { answeredByTwo } from '../test/hosts/observer.ts'
 import { rootOf } from '../test/hosts/processes.ts'
 import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
-import { roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import type { Round } from './rounds.ts'
@@ -59,19 +59,19 @@ const runsScripts = ({ power }: Host): boolean =>
 /** The end of the log of the host, to explain a failure. */
 const endOfLog = (host: Host): string => (peek(`${host.dir}/tandemd.log`) ?? '').split('\n').slice(-25).join('\n')
 
-async function waitForHolder(testbed: Testbed): Promise<void> {
-  await waitUntilIdle(testbed)
-  await until('one holder', 30_000, () => testbed.lab.observer.holders(address).length === 1)
+async function waitForHolder(cluster: MeasuredCluster): Promise<void> {
+  await waitUntilIdle(cluster)
+  await until('one holder', 30_000, () => cluster.lab.observer.holders(address).length === 1)
 }
 
 /** Power loss of the active node. `served_ms`: until the other node answers the client and has started all scripts. */
 export const losePower: Round = {
   spec: usualPair,
-  async run(testbed) {
-    const { lab, product } = testbed
-    await waitForHolder(testbed)
+  async run(cluster) {
+    const { lab, product } = cluster
+    await waitForHolder(cluster)
     await sleep(2000 + random() * timing.keepaliveMs)
-    const { active, standby } = roles(testbed)
+    const { active, standby } = roles(cluster)
     forget(lab)
     product.release(active)
     const faultMs = await crash(lab, active)
@@ -84,7 +84,7 @@ export const losePower: Round = {
     const takenMs = nowMs()
     await reboot(lab, active)
     product.start(active)
-    await waitUntilIdle(testbed)
+    await waitUntilIdle(cluster)
     const later = lab.observer.holdings.filter(({ host, atMs }) => host === standby.name && atMs > takenMs)
     if (later.length > 0) console.error(endOfLog(standby))
     return {
@@ -120,11 +120,11 @@ export function reloads(root: string): Round {
   }
   return {
     spec: usualPair,
-    async run(testbed) {
-      const { observer } = testbed.lab
-      await waitForHolder(testbed)
+    async run(cluster) {
+      const { observer } = cluster.lab
+      await waitForHolder(cluster)
       if (nth === 0) sinceMs = nowMs()
-      const { active, standby } = roles(testbed)
+      const { active, standby } = roles(cluster)
       const { kind, text, file } = brokenFiles[nth++ % brokenFiles.length]!
       const path = `${active.dir}/ha.d/${file}`
       const before = existsSync(path) ? readFileSync(path, 'utf8') : undefined

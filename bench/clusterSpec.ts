@@ -1,8 +1,8 @@
 /** Clusters that a case describes itself: number of hosts, configuration files, network. */
 import { type Lab, openLab } from '../test/hosts/lab.ts'
+import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import { type Files, type Status, type Timing, tandem, writeFiles } from '../test/hosts/product.ts'
 import { nowMs, sleep } from '../test/hosts/shell.ts'
-import type { Testbed } from '../test/hosts/testbed.ts'
 
 export interface ClusterSpec {
   readonly names: readonly string[]
@@ -33,7 +33,7 @@ export async function startCluster(
   spec: ClusterSpec,
   opened: (lab: Lab) => void,
   programs = root,
-): Promise<Testbed> {
+): Promise<MeasuredCluster> {
   const { names, timing, files, address, probeMs, prefix, heartbeatLink } = spec
   const lab = await openLab({
     names,
@@ -43,11 +43,11 @@ export async function startCluster(
   })
   opened(lab)
   for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, files)
-  const testbed: Testbed = { lab, product: tandem(programs), timing, address, say: () => {}, live: false }
-  for (const host of lab.hosts) testbed.product.start(host)
-  await waitUntilIdle(testbed, startLimitMs)
+  const cluster: MeasuredCluster = { lab, product: tandem(programs), timing, address, say: () => {}, live: false }
+  for (const host of lab.hosts) cluster.product.start(host)
+  await waitUntilIdle(cluster, startLimitMs)
   if (probeMs > 0) lab.observer.probe(probeMs, address)
-  return testbed
+  return cluster
 }
 
 /** What keeps the cluster from being idle, according to this status. Undefined if it is idle. */
@@ -62,7 +62,7 @@ export function pendingWork(status: Status | undefined, nodes: number): string |
 }
 
 /** Waits until every node reports an idle cluster. */
-export async function waitUntilIdle({ lab, product }: Testbed, limitMs = 120_000): Promise<void> {
+export async function waitUntilIdle({ lab, product }: MeasuredCluster, limitMs = 120_000): Promise<void> {
   const end = nowMs() + limitMs
   for (const host of lab.hosts) {
     let pending = pendingWork(await product.status(host), lab.hosts.length)

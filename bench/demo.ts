@@ -2,11 +2,11 @@
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs, styleText } from 'node:util'
+import { type MeasuredCluster, roles, startServing } from '../test/hosts/measuredCluster.ts'
 import { inNetwork } from '../test/hosts/place.ts'
 import { closeOnSignal, serviceAddress, setUp } from '../test/hosts/setup.ts'
 import { nowMs, run } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
-import { roles, startTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { beatStopped, bothKilled, bothStopped, type Case, daemonKill, powerLoss, takeover } from './cases.ts'
 
 /** The same times as in etc-examples/demo/ha.cf. */
@@ -90,39 +90,39 @@ export async function demo(root: string, argv: readonly string[], fromMs = nowMs
   const recorder = record === undefined ? () => {} : (line: string) => appendFileSync(record, `${toJson(line)}\n`)
 
   print(paint('bold', 'Tandem: two hosts, alpha and beta; one service: an address and a web server'))
-  const testbed = await setUp({ root, timing, live: true, say, record: recorder })
-  closeOnSignal(testbed.lab.close)
+  const cluster = await setUp({ root, timing, live: true, say, record: recorder })
+  closeOnSignal(cluster.lab.close)
   const results: Record<string, Row> = {}
   try {
     say('alpha and beta are switched on; tandemd starts on both')
-    await startTestbed(testbed)
-    await printActiveHost(testbed, say)
+    await startServing(cluster)
+    await printActiveHost(cluster, say)
     const wanted = values.only?.split(',')
     const selected = demoCases.filter(one => wanted?.includes(one.key) ?? true)
     for (const [i, demoCase] of selected.entries()) {
       print(`\n${paint('bold', `${i + 1}. ${demoCase.title}`)}`)
-      const row = await demoCase.run(testbed)
+      const row = await demoCase.run(cluster)
       results[demoCase.key] = row
       for (const line of demoCase.conclusions(row)) say(paint(onTwoHosts(row) ? 'red' : 'green', line))
-      await printActiveHost(testbed, say)
+      await printActiveHost(cluster, say)
     }
     print('')
   } catch (error) {
-    printLogs(testbed, text => print(text))
+    printLogs(cluster, text => print(text))
     throw error
   } finally {
-    await testbed.lab.close()
+    await cluster.lab.close()
     say('the hosts, the network and the files of the demo have been removed')
   }
   if (values.json) print(JSON.stringify(results))
   return Object.values(results).some(onTwoHosts) ? 1 : 0
 }
 
-async function printActiveHost(testbed: Testbed, say: (text: string) => void): Promise<void> {
-  const page = await run(inNetwork(testbed.lab.client, ['perl', '-e', webClient, serviceAddress])).catch(
+async function printActiveHost(cluster: MeasuredCluster, say: (text: string) => void): Promise<void> {
+  const page = await run(inNetwork(cluster.lab.client, ['perl', '-e', webClient, serviceAddress])).catch(
     () => 'nothing',
   )
-  say(`${roles(testbed).active.name} is active; the client reads this web page: "${page.trim()}"`)
+  say(`${roles(cluster).active.name} is active; the client reads this web page: "${page.trim()}"`)
 }
 
 /** Prints the last line of the web page. Uses Perl, because every Debian system has it. */
@@ -131,8 +131,8 @@ my $s = IO::Socket::INET->new(PeerAddr => "$ARGV[0]:80", Timeout => 3) or die "n
 print $s "GET / HTTP/1.0\\r\\n\\r\\n"; my @lines = <$s>; print $lines[-1];`
 
 /** Prints the end of each log, to explain a failure. */
-function printLogs(testbed: Testbed, print: (text: string) => void): void {
-  for (const host of testbed.lab.hosts) {
+function printLogs(cluster: MeasuredCluster, print: (text: string) => void): void {
+  for (const host of cluster.lab.hosts) {
     const log = readFileSync(`${host.dir}/tandemd.log`, 'utf8').trimEnd().split('\n').slice(-25)
     print(`\n--- ${host.name}: end of tandemd.log`)
     for (const line of log) print(`    ${line}`)

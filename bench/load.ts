@@ -4,9 +4,9 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { beginMeasurement, type MeasuredCluster, note, tenths } from '../test/hosts/measuredCluster.ts'
 import { nowMs, peek, sleep } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
-import { beginMeasurement, note, type Testbed, tenths } from '../test/hosts/testbed.ts'
 
 /** Shell scripts that run until the end of the test: busy loops, short processes, synchronous writes, and use of the page cache. */
 const loads: readonly (readonly [count: number, script: string])[] = [
@@ -19,12 +19,12 @@ const loads: readonly (readonly [count: number, script: string])[] = [
 /** Log messages that are counted: the node was paused, a heartbeat was late, a node was called dead. */
 const messages = { pauses: /this node was paused/g, late: /Late heartbeat/g, deaths: /is dead/g }
 
-export async function load(testbed: Testbed, minutes = 10): Promise<Row> {
-  const { active, standby } = await beginMeasurement(testbed)
+export async function load(cluster: MeasuredCluster, minutes = 10): Promise<Row> {
+  const { active, standby } = await beginMeasurement(cluster)
   const hosts = [active, standby]
   const logs = hosts.map(host => join(host.dir, 'tandemd.log'))
   const from = logs.map(path => statSync(path).size)
-  const startMs = note(testbed, 'load begins')
+  const startMs = note(cluster, 'load begins')
   const stop = startLoad()
   try {
     await sleep(minutes * 60_000)
@@ -33,14 +33,14 @@ export async function load(testbed: Testbed, minutes = 10): Promise<Row> {
   }
   const text = logs.map((path, i) => (peek(path) ?? '').slice(from[i])).join('\n')
   const count = (pattern: RegExp): number => text.match(pattern)?.length ?? 0
-  const lateness = await Promise.all(hosts.map(async host => (await testbed.product.status(host))?.beat.lateMaxMs))
+  const lateness = await Promise.all(hosts.map(async host => (await cluster.product.status(host))?.beat.lateMaxMs))
   return {
     minutes: tenths((nowMs() - startMs) / 60_000),
     load_average: Number((peek('/proc/loadavg') ?? '').split(' ')[0]),
     pauses: count(messages.pauses),
     late: count(messages.late),
     deaths: count(messages.deaths),
-    moves: testbed.lab.observer.holdings.length,
+    moves: cluster.lab.observer.holdings.length,
     worst_lateness_ms: Math.max(...lateness.map(ms => ms ?? Number.NaN)),
   }
 }

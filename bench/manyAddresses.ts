@@ -4,12 +4,12 @@
  */
 
 import { crash, hostNamed, type Lab, otherThan, reboot } from '../test/hosts/lab.ts'
+import { type MeasuredCluster, note, tenths } from '../test/hosts/measuredCluster.ts'
 import type { Announcement, Holding, ProbeAnswer } from '../test/hosts/observer.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
-import { note, type Testbed, tenths } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, startCluster, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import { addressOf } from './scale.ts'
@@ -96,11 +96,11 @@ export async function runManyAddresses({ root, addresses, runs, say }: ManyPlan)
   const all = Array.from({ length: addresses }, (_, i) => addressOf(i))
   const rows: Row[] = []
   try {
-    const testbed = await startCluster(root, specOf(all), opened => {
+    const cluster = await startCluster(root, specOf(all), opened => {
       lab = opened
     })
     for (let i = 1; i <= runs; i++) {
-      rows.push(await measureFailOver(testbed, all))
+      rows.push(await measureFailOver(cluster, all))
       say(`addresses1000 ${i}/${runs} ${JSON.stringify(rows.at(-1))}`)
     }
   } finally {
@@ -109,10 +109,10 @@ export async function runManyAddresses({ root, addresses, runs, say }: ManyPlan)
   return rows
 }
 
-async function measureFailOver(testbed: Testbed, all: readonly string[]): Promise<Row> {
-  const { lab, product } = testbed
+async function measureFailOver(cluster: MeasuredCluster, all: readonly string[]): Promise<Row> {
+  const { lab, product } = cluster
   const { observer } = lab
-  await waitUntilIdle(testbed)
+  await waitUntilIdle(cluster)
   await until('every address to be on one host', 60_000, () =>
     all.every(address => observer.holders(address).length === 1),
   )
@@ -121,7 +121,7 @@ async function measureFailOver(testbed: Testbed, all: readonly string[]): Promis
   observer.forget()
   await sleep(1500 + random() * timing.keepaliveMs)
   product.release(active)
-  const faultMs = note(testbed, `power loss of ${active.name}`, await crash(lab, active))
+  const faultMs = note(cluster, `power loss of ${active.name}`, await crash(lab, active))
   const onStandby = () => observer.holdings.filter(one => one.held && one.host === standby.name && one.atMs > faultMs)
   await until(`all addresses on ${standby.name}`, 3 * timing.deadtimeMs, () => onStandby().length >= all.length)
   const toStandby = observer.beats.filter(one => one.from === active.name && one.to === standby.name)

@@ -2,11 +2,11 @@
 
 import type { Host } from '../test/hosts/host.ts'
 import { type Lab, openLab } from '../test/hosts/lab.ts'
+import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { history, type Status, tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
-import type { Testbed } from '../test/hosts/testbed.ts'
 import { pendingWork } from './clusterSpec.ts'
 import { clusterOf, type Homes, nameOf, timing } from './scale.ts'
 import { type Peers, startPeers } from './simulated/peers.ts'
@@ -14,7 +14,7 @@ import { type Peers, startPeers } from './simulated/peers.ts'
 /** The name of the real node. */
 export const realNode = nameOf(0)
 
-export interface MixedCluster extends Testbed {
+export interface MixedCluster extends MeasuredCluster {
   readonly host: Host
   readonly peers: Peers
   readonly simulatedNodes: readonly SimulatedNode[]
@@ -62,8 +62,8 @@ export async function withMixedCluster(
       peers: simulatedNodes,
     })
     product.start(host) // only now: a node that is alone for a warntime is cut off, and gives up its groups
-    const testbed = { lab, product, timing, address: spec.address, say: () => {}, live: false }
-    const cluster = { ...testbed, host, peers, simulatedNodes }
+    const measured = { lab, product, timing, address: spec.address, say: () => {}, live: false }
+    const cluster = { ...measured, host, peers, simulatedNodes }
     await waitUntilAllIdle(cluster)
     await expectMoves(cluster, 0, 0, 'the start')
     await work(cluster)

@@ -13,11 +13,11 @@ import {
   otherThan,
   reboot,
 } from '../test/hosts/lab.ts'
+import { changedAt, type MeasuredCluster, note, roles, tenths } from '../test/hosts/measuredCluster.ts'
 import { answeredByTwo, longestGap, overlapMs } from '../test/hosts/observer.ts'
 import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
-import { changedAt, note, roles, type Testbed, tenths } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 
@@ -25,7 +25,7 @@ const random = seeded('bench rounds')
 
 export interface Round {
   readonly spec: ClusterSpec
-  run(testbed: Testbed): Promise<Row>
+  run(cluster: MeasuredCluster): Promise<Row>
   /** Why the round failed. Undefined if it succeeded. */
   wrong(row: Row): string | undefined
 }
@@ -54,33 +54,33 @@ function pair(timing: Timing, link: 'eth0' | 'eth1', pinged: boolean): ClusterSp
 }
 
 /** Waits for an idle cluster and a random part of a heartbeat interval. */
-async function begin(testbed: Testbed): Promise<{ active: Host; standby: Host; fromMs: number }> {
-  await waitUntilIdle(testbed)
-  await until('one holder', 5000, () => testbed.lab.observer.holders(testbed.address).length === 1)
-  forget(testbed.lab)
+async function begin(cluster: MeasuredCluster): Promise<{ active: Host; standby: Host; fromMs: number }> {
+  await waitUntilIdle(cluster)
+  await until('one holder', 5000, () => cluster.lab.observer.holders(cluster.address).length === 1)
+  forget(cluster.lab)
   const fromMs = nowMs()
-  await sleep(300 + random() * testbed.timing.keepaliveMs)
-  return { ...roles(testbed), fromMs }
+  await sleep(300 + random() * cluster.timing.keepaliveMs)
+  return { ...roles(cluster), fromMs }
 }
 
 /** Disconnects the active node. It reaches neither its peer nor the ping node, so it must release the address before the takeover. */
 const cutOff: Round = {
   spec: pair(leased, 'eth0', true),
-  async run(testbed) {
-    const { active, standby, fromMs } = await begin(testbed)
-    const { lab } = testbed
-    const cutMs = note(testbed, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
-    const limitMs = 2 * testbed.timing.deadtimeMs + 5000
-    await until(`the address on ${standby.name}`, limitMs, () => changedAt(testbed, standby, true, cutMs) !== undefined)
+  async run(cluster) {
+    const { active, standby, fromMs } = await begin(cluster)
+    const { lab } = cluster
+    const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
+    const limitMs = 2 * cluster.timing.deadtimeMs + 5000
+    await until(`the address on ${standby.name}`, limitMs, () => changedAt(cluster, standby, true, cutMs) !== undefined)
     await sleep(500)
-    const takenMs = changedAt(testbed, standby, true, cutMs)!
-    const releasedMs = changedAt(testbed, active, false, cutMs)
+    const takenMs = changedAt(cluster, standby, true, cutMs)!
+    const releasedMs = changedAt(cluster, active, false, cutMs)
     // Pass no cuts: here the address must not be on two hosts even if one of them is disconnected.
     const bothMs = overlapMs([active.name], lab.observer.holdings, [], fromMs, nowMs())
     const { ms: outageMs } = longestGap(lab.observer.answers, cutMs)
     await heal(lab, active)
     const healMs = nowMs()
-    await waitUntilIdle(testbed)
+    await waitUntilIdle(cluster)
     await sleep(500)
     return {
       released_ms: tenths((releasedMs ?? Number.POSITIVE_INFINITY) - cutMs),
@@ -103,10 +103,10 @@ const cutOff: Round = {
 /** Disconnects only the heartbeat link. Both nodes still reach the ping node and each other on eth0, so nothing may move. */
 const linkCut: Round = {
   spec: pair(leased, 'eth1', true),
-  async run(testbed) {
-    const { active, standby } = await begin(testbed)
-    const { lab, timing } = testbed
-    const cutMs = note(testbed, 'only the heartbeat link is disconnected', await cutHeartbeatLink(lab, active))
+  async run(cluster) {
+    const { active, standby } = await begin(cluster)
+    const { lab, timing } = cluster
+    const cutMs = note(cluster, 'only the heartbeat link is disconnected', await cutHeartbeatLink(lab, active))
     const recordsOf = async (host: Host): Promise<readonly HistoryRecord[]> =>
       (await history(host, ['node-dead', 'assigned', 'isolated'])).filter(({ atMs }) => atMs >= cutMs)
     const first = (records: readonly HistoryRecord[], code: string) => records.find(one => one.code === code)
@@ -120,7 +120,7 @@ const linkCut: Round = {
     }
     await sleep(timing.deadtimeMs) // time for a wrong move
     await healHeartbeatLink(lab, active)
-    await waitUntilIdle(testbed)
+    await waitUntilIdle(cluster)
     await sleep(500)
     const records = [...(await recordsOf(active)), ...(await recordsOf(standby))]
     const count = (code: string) => records.filter(one => one.code === code).length
@@ -154,14 +154,14 @@ const obstacles = ['split', 'unable-to-ask']
 
 /** Cuts the power of `failedNode` and measures when the survivor writes a record with this code. Then repairs the cluster. */
 async function measureDetection(
-  testbed: Testbed,
+  cluster: MeasuredCluster,
   failedNode: Host,
   code: 'node-dead' | 'assigned',
 ): Promise<Detection> {
-  const { lab, timing, product } = testbed
+  const { lab, timing, product } = cluster
   const survivor = otherThan(lab, failedNode)
   product.release(failedNode)
-  const faultMs = note(testbed, `power loss of ${failedNode.name}`, await crash(lab, failedNode))
+  const faultMs = note(cluster, `power loss of ${failedNode.name}`, await crash(lab, failedNode))
   let found: readonly HistoryRecord[] = []
   await until(`the record ${code} on ${survivor.name}`, 2 * timing.deadtimeMs + 5000, async () => {
     found = (await history(survivor, ['node-dead', ...obstacles, code])).filter(({ atMs }) => atMs > faultMs)
@@ -173,7 +173,7 @@ async function measureDetection(
   const last = toSurvivor.findLast(beat => beat.atMs <= faultMs + 1)
   await reboot(lab, failedNode)
   product.start(failedNode)
-  await waitUntilIdle(testbed)
+  await waitUntilIdle(cluster)
   return {
     byRecordMs: atMs - dead.lastHeardAtMs! - timing.deadtimeMs,
     byWireMs: atMs - (last?.atMs ?? Number.NaN) - timing.deadtimeMs,
@@ -188,9 +188,9 @@ const within = (ms: number, fromMs: number, toMs: number): boolean => ms >= from
 /** Power loss of one of the two nodes, chosen at random. Measures when the other node calls it dead. */
 const detection: Round = {
   spec: pair(quick, 'eth0', false),
-  async run(testbed) {
-    const { active, standby } = await begin(testbed)
-    const { byRecordMs, byWireMs } = await measureDetection(testbed, random() < 0.5 ? active : standby, 'node-dead')
+  async run(cluster) {
+    const { active, standby } = await begin(cluster)
+    const { byRecordMs, byWireMs } = await measureDetection(cluster, random() < 0.5 ? active : standby, 'node-dead')
     return { after_deadtime_ms: tenths(byRecordMs), after_deadtime_by_wire_ms: tenths(byWireMs) }
   },
   wrong({ after_deadtime_ms, after_deadtime_by_wire_ms }) {
@@ -203,9 +203,9 @@ const detection: Round = {
 /** Power loss of the active node. Its peer gets no answer from it, and takes over. */
 const deadPeer: Round = {
   spec: pair(leased, 'eth0', true),
-  async run(testbed) {
-    const { active } = await begin(testbed)
-    const { byRecordMs, byWireMs, obstacle } = await measureDetection(testbed, active, 'assigned')
+  async run(cluster) {
+    const { active } = await begin(cluster)
+    const { byRecordMs, byWireMs, obstacle } = await measureDetection(cluster, active, 'assigned')
     return { after_deadtime_ms: tenths(byRecordMs), after_deadtime_by_wire_ms: tenths(byWireMs), obstacle }
   },
   wrong({ after_deadtime_ms, after_deadtime_by_wire_ms }) {

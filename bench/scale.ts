@@ -1,8 +1,8 @@
 /** Large clusters for measurements: their configuration, and the processor time and memory that they need while idle. */
 
+import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep } from '../test/hosts/shell.ts'
-import type { Testbed } from '../test/hosts/testbed.ts'
 import { type ClusterSpec, timingLines } from './clusterSpec.ts'
 import type { Cost } from './scaleReport.ts'
 import { memoryOf, processorSeconds, secondsOf } from './usage.ts'
@@ -54,7 +54,7 @@ export function clusterOf(nodes: number, groups: number, homes: Homes, successor
 export const settleMs = 15_000
 
 /** Measures processor time, memory and heartbeats of an idle cluster: the mean of all hosts. */
-export async function cost({ lab, product }: Testbed, groups: number, seconds: number): Promise<Cost> {
+export async function cost({ lab, product }: MeasuredCluster, groups: number, seconds: number): Promise<Cost> {
   await sleep(settleMs)
   const read = () =>
     lab.hosts.map(host => {

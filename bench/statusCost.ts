@@ -1,8 +1,8 @@
 /** What `tandem status` costs, as a ratio to an empty Node.js. */
 import { runIn } from '../test/hosts/host.ts'
+import { startServing } from '../test/hosts/measuredCluster.ts'
 import { closeOnSignal, setUp } from '../test/hosts/setup.ts'
 import { spread } from '../test/hosts/stats.ts'
-import { startTestbed } from '../test/hosts/testbed.ts'
 import type { Study } from './study.ts'
 
 const mostRatio = 2.5
@@ -18,14 +18,14 @@ done`
 export async function statusCost(root: string, runs: number): Promise<Study> {
   const timing = { keepaliveMs: 1000, warntimeMs: 3000, deadtimeMs: 10_000 }
   const haresources = 'alpha IPaddr2::10.77.0.100/24/eth0\n'
-  const testbed = await setUp({ root, timing, haresources, live: false, say: () => {} })
-  closeOnSignal(() => testbed.lab.close())
+  const cluster = await setUp({ root, timing, haresources, live: false, say: () => {} })
+  closeOnSignal(() => cluster.lab.close())
   try {
-    await startTestbed(testbed)
+    await startServing(cluster)
     const command = ['env', 'LC_ALL=C', 'bash', '-c', inTurns, 'bash', `${runs}`, `${root}/bin/tandem`]
-    return report(await runIn(testbed.lab.hosts[0]!, command, runs * 10_000))
+    return report(await runIn(cluster.lab.hosts[0]!, command, runs * 10_000))
   } finally {
-    await testbed.lab.close()
+    await cluster.lab.close()
   }
 }
 

@@ -1,10 +1,10 @@
 /** Runs many rounds of a case that must always succeed, counts the successes, and formats the result. */
 
 import type { Lab } from '../test/hosts/lab.ts'
+import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs } from '../test/hosts/shell.ts'
 import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
-import type { Testbed } from '../test/hosts/testbed.ts'
 import { startCluster } from './clusterSpec.ts'
 import type { Round } from './rounds.ts'
 
@@ -66,22 +66,22 @@ export async function runTally(name: string, { spec, run, wrong }: Round, plan: 
   closeOnSignal(async () => void (await Promise.all([...labs].map(lab => lab.close()))))
   let started = 0
   const work = async (): Promise<void> => {
-    let testbed: Testbed | undefined
+    let cluster: MeasuredCluster | undefined
     let lab: Lab | undefined
     const close = async () => {
       if (lab) labs.delete(lab)
       await lab?.close()
-      testbed = undefined
+      cluster = undefined
     }
     while (started < count && nowMs() < endMs && unfinished.length < maxUnfinished) {
       started++
       const fromMs = nowMs()
       try {
-        testbed ??= await startCluster(root, spec, opened => {
+        cluster ??= await startCluster(root, spec, opened => {
           lab = opened
           labs.add(opened)
         })
-        const row = await run(testbed)
+        const row = await run(cluster)
         rows.push(row)
         const why = wrong(row)
         const seconds = ((nowMs() - fromMs) / 1000).toFixed(0)

@@ -1,7 +1,7 @@
 /** Creates a laboratory with two hosts and the configuration files of Tandem. */
 import { type LabOptions, openLab } from './lab.ts'
+import type { MeasuredCluster } from './measuredCluster.ts'
 import { configure, type Timing, tandem } from './product.ts'
-import type { Testbed } from './testbed.ts'
 
 export const serviceAddress = '10.77.0.100'
 
@@ -12,13 +12,13 @@ export interface SetupOptions {
   /** The text of `haresources`. Default: the file of the example. */
   readonly haresources?: string
   readonly record?: LabOptions['record']
-  /** See `Testbed`. */
+  /** See `MeasuredCluster`. */
   readonly live: boolean
   say(text: string): void
 }
 
 /** Starts no daemon. The caller must close the laboratory. */
-export async function setUp(options: SetupOptions): Promise<Testbed> {
+export async function setUp(options: SetupOptions): Promise<MeasuredCluster> {
   const { root, timing, live, say } = options
   const lab = await openLab({
     names: ['alpha', 'beta'],

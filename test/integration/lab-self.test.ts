@@ -3,11 +3,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { powerLoss, takeover } from '../../bench/cases.ts'
 import { boot, type Host, powerOff, processesOf, runIn, spawnIn } from '../hosts/host.ts'
 import { crash, cut, forget, heal, type Lab, openLab, reboot } from '../hosts/lab.ts'
+import type { MeasuredCluster } from '../hosts/measuredCluster.ts'
 import { answeredByTwo, longestGap, overlapMs, steady } from '../hosts/observer.ts'
 import { inNetwork } from '../hosts/place.ts'
 import type { Product } from '../hosts/product.ts'
 import { nowMs, patienceMs, run, signal, sleep, until } from '../hosts/shell.ts'
-import type { Testbed } from '../hosts/testbed.ts'
 
 const address = '10.77.0.100'
 let lab: Lab
@@ -178,14 +178,14 @@ function fakeCluster(deadtimeMs: number): { product: Product; outagesMs: number[
 test('the bench cases for power loss and takeover measure the known outages of a simulated cluster', async () => {
   const { product, outagesMs, stop } = fakeCluster(700)
   const timing = { keepaliveMs: 100, warntimeMs: 250, deadtimeMs: 700 }
-  const testbed: Testbed = { lab, product, timing, address, say: () => {}, live: false }
+  const cluster: MeasuredCluster = { lab, product, timing, address, say: () => {}, live: false }
   try {
-    const lost = await powerLoss(testbed)
+    const lost = await powerLoss(cluster)
     expect(lost).toMatchObject({ deadtime_ms: 700, overlap_ms: 0, heartbeat_captured: false })
     expect(lost['outage_ms']).toBeGreaterThan(690)
     expect(lost['overhead_ms']).toBeGreaterThan(0)
     expect(lost['overhead_ms']).toBeLessThan(outagesMs[0]! - 700 + 500)
-    const moved = await takeover(testbed)
+    const moved = await takeover(cluster)
     expect(moved['outage_ms']).toBeGreaterThan(190)
     expect(moved['outage_ms']).toBeLessThan(outagesMs[1]! + 500)
     expect(moved['overlap_ms']).toBe(0)

@@ -16,7 +16,7 @@ import { upgradeCluster } from './postgresql.ts'
 import { powerScenarios } from './powerSwitches.ts'
 import { installed, protect } from './protection.ts'
 import { recipeScenarios } from './recipe.ts'
-import { openTestbed, type Testbed } from './replication.ts'
+import { openReplicationLab, type ReplicationLab } from './replication.ts'
 import { replicationScenarios } from './replicationScenes.ts'
 import { type FencingScenario, openRounds, repeatRounds } from './rounds.ts'
 import { diskScenarios } from './scenes.ts'
@@ -112,21 +112,21 @@ describe('real DRBD', needs(...forMachines), () => {
 describe('faults of the replication', needs(...forMachines), () => {
   const own = replicationScenarios.filter(isChosen)
   const times = only === undefined ? 1 : (options.iterations ?? 1)
-  let testbed: Testbed
+  let replication: ReplicationLab
   beforeAll(async () => {
-    testbed = await openTestbed(
+    replication = await openReplicationLab(
       root,
       own.some(({ layout }) => layout.onNoQuorum),
     )
   })
-  afterAll(() => testbed?.pair.lab.close())
+  afterAll(() => replication?.pair.lab.close())
 
   for (const scenario of replicationScenarios)
     test(scenario.name, needs(chosen(own.includes(scenario))), async context => {
-      needsNow(context, ofHost(testbed.isNine || !scenario.layout.onNoQuorum, 'module of DRBD 9'))
-      context.onTestFailed(() => printDiagnosis(testbed.pair))
+      needsNow(context, ofHost(replication.isNine || !scenario.layout.onNoQuorum, 'module of DRBD 9'))
+      context.onTestFailed(() => printDiagnosis(replication.pair))
       for (let nth = 1; nth <= times; nth += 1) {
-        const records = await testbed.play(scenario)
+        const records = await replication.play(scenario)
         console.log(`${scenario.name}: passed (${nth} of ${times}), ${records} records, none lost`)
       }
     })

@@ -40,7 +40,7 @@ export interface ReplicationScenario {
   run(stage: Stage): Promise<unknown>
 }
 
-export interface Testbed {
+export interface ReplicationLab {
   readonly pair: Pair
   readonly isNine: boolean
   /** Returns the number of confirmed records. Throws if one is lost. A failure does not harm the next scenario. */
@@ -66,7 +66,7 @@ export const resourceOf = ({ onNoQuorum, hasHandler }: Layout, isNine: boolean):
   )
 
 /** @param checkout the folder of the checkout on this machine */
-export async function openTestbed(checkout: string, hasThird: boolean): Promise<Testbed> {
+export async function openReplicationLab(checkout: string, hasThird: boolean): Promise<ReplicationLab> {
   const lab = await openLaboratory(labFolder, { hasThird, disk: '32M', secondDisk: '8M' })
   const pair = { lab, root: `/lab/host${checkout}` }
   const machines: readonly Machine[] = hasThird ? [...guests, 'n3'] : guests

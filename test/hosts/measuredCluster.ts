@@ -9,7 +9,7 @@ import { nowMs, sleep, until } from './shell.ts'
 
 const random = seeded('the moment of a fault')
 
-export interface Testbed {
+export interface MeasuredCluster {
   readonly lab: Lab
   /** Controls Tandem on the hosts. */
   readonly product: Product
@@ -23,15 +23,15 @@ export interface Testbed {
 }
 
 /** Starts the probes of the client and Tandem on all hosts. Waits until the service is available. */
-export async function startTestbed(testbed: Testbed): Promise<void> {
-  testbed.lab.observer.probe(5, testbed.address)
-  for (const host of testbed.lab.hosts) testbed.product.start(host)
-  await waitUntilServing(testbed)
+export async function startServing(cluster: MeasuredCluster): Promise<void> {
+  cluster.lab.observer.probe(5, cluster.address)
+  for (const host of cluster.lab.hosts) cluster.product.start(host)
+  await waitUntilServing(cluster)
 }
 
 /** Waits until every node reports all nodes as up, one host has the address, and the client gets steady answers. */
-export async function waitUntilServing(testbed: Testbed, limitMs = 60_000): Promise<void> {
-  const { lab, product, address } = testbed
+export async function waitUntilServing(cluster: MeasuredCluster, limitMs = 60_000): Promise<void> {
+  const { lab, product, address } = cluster
   let lastState = 'no status'
   const isReady = async () => {
     const holders = lab.observer.holders(address)
@@ -51,9 +51,9 @@ export async function waitUntilServing(testbed: Testbed, limitMs = 60_000): Prom
 }
 
 /** `active`: the host with the service address. `standby`: the other host. */
-export function roles(testbed: Testbed): { active: Host; standby: Host } {
-  const active = hostNamed(testbed.lab, testbed.lab.observer.holders(testbed.address)[0])
-  return { active, standby: otherThan(testbed.lab, active) }
+export function roles(cluster: MeasuredCluster): { active: Host; standby: Host } {
+  const active = hostNamed(cluster.lab, cluster.lab.observer.holders(cluster.address)[0])
+  return { active, standby: otherThan(cluster.lab, active) }
 }
 
 /** The start of a measurement. */
@@ -65,28 +65,28 @@ export interface Measurement {
 }
 
 /** Waits for a steady cluster and for a random part of a heartbeat interval. Then starts a measurement. */
-export async function beginMeasurement(testbed: Testbed): Promise<Measurement> {
-  await waitUntilServing(testbed)
-  forget(testbed.lab)
+export async function beginMeasurement(cluster: MeasuredCluster): Promise<Measurement> {
+  await waitUntilServing(cluster)
+  forget(cluster.lab)
   const fromMs = nowMs()
-  const holders = testbed.lab.observer.holders(testbed.address)
-  await sleep(300 + random() * testbed.timing.keepaliveMs)
-  return { ...roles(testbed), fromMs, holders }
+  const holders = cluster.lab.observer.holders(cluster.address)
+  await sleep(300 + random() * cluster.timing.keepaliveMs)
+  return { ...roles(cluster), fromMs, holders }
 }
 
 /** Writes an event to the records and prints it. Returns its time. */
-export function note(testbed: Testbed, text: string, atMs = nowMs()): number {
-  testbed.lab.record(`N ${atMs.toFixed(3)} ${text}`)
-  testbed.say(text)
+export function note(cluster: MeasuredCluster, text: string, atMs = nowMs()): number {
+  cluster.lab.record(`N ${atMs.toFixed(3)} ${text}`)
+  cluster.say(text)
   return atMs
 }
 
 /** Waits until all answers of the last 300 ms are from this host. If `live` is set, prints state changes in the meantime. */
-export async function waitUntilServedBy(testbed: Testbed, by: Host, limitMs: number): Promise<void> {
-  const printer = testbed.live ? printStateChanges(testbed, by) : undefined
+export async function waitUntilServedBy(cluster: MeasuredCluster, by: Host, limitMs: number): Promise<void> {
+  const printer = cluster.live ? printStateChanges(cluster, by) : undefined
   try {
-    await until(`${by.name} to serve ${testbed.address}`, limitMs, () =>
-      steady(testbed.lab.observer.answers, 300, by.name),
+    await until(`${by.name} to serve ${cluster.address}`, limitMs, () =>
+      steady(cluster.lab.observer.answers, 300, by.name),
     )
   } finally {
     printer?.stop()
@@ -94,15 +94,15 @@ export async function waitUntilServedBy(testbed: Testbed, by: Host, limitMs: num
 }
 
 /** Prints each change of a node's state, as this host reports it. */
-function printStateChanges(testbed: Testbed, host: Host): { stop(): void } {
+function printStateChanges(cluster: MeasuredCluster, host: Host): { stop(): void } {
   const known = new Map<string, string>()
   const timer = setInterval(async () => {
-    const status = await testbed.product.status(host)
+    const status = await cluster.product.status(host)
     for (const node of status?.nodes ?? []) {
       const before = known.get(node.name)
       known.set(node.name, node.state)
       if (before !== undefined && before !== node.state)
-        testbed.say(`${host.name} reports: ${node.name} is ${node.state}`)
+        cluster.say(`${host.name} reports: ${node.name} is ${node.state}`)
     }
   }, 100)
   return { stop: () => clearInterval(timer) }
@@ -116,9 +116,9 @@ export interface Figures {
   readonly answeredByTwo: number
 }
 
-export function figures(testbed: Testbed, { holders, fromMs }: Measurement, sinceMs: number): Figures {
-  const { observer, cuts } = testbed.lab
-  const holdings = observer.holdings.filter(change => change.address === testbed.address)
+export function figures(cluster: MeasuredCluster, { holders, fromMs }: Measurement, sinceMs: number): Figures {
+  const { observer, cuts } = cluster.lab
+  const holdings = observer.holdings.filter(change => change.address === cluster.address)
   return {
     outage: longestGap(observer.answers, sinceMs),
     overlapMs: overlapMs(holders, holdings, cuts, fromMs, nowMs()),
@@ -127,10 +127,10 @@ export function figures(testbed: Testbed, { holders, fromMs }: Measurement, sinc
 }
 
 /** The first time after `sinceMs` at which the address was added to the host (`held`) or removed from it. */
-export function changedAt(testbed: Testbed, host: Host, held: boolean, sinceMs: number): number | undefined {
-  const all = testbed.lab.observer.holdings
+export function changedAt(cluster: MeasuredCluster, host: Host, held: boolean, sinceMs: number): number | undefined {
+  const all = cluster.lab.observer.holdings
   return all.find(
-    one => one.host === host.name && one.address === testbed.address && one.held === held && one.atMs >= sinceMs,
+    one => one.host === host.name && one.address === cluster.address && one.held === held && one.atMs >= sinceMs,
   )?.atMs
 }
 
