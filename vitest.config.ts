@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config'
 
 /** What `npm test` runs of the integration tests. The project `long` has the others. */
-const quick = ['agent-test', 'recipes', 'lab-*', 'node-{life,links,log,recovery,returns,unready}'].map(
+const quick = ['agent-test', 'recipes', 'testbed-*', 'node-{life,links,log,recovery,returns,unready}'].map(
   name => `test/integration/${name}.test.ts`,
 )
 

@@ -1,11 +1,11 @@
 /** Idle cost and fail-over time of this tree and of a release. Both run at the same time, so both feel the same noise. */
 import type { Host } from '../test/hosts/host.ts'
-import type { Lab } from '../test/hosts/lab.ts'
 import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep } from '../test/hosts/shell.ts'
 import { spread } from '../test/hosts/stats.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 import { builtRelease, type Release } from '../test/released/releases.ts'
 import { losePower, usualPair } from './busy.ts'
 import { type ClusterSpec, startCluster, timingLines } from './clusterSpec.ts'
@@ -64,7 +64,7 @@ interface IdleCost {
 }
 
 async function idleCost(clusters: readonly MeasuredCluster[], seconds: number): Promise<IdleCost> {
-  const hosts = clusters.flatMap(({ lab }) => lab.hosts)
+  const hosts = clusters.flatMap(({ testbed }) => testbed.hosts)
   const mean = (of: (host: Host) => number): number => sum(hosts.map(of)) / hosts.length
   const before = mean(processorSeconds)
   const end = sleep(seconds * 1000).then(() => mean(processorSeconds))
@@ -80,7 +80,7 @@ async function failOverMs(clusters: readonly MeasuredCluster[], losses: number):
   const times: number[] = []
   await Promise.all(
     clusters.map(async cluster => {
-      cluster.lab.observer.probe(20, cluster.address)
+      cluster.testbed.observer.probe(20, cluster.address)
       for (let nth = 0; nth < losses; nth++) times.push(Number((await losePower.run(cluster))['served_ms']))
     }),
   )
@@ -96,11 +96,15 @@ export async function compare(plan: ComparisonPlan): Promise<Comparison[]> {
 
 async function compareWith(timing: Timing, plan: ComparisonPlan): Promise<Comparison[]> {
   const { root, release, pairs, losses, seconds } = plan
-  const labs: Lab[] = []
-  const close = async (): Promise<void> => void (await Promise.all(labs.map(lab => lab.close())))
+  const testbeds: Testbed[] = []
+  const close = async (): Promise<void> => void (await Promise.all(testbeds.map(testbed => testbed.close())))
   closeOnSignal(close)
   const start = (tree: string): Promise<MeasuredCluster[]> =>
-    Promise.all(Array.from({ length: pairs }, () => startCluster(root, pairWith(timing), lab => labs.push(lab), tree)))
+    Promise.all(
+      Array.from({ length: pairs }, () =>
+        startCluster(root, pairWith(timing), testbed => testbeds.push(testbed), tree),
+      ),
+    )
   try {
     const versions = await Promise.all([builtRelease(release), root].map(start))
     await sleep(warmUpMs)

@@ -122,7 +122,7 @@ interface Plan {
   readonly resources: string
 }
 
-/** Runs all cases with one timing in one laboratory. After a failed run it builds a new laboratory. */
+/** Runs all cases with one timing in one testbed. After a failed run it builds a new testbed. */
 async function series({ root, name, wanted, runs, resources }: Plan, failures: string[]) {
   const timing = timings[name]!
   const rows: Record<string, Row[]> = {}
@@ -135,7 +135,7 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
   }
   let current: MeasuredCluster | undefined
   let cluster: MeasuredCluster | undefined
-  closeOnSignal(async () => current?.lab.close())
+  closeOnSignal(async () => current?.testbed.close())
   try {
     for (const key of wanted) {
       const { run, maxRuns = runs, needsLease = false } = cases[key]!
@@ -156,14 +156,14 @@ async function series({ root, name, wanted, runs, resources }: Plan, failures: s
           const what = `${name} ${key} run ${i}: ${(error as Error).message}`
           failures.push(what)
           console.error(`# FAILED ${what}`)
-          await current?.lab.close()
+          await current?.testbed.close()
           cluster = undefined
           if (failures.length >= 10) return rows
         }
       }
     }
   } finally {
-    await current?.lab.close()
+    await current?.testbed.close()
   }
   return rows
 }

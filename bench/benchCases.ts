@@ -1,6 +1,5 @@
 /** Cases that only the bench runs: a cut that heals, a cold start, an idle cluster, many moves. */
 
-import { crash, cut, heal, reboot } from '../test/hosts/lab.ts'
 import {
   beginMeasurement,
   changedAt,
@@ -15,6 +14,7 @@ import {
 import { longestGap, overlapMs } from '../test/hosts/observer.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
+import { crash, cut, heal, reboot } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { memoryOf, processorSeconds } from './usage.ts'
 
@@ -22,22 +22,22 @@ const random = seeded('bench benchCases')
 
 /** Disconnects the active host without loss of carrier. Connects it again 2 s or more after the other host has taken over. */
 export async function healedCut(cluster: MeasuredCluster): Promise<Row> {
-  const { lab, address, timing } = cluster
+  const { testbed, address, timing } = cluster
   const measurement = await beginMeasurement(cluster)
   const { active, standby } = measurement
-  const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
+  const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(testbed, active))
   await waitUntilServedBy(cluster, standby, 2 * timing.deadtimeMs + 10_000)
   await sleep(2000 + random() * 2 * timing.keepaliveMs)
   const { outage } = figures(cluster, measurement, cutMs)
-  const both = lab.observer.holders(address)
-  const healMs = note(cluster, `${active.name} is connected again`, await heal(lab, active))
+  const both = testbed.observer.holders(address)
+  const healMs = note(cluster, `${active.name} is connected again`, await heal(testbed, active))
   await waitUntilServing(cluster)
-  const oneMs = lab.observer.holdings.findLast(one => one.address === address)?.atMs ?? healMs
+  const oneMs = testbed.observer.holdings.findLast(one => one.address === address)?.atMs ?? healMs
   await sleep(Math.max(3000, timing.deadtimeMs)) // time for a wrong second move
-  const moves = lab.observer.holdings.filter(one => one.atMs > oneMs).length
+  const moves = testbed.observer.holdings.filter(one => one.atMs > oneMs).length
   const overlapAfterHealMs = overlapMs(
     both,
-    lab.observer.holdings.filter(one => one.atMs > healMs),
+    testbed.observer.holdings.filter(one => one.atMs > healMs),
     [],
     healMs,
     nowMs(),
@@ -46,32 +46,34 @@ export async function healedCut(cluster: MeasuredCluster): Promise<Row> {
     outage_ms: tenths(outage.ms),
     both_while_cut: both.length > 1,
     overlap_after_heal_ms: tenths(overlapAfterHealMs),
-    outage_at_heal_ms: tenths(longestGap(lab.observer.answers, healMs).ms),
+    outage_at_heal_ms: tenths(longestGap(testbed.observer.answers, healMs).ms),
     late_moves: moves,
-    kept_by: lab.observer.holders(address).join('+') === standby.name ? 'new' : 'old',
+    kept_by: testbed.observer.holders(address).join('+') === standby.name ? 'new' : 'old',
   }
 }
 
 /** Starts the second of two nodes and measures the time until the client gets its first answer. */
 export async function coldStart(cluster: MeasuredCluster): Promise<Row> {
-  const { lab, product } = cluster
+  const { testbed, product } = cluster
   await waitUntilServing(cluster)
-  for (const host of lab.hosts) {
+  for (const host of testbed.hosts) {
     product.release(host)
-    await crash(lab, host)
-    await reboot(lab, host)
+    await crash(testbed, host)
+    await reboot(testbed, host)
   }
-  const [first, second] = [lab.hosts[0]!, lab.hosts[1]!]
+  const [first, second] = [testbed.hosts[0]!, testbed.hosts[1]!]
   product.start(first)
   await until(`tandemd on ${first.name} to be up`, 20_000, async () => (await product.status(first)) !== undefined)
   await sleep(1500 + random() * 500)
-  const early = lab.observer.holders(cluster.address).length
-  lab.observer.forget()
+  const early = testbed.observer.holders(cluster.address).length
+  testbed.observer.forget()
   const startMs = note(cluster, `start of the second tandemd, on ${second.name}`)
   product.start(second)
-  await until('a first answer', 60_000, () => lab.observer.answers.length > 0, 5)
-  const answerMs = lab.observer.answers[0]!.atMs
-  const addressMs = lab.hosts.flatMap(host => changedAt(cluster, host, true, startMs) ?? []).sort((a, b) => a - b)[0]
+  await until('a first answer', 60_000, () => testbed.observer.answers.length > 0, 5)
+  const answerMs = testbed.observer.answers[0]!.atMs
+  const addressMs = testbed.hosts
+    .flatMap(host => changedAt(cluster, host, true, startMs) ?? [])
+    .sort((a, b) => a - b)[0]
   await waitUntilServing(cluster)
   return {
     first_answer_ms: tenths(answerMs - startMs),
@@ -83,7 +85,7 @@ export async function coldStart(cluster: MeasuredCluster): Promise<Row> {
 /** Measures processor time and memory of all processes of Tandem on each host while the cluster is idle. */
 export async function idle(cluster: MeasuredCluster, seconds = 60): Promise<Row> {
   const measurement = await beginMeasurement(cluster)
-  cluster.lab.observer.probe(0, cluster.address)
+  cluster.testbed.observer.probe(0, cluster.address)
   await sleep(1000)
   const hosts = [measurement.active, measurement.standby]
   const before = hosts.map(processorSeconds)
@@ -99,15 +101,15 @@ export async function idle(cluster: MeasuredCluster, seconds = 60): Promise<Row>
     row[`${role}_private_dirty_mib`] = tenths(memory.dirtyKib / 1024)
     row[`${role}_processes`] = memory.processes
   }
-  row['moves'] = cluster.lab.observer.holdings.length
-  cluster.lab.observer.probe(5, cluster.address)
+  row['moves'] = cluster.testbed.observer.holdings.length
+  cluster.testbed.observer.probe(5, cluster.address)
   return row
 }
 
 /** Moves the group many times and measures how much the private memory of the processes grows. */
 export async function soak(cluster: MeasuredCluster, moves = 1000): Promise<Row> {
   await waitUntilServing(cluster)
-  const dirty = () => cluster.lab.hosts.map(host => memoryOf(host).dirtyKib / 1024)
+  const dirty = () => cluster.testbed.hosts.map(host => memoryOf(host).dirtyKib / 1024)
   await move(cluster, 20) // before the first measurement, because memory grows in the first moves
   const before = dirty()
   const fromMs = nowMs()
@@ -125,8 +127,8 @@ async function move(cluster: MeasuredCluster, times: number): Promise<void> {
   for (let i = 0; i < times; i++) {
     const { standby } = roles(cluster)
     await cluster.product.takeover(standby)
-    const moved = () => cluster.lab.observer.holders(cluster.address).join() === standby.name
+    const moved = () => cluster.testbed.observer.holders(cluster.address).join() === standby.name
     await until(`move ${i + 1} to ${standby.name}`, 30_000, moved)
-    cluster.lab.observer.forget()
+    cluster.testbed.observer.forget()
   }
 }

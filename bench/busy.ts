@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { mistakes } from '../test/config/largeFiles.ts'
 import { type Host, runIn } from '../test/hosts/host.ts'
-import { clientAddress, crash, forget, reboot } from '../test/hosts/lab.ts'
 import { type MeasuredCluster, roles, tenths } from '../test/hosts/measuredCluster.ts'
 import { answeredByTwo } from '../test/hosts/observer.ts'
 import { rootOf } from '../test/hosts/processes.ts'
 import { history, type Timing } from '../test/hosts/product.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
+import { clientAddress, crash, forget, reboot } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import type { Round } from './rounds.ts'
@@ -61,36 +61,36 @@ const endOfLog = (host: Host): string => (peek(`${host.dir}/tandemd.log`) ?? '')
 
 async function waitForHolder(cluster: MeasuredCluster): Promise<void> {
   await waitUntilIdle(cluster)
-  await until('one holder', 30_000, () => cluster.lab.observer.holders(address).length === 1)
+  await until('one holder', 30_000, () => cluster.testbed.observer.holders(address).length === 1)
 }
 
 /** Power loss of the active node. `served_ms`: until the other node answers the client and has started all scripts. */
 export const losePower: Round = {
   spec: usualPair,
   async run(cluster) {
-    const { lab, product } = cluster
+    const { testbed, product } = cluster
     await waitForHolder(cluster)
     await sleep(2000 + random() * timing.keepaliveMs)
     const { active, standby } = roles(cluster)
-    forget(lab)
+    forget(testbed)
     product.release(active)
-    const faultMs = await crash(lab, active)
-    const isServed = (): boolean => lab.observer.answers.at(-1)?.host === standby.name && runsScripts(standby)
+    const faultMs = await crash(testbed, active)
+    const isServed = (): boolean => testbed.observer.answers.at(-1)?.host === standby.name && runsScripts(standby)
     await until(`${standby.name} to serve`, 6 * timing.deadtimeMs, isServed).catch((error: Error) => {
       throw new Error(`${error.message}\n${endOfLog(standby)}`)
     })
     const servedMs = nowMs() - faultMs
     if (servedMs > servedWithinMs) console.error(endOfLog(standby))
     const takenMs = nowMs()
-    await reboot(lab, active)
+    await reboot(testbed, active)
     product.start(active)
     await waitUntilIdle(cluster)
-    const later = lab.observer.holdings.filter(({ host, atMs }) => host === standby.name && atMs > takenMs)
+    const later = testbed.observer.holdings.filter(({ host, atMs }) => host === standby.name && atMs > takenMs)
     if (later.length > 0) console.error(endOfLog(standby))
     return {
       served_ms: tenths(servedMs),
       later_changes: later.length,
-      answered_by_both: answeredByTwo(lab.observer.whoHas),
+      answered_by_both: answeredByTwo(testbed.observer.whoHas),
     }
   },
   wrong({ served_ms, later_changes, answered_by_both }) {
@@ -121,7 +121,7 @@ export function reloads(root: string): Round {
   return {
     spec: usualPair,
     async run(cluster) {
-      const { observer } = cluster.lab
+      const { observer } = cluster.testbed
       await waitForHolder(cluster)
       if (nth === 0) sinceMs = nowMs()
       const { active, standby } = roles(cluster)

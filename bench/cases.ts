@@ -1,7 +1,6 @@
 /** The cases of demo and bench. Each one causes a fault, measures the reaction, and leaves a steady cluster. Times are in ms. */
 
 import { type Host, processesOf } from '../test/hosts/host.ts'
-import { crash, reboot } from '../test/hosts/lab.ts'
 import {
   beginMeasurement,
   changedAt,
@@ -15,6 +14,7 @@ import {
 } from '../test/hosts/measuredCluster.ts'
 import { nowMs, signal, sleep, until, wake } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
+import { crash, reboot } from '../test/hosts/testbed.ts'
 
 export type Case = (cluster: MeasuredCluster) => Promise<Row>
 
@@ -28,12 +28,12 @@ export async function powerLoss(cluster: MeasuredCluster): Promise<Row> {
   const measurement = await beginMeasurement(cluster)
   const { active, standby } = measurement
   cluster.product.release(active)
-  const faultMs = note(cluster, `power loss of ${active.name}`, await crash(cluster.lab, active))
+  const faultMs = note(cluster, `power loss of ${active.name}`, await crash(cluster.testbed, active))
   await waitUntilServedBy(cluster, standby, takeoverLimitMs(cluster))
   await sleep(700)
   const { outage, overlapMs } = figures(cluster, measurement, faultMs)
   const { deadtimeMs, keepaliveMs } = cluster.timing
-  const { beats } = cluster.lab.observer
+  const { beats } = cluster.testbed.observer
   const last = beats.findLast(beat => beat.from === active.name && beat.to === standby.name && beat.atMs <= faultMs + 1)
   const captured = last !== undefined && faultMs - last.atMs < deadtimeMs
   const sinceBeatMs = captured ? Math.max(0, faultMs - last.atMs) : keepaliveMs / 2 // if unknown, use the mean
@@ -53,7 +53,7 @@ export async function powerLoss(cluster: MeasuredCluster): Promise<Row> {
 
 async function bringBack(cluster: MeasuredCluster, host: Host): Promise<void> {
   note(cluster, `${host.name} is switched on again`)
-  await reboot(cluster.lab, host)
+  await reboot(cluster.testbed, host)
   cluster.product.start(host)
   await waitUntilServing(cluster)
 }

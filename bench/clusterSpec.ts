@@ -1,8 +1,9 @@
 /** Clusters that a case describes itself: number of hosts, configuration files, network. */
-import { type Lab, openLab } from '../test/hosts/lab.ts'
+
 import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import { type Files, type Status, type Timing, tandem, writeFiles } from '../test/hosts/product.ts'
 import { nowMs, sleep } from '../test/hosts/shell.ts'
+import { openTestbed, type Testbed } from '../test/hosts/testbed.ts'
 
 export interface ClusterSpec {
   readonly names: readonly string[]
@@ -24,29 +25,29 @@ export const timingLines = ({ keepaliveMs, warntimeMs, deadtimeMs }: Timing): st
   `keepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime ${deadtimeMs}ms\n`
 
 /**
- * Builds the laboratory, starts all daemons and waits until they are idle. The caller must close `lab`, also after an error.
+ * Builds the testbed, starts all daemons and waits until they are idle. The caller must close `testbed`, also after an error.
  *
  * @param programs the source tree whose built programs run.
  */
 export async function startCluster(
   root: string,
   spec: ClusterSpec,
-  opened: (lab: Lab) => void,
+  opened: (testbed: Testbed) => void,
   programs = root,
 ): Promise<MeasuredCluster> {
   const { names, timing, files, address, probeMs, prefix, heartbeatLink } = spec
-  const lab = await openLab({
+  const testbed = await openTestbed({
     names,
     observerScript: `${root}/test/hosts/observer.pl`,
     ...(prefix && { prefix }),
     ...(heartbeatLink && { heartbeatLink }),
   })
-  opened(lab)
-  for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, files)
-  const cluster: MeasuredCluster = { lab, product: tandem(programs), timing, address, say: () => {}, live: false }
-  for (const host of lab.hosts) cluster.product.start(host)
+  opened(testbed)
+  for (const host of testbed.hosts) writeFiles(host, `${root}/etc-examples/demo`, files)
+  const cluster: MeasuredCluster = { testbed, product: tandem(programs), timing, address, say: () => {}, live: false }
+  for (const host of testbed.hosts) cluster.product.start(host)
   await waitUntilIdle(cluster, startLimitMs)
-  if (probeMs > 0) lab.observer.probe(probeMs, address)
+  if (probeMs > 0) testbed.observer.probe(probeMs, address)
   return cluster
 }
 
@@ -62,15 +63,15 @@ export function pendingWork(status: Status | undefined, nodes: number): string |
 }
 
 /** Waits until every node reports an idle cluster. */
-export async function waitUntilIdle({ lab, product }: MeasuredCluster, limitMs = 120_000): Promise<void> {
+export async function waitUntilIdle({ testbed, product }: MeasuredCluster, limitMs = 120_000): Promise<void> {
   const end = nowMs() + limitMs
-  for (const host of lab.hosts) {
-    let pending = pendingWork(await product.status(host), lab.hosts.length)
+  for (const host of testbed.hosts) {
+    let pending = pendingWork(await product.status(host), testbed.hosts.length)
     while (pending !== undefined) {
       if (nowMs() > end)
         throw new Error(`timed out after ${limitMs / 1000} s, waiting for an idle cluster: ${host.name}: ${pending}`)
       await sleep(100)
-      pending = pendingWork(await product.status(host), lab.hosts.length)
+      pending = pendingWork(await product.status(host), testbed.hosts.length)
     }
   }
 }

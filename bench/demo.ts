@@ -91,7 +91,7 @@ export async function demo(root: string, argv: readonly string[], fromMs = nowMs
 
   print(paint('bold', 'Tandem: two hosts, alpha and beta; one service: an address and a web server'))
   const cluster = await setUp({ root, timing, live: true, say, record: recorder })
-  closeOnSignal(cluster.lab.close)
+  closeOnSignal(cluster.testbed.close)
   const results: Record<string, Row> = {}
   try {
     say('alpha and beta are switched on; tandemd starts on both')
@@ -111,7 +111,7 @@ export async function demo(root: string, argv: readonly string[], fromMs = nowMs
     printLogs(cluster, text => print(text))
     throw error
   } finally {
-    await cluster.lab.close()
+    await cluster.testbed.close()
     say('the hosts, the network and the files of the demo have been removed')
   }
   if (values.json) print(JSON.stringify(results))
@@ -119,7 +119,7 @@ export async function demo(root: string, argv: readonly string[], fromMs = nowMs
 }
 
 async function printActiveHost(cluster: MeasuredCluster, say: (text: string) => void): Promise<void> {
-  const page = await run(inNetwork(cluster.lab.client, ['perl', '-e', webClient, serviceAddress])).catch(
+  const page = await run(inNetwork(cluster.testbed.client, ['perl', '-e', webClient, serviceAddress])).catch(
     () => 'nothing',
   )
   say(`${roles(cluster).active.name} is active; the client reads this web page: "${page.trim()}"`)
@@ -132,7 +132,7 @@ print $s "GET / HTTP/1.0\\r\\n\\r\\n"; my @lines = <$s>; print $lines[-1];`
 
 /** Prints the end of each log, to explain a failure. */
 function printLogs(cluster: MeasuredCluster, print: (text: string) => void): void {
-  for (const host of cluster.lab.hosts) {
+  for (const host of cluster.testbed.hosts) {
     const log = readFileSync(`${host.dir}/tandemd.log`, 'utf8').trimEnd().split('\n').slice(-25)
     print(`\n--- ${host.name}: end of tandemd.log`)
     for (const line of log) print(`    ${line}`)

@@ -5,11 +5,11 @@
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { textsFor } from '../src/tools/setup/texts.ts'
 import { type Host, processesOf } from '../test/hosts/host.ts'
-import { clientAddress, type Lab, openLab } from '../test/hosts/lab.ts'
 import { tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, peek, sleep, until } from '../test/hosts/shell.ts'
 import { spread } from '../test/hosts/stats.ts'
+import { clientAddress, openTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { putFile, seal, spawnConfined } from './products/confinement.ts'
 import { address, startWebServer, toInstall } from './products/contender.ts'
 import type { Study } from './study.ts'
@@ -35,7 +35,7 @@ const earlyMinute = 5
 type Start = (host: Host, all: readonly Host[]) => Promise<void>
 
 interface Pair {
-  readonly lab: Lab
+  readonly testbed: Testbed
   /** The processes of the web server, which all products check alike. */
   readonly servers: ReadonlyMap<Host, readonly number[]>
 }
@@ -72,21 +72,21 @@ const startKeepalived: Start = async host => {
   spawnConfined(host, ['keepalived', '--dont-fork', '--log-console', '--no-syslog'], 'keepalived.log')
 }
 
-async function startPair(root: string, start: Start, labs: Lab[]): Promise<Pair> {
-  const lab = await openLab({ names: ['alpha', 'beta'], observerScript: `${root}/test/hosts/observer.pl` })
-  labs.push(lab)
+async function startPair(root: string, start: Start, testbeds: Testbed[]): Promise<Pair> {
+  const testbed = await openTestbed({ names: ['alpha', 'beta'], observerScript: `${root}/test/hosts/observer.pl` })
+  testbeds.push(testbed)
   const servers = new Map<Host, number[]>()
-  for (const host of lab.hosts) {
+  for (const host of testbed.hosts) {
     const before = new Set(processesOf(host).map(({ pid }) => pid))
     await startWebServer(root, host)
     servers.set(
       host,
       processesOf(host).flatMap(({ pid }) => (before.has(pid) ? [] : pid)),
     )
-    await start(host, lab.hosts)
+    await start(host, testbed.hosts)
   }
-  await until('a holder of the address', 120_000, () => lab.observer.holders(address).length === 1, 250)
-  return { lab, servers }
+  await until('a holder of the address', 120_000, () => testbed.observer.holders(address).length === 1, 250)
+  return { testbed, servers }
 }
 
 const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
@@ -94,8 +94,8 @@ const rounded = (value: number): number => Math.round(value * 100) / 100
 const syncsOf = ({ dir }: Host): number => peek(`${dir}/syncs`)?.match(/sync(fs)?\(/g)?.length ?? 0
 
 /** The active host first. */
-const byRole = ({ lab }: Pair): readonly Host[] =>
-  lab.hosts.toSorted(one => (lab.observer.holders(address).includes(one.name) ? -1 : 1))
+const byRole = ({ testbed }: Pair): readonly Host[] =>
+  testbed.hosts.toSorted(one => (testbed.observer.holders(address).includes(one.name) ? -1 : 1))
 
 const seconds = (pair: Pair, host: Host): number => processorSeconds(host) - sum(pair.servers.get(host)!.map(secondsOf))
 
@@ -103,26 +103,26 @@ export async function idleCost(plan: IdlePlan): Promise<Study> {
   const obstacle = await toInstall({ keepalived: 'keepalived', strace: 'strace', nft: 'nftables' })
   if (obstacle !== undefined) throw new Error(obstacle)
   const { root, release } = plan
-  const labs: Lab[] = []
-  const close = async (): Promise<void> => void (await Promise.all(labs.map(lab => lab.close())))
+  const testbeds: Testbed[] = []
+  const close = async (): Promise<void> => void (await Promise.all(testbeds.map(testbed => testbed.close())))
   closeOnSignal(close)
   try {
     const pairs: Pair[] = []
     for (const start of [startTandem(root), startTandem(release), startKeepalived, startTandem(root, true)])
-      pairs.push(await startPair(root, start, labs))
+      pairs.push(await startPair(root, start, testbeds))
     await sleep(warmUpMs)
-    return await measure(plan, pairs.slice(0, -1), pairs.at(-1)!.lab)
+    return await measure(plan, pairs.slice(0, -1), pairs.at(-1)!.testbed)
   } finally {
     await close()
   }
 }
 
-async function measure({ root, minutes, say }: IdlePlan, pairs: readonly Pair[], traced: Lab): Promise<Study> {
+async function measure({ root, minutes, say }: IdlePlan, pairs: readonly Pair[], traced: Testbed): Promise<Study> {
   const nodes = pairs.flatMap(pair =>
     byRole(pair).map(host => ({ pair, host, before: seconds(pair, host), mib: [] as number[] })),
   )
-  const labs = [...pairs.map(({ lab }) => lab), traced]
-  for (const lab of labs) lab.observer.forget()
+  const testbeds = [...pairs.map(({ testbed }) => testbed), traced]
+  for (const testbed of testbeds) testbed.observer.forget()
   const syncsBefore = traced.hosts.map(syncsOf)
   const fromMs = nowMs()
   const soFar = (): Figures => ({
@@ -131,7 +131,7 @@ async function measure({ root, minutes, say }: IdlePlan, pairs: readonly Pair[],
     earlyMib: nodes.map(({ mib }) => lastMinute(mib.slice(0, earlyMinute * looksInMinute))),
     mib: nodes.map(({ mib }) => lastMinute(mib)),
     syncs: traced.hosts.map((host, at) => syncsOf(host) - syncsBefore[at]!),
-    addressChanges: labs.map(({ observer }) => observer.holdings.length),
+    addressChanges: testbeds.map(({ observer }) => observer.holdings.length),
   })
   for (let look = 1; look <= minutes * looksInMinute; look++) {
     await sleep(Math.max(0, fromMs + look * lookEveryMs - nowMs()))

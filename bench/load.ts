@@ -40,7 +40,7 @@ export async function load(cluster: MeasuredCluster, minutes = 10): Promise<Row>
     pauses: count(messages.pauses),
     late: count(messages.late),
     deaths: count(messages.deaths),
-    moves: cluster.lab.observer.holdings.length,
+    moves: cluster.testbed.observer.holdings.length,
     worst_lateness_ms: Math.max(...lateness.map(ms => ms ?? Number.NaN)),
   }
 }

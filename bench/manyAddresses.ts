@@ -3,13 +3,13 @@
  * configured address until the last address answers.
  */
 
-import { crash, hostNamed, type Lab, otherThan, reboot } from '../test/hosts/lab.ts'
 import { type MeasuredCluster, note, tenths } from '../test/hosts/measuredCluster.ts'
 import type { Announcement, Holding, ProbeAnswer } from '../test/hosts/observer.ts'
 import type { Timing } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
 import type { Row } from '../test/hosts/stats.ts'
+import { crash, hostNamed, otherThan, reboot, type Testbed } from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, startCluster, timingLines, waitUntilIdle } from './clusterSpec.ts'
 import { addressOf } from './scale.ts'
@@ -91,37 +91,37 @@ export interface ManyPlan {
 }
 
 export async function runManyAddresses({ root, addresses, runs, say }: ManyPlan): Promise<readonly Row[]> {
-  let lab: Lab | undefined
-  closeOnSignal(async () => lab?.close())
+  let testbed: Testbed | undefined
+  closeOnSignal(async () => testbed?.close())
   const all = Array.from({ length: addresses }, (_, i) => addressOf(i))
   const rows: Row[] = []
   try {
     const cluster = await startCluster(root, specOf(all), opened => {
-      lab = opened
+      testbed = opened
     })
     for (let i = 1; i <= runs; i++) {
       rows.push(await measureFailOver(cluster, all))
       say(`addresses1000 ${i}/${runs} ${JSON.stringify(rows.at(-1))}`)
     }
   } finally {
-    await lab?.close()
+    await testbed?.close()
   }
   return rows
 }
 
 async function measureFailOver(cluster: MeasuredCluster, all: readonly string[]): Promise<Row> {
-  const { lab, product } = cluster
-  const { observer } = lab
+  const { testbed, product } = cluster
+  const { observer } = testbed
   await waitUntilIdle(cluster)
   await until('every address to be on one host', 60_000, () =>
     all.every(address => observer.holders(address).length === 1),
   )
-  const active = hostNamed(lab, observer.holders(all[0]!)[0])
-  const standby = otherThan(lab, active)
+  const active = hostNamed(testbed, observer.holders(all[0]!)[0])
+  const standby = otherThan(testbed, active)
   observer.forget()
   await sleep(1500 + random() * timing.keepaliveMs)
   product.release(active)
-  const faultMs = note(cluster, `power loss of ${active.name}`, await crash(lab, active))
+  const faultMs = note(cluster, `power loss of ${active.name}`, await crash(testbed, active))
   const onStandby = () => observer.holdings.filter(one => one.held && one.host === standby.name && one.atMs > faultMs)
   await until(`all addresses on ${standby.name}`, 3 * timing.deadtimeMs, () => onStandby().length >= all.length)
   const toStandby = observer.beats.filter(one => one.from === active.name && one.to === standby.name)
@@ -142,7 +142,7 @@ async function measureFailOver(cluster: MeasuredCluster, all: readonly string[])
     probed,
     (last?.atMs ?? Number.NaN) + timing.deadtimeMs,
   )
-  await reboot(lab, active)
+  await reboot(testbed, active)
   product.start(active)
   return row
 }

@@ -1,8 +1,9 @@
 /** The case `manyGroups`: the processor time of real daemons with 100 groups of one address, against that with one group. */
-import { type Lab, openLab } from '../test/hosts/lab.ts'
+
 import { tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { sleep, until } from '../test/hosts/shell.ts'
+import { openTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { addressOf, clusterOf, settleMs } from './scale.ts'
 import type { Study } from './study.ts'
 import { processorSeconds } from './usage.ts'
@@ -11,26 +12,28 @@ import { processorSeconds } from './usage.ts'
 const afterStartMs = 5_000
 
 /** Processor time since the start, in seconds: the mean of the hosts. */
-const usedBy = ({ hosts }: Lab): number => hosts.reduce((sum, host) => sum + processorSeconds(host), 0) / hosts.length
+const usedBy = ({ hosts }: Testbed): number =>
+  hosts.reduce((sum, host) => sum + processorSeconds(host), 0) / hosts.length
 
 export async function manyGroups(root: string, seconds: number): Promise<Study> {
-  const labs: Lab[] = []
-  const close = async (): Promise<void> => void (await Promise.all(labs.splice(0).map(lab => lab.close())))
+  const testbeds: Testbed[] = []
+  const close = async (): Promise<void> => void (await Promise.all(testbeds.splice(0).map(testbed => testbed.close())))
 
   /** Asks for no status, because that would cost the nodes more with more groups. */
   async function start(nodes: number, groups: number): Promise<number> {
     const { names, files } = clusterOf(nodes, groups, 'shared')
-    const lab = await openLab({ names, observerScript: `${root}/test/hosts/observer.pl`, prefix: 16 })
-    labs.push(lab)
+    const testbed = await openTestbed({ names, observerScript: `${root}/test/hosts/observer.pl`, prefix: 16 })
+    testbeds.push(testbed)
     const haresources = files.haresources.replaceAll(/ unit::\d+/g, '')
-    for (const host of lab.hosts) writeFiles(host, `${root}/etc-examples/demo`, { ...files, haresources })
-    const before = usedBy(lab)
-    for (const host of lab.hosts) tandem(root).start(host)
+    for (const host of testbed.hosts) writeFiles(host, `${root}/etc-examples/demo`, { ...files, haresources })
+    const before = usedBy(testbed)
+    for (const host of testbed.hosts) tandem(root).start(host)
     // The observer also lists the hosts' own addresses.
-    const isHeld = (group: number): boolean => lab.observer.holdings.some(({ address }) => address === addressOf(group))
+    const isHeld = (group: number): boolean =>
+      testbed.observer.holdings.some(({ address }) => address === addressOf(group))
     await until(`${groups} addresses`, 120_000, () => [...Array(groups).keys()].every(isHeld))
     await sleep(afterStartMs)
-    return usedBy(lab) - before
+    return usedBy(testbed) - before
   }
 
   closeOnSignal(close)
@@ -39,9 +42,9 @@ export async function manyGroups(root: string, seconds: number): Promise<Study> 
     await close()
     const [one, hundred] = [await start(2, 1), await start(2, 100)]
     await sleep(settleMs)
-    const before = labs.map(usedBy)
+    const before = testbeds.map(usedBy)
     await sleep(seconds * 1000)
-    const [idleOne, idleHundred] = labs.map((lab, at) => ((usedBy(lab) - before[at]!) / seconds) * 100)
+    const [idleOne, idleHundred] = testbeds.map((testbed, at) => ((usedBy(testbed) - before[at]!) / seconds) * 100)
     return studyOf([
       { what: 'an idle pair, 100 groups to 1, % of a core', of: idleHundred!, to: idleOne!, most: 2.8 },
       { what: 'the start of a pair, 100 groups to 1, s', of: hundred, to: one, most: 1.9 },

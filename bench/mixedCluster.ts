@@ -1,12 +1,12 @@
 /** A cluster of one real node and simulated peers (see `simulated/`). */
 
 import type { Host } from '../test/hosts/host.ts'
-import { type Lab, openLab } from '../test/hosts/lab.ts'
 import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import type { SimulatedNode } from '../test/hosts/observer.ts'
 import { history, type Status, tandem, writeFiles } from '../test/hosts/product.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import { openTestbed, type Testbed } from '../test/hosts/testbed.ts'
 import { pendingWork } from './clusterSpec.ts'
 import { clusterOf, type Homes, nameOf, timing } from './scale.ts'
 import { type Peers, startPeers } from './simulated/peers.ts'
@@ -37,32 +37,32 @@ export async function withMixedCluster(
   { nodes, groups, homes, successor }: MixedClusterSpec,
   work: Work,
 ): Promise<void> {
-  let lab: Lab | undefined
+  let testbed: Testbed | undefined
   let peers: Peers | undefined
   const close = async (): Promise<void> => {
     await peers?.close()
-    await lab?.close()
+    await testbed?.close()
   }
   closeOnSignal(close)
   try {
     const spec = clusterOf(nodes, groups, homes, successor)
     const simulatedNodes = spec.names.slice(1).map((name, i) => ({ name, address: `10.77.0.${i + 2}` }))
-    lab = await openLab({
+    testbed = await openTestbed({
       names: [realNode],
       simulatedNodes,
       observerScript: `${root}/test/hosts/observer.pl`,
       prefix: 16,
     })
-    const host = lab.hosts[0]!
+    const host = testbed.hosts[0]!
     writeFiles(host, `${root}/etc-examples/demo`, spec.files)
     const product = tandem(root)
-    peers = await startPeers(root, lab, {
+    peers = await startPeers(root, testbed, {
       configDir: `${host.dir}/ha.d`,
       broadcast: '10.77.255.255',
       peers: simulatedNodes,
     })
     product.start(host) // only now: a node that is alone for a warntime is cut off, and gives up its groups
-    const measured = { lab, product, timing, address: spec.address, say: () => {}, live: false }
+    const measured = { testbed, product, timing, address: spec.address, say: () => {}, live: false }
     const cluster = { ...measured, host, peers, simulatedNodes }
     await waitUntilAllIdle(cluster)
     await expectMoves(cluster, 0, 0, 'the start')

@@ -111,14 +111,14 @@ async function measureFailOver(
   groups: number,
   nth: number,
 ): Promise<Loss> {
-  const { lab, host, peers } = cluster
+  const { testbed, host, peers } = cluster
   const moving = (await waitUntilAllIdle(cluster)).groups.filter(({ owner }) => owner === failedNode.name).length
   if (moving === 0) throw new Error(`${failedNode.name} has no group to lose`)
-  lab.observer.forget()
+  testbed.observer.forget()
   await sleep(1500 + random() * timing.keepaliveMs)
   await peers.send({ verb: 'forget' })
   const { atMs: faultMs } = await peers.send({ verb: 'crash', name: failedNode.name })
-  const taken = () => lab.observer.holdings.filter(one => one.held && one.atMs > faultMs)
+  const taken = () => testbed.observer.holdings.filter(one => one.held && one.atMs > faultMs)
   await until(`${moving} addresses on ${host.name}`, 3 * timing.deadtimeMs, () => taken().length >= moving)
   await sleep(2000) // do not disturb the fail-over with requests
   let records = await recordsOf(host, faultMs)
@@ -126,7 +126,7 @@ async function measureFailOver(
     records = await recordsOf(host, faultMs)
     return records.filter(({ code }) => code === 'group-running').length >= moving
   })
-  const last = lab.observer.beats.findLast(beat => beat.from === failedNode.name && beat.to === host.name)
+  const last = testbed.observer.beats.findLast(beat => beat.from === failedNode.name && beat.to === host.name)
   if (last === undefined || last.atMs > faultMs + 50)
     throw new Error(`the last heartbeat of ${failedNode.name} was not recorded`)
   const { lateMaxMs, votes, agreed } = await peers.send({ verb: 'report' })
@@ -144,7 +144,7 @@ async function measureFailOver(
       agreedMs: agreed.filter(({ by }) => by !== realNode).map(({ atMs }) => atMs),
       addressesMs: taken().map(({ atMs }) => atMs),
       announcedMs: taken().map(({ address }) => {
-        const first = lab.observer.announcements.find(one => one.address === address && one.atMs > faultMs)
+        const first = testbed.observer.announcements.find(one => one.address === address && one.atMs > faultMs)
         return first?.atMs ?? Number.POSITIVE_INFINITY
       }),
       records: records.filter(({ code, peer }) => code !== 'node-dead' || peer === failedNode.name),

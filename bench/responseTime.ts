@@ -31,10 +31,10 @@ export async function measureResponseTime(
   successor: string,
   groups: number,
 ): Promise<ResponseTime> {
-  const { lab, peers } = cluster
+  const { testbed, peers } = cluster
   const moved = (await waitUntilAllIdle(cluster)).groups.filter(({ owner }) => owner === failedNode.name).length
   if (moved === 0) throw new Error(`${failedNode.name} has no group to lose`)
-  lab.observer.forget()
+  testbed.observer.forget()
   await sleep(1500 + random() * timing.keepaliveMs)
   await peers.send({ verb: 'forget' })
   const { atMs: faultMs } = await peers.send({ verb: 'crash', name: failedNode.name })
@@ -44,7 +44,7 @@ export async function measureResponseTime(
     report = await peers.send({ verb: 'report' })
     return report.agreed.some(({ by }) => by === realNode)
   })
-  const last = lab.observer.beats.findLast(beat => beat.from === failedNode.name && beat.to === realNode)
+  const last = testbed.observer.beats.findLast(beat => beat.from === failedNode.name && beat.to === realNode)
   const vote = report.votes.find(({ by, dead }) => by === realNode && dead === failedNode.name)
   const takeover = report.agreed.find(({ by }) => by === successor)
   const confirmation = report.agreed.find(({ by }) => by === realNode)

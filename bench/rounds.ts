@@ -2,6 +2,11 @@
 
 import type { HistoryRecord } from '../src/protocol/record.ts'
 import type { Host } from '../test/hosts/host.ts'
+import { changedAt, type MeasuredCluster, note, roles, tenths } from '../test/hosts/measuredCluster.ts'
+import { answeredByTwo, longestGap, overlapMs } from '../test/hosts/observer.ts'
+import { history, type Timing } from '../test/hosts/product.ts'
+import { nowMs, sleep, until } from '../test/hosts/shell.ts'
+import type { Row } from '../test/hosts/stats.ts'
 import {
   clientAddress,
   crash,
@@ -12,12 +17,7 @@ import {
   healHeartbeatLink,
   otherThan,
   reboot,
-} from '../test/hosts/lab.ts'
-import { changedAt, type MeasuredCluster, note, roles, tenths } from '../test/hosts/measuredCluster.ts'
-import { answeredByTwo, longestGap, overlapMs } from '../test/hosts/observer.ts'
-import { history, type Timing } from '../test/hosts/product.ts'
-import { nowMs, sleep, until } from '../test/hosts/shell.ts'
-import type { Row } from '../test/hosts/stats.ts'
+} from '../test/hosts/testbed.ts'
 import { seeded } from '../test/seed.ts'
 import { type ClusterSpec, timingLines, waitUntilIdle } from './clusterSpec.ts'
 
@@ -56,8 +56,8 @@ function pair(timing: Timing, link: 'eth0' | 'eth1', pinged: boolean): ClusterSp
 /** Waits for an idle cluster and a random part of a heartbeat interval. */
 async function begin(cluster: MeasuredCluster): Promise<{ active: Host; standby: Host; fromMs: number }> {
   await waitUntilIdle(cluster)
-  await until('one holder', 5000, () => cluster.lab.observer.holders(cluster.address).length === 1)
-  forget(cluster.lab)
+  await until('one holder', 5000, () => cluster.testbed.observer.holders(cluster.address).length === 1)
+  forget(cluster.testbed)
   const fromMs = nowMs()
   await sleep(300 + random() * cluster.timing.keepaliveMs)
   return { ...roles(cluster), fromMs }
@@ -68,17 +68,17 @@ const cutOff: Round = {
   spec: pair(leased, 'eth0', true),
   async run(cluster) {
     const { active, standby, fromMs } = await begin(cluster)
-    const { lab } = cluster
-    const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(lab, active))
+    const { testbed } = cluster
+    const cutMs = note(cluster, `${active.name} is disconnected; its link stays up`, await cut(testbed, active))
     const limitMs = 2 * cluster.timing.deadtimeMs + 5000
     await until(`the address on ${standby.name}`, limitMs, () => changedAt(cluster, standby, true, cutMs) !== undefined)
     await sleep(500)
     const takenMs = changedAt(cluster, standby, true, cutMs)!
     const releasedMs = changedAt(cluster, active, false, cutMs)
     // Pass no cuts: here the address must not be on two hosts even if one of them is disconnected.
-    const bothMs = overlapMs([active.name], lab.observer.holdings, [], fromMs, nowMs())
-    const { ms: outageMs } = longestGap(lab.observer.answers, cutMs)
-    await heal(lab, active)
+    const bothMs = overlapMs([active.name], testbed.observer.holdings, [], fromMs, nowMs())
+    const { ms: outageMs } = longestGap(testbed.observer.answers, cutMs)
+    await heal(testbed, active)
     const healMs = nowMs()
     await waitUntilIdle(cluster)
     await sleep(500)
@@ -88,8 +88,8 @@ const cutOff: Round = {
       margin_ms: tenths(takenMs - (releasedMs ?? Number.POSITIVE_INFINITY)),
       both_ms: tenths(bothMs),
       outage_ms: tenths(outageMs),
-      moves_after_heal: lab.observer.holdings.filter(({ atMs }) => atMs > healMs).length,
-      answered_by_both: answeredByTwo(lab.observer.whoHas),
+      moves_after_heal: testbed.observer.holdings.filter(({ atMs }) => atMs > healMs).length,
+      answered_by_both: answeredByTwo(testbed.observer.whoHas),
     }
   },
   wrong({ margin_ms, both_ms, taken_ms, moves_after_heal, answered_by_both }) {
@@ -105,8 +105,8 @@ const linkCut: Round = {
   spec: pair(leased, 'eth1', true),
   async run(cluster) {
     const { active, standby } = await begin(cluster)
-    const { lab, timing } = cluster
-    const cutMs = note(cluster, 'only the heartbeat link is disconnected', await cutHeartbeatLink(lab, active))
+    const { testbed, timing } = cluster
+    const cutMs = note(cluster, 'only the heartbeat link is disconnected', await cutHeartbeatLink(testbed, active))
     const recordsOf = async (host: Host): Promise<readonly HistoryRecord[]> =>
       (await history(host, ['node-dead', 'assigned', 'isolated'])).filter(({ atMs }) => atMs >= cutMs)
     const first = (records: readonly HistoryRecord[], code: string) => records.find(one => one.code === code)
@@ -119,7 +119,7 @@ const linkCut: Round = {
       })
     }
     await sleep(timing.deadtimeMs) // time for a wrong move
-    await healHeartbeatLink(lab, active)
+    await healHeartbeatLink(testbed, active)
     await waitUntilIdle(cluster)
     await sleep(500)
     const records = [...(await recordsOf(active)), ...(await recordsOf(standby))]
@@ -128,9 +128,9 @@ const linkCut: Round = {
       dead_ms: tenths(Math.max(...dead.map(({ atMs }) => atMs)) - cutMs),
       moves: count('assigned'),
       isolated: count('isolated'),
-      changes: lab.observer.holdings.length,
-      outage_ms: tenths(longestGap(lab.observer.answers, cutMs).ms),
-      answered_by_both: answeredByTwo(lab.observer.whoHas),
+      changes: testbed.observer.holdings.length,
+      outage_ms: tenths(longestGap(testbed.observer.answers, cutMs).ms),
+      answered_by_both: answeredByTwo(testbed.observer.whoHas),
     }
   },
   wrong({ moves, isolated, changes, answered_by_both }) {
@@ -158,10 +158,10 @@ async function measureDetection(
   failedNode: Host,
   code: 'node-dead' | 'assigned',
 ): Promise<Detection> {
-  const { lab, timing, product } = cluster
-  const survivor = otherThan(lab, failedNode)
+  const { testbed, timing, product } = cluster
+  const survivor = otherThan(testbed, failedNode)
   product.release(failedNode)
-  const faultMs = note(cluster, `power loss of ${failedNode.name}`, await crash(lab, failedNode))
+  const faultMs = note(cluster, `power loss of ${failedNode.name}`, await crash(testbed, failedNode))
   let found: readonly HistoryRecord[] = []
   await until(`the record ${code} on ${survivor.name}`, 2 * timing.deadtimeMs + 5000, async () => {
     found = (await history(survivor, ['node-dead', ...obstacles, code])).filter(({ atMs }) => atMs > faultMs)
@@ -169,9 +169,9 @@ async function measureDetection(
   })
   const dead = found.find(one => one.code === 'node-dead')!
   const { atMs } = found.find(one => one.code === code)!
-  const toSurvivor = lab.observer.beats.filter(one => one.from === failedNode.name && one.to === survivor.name)
+  const toSurvivor = testbed.observer.beats.filter(one => one.from === failedNode.name && one.to === survivor.name)
   const last = toSurvivor.findLast(beat => beat.atMs <= faultMs + 1)
-  await reboot(lab, failedNode)
+  await reboot(testbed, failedNode)
   product.start(failedNode)
   await waitUntilIdle(cluster)
   return {

@@ -54,30 +54,30 @@ export function clusterOf(nodes: number, groups: number, homes: Homes, successor
 export const settleMs = 15_000
 
 /** Measures processor time, memory and heartbeats of an idle cluster: the mean of all hosts. */
-export async function cost({ lab, product }: MeasuredCluster, groups: number, seconds: number): Promise<Cost> {
+export async function cost({ testbed, product }: MeasuredCluster, groups: number, seconds: number): Promise<Cost> {
   await sleep(settleMs)
   const read = () =>
-    lab.hosts.map(host => {
+    testbed.hosts.map(host => {
       const beat = secondsOf(product.beat(host)!)
       const manager = secondsOf(product.manager(host)!)
       return { beat, manager, all: processorSeconds(host) }
     })
-  lab.observer.beats.length = 0
+  testbed.observer.beats.length = 0
   const before = read()
   const fromMs = nowMs()
   await sleep(seconds * 1000)
   const after = read()
   const keepalives = (nowMs() - fromMs) / timing.keepaliveMs
-  const bytes = lab.observer.beats.map(beat => beat.bytes)
+  const bytes = testbed.observer.beats.map(beat => beat.bytes)
   const used = after.map((now, i) => {
     const was = before[i]!
     const ms = (part: keyof typeof now) => ((now[part] - was[part]) * 1000) / keepalives
     return { beat: ms('beat'), manager: ms('manager'), all: ms('all') }
   })
   const mean = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0) / values.length
-  const memory = lab.hosts.map(memoryOf)
+  const memory = testbed.hosts.map(memoryOf)
   return {
-    nodes: lab.hosts.length,
+    nodes: testbed.hosts.length,
     groups,
     keepaliveMs: timing.keepaliveMs,
     beatMs: mean(used.map(({ beat }) => beat)),

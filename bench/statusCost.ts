@@ -19,13 +19,13 @@ export async function statusCost(root: string, runs: number): Promise<Study> {
   const timing = { keepaliveMs: 1000, warntimeMs: 3000, deadtimeMs: 10_000 }
   const haresources = 'alpha IPaddr2::10.77.0.100/24/eth0\n'
   const cluster = await setUp({ root, timing, haresources, live: false, say: () => {} })
-  closeOnSignal(() => cluster.lab.close())
+  closeOnSignal(() => cluster.testbed.close())
   try {
     await startServing(cluster)
     const command = ['env', 'LC_ALL=C', 'bash', '-c', inTurns, 'bash', `${runs}`, `${root}/bin/tandem`]
-    return report(await runIn(cluster.lab.hosts[0]!, command, runs * 10_000))
+    return report(await runIn(cluster.testbed.hosts[0]!, command, runs * 10_000))
   } finally {
-    await cluster.lab.close()
+    await cluster.testbed.close()
   }
 }
 

@@ -1,4 +1,4 @@
-/** Cases that build their own laboratory and decide themselves what is a failure. They run only if `--cases` names them. */
+/** Cases that build their own testbed and decide themselves what is a failure. They run only if `--cases` names them. */
 import { builtRelease, type Release, releases } from '../test/released/releases.ts'
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
@@ -50,7 +50,7 @@ export const studyOptions = {
 type Values = Readonly<Record<string, string | boolean | undefined>>
 
 export const usageOfStudies = `  repeated cases, run only if named:
-    ${Object.keys(rounds).join(' ')}: --count N rounds (default 100), --pairs N laboratories at the same time (default 1)
+    ${Object.keys(rounds).join(' ')}: --count N rounds (default 100), --pairs N testbeds at the same time (default 1)
     busyLosses: power losses beside --loops 12 busy loops (0 for none); --count 30, --pairs 1
     busyReloads: reloads of correct and broken files beside --loops 12 busy loops; --minutes 20
     busy: these two at the same time, beside the same loops

@@ -1,10 +1,10 @@
 /** Runs many rounds of a case that must always succeed, counts the successes, and formats the result. */
 
-import type { Lab } from '../test/hosts/lab.ts'
 import type { MeasuredCluster } from '../test/hosts/measuredCluster.ts'
 import { closeOnSignal } from '../test/hosts/setup.ts'
 import { nowMs } from '../test/hosts/shell.ts'
 import { type Count, cell, type Row, type Spread, summary } from '../test/hosts/stats.ts'
+import type { Testbed } from '../test/hosts/testbed.ts'
 import { startCluster } from './clusterSpec.ts'
 import type { Round } from './rounds.ts'
 
@@ -46,13 +46,13 @@ export interface Plan {
   /** Infinity: as many rounds as begin within `minutes`. */
   readonly count: number
   readonly minutes?: number
-  /** The number of laboratories that work at the same time. Rounds mostly wait, so an idle machine can run several. */
+  /** The number of testbeds that work at the same time. Rounds mostly wait, so an idle machine can run several. */
   readonly pairs: number
   say(text: string): void
 }
 
-/** The open laboratories of all cases that run at the same time. */
-const labs = new Set<Lab>()
+/** The open testbeds of all cases that run at the same time. */
+const testbeds = new Set<Testbed>()
 
 /** Stop after this number of rounds that did not finish. */
 const maxUnfinished = 10
@@ -63,14 +63,14 @@ export async function runTally(name: string, { spec, run, wrong }: Round, plan: 
   const ofCount = Number.isFinite(count) ? `/${count}` : ''
   const rows: Row[] = []
   const unfinished: string[] = []
-  closeOnSignal(async () => void (await Promise.all([...labs].map(lab => lab.close()))))
+  closeOnSignal(async () => void (await Promise.all([...testbeds].map(testbed => testbed.close()))))
   let started = 0
   const work = async (): Promise<void> => {
     let cluster: MeasuredCluster | undefined
-    let lab: Lab | undefined
+    let testbed: Testbed | undefined
     const close = async () => {
-      if (lab) labs.delete(lab)
-      await lab?.close()
+      if (testbed) testbeds.delete(testbed)
+      await testbed?.close()
       cluster = undefined
     }
     while (started < count && nowMs() < endMs && unfinished.length < maxUnfinished) {
@@ -78,8 +78,8 @@ export async function runTally(name: string, { spec, run, wrong }: Round, plan: 
       const fromMs = nowMs()
       try {
         cluster ??= await startCluster(root, spec, opened => {
-          lab = opened
-          labs.add(opened)
+          testbed = opened
+          testbeds.add(opened)
         })
         const row = await run(cluster)
         rows.push(row)

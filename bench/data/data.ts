@@ -84,7 +84,7 @@ export async function playData(plan: DataPlan): Promise<readonly Result[]> {
   await checkPlan(plan)
   const results: Result[] = []
   const { log } = console
-  console.log = plan.say // the laboratories tell their progress
+  console.log = plan.say // the labs tell their progress
   let open: DataPair | undefined
   closeOnSignal(async () => open?.close())
   try {

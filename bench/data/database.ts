@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { processesOf, runIn } from '../../test/hosts/host.ts'
 import { sleep } from '../../test/hosts/shell.ts'
-import { freeze, powerLoss } from '../../test/integration/nodeLab.ts'
+import { freeze, powerLoss } from '../../test/integration/nodeTestbed.ts'
 import { newMember } from '../../test/mysql/member.ts'
 import { getProduct, useProduct } from '../../test/mysql/products.ts'
 import { lostRows, serviceAddress, untilServed, type WholePair } from '../../test/mysql/wholePair.ts'
@@ -17,18 +17,18 @@ import { type DataFault, type DataPair, marksInHistory, type Player, type Round 
 const underWayMs = 500
 
 async function measure(pair: WholePair, player: Player, fault: DataFault): Promise<Round> {
-  const { lab, primary, replica, confirmed } = pair
+  const { testbed, primary, replica, confirmed } = pair
   const [victim, survivor] = fault === 'partner' ? [replica, primary] : [primary, replica]
   await sleep(1_000 + 2_000 * Math.random())
   const faultAtMs = Date.now()
   if (fault === 'freeze') freeze(processesOf(victim.node.host).map(({ pid }) => pid))
-  else await powerLoss(lab, victim.node)
+  else await powerLoss(testbed, victim.node)
   await sleep(underWayMs)
   const before = confirmed.length
   const isTandem = 'tree' in player
   if (fault === 'freeze' && !isTandem) {
     await sleep(watchdogS * 1_000 - underWayMs) // these hosts have no watchdog that sbd could use
-    await powerLoss(lab, victim.node)
+    await powerLoss(testbed, victim.node)
   }
   await untilServed(pair, 50)
   assert.deepEqual(await lostRows({ ...pair, primary: survivor }), [], 'confirmed rows are lost')
@@ -47,10 +47,10 @@ export function openDatabases(name: string): DataPair {
       onPairWithWitness(pair => measure(pair, player, fault), {
         ...('tree' in player
           ? player
-          : { manage: (lab, primary, replica) => underPacemaker(lab, primary, replica, player) }),
-        async member(lab, node, id) {
-          if (!('tree' in player)) await prepareHost(node.host, lab.dir)
-          return newMember(lab, node, id)
+          : { manage: (testbed, primary, replica) => underPacemaker(testbed, primary, replica, player) }),
+        async member(testbed, node, id) {
+          if (!('tree' in player)) await prepareHost(node.host, testbed.dir)
+          return newMember(testbed, node, id)
         },
         address: serviceAddress,
       }),

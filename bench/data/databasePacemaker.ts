@@ -1,7 +1,7 @@
 /** MariaDB or MySQL under Pacemaker with qdevice and sbd, on hosts made of namespaces. */
 import { runIn } from '../../test/hosts/host.ts'
 import { until } from '../../test/hosts/shell.ts'
-import type { NodeLab } from '../../test/integration/nodeLab.ts'
+import type { NodeTestbed } from '../../test/integration/nodeTestbed.ts'
 import type { Member } from '../../test/mysql/member.ts'
 import { inDialect, isMysql, product, programOf } from '../../test/mysql/products.ts'
 import { serviceAddress } from '../../test/mysql/wholePair.ts'
@@ -45,12 +45,12 @@ async function replicate(primary: Member, replica: Member): Promise<void> {
 
 /** The two hosts must have had `prepareHost` before the start of their servers. */
 export async function underPacemaker(
-  lab: NodeLab,
+  testbed: NodeTestbed,
   primary: Member,
   replica: Member,
   { tokenMs }: PacemakerPlayer,
 ): Promise<void> {
-  const third = lab.node('third').host
+  const third = testbed.node('third').host
   await prepareHost(third)
   spawnConfined(third, qnetd(third.address, '/run'), 'qnetd.log')
   await replicate(primary, replica)

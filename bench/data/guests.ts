@@ -1,7 +1,7 @@
 /** A service on DRBD, on two virtual machines. The players take turns on the same guests, disks and service. */
 import { nowMs } from '../../test/lab/client.ts'
 import { keepDisks, makeDrbdDisk, restoreDisks } from '../../test/lab/disks.ts'
-import { type GuestName, guests, hasNine, type Laboratory, openLaboratory, other } from '../../test/lab/laboratory.ts'
+import { type GuestName, guests, hasNine, type Lab, openLab, other } from '../../test/lab/lab.ts'
 import { sleep, until } from '../../test/lab/pair.ts'
 import { maskUnneeded } from '../../test/lab/protection.ts'
 import { drbdOfSetup } from '../../test/lab/setupFiles.ts'
@@ -14,11 +14,11 @@ import { startTandem } from './tandem.ts'
 
 const limitMs = 180_000
 
-async function boot(lab: Laboratory, guest: GuestName): Promise<void> {
+async function boot(lab: Lab, guest: GuestName): Promise<void> {
   if (await lab.isOff(guest)) await lab.control('start', guest)
 }
 
-async function measure(lab: Laboratory, manager: Manager, service: Service, fault: DataFault): Promise<Round> {
+async function measure(lab: Lab, manager: Manager, service: Service, fault: DataFault): Promise<Round> {
   await Promise.all(guests.map(guest => boot(lab, guest)))
   const active = await until('a pair that is ready for a fault', limitMs, manager.wellOn, 1_000)
   const victim = fault === 'partner' ? other(active) : active
@@ -41,7 +41,7 @@ async function measure(lab: Laboratory, manager: Manager, service: Service, faul
   }
 }
 
-async function prepare(lab: Laboratory, service: Service): Promise<void> {
+async function prepare(lab: Lab, service: Service): Promise<void> {
   await Promise.all(
     guests.map(async guest => {
       for (const [path, text] of Object.entries(service.files)) await lab.write(guest, path, text, '755')
@@ -55,7 +55,7 @@ async function prepare(lab: Laboratory, service: Service): Promise<void> {
 }
 
 export async function openGuests(service: Service): Promise<DataPair> {
-  const lab = await openLaboratory(labFolder, { disk: service.disk, memoryMb: 1_024 })
+  const lab = await openLab(labFolder, { disk: service.disk, memoryMb: 1_024 })
   await prepare(lab, service).catch((error: unknown) => {
     lab.close()
     throw error

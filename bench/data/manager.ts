@@ -1,5 +1,5 @@
 /** What the benchmark needs of a cluster manager that runs on the guests, and starts with them. */
-import type { GuestName } from '../../test/lab/laboratory.ts'
+import type { GuestName } from '../../test/lab/lab.ts'
 import type { Mark } from './pair.ts'
 
 export interface Manager {

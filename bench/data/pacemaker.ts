@@ -1,6 +1,6 @@
 /** Pacemaker on the guests, with LINBIT's agent and handlers for DRBD. qdevice is its witness; without boards, sbd fences. */
 import { address, mountPoint } from '../../test/lab/files.ts'
-import { type GuestName, guests, hasNine, type Laboratory, other } from '../../test/lab/laboratory.ts'
+import { type GuestName, guests, hasNine, type Lab, other } from '../../test/lab/lab.ts'
 import { until } from '../../test/lab/pair.ts'
 import { boardOf } from '../../test/lab/protection.ts'
 import { addressOf } from '../../test/lab/settings.ts'
@@ -99,7 +99,7 @@ export function marksInLog(text: string): Mark[] {
   })
 }
 
-export async function startPacemaker(lab: Laboratory, { tokenMs }: PacemakerPlayer, guards: Guards): Promise<Manager> {
+export async function startPacemaker(lab: Lab, { tokenMs }: PacemakerPlayer, guards: Guards): Promise<Manager> {
   const { hasWitness, hasBoards } = guards
   const isNine = await hasNine(lab)
   const nodes = guests.map(name => ({ name, address: addressOf(name) }))

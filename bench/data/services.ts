@@ -1,7 +1,7 @@
 /** The services on the DRBD disk of the guests. Each has one init script, which all cluster managers call. */
 import { nowMs, startWriter, type Writer } from '../../test/lab/client.ts'
 import { address, journalServer, mountPoint, opsviewWeb } from '../../test/lab/files.ts'
-import type { GuestName, Laboratory } from '../../test/lab/laboratory.ts'
+import type { GuestName, Lab } from '../../test/lab/lab.ts'
 import { checkJournal, ensure } from '../../test/lab/pair.ts'
 
 /** The name of that script. */
@@ -15,9 +15,9 @@ export interface Service {
   readonly files: Readonly<Record<string, string>>
   /** A command that puts the first data on the mounted disk. */
   readonly fill?: string
-  startWriter(lab: Laboratory): Writer
+  startWriter(lab: Lab): Writer
   /** Throws if one of these writes is missing. */
-  check(lab: Laboratory, guest: GuestName, confirmed: readonly number[]): Promise<unknown>
+  check(lab: Lab, guest: GuestName, confirmed: readonly number[]): Promise<unknown>
 }
 
 export const file: Service = {

@@ -1,5 +1,5 @@
 /** Tandem on the guests, with the files of `tandem setup --disk`. */
-import { guests, type Laboratory } from '../../test/lab/laboratory.ts'
+import { guests, type Lab } from '../../test/lab/lab.ts'
 import { statusOf } from '../../test/lab/pair.ts'
 import { installed, startWitness, witnessHasPledged } from '../../test/lab/protection.ts'
 import { haCfOfWitness } from '../../test/lab/settings.ts'
@@ -9,7 +9,7 @@ import type { Manager } from './manager.ts'
 import { marksInHistory, type TandemPlayer } from './pair.ts'
 import { script } from './services.ts'
 
-export async function startTandem(lab: Laboratory, player: TandemPlayer, guards: Guards): Promise<Manager> {
+export async function startTandem(lab: Lab, player: TandemPlayer, guards: Guards): Promise<Manager> {
   const { tree, pace, fenceTurnS } = player
   const haCf = haCfOfSetup(pace, guards) + (guards.hasBoards && fenceTurnS ? `fence_turn ${fenceTurnS}\n` : '')
   await installTandem(lab, tree, haCf, script)

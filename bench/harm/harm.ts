@@ -1,7 +1,8 @@
 /** `npm run bench -- --cases harm`: what clients lose when no server is broken. Builds the pairs, and plays the chosen troubles. */
-import { openLab } from '../../test/hosts/lab.ts'
+
 import { closeOnSignal, endSignals } from '../../test/hosts/setup.ts'
 import { nowMs, run } from '../../test/hosts/shell.ts'
+import { openTestbed } from '../../test/hosts/testbed.ts'
 import { builtCommit } from '../olderCommit.ts'
 import { endsOfLogs } from '../products/crashes.ts'
 import type { Study } from '../study.ts'
@@ -75,18 +76,18 @@ async function playStage(plan: HarmPlan, players: readonly Player[], chosen: rea
     for (const player of players) {
       const contender = (await site?.place(player)) ?? player.contender
       const observerScript = `${root}/test/hosts/observer.pl`
-      const lab = await openLab({ names: ['alpha', 'beta'], heartbeatLink: true, observerScript })
-      closers.push(lab.close)
-      pairs.push({ ...player, contender, lab })
+      const testbed = await openTestbed({ names: ['alpha', 'beta'], heartbeatLink: true, observerScript })
+      closers.push(testbed.close)
+      pairs.push({ ...player, contender, testbed })
     }
     closers.push(() => setPriority('--other', 0))
     await setPriority('--fifo', 5)
-    // All must have ended before an error closes their laboratories.
+    // All must have ended before an error closes their testbeds.
     const starts = await Promise.allSettled(pairs.map(startPair))
-    for (const [at, { name, contender, lab }] of pairs.entries()) {
+    for (const [at, { name, contender, testbed }] of pairs.entries()) {
       const start = starts[at]!
       if (start.status === 'rejected')
-        throw new Error(`${name} does not start: ${start.reason.message}\n${endsOfLogs(contender, lab)}`)
+        throw new Error(`${name} does not start: ${start.reason.message}\n${endsOfLogs(contender, testbed)}`)
     }
     say(`${pairs.length} pairs are ready after ${Math.round((nowMs() - fromMs) / 1000)} s`)
     const results: Result[] = []

@@ -71,7 +71,7 @@ export async function openMachine(root: string): Promise<Machine> {
     await ended
   }
 
-  /** Moves the folder of the host to the disk. Its log stays in the laboratory, as a journal would take it. */
+  /** Moves the folder of the host to the disk. Its log stays in the testbed, as a journal would take it. */
   async function adopt(host: Host, folder: string, { log }: Contender): Promise<void> {
     mkdirSync(folder)
     rmdirSync(host.dir)

@@ -19,7 +19,7 @@ export interface Player {
 export interface Site {
   /** Returns the contender that starts the player there. */
   place(player: Player): Promise<Contender>
-  /** Call this after the laboratories are closed. */
+  /** Call this after the testbeds are closed. */
   close(): Promise<void>
 }
 

@@ -1,7 +1,7 @@
 /** Plays the rounds of one trouble with all pairs in the same seconds. */
 import { watchHolders, withTwoHolders } from '../../test/hosts/holders.ts'
-import { otherThan } from '../../test/hosts/lab.ts'
 import { nowMs, sleep, until } from '../../test/hosts/shell.ts'
+import { otherThan } from '../../test/hosts/testbed.ts'
 import { seeded } from '../../test/seed.ts'
 import { besideBusyLoops } from '../busy.ts'
 import { outageMs } from '../products/client.ts'
@@ -54,15 +54,15 @@ const askEveryMs = 5
 
 /** Leaves the host switched off. */
 async function strike(root: string, pair: Pair, fault: keyof typeof faults): Promise<Takeover> {
-  const { lab, contender } = pair
+  const { testbed, contender } = pair
   const active = activeOf(pair)
-  const macs = Object.fromEntries(lab.hosts.map(({ name, mac }) => [name, mac]))
-  const asked = await watchHolders(lab.lan, macs, `${root}/test/hosts/holders.pl`)
+  const macs = Object.fromEntries(testbed.hosts.map(({ name, mac }) => [name, mac]))
+  const asked = await watchHolders(testbed.lan, macs, `${root}/test/hosts/holders.pl`)
   try {
     await contender.release?.(active)
     const struckMs = nowMs()
-    await faults[fault].strike({ root, lab, active, contender })
-    const served = () => ofService(lab.observer.answers)
+    await faults[fault].strike({ root, testbed, active, contender })
+    const served = () => ofService(testbed.observer.answers)
     const first = () => served().find(({ host, atMs }) => host !== active.name && atMs > struckMs)
     await until('an answer of the other host', takeoverLimitMs, () => first() !== undefined, 100)
     await sleep(afterTakeoverMs)
@@ -72,7 +72,7 @@ async function strike(root: string, pair: Pair, fault: keyof typeof faults): Pro
       served().filter(one => one.atMs <= atMs),
       active.name,
     )!
-    if (active.power) await crashWithCable(lab, active)
+    if (active.power) await crashWithCable(testbed, active)
     return { afterMs: Math.round(atMs - struckMs), outageMs: Math.round(outage), twoHoldersMs }
   } finally {
     await asked.close()
@@ -81,15 +81,15 @@ async function strike(root: string, pair: Pair, fault: keyof typeof faults): Pro
 
 /** Brings the pair into the state in which a round begins. What the client loses meanwhile does not count. */
 async function prepare(pair: Pair, isAlone: boolean, hasFailed: boolean): Promise<void> {
-  const { lab } = pair
-  const off = lab.hosts.filter(host => !host.power)
-  if (hasFailed) await bootAgain(pair, lab.hosts)
+  const { testbed } = pair
+  const off = testbed.hosts.filter(host => !host.power)
+  if (hasFailed) await bootAgain(pair, testbed.hosts)
   else if (off.length === Number(isAlone)) return
   else await bootAgain(pair, off)
   if (isAlone) {
-    const peer = otherThan(lab, activeOf(pair))
+    const peer = otherThan(testbed, activeOf(pair))
     await order(pair, peer, 'stop')
-    await crashWithCable(lab, peer)
+    await crashWithCable(testbed, peer)
     await untilRecovered(pair)
   }
   await sleep(settleMs)
@@ -111,7 +111,7 @@ export async function playRounds(stage: Stage, trouble: Trouble): Promise<Record
   const attempt = (pair: Pair, work: Promise<unknown>) =>
     work.catch((error: Error) => {
       failures.set(pair, error.message)
-      say(`FAILED ${pair.name}: ${error.message}\n${endsOfLogs(pair.contender, pair.lab)}`)
+      say(`FAILED ${pair.name}: ${error.message}\n${endsOfLogs(pair.contender, pair.testbed)}`)
     })
   const each: Scene['each'] = async work => {
     await Promise.all(pairs.filter(pair => !failures.has(pair)).map(pair => attempt(pair, work(pair))))

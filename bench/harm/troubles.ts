@@ -1,7 +1,7 @@
 /** What can happen to a pair in the case `harm`, how often it is played, and which limit applies. */
 import { processesOf } from '../../test/hosts/host.ts'
-import { cut, cutHeartbeatLink, heal, healHeartbeatLink } from '../../test/hosts/lab.ts'
 import { signal, sleep, wake } from '../../test/hosts/shell.ts'
+import { cut, cutHeartbeatLink, heal, healHeartbeatLink } from '../../test/hosts/testbed.ts'
 import { address, type Order } from '../products/contender.ts'
 import { backup, hangingDisk, memoryPressure, quota } from './loads.ts'
 import type { Machine } from './machine.ts'
@@ -40,11 +40,11 @@ const ordered = (what: Order) => (scene: Scene) => scene.each(pair => order(pair
 
 /** As at a snapshot or a live migration. The kernel of a simulated host would go on answering, so its links are cut too. */
 async function standStill(pair: Pair): Promise<void> {
-  const { lab, deadtimeMs } = pair
+  const { testbed, deadtimeMs } = pair
   const host = activeOf(pair)
   const stopped = new Set<number>()
   // A client that gives the entry up meanwhile asks again only once a second. That gap would count as lost.
-  await setArpEntry(lab, address, host, 'reachable')
+  await setArpEntry(testbed, address, host, 'reachable')
   const stopAll = (): void => {
     for (const { pid } of processesOf(host)) {
       signal(pid, 'SIGSTOP')
@@ -53,12 +53,12 @@ async function standStill(pair: Pair): Promise<void> {
   }
   stopAll()
   const over = sleep(deadtimeMs / 2)
-  await cut(lab, host)
-  await cutHeartbeatLink(lab, host)
+  await cut(testbed, host)
+  await cutHeartbeatLink(testbed, host)
   stopAll() // those that were started during the first look
   await over
-  await healHeartbeatLink(lab, host)
-  await heal(lab, host)
+  await healHeartbeatLink(testbed, host)
+  await heal(testbed, host)
   for (const pid of stopped) wake(pid)
 }
 

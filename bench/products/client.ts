@@ -1,7 +1,8 @@
 /** Runs client.pl, and finds the outage in the pages that it got. */
-import type { Lab } from '../../test/hosts/lab.ts'
+
 import { realtime } from '../../test/hosts/observer.ts'
 import { endInput, inNetwork, startReady } from '../../test/hosts/place.ts'
+import type { Testbed } from '../../test/hosts/testbed.ts'
 
 export interface Page {
   readonly atMs: number
@@ -14,8 +15,8 @@ export interface Client {
   close(): Promise<void>
 }
 
-export async function startClient(root: string, lab: Lab, address: string): Promise<Client> {
-  const argv = inNetwork(lab.client, ['perl', `${root}/bench/products/client.pl`, address])
+export async function startClient(root: string, testbed: Testbed, address: string): Promise<Client> {
+  const argv = inNetwork(testbed.client, ['perl', `${root}/bench/products/client.pl`, address])
   const started = await startReady([...(await realtime()), ...argv])
   const pages: Page[] = []
   started.lines.on('line', line => {

@@ -1,10 +1,10 @@
-/** Gives each contender a laboratory, and lets a fault strike their active hosts in turns. The others are idle meanwhile. */
+/** Gives each contender a testbed, and lets a fault strike their active hosts in turns. The others are idle meanwhile. */
 import { watchHolders, withTwoHolders } from '../../test/hosts/holders.ts'
 import { powerOff } from '../../test/hosts/host.ts'
-import { forget, healHeartbeatLink, hostNamed, type Lab, openLab, reboot } from '../../test/hosts/lab.ts'
 import { overlapMs } from '../../test/hosts/observer.ts'
 import { closeOnSignal } from '../../test/hosts/setup.ts'
 import { nowMs, peek, sleep, until } from '../../test/hosts/shell.ts'
+import { forget, healHeartbeatLink, hostNamed, openTestbed, reboot, type Testbed } from '../../test/hosts/testbed.ts'
 import { seeded } from '../../test/seed.ts'
 import { longestGapMs, outageMs, startClient } from './client.ts'
 import { address, type Contender } from './contender.ts'
@@ -45,11 +45,12 @@ const settleMs = 1500
 /** A multiple of the heartbeat intervals of keepalived and Tandem, so that each phase is equally likely. */
 const phaseMs = 1000
 
-async function waitUntilReady(contender: Contender, lab: Lab): Promise<void> {
+async function waitUntilReady(contender: Contender, testbed: Testbed): Promise<void> {
   let pending: string | undefined
   const isReady = async (): Promise<boolean> => {
-    const holders = lab.observer.holders(address).length
-    pending = (await contender.pending(lab.hosts)) ?? (holders === 1 ? undefined : `${holders} hosts have the address`)
+    const holders = testbed.observer.holders(address).length
+    pending =
+      (await contender.pending(testbed.hosts)) ?? (holders === 1 ? undefined : `${holders} hosts have the address`)
     return pending === undefined
   }
   await until('a steady cluster', limitMs, isReady, 250).catch((error: Error) => {
@@ -60,25 +61,25 @@ async function waitUntilReady(contender: Contender, lab: Lab): Promise<void> {
 type Round = Readonly<Record<'ms' | 'afterMs' | 'twiceMs', number>>
 
 /** Strikes the active host, and boots it again. Undefined if the address did not stay until the fault. */
-async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Promise<Round | undefined> {
+async function strikeOnce(plan: CrashPlan, contender: Contender, testbed: Testbed): Promise<Round | undefined> {
   const { root } = plan
   const fault: Fault = plan.fault ?? faults.crash
-  await waitUntilReady(contender, lab)
-  const { holders, holdings } = lab.observer
+  await waitUntilReady(contender, testbed)
+  const { holders, holdings } = testbed.observer
   const [holder] = holders(address)
-  forget(lab)
-  const client = await startClient(root, lab, address)
-  const macs = Object.fromEntries(lab.hosts.map(({ name, mac }) => [name, mac]))
-  const asked = await watchHolders(lab.lan, macs, `${root}/test/hosts/holders.pl`)
+  forget(testbed)
+  const client = await startClient(root, testbed, address)
+  const macs = Object.fromEntries(testbed.hosts.map(({ name, mac }) => [name, mac]))
+  const asked = await watchHolders(testbed.lan, macs, `${root}/test/hosts/holders.pl`)
   const isDisturbed = (): boolean => holder === undefined || holdings.length > 0
   try {
     await until(`a page of ${holder}`, limitMs, () => isDisturbed() || client.pages.at(-1)?.host === holder)
     await sleep(settleMs + random() * phaseMs)
     if (isDisturbed()) return undefined
-    const active = hostNamed(lab, holder)
+    const active = hostNamed(testbed, holder)
     if (!fault.isRestarted) await contender.release?.(active)
     const struckMs = nowMs()
-    await fault.strike({ root, lab, active, contender })
+    await fault.strike({ root, testbed, active, contender })
     const twiceMs = async (): Promise<number> => withTwoHolders(await asked.since(struckMs)).length * askEveryMs
     if (fault.isRestarted) {
       await sleep(restartWatchMs)
@@ -91,11 +92,11 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
     await sleep(watchMs)
     const round = { ms, afterMs, twiceMs: await twiceMs() }
     await Promise.all([client.close(), asked.close()])
-    if (active.power) await crashWithCable(lab, active)
-    await reboot(lab, active)
-    await healHeartbeatLink(lab, active)
-    await contender.start(active, lab.hosts)
-    await waitUntilReady(contender, lab)
+    if (active.power) await crashWithCable(testbed, active)
+    await reboot(testbed, active)
+    await healHeartbeatLink(testbed, active)
+    await contender.start(active, testbed.hosts)
+    await waitUntilReady(contender, testbed)
     return round
   } finally {
     await Promise.all([client.close(), asked.close()])
@@ -106,17 +107,21 @@ async function strikeOnce(plan: CrashPlan, contender: Contender, lab: Lab): Prom
  * Orders a move. Its outage is about as long as the fetch of a page, so the client is the observer's echo over UDP. Undefined if the
  * address did not stay until the order.
  */
-async function moveOnce({ root, fault }: CrashPlan, contender: Contender, lab: Lab): Promise<Round | undefined> {
-  await waitUntilReady(contender, lab)
-  const { answers, holders, holdings, probe } = lab.observer
+async function moveOnce(
+  { root, fault }: CrashPlan,
+  contender: Contender,
+  testbed: Testbed,
+): Promise<Round | undefined> {
+  await waitUntilReady(contender, testbed)
+  const { answers, holders, holdings, probe } = testbed.observer
   const [holder] = holders(address)
-  forget(lab)
+  forget(testbed)
   probe(echoEveryMs, address)
   try {
     await sleep(settleMs + random() * phaseMs)
     if (holder === undefined || holdings.length > 0) return undefined
     const orderedMs = nowMs()
-    await fault!.strike({ root, lab, active: hostNamed(lab, holder), contender })
+    await fault!.strike({ root, testbed, active: hostNamed(testbed, holder), contender })
     await until('an answer of the other host', limitMs, () => outageMs(answers, holder) !== undefined)
     await sleep(watchMs)
     return {
@@ -130,9 +135,9 @@ async function moveOnce({ root, fault }: CrashPlan, contender: Contender, lab: L
 }
 
 /** On an overloaded machine a product may drop its address without a fault. That is counted, and the round begins again. */
-async function playRound(plan: CrashPlan, contender: Contender, lab: Lab, outages: Outages): Promise<void> {
+async function playRound(plan: CrashPlan, contender: Contender, testbed: Testbed, outages: Outages): Promise<void> {
   for (let tries = 0; tries < mostTries; tries++) {
-    const round = await (plan.fault?.isPlanned ? moveOnce : strikeOnce)(plan, contender, lab)
+    const round = await (plan.fault?.isPlanned ? moveOnce : strikeOnce)(plan, contender, testbed)
     if (round !== undefined) {
       for (const figure of ['ms', 'afterMs', 'twiceMs'] as const)
         Object.assign(outages, { [figure]: [...(outages[figure] ?? []), Math.round(round[figure])] })
@@ -143,14 +148,14 @@ async function playRound(plan: CrashPlan, contender: Contender, lab: Lab, outage
   throw new Error(`the address left its host without a crash, ${mostTries} times in a row`)
 }
 
-async function startPair(contender: Contender, lab: Lab): Promise<void> {
-  for (const host of lab.hosts) await contender.start(host, lab.hosts)
-  await contender.configure?.(lab.hosts)
-  await waitUntilReady(contender, lab)
+async function startPair(contender: Contender, testbed: Testbed): Promise<void> {
+  for (const host of testbed.hosts) await contender.start(host, testbed.hosts)
+  await contender.configure?.(testbed.hosts)
+  await waitUntilReady(contender, testbed)
 }
 
-export const endsOfLogs = ({ log }: Contender, lab: Lab): string =>
-  lab.hosts
+export const endsOfLogs = ({ log }: Contender, testbed: Testbed): string =>
+  testbed.hosts
     .flatMap(({ name, dir }) => [`${name}, ${log}:`, ...(peek(`${dir}/${log}`) ?? '').split('\n').slice(-12)])
     .join('\n')
 
@@ -161,7 +166,11 @@ export async function crashInTurns(
 ): Promise<Map<Contender, Outages>> {
   const { root, rounds, say } = plan
   const options = { names: ['alpha', 'beta'], heartbeatLink: true, observerScript: `${root}/test/hosts/observer.pl` }
-  const pairs = contenders.map(contender => ({ contender, opening: openLab(options), outages: { ms: [] } as Outages }))
+  const pairs = contenders.map(contender => ({
+    contender,
+    opening: openTestbed(options),
+    outages: { ms: [] } as Outages,
+  }))
   let closing: Promise<unknown> | undefined
   const close = async (): Promise<void> => {
     closing ??= Promise.allSettled(pairs.map(async ({ opening }) => (await opening).close()))
@@ -170,23 +179,26 @@ export async function crashInTurns(
   closeOnSignal(close)
 
   type Pair = (typeof pairs)[number]
-  async function attempt({ contender, opening, outages }: Pair, work: (lab: Lab) => Promise<void>): Promise<void> {
+  async function attempt(
+    { contender, opening, outages }: Pair,
+    work: (testbed: Testbed) => Promise<void>,
+  ): Promise<void> {
     if (outages.failure !== undefined || closing) return
-    const lab = await opening
-    await work(lab).catch((error: Error) => {
+    const testbed = await opening
+    await work(testbed).catch((error: Error) => {
       outages.failure = error.message
-      if (!closing) say(`FAILED ${contender.name}: ${error.message}\n${endsOfLogs(contender, lab)}`)
-      for (const host of lab.hosts) contender.release?.(host)
-      for (const host of lab.hosts) powerOff(host)
+      if (!closing) say(`FAILED ${contender.name}: ${error.message}\n${endsOfLogs(contender, testbed)}`)
+      for (const host of testbed.hosts) contender.release?.(host)
+      for (const host of testbed.hosts) powerOff(host)
     })
   }
 
   try {
-    await Promise.all(pairs.map(pair => attempt(pair, lab => startPair(pair.contender, lab))))
+    await Promise.all(pairs.map(pair => attempt(pair, testbed => startPair(pair.contender, testbed))))
     for (let round = 1; round <= rounds; round++)
       for (const pair of pairs)
-        await attempt(pair, async lab => {
-          await playRound(plan, pair.contender, lab, pair.outages)
+        await attempt(pair, async testbed => {
+          await playRound(plan, pair.contender, testbed, pair.outages)
           say(`round ${round}/${rounds}: ${pair.contender.name}: ${pair.outages.ms.at(-1)} ms`)
         })
     return new Map(pairs.map(({ contender, outages }) => [contender, outages]))

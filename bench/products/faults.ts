@@ -1,12 +1,12 @@
 /** What can happen to the active host of a pair. */
 import { type Host, processesOf, runIn } from '../../test/hosts/host.ts'
-import { crash, cutHeartbeatLink, type Lab, otherThan, unplug } from '../../test/hosts/lab.ts'
 import { signal as signalIfThere } from '../../test/hosts/shell.ts'
+import { crash, cutHeartbeatLink, otherThan, type Testbed, unplug } from '../../test/hosts/testbed.ts'
 import { type Contender, webServer } from './contender.ts'
 
 interface Scene {
   readonly root: string
-  readonly lab: Lab
+  readonly testbed: Testbed
   readonly active: Host
   readonly contender: Contender
 }
@@ -32,13 +32,13 @@ function signal({ active, contender }: Scene, which: 'main' | 'deciding' | 'all'
 }
 
 /** The kernel of a simulated host outlives its power loss, and would answer on the direct cable. */
-export async function crashWithCable(lab: Lab, host: Host): Promise<void> {
-  await Promise.all([cutHeartbeatLink(lab, host), crash(lab, host)])
+export async function crashWithCable(testbed: Testbed, host: Host): Promise<void> {
+  await Promise.all([cutHeartbeatLink(testbed, host), crash(testbed, host)])
 }
 
 export const faults = {
-  crash: { what: 'the host crashes', strike: ({ lab, active }) => crashWithCable(lab, active) },
-  cable: { what: "the clients' cable is pulled", strike: ({ lab, active }) => unplug(lab, active) },
+  crash: { what: 'the host crashes', strike: ({ testbed, active }) => crashWithCable(testbed, active) },
+  cable: { what: "the clients' cable is pulled", strike: ({ testbed, active }) => unplug(testbed, active) },
   killed: { what: 'the manager is killed for good', strike: scene => signal(scene, 'main', 'SIGKILL') },
   restarted: {
     what: 'the manager is killed, and started again after 100 ms',
@@ -52,7 +52,7 @@ export const faults = {
   move: {
     what: 'a planned move',
     isPlanned: true,
-    strike: ({ lab, active, contender }) => contender.moveTo!(otherThan(lab, active)),
+    strike: ({ testbed, active, contender }) => contender.moveTo!(otherThan(testbed, active)),
   },
 } as const satisfies Record<string, Fault>
 

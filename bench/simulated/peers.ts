@@ -1,8 +1,8 @@
 /** Starts the process with the simulated nodes and sends requests to it. */
 import { dirname } from 'node:path'
 import { build } from 'esbuild'
-import type { Lab } from '../../test/hosts/lab.ts'
 import { endInput, inNetwork, startReady } from '../../test/hosts/place.ts'
+import type { Testbed } from '../../test/hosts/testbed.ts'
 import type { PeersOptions, PeersReport, PeersRequest } from './requests.ts'
 
 export interface Peers {
@@ -13,7 +13,7 @@ export interface Peers {
 }
 
 /** Uses the normal JIT compiler of V8, unlike tandem-beat (--lite-mode), because this process must be fast enough for fifteen nodes. */
-export async function startPeers(root: string, lab: Lab, options: PeersOptions): Promise<Peers> {
+export async function startPeers(root: string, testbed: Testbed, options: PeersOptions): Promise<Peers> {
   const program = `${root}/dist/bench/peers.mjs`
   await build({
     entryPoints: [`${root}/bench/simulated/main.ts`],
@@ -26,9 +26,9 @@ export async function startPeers(root: string, lab: Lab, options: PeersOptions):
     define: { __dirname: JSON.stringify(dirname(program)) }, // the source finds the programs of bin/ by it
     logLevel: 'warning',
   })
-  if (!lab.simulatedNetwork) throw new Error('the laboratory has no network for simulated nodes')
+  if (!testbed.simulatedNetwork) throw new Error('the testbed has no network for simulated nodes')
   const argv = [process.execPath, program, JSON.stringify(options)]
-  const started = await startReady(inNetwork(lab.simulatedNetwork, argv))
+  const started = await startReady(inNetwork(testbed.simulatedNetwork, argv))
   const waiting: ((report: PeersReport) => void)[] = []
   started.lines.on('line', line => waiting.shift()?.(JSON.parse(line) as PeersReport))
   return {

@@ -24,19 +24,19 @@ for (const [name, text] of Object.entries(files)) writeFileSync(`/etc/ha.d/${nam
 
 // It would take most of the boot.
 symlinkSync('/dev/null', '/etc/systemd/system/systemd-hwdb-update.service')
-const lab = await openContainers('/', undefined, {
+const containers = await openContainers('/', undefined, {
   more: () => ['--capability=CAP_IPC_LOCK'],
   lastUnit: 'multi-user.target',
 })
-const holders = await watchHolders(lab.lan, { n1: '02:00:00:77:00:01', n2: '02:00:00:77:00:02' })
+const holders = await watchHolders(containers.lan, { n1: '02:00:00:77:00:01', n2: '02:00:00:77:00:02' })
 const signalAll = (host: Host, name: string) =>
-  lab.sh(host, `kill -${name} $(systemctl show --value -p MainPID tandem-lease tandem-beat tandemd)`)
+  containers.sh(host, `kill -${name} $(systemctl show --value -p MainPID tandem-lease tandem-beat tandemd)`)
 
 /** "All well" includes the rehearsal, so the probes work too. */
 async function untilWellOn(active: Host): Promise<void> {
   await holders.untilOnly(active, undefined, 60_000)
   for (const host of hosts) {
-    const status = async () => JSON.parse(await lab.sh(host, 'tandem status --json || true'))
+    const status = async () => JSON.parse(await containers.sh(host, 'tandem status --json || true'))
     await until(`"all well" on ${host}`, 60_000, async () => (await status()).state === 'ok', 2_000)
     const { lease } = await status()
     assert.equal(lease.kind, 'exact')
@@ -56,27 +56,30 @@ async function takeOver(name: string, heir: Host, fault: () => Promise<unknown>)
 async function play(): Promise<void> {
   const beganMs = nowMs()
   console.log('both containers have booted')
-  await Promise.all(hosts.map(host => lab.sh(host, 'systemctl start tandemd')))
+  await Promise.all(hosts.map(host => containers.sh(host, 'systemctl start tandemd')))
   await untilWellOn('n1')
   console.log('all is well, with the exact lease and locked memory')
 
   const restartMs = nowMs()
-  await lab.sh('n1', 'systemctl restart tandemd && systemctl restart tandem-beat')
+  await containers.sh('n1', 'systemctl restart tandemd && systemctl restart tandem-beat')
   await untilWellOn('n1')
   assert.equal(unanswered(await holders.since(restartMs), 'n1'), 0, 'a restart of the units has cost answers')
   console.log('the units are restarted: no answer is lost')
 
   // systemd must not replace the frozen daemons, and no probe reaches their node. So only the lease protects.
-  await lab.sh('n1', 'systemctl service-watchdogs no')
-  await takeOver('all daemons are frozen', 'n2', () => signalAll('n1', 'STOP').then(() => lab.separate(true)))
-  assert.ok((await lab.sh('n1', 'ip address')).includes(service.ipv4), 'the lifetime has ended it, not the exact lease')
-  await lab.separate(false)
+  await containers.sh('n1', 'systemctl service-watchdogs no')
+  await takeOver('all daemons are frozen', 'n2', () => signalAll('n1', 'STOP').then(() => containers.separate(true)))
+  assert.ok(
+    (await containers.sh('n1', 'ip address')).includes(service.ipv4),
+    'the lifetime has ended it, not the exact lease',
+  )
+  await containers.separate(false)
   await signalAll('n1', 'CONT')
   await untilWellOn('n2')
 
-  await takeOver('a planned move', 'n1', () => lab.sh('n1', 'tandem takeover'))
+  await takeOver('a planned move', 'n1', () => containers.sh('n1', 'tandem takeover'))
   await untilWellOn('n1')
-  await takeOver('a power loss', 'n2', () => lab.crash('n1'))
+  await takeOver('a power loss', 'n2', () => containers.crash('n1'))
 
   // Only these can show two holders, and a slow emulator might have none of them.
   const rounds = (await holders.since(beganMs)).filter(round => round.isAtOnce)
@@ -86,9 +89,9 @@ async function play(): Promise<void> {
 try {
   await play()
 } catch (error) {
-  for (const host of hosts) console.log(await lab.sh(host, 'tandem status; journalctl -n 60').catch(String))
+  for (const host of hosts) console.log(await containers.sh(host, 'tandem status; journalctl -n 60').catch(String))
   throw error
 } finally {
   await holders.close()
-  await lab.close()
+  await containers.close()
 }

@@ -33,8 +33,8 @@ import {
   until,
   untilStatus,
   well,
-} from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { rounds } from '../size.ts'
 
@@ -47,9 +47,9 @@ const pair = `${times}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nnode alpha bet
 const haresources = 'alpha name=web 10.77.0.100/24/eth0 svc::web\n'
 
 async function start(files: Files): Promise<void> {
-  await clean(lab)
-  await switchOn(lab)
-  await startNodes(lab, [alpha, beta], { haresources, ...files })
+  await clean(testbed)
+  await switchOn(testbed)
+  await startNodes(testbed, [alpha, beta], { haresources, ...files })
 }
 
 const lastDrill = async (node: TestNode): Promise<DrillRecord | undefined> => (await status(node))?.drills?.last
@@ -141,7 +141,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
     await untilSilent()
     process.kill(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await untilStatus(alpha, 'the record', now => now.drills?.last.why === 'tandemd was restarted', 40_000)
     await expectAsBefore()
   })
@@ -197,7 +197,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
     }, 120_000)
 
     test('with a witness, the majority finds the node dead', async () => {
-      await clean(lab)
+      await clean(testbed)
       const three = await openNodes(['alpha', 'beta', 'judge'])
       try {
         const haCf = `${times}bcast eth0\nnode alpha beta\nwitness judge\n`
@@ -221,7 +221,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
     })
 
     test('on the node that waits, with a ping node and auto_failback, it fetches the group first', async () => {
-      await start({ haCf: `${pair.replace('failback off', 'failback on')}ping ${await lab.gateway()}\n` })
+      await start({ haCf: `${pair.replace('failback off', 'failback on')}ping ${await testbed.gateway()}\n` })
       expect(await type(beta, 'drill', '--yes')).toMatchObject({
         code: 0,
         out: expect.stringContaining('from beta to alpha'),
@@ -232,18 +232,18 @@ describe('tandem drill', needs('root', 'nftables'), () => {
     test('if the other node dies during the silence, the group returns', async () => {
       await start({ haCf: pair })
       await untilSilent()
-      await powerLoss(lab, beta)
+      await powerLoss(testbed, beta)
       await untilStatus(alpha, 'the return', runs('web', 'alpha'), 40_000)
       await untilStatus(alpha, 'the record', now => now.drills?.last.why === 'the heartbeats of beta stopped', 40_000)
     })
 
     test('with fence lines the default is a move, and "node" cuts the power after a proof', async () => {
-      const plug = join(lab.dir, 'beta.off')
-      const program = join(lab.dir, 'fence_lab')
+      const plug = join(testbed.dir, 'beta.off')
+      const program = join(testbed.dir, 'fence_lab')
       const script = [
         '#!/bin/sh',
         'while read -r line; do export "$line"; done',
-        `cd ${lab.dir}`,
+        `cd ${testbed.dir}`,
         'case $action in on | off) echo $action >$plug.order; while [ -e $plug.order ]; do sleep 0.1; done; exit 0 ;; esac',
         '[ ! -e $plug.off ] || exit 2',
       ]
@@ -251,18 +251,18 @@ describe('tandem drill', needs('root', 'nftables'), () => {
       await start({ haCf: `${pair}fence alpha ${program} plug=alpha\nfence beta ${program} plug=beta\n` })
       let isOver = false
       const powerSwitch = async (): Promise<void> => {
-        const order = join(lab.dir, 'beta.order')
+        const order = join(testbed.dir, 'beta.order')
         while (!isOver) {
           await until('an order', 300_000, () => isOver || (existsSync(order) && readFileSync(order, 'utf8') !== ''))
           if (isOver) return
           const isOff = readFileSync(order, 'utf8') === 'off\n'
           if (isOff && !existsSync(plug)) {
-            await powerLoss(lab, beta)
+            await powerLoss(testbed, beta)
             rmSync(join(beta.host.dir, 'svc', 'web.up'), { force: true })
             writeFileSync(plug, '')
           } else if (!isOff && existsSync(plug)) {
-            await switchOn(lab)
-            startDaemon(lab, beta)
+            await switchOn(testbed)
+            startDaemon(testbed, beta)
             rmSync(plug)
           }
           rmSync(order)

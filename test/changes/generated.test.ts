@@ -4,7 +4,7 @@ import { generate, nodes } from '../generatedChanges/generate.ts'
 import { play } from '../generatedChanges/play.ts'
 import { realPair } from '../generatedChanges/realPair.ts'
 import { seedsOf, tally } from '../generatedChanges/tally.ts'
-import { clean, logFromNow, openNodes, switchOn } from '../integration/nodeLab.ts'
+import { clean, logFromNow, openNodes, switchOn } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 
@@ -18,18 +18,18 @@ test('a change runs, is taken back, or is explained; the advice always ends in "
   const seeds = seedsOf({ short: 6, long: 200 })
   const results = tally()
   async function playOnOnePair(): Promise<void> {
-    const lab = await openNodes()
+    const testbed = await openNodes()
     try {
       for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
-        await switchOn(lab)
-        await clean(lab)
+        await switchOn(testbed)
+        await clean(testbed)
         const [change, typed] = [generate(seed), [] as string[]]
-        const logs = nodes.map(node => logFromNow(lab.node(node)))
-        const pair = realPair(lab, text => typed.push(`${new Date().toISOString()} ${text}`))
+        const logs = nodes.map(node => logFromNow(testbed.node(node)))
+        const pair = realPair(testbed, text => typed.push(`${new Date().toISOString()} ${text}`))
         await results.add(change, play(pair, change, longestFaultMs), () => [...typed, ...logs.map(log => log())])
       }
     } finally {
-      await lab.close()
+      await testbed.close()
     }
   }
   await Promise.all(Array.from({ length: Math.min(pairs, seeds.length) }, playOnOnePair))

@@ -5,7 +5,7 @@
 import { describe, type ExpectStatic, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { nowMs, sleep, until } from '../hosts/shell.ts'
-import { log, peer, powerLoss, status, untilStatus } from '../integration/nodeLab.ts'
+import { log, peer, powerLoss, status, untilStatus } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
@@ -52,7 +52,7 @@ const changes: readonly Change[] = [
     victims: ['alpha', 'beta'],
     async prepare(cluster) {
       await cluster.exchange('beta')
-      await untilStatus(cluster.lab.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
+      await untilStatus(cluster.testbed.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
     },
     isNew: now => peer(now, 'beta').state === 'up',
   },
@@ -88,12 +88,12 @@ const recordOf = (now: Status | undefined) => now?.problems.find(({ code }) => c
 
 /** Returns a line with the figures of the round. */
 async function play(cluster: RunningCluster, change: Change, fault: Fault, expect: ExpectStatic): Promise<string> {
-  const { lab } = cluster
+  const { testbed } = cluster
   const { victim, afterSteps, delayMs } = fault
   const command = await setUp(cluster, change)
   let loss: Promise<void> | undefined
   const typed = await cluster.type('alpha', command, output => {
-    if (stepsDone(output) >= afterSteps) loss ??= sleep(delayMs).then(() => powerLoss(lab, lab.node(victim)))
+    if (stepsDone(output) >= afterSteps) loss ??= sleep(delayMs).then(() => powerLoss(testbed, testbed.node(victim)))
   })
   expect(loss, typed.output).toBeDefined()
   await loss
@@ -104,9 +104,9 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   if (!(isReplace && victim === 'alpha')) await cluster.untilServed()
   await cluster.boot(victim)
   // The new machine answers at the address of beta. Until it sends heartbeats, the restarted alpha cannot know that it runs nothing.
-  const isBlocked = isReplace && victim === 'alpha' && (await status(lab.node('beta'))) === undefined
+  const isBlocked = isReplace && victim === 'alpha' && (await status(testbed.node('beta'))) === undefined
   if (isBlocked)
-    await untilStatus(lab.node('alpha'), 'the refusal', now => /but it is alive/.test(now.groups[0]!.why!), 60_000)
+    await untilStatus(testbed.node('alpha'), 'the refusal', now => /but it is alive/.test(now.groups[0]!.why!), 60_000)
   else await cluster.untilServed()
 
   const members = isReplace ? ['alpha'] : ['alpha', 'beta']
@@ -115,7 +115,7 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   // If alpha dies before any other node knows of a push, it starts with its edited file, as after any reboot.
   const hasNotBegun = (): boolean => change.name === 'push' && views.every(now => recordOf(now) === undefined)
   await until('the same state on all nodes', 60_000, async () => {
-    views = (await Promise.all(members.map(name => status(lab.node(name))))).filter(now => now !== undefined)
+    views = (await Promise.all(members.map(name => status(testbed.node(name))))).filter(now => now !== undefined)
     if (views.length < members.length) return false
     if (!views.every(now => members.every(name => peer(now, name).state === 'up'))) return false
     return new Set(states()).size === 1 || change.name === 'key rotate' || hasNotBegun()
@@ -140,7 +140,7 @@ async function play(cluster: RunningCluster, change: Change, fault: Fault, expec
   await cluster.untilWell(...final)
   await cluster.untilServed()
   for (const name of final) {
-    const now = (await status(lab.node(name)))!
+    const now = (await status(testbed.node(name)))!
     expect([change.isNew(now, cluster), recordOf(now)]).toEqual([true, undefined])
     for (const file of ['ha.cf', 'authkeys']) expect(cluster.read(name, file)).toBe(cluster.read('alpha', file))
   }
@@ -171,7 +171,7 @@ describe('a node dies during a change', needs(...forCluster), () => {
             const result = await play(cluster, change, { victim, afterSteps, delayMs }, expect).catch(
               (error: Error) => {
                 expect.soft(error.stack, what).toBeUndefined()
-                return `FAILED: ${error.message}\n${log(cluster.lab.node('alpha'))}`
+                return `FAILED: ${error.message}\n${log(cluster.testbed.node('alpha'))}`
               },
             )
             console.log(`${what}: ${result}`)

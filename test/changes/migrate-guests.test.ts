@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type GuestName, guests, type Laboratory, openLaboratory } from '../lab/laboratory.ts'
+import { type GuestName, guests, type Lab, openLab } from '../lab/lab.ts'
 import { sleep, statusOf, until } from '../lab/pair.ts'
 import { installed, installPackage } from '../lab/protection.ts'
 import { labFolder } from '../machines/folder.mjs'
@@ -62,7 +62,7 @@ drbdadm create-md r0 >/dev/null; drbdadm up r0
 systemctl daemon-reload; systemctl enable -q heartbeat`
 
 describe('tandem migrate on virtual machines', { ...needed, timeout: 600_000 }, () => {
-  let lab: Laboratory
+  let lab: Lab
   const tally = newTally()
   const onBoth = (script: string) => Promise.all(guests.map(guest => lab.sh(guest, script)))
   const isStable = async () => (await onBoth('cl_status rscstatus || :')).join() === 'local,local'
@@ -91,7 +91,7 @@ describe('tandem migrate on virtual machines', { ...needed, timeout: 600_000 }, 
   }
 
   beforeAll(async () => {
-    lab = await openLaboratory(labFolder)
+    lab = await openLab(labFolder)
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(lab.dir, 'share/id')])
     for (const guest of guests) for (const [path, text, mode] of files) await lab.write(guest, path, text, mode)
     await onBoth(install(heartbeat!.folder))

@@ -4,7 +4,7 @@ import { describe } from 'vitest'
 import { ownSystem, shell } from '../hosts/ownSystem.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { openNodes } from '../integration/nodeLab.ts'
+import { openNodes } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import type { Site } from './migrate/keepalived.ts'
 import { keepalivedScenes } from './migrate/keepalivedScenes.ts'
@@ -14,37 +14,37 @@ const needed = needs('root', 'keepalived', 'openssh-server', 'nftables')
 
 describe('tandem migrate with keepalived, without systemd', { ...needed, timeout: 600_000 }, () =>
   keepalivedScenes(async () => {
-    const lab = await openNodes()
+    const testbed = await openNodes()
     try {
       await run(
-        inNetwork(lab.lan, [
+        inNetwork(testbed.lan, [
           'sh',
           '-c',
           'ip link set br0 address 02:00:00:77:00:fe; ip addr add 10.77.0.254/24 dev br0',
         ]),
       )
-      await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(lab.dir, 'id')])
-      const nodes = [lab.node('alpha'), lab.node('beta')] as const
+      await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(testbed.dir, 'id')])
+      const nodes = [testbed.node('alpha'), testbed.node('beta')] as const
       for (const node of nodes) {
-        await ownSystem(lab, node)
+        await ownSystem(testbed, node)
         // keepalived writes its dump into TMPDIR, and the hosts share /tmp.
         const own = 'mkdir /run/tmp; echo export TMPDIR=/run/tmp >>/etc/default/keepalived'
         await shell(
           node,
           `${installTandem}\n${own}; mkdir -p /etc/ha.d/resource.d; rm -f /etc/ha.d/ha.cf; update-rc.d keepalived defaults`,
         )
-        await allowLogins(lab, node)
+        await allowLogins(testbed, node)
       }
       const site: Site = {
         names: ['alpha', 'beta'],
         hasSystemd: false,
-        lan: lab.lan,
+        lan: testbed.lan,
         places: [nodes[0].host.place, nodes[1].host.place],
         sh: async (side, script) => (await shell(nodes[side], script)).trim(),
       }
-      return [site, () => lab.close()]
+      return [site, () => testbed.close()]
     } catch (error) {
-      await lab.close()
+      await testbed.close()
       throw error
     }
   }),

@@ -2,7 +2,7 @@
 import { afterAll, describe, type ExpectStatic, test, vi } from 'vitest'
 import { put, shell } from '../hosts/ownSystem.ts'
 import { sleep, until } from '../hosts/shell.ts'
-import { runs as groupRuns, hasAddress, outlast, type TestNode, untilStatus } from '../integration/nodeLab.ts'
+import { runs as groupRuns, hasAddress, outlast, type TestNode, untilStatus } from '../integration/nodeTestbed.ts'
 import { has, needs, program } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { forHeartbeat, unpackHeartbeat } from './migrate/heartbeat.ts'

@@ -3,12 +3,22 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
-import { behave, calls, misbehave, peer, powerLoss, runs, serves, status, untilStatus } from '../integration/nodeLab.ts'
+import {
+  behave,
+  calls,
+  misbehave,
+  peer,
+  powerLoss,
+  runs,
+  serves,
+  status,
+  untilStatus,
+} from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { forCluster, haresources, openCluster, pair, type RunningCluster, three } from './runningCluster.ts'
 
 let cluster: RunningCluster
-const statusOf = async (name: string) => (await status(cluster.lab.node(name)))!
+const statusOf = async (name: string) => (await status(cluster.testbed.node(name)))!
 const nodesOf = async (name: string) => (await statusOf(name)).nodes.map(node => node.name)
 /** Brings doubtful files into force, as a start does. */
 const lenientReload = { verb: 'reload', isLenient: true } as const
@@ -37,7 +47,7 @@ async function expectNoOutage(what: string, ...nodes: string[]): Promise<void> {
   await cluster.untilServed()
   console.log(`${what}: ${cluster.lostProbes()} of ${cluster.observer.answers.length} probes lost`)
   expect(cluster.lostProbes()).toBe(0)
-  expect(calls(cluster.lab.node('alpha'))).toEqual(['start web'])
+  expect(calls(cluster.testbed.node('alpha'))).toEqual(['start web'])
   for (const node of nodes) expect((await statusOf(node)).problems.map(({ code }) => code)).not.toContain('CHANGE')
   cluster.observer.answers.splice(0, cluster.observer.answers.length - 1)
 }
@@ -57,7 +67,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
   })
 
   test('push names a damaged record of another node, and its copy', async () => {
-    const record = join(cluster.lab.node('beta').stateDir, 'change.json')
+    const record = join(cluster.testbed.node('beta').stateDir, 'change.json')
     writeFileSync(record, '{}')
     const output = await type('alpha', 'tandem push --dry-run').finally(() => rmSync(record))
     expect(output).toMatch(/^warning: on beta, \S+change\.json cannot be read .* kept as \S+\.unread-/m)
@@ -79,21 +89,21 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
   test('node remove', async () => {
     await typeAsShown('alpha', 'tandem node remove gamma --yes')
     for (const node of ['alpha', 'beta']) expect(cluster.read(node, 'ha.cf')).toBe(longerDeadtime(pair))
-    expect(await status(cluster.lab.node('gamma'))).toBeUndefined()
-    expect(existsSync(join(cluster.lab.node('gamma').configDir, 'authkeys'))).toBe(false)
+    expect(await status(cluster.testbed.node('gamma'))).toBeUndefined()
+    expect(existsSync(join(cluster.testbed.node('gamma').configDir, 'authkeys'))).toBe(false)
     await expectNoOutage('remove a node', 'alpha', 'beta')
   })
 
   test('node replace', async () => {
     await cluster.exchange('beta')
-    await untilStatus(cluster.lab.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
+    await untilStatus(cluster.testbed.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
     await typeAsShown('alpha', 'tandem node replace beta --yes')
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
   test.for(['alpha', 'beta'])('push on %s of a line that does not run is taken back on all nodes', async typist => {
     await cluster.reset(pair)
-    const [alpha, other] = [cluster.lab.node('alpha'), typist === 'alpha' ? 'beta' : 'alpha']
+    const [alpha, other] = [cluster.testbed.node('alpha'), typist === 'alpha' ? 'beta' : 'alpha']
     misbehave(alpha, 'db.start-fails')
     cluster.edit(typist, 'haresources', text => text.replace('svc::web', 'svc::web svc::db'))
     const output = await type(typist, 'tandem push --yes', 4)
@@ -116,7 +126,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
   test('push takes back a service that fails on the node to which it has gone', async () => {
     await cluster.reset(pair)
-    const [alpha, beta] = [cluster.lab.node('alpha'), cluster.lab.node('beta')]
+    const [alpha, beta] = [cluster.testbed.node('alpha'), cluster.testbed.node('beta')]
     const before = `${haresources.replace('svc::web', 'svc::web svc::db')}${mail}\n`
     cluster.edit('alpha', 'haresources', () => before)
     await type('alpha', 'tandem push --yes')
@@ -134,7 +144,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     cluster.edit('beta', 'resource.d/svc', text => text.replace('start) [', 'start) exit 1; ['))
     cluster.edit('beta', 'haresources', text => text.replace('svc::web', 'svc::extra svc::web'))
     expect(await type('beta', 'tandem push --yes', 4)).toContain('the cluster is in the old state')
-    expect([calls(cluster.lab.node('alpha')).slice(1), cluster.lostProbes()]).toEqual([
+    expect([calls(cluster.testbed.node('alpha')).slice(1), cluster.lostProbes()]).toEqual([
       ['stop web', 'start extra', 'stop extra', 'start web'],
       0,
     ])
@@ -142,15 +152,15 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
   test('push takes back a group that it has added on another node', async () => {
     await cluster.reset(pair)
-    misbehave(cluster.lab.node('alpha'), 'db.start-fails')
+    misbehave(cluster.testbed.node('alpha'), 'db.start-fails')
     cluster.edit('alpha', 'haresources', text => `${text.replace('svc::web', 'svc::web svc::db')}${mail} svc::extra\n`)
     expect(await type('alpha', 'tandem push --yes', 4)).toContain('the cluster is in the old state')
     await cluster.untilWell('beta')
-    expect([calls(cluster.lab.node('beta')), cluster.read('beta', 'haresources')]).toEqual([
+    expect([calls(cluster.testbed.node('beta')), cluster.read('beta', 'haresources')]).toEqual([
       ['start extra', 'stop extra'],
       haresources,
     ])
-    behave(cluster.lab.node('alpha'), 'db.start-fails')
+    behave(cluster.testbed.node('alpha'), 'db.start-fails')
     cluster.edit('alpha', 'haresources', () => haresources)
     await type('alpha', 'tandem push --yes')
     await cluster.untilWell('alpha', 'beta')
@@ -172,7 +182,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     })
 
     test('scripts travel, and agents.ini only when it is named', async () => {
-      const file = (node: string, name: string): string => join(cluster.lab.node(node).configDir, name)
+      const file = (node: string, name: string): string => join(cluster.testbed.node(node).configDir, name)
       writeFileSync(file('beta', 'resource.d/mail'), '#!/bin/sh\n', { mode: 0o755 })
       writeFileSync(file('beta', 'agents.ini'), '# password = hunter two\n', { mode: 0o600 })
       cluster.edit('beta', 'resource.d/svc', text => `${text}# more\n`)
@@ -187,12 +197,12 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
     test('push refuses a doubtful key, and key rotate replaces it in a file from Windows', async () => {
       await cluster.reset(pair)
-      const path = (node: string): string => join(cluster.lab.node(node).configDir, 'authkeys')
+      const path = (node: string): string => join(cluster.testbed.node(node).configDir, 'authkeys')
       const text = `\ufeff# für alle\r\nAUTH 1\r\n1 sha256 ${'5'.repeat(64)}\r\n3 sha1 “0123456789abcdef”\r\n`
       for (const node of ['alpha', 'beta']) writeFileSync(path(node), text, 'utf16le')
       expect(await type('alpha', 'tandem push --yes', 1)).toContain('typographic quote')
       for (const node of ['alpha', 'beta'])
-        await ask(cluster.lab.node(node).runDir, lenientReload, { timeoutMs: 60_000 })
+        await ask(cluster.testbed.node(node).runDir, lenientReload, { timeoutMs: 60_000 })
       expect(await type('alpha', 'tandem push --yes', 1)).toContain('typographic quote')
       await type('alpha', 'tandem key rotate --yes')
       expect(readFileSync(path('beta'), 'utf16le')).toMatch(/^\ufeff# für alle\r\nAUTH 2\r\n2 sha256 \w{64}\r\n$/)
@@ -224,7 +234,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
       const output = await type('alpha', 'tandem node add gamma --yes', 4)
       await cluster.type('gamma', 'ip route del blackhole 10.77.0.2/32')
       expect(output).toMatch(/no heartbeat of gamma is accepted.*\nAll steps were undone/)
-      expect(await status(cluster.lab.node('gamma'))).toBeUndefined()
+      expect(await status(cluster.testbed.node('gamma'))).toBeUndefined()
       expect(await nodesOf('beta')).toEqual(['alpha', 'beta'])
       await expectNoOutage('a node that cannot be added', 'alpha', 'beta')
     })
@@ -241,7 +251,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     test('a node that runs a group removes itself, and comes back', async () => {
       await cluster.reset(three)
       await type('alpha', 'tandem node remove alpha --yes')
-      await untilStatus(cluster.lab.node('beta'), 'the move', runs('web', 'beta'))
+      await untilStatus(cluster.testbed.node('beta'), 'the move', runs('web', 'beta'))
       expect(cluster.read('gamma', 'haresources')).toBe(haresources.replace('alpha', 'beta'))
       await cluster.untilWell('beta', 'gamma')
       console.log(`remove the node that runs the group: ${cluster.lostProbes()} probes lost`)
@@ -252,8 +262,8 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
     test('a dead node is removed', async () => {
       await cluster.reset(three)
-      await powerLoss(cluster.lab, cluster.lab.node('gamma'))
-      await untilStatus(cluster.lab.node('beta'), 'the death', now => peer(now, 'gamma').state === 'dead', 30_000)
+      await powerLoss(cluster.testbed, cluster.testbed.node('gamma'))
+      await untilStatus(cluster.testbed.node('beta'), 'the death', now => peer(now, 'gamma').state === 'dead', 30_000)
       expect(await type('beta', 'tandem node remove gamma --yes')).toContain('tandem key rotate')
       expect(cluster.read('alpha', 'ha.cf')).toBe(pair)
       await expectNoOutage('remove a dead node', 'alpha', 'beta')
@@ -261,8 +271,8 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
 
     test('the last node removes one of two lost nodes, and keeps its group', async () => {
       await cluster.reset(three)
-      const alpha = cluster.lab.node('alpha')
-      for (const node of ['beta', 'gamma']) await powerLoss(cluster.lab, cluster.lab.node(node))
+      const alpha = cluster.testbed.node('alpha')
+      for (const node of ['beta', 'gamma']) await powerLoss(cluster.testbed, cluster.testbed.node(node))
       await untilStatus(alpha, 'the deaths', now => now.nodes.every(one => one.here || one.state === 'dead'), 30_000)
       await type('alpha', 'tandem takeover all --accept-lost-nodes --reason burnt')
       const before = calls(alpha)

@@ -10,7 +10,7 @@ import { systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   leased,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   port,
   powerLoss,
@@ -19,7 +19,7 @@ import {
   type TestNode,
   untilStatus,
   well,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { latestRelease, withRelease } from '../released/releases.ts'
 
 export const forCluster = ['root', 'openssh-server']
@@ -37,7 +37,7 @@ export interface Typed {
 }
 
 export interface RunningCluster {
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   readonly observer: Observer
   /**
    * Switches all hosts off and wipes them. Then starts the nodes that this ha.cf lists, with the group on alpha.
@@ -69,7 +69,7 @@ const postQuantum = '-o KexAlgorithms=sntrup761x25519-sha512@openssh.com'
 const witnessOptions = / --config-dir .*/.exec(readFileSync('debian/tandem-witness@.service', 'utf8'))![0]
 
 /** Takes the place of systemd for tandemd and tandem-witness@NAME. The file `enabled` survives a power loss. */
-const tandemUnits = (lab: NodeLab, { host }: TestNode) => ({
+const tandemUnits = (testbed: NodeTestbed, { host }: TestNode) => ({
   each: `pid=/run/$unit.pid name=\${unit#*@}
     case $unit in
     tandemd) options= enabled=${host.dir}/enabled ;;
@@ -80,29 +80,29 @@ const tandemUnits = (lab: NodeLab, { host }: TestNode) => ({
   start: `[ $unit = tandemd ] || mkdir -p /run/tandem-witness/$name /var/lib/tandem-witness/$name
     PATH=/run/own:$PATH # has the Node.js of the test
     runs || setsid -f ${asUnit.map(word => `'${word}'`).join(' ')} \\
-      sh -c 'echo $$ >$0; exec ${launcher(lab, 'tandemd')} "$@"' $pid $options </dev/null >>${host.dir}/$unit.log 2>&1
+      sh -c 'echo $$ >$0; exec ${launcher(testbed, 'tandemd')} "$@"' $pid $options </dev/null >>${host.dir}/$unit.log 2>&1
     until [ -s $pid ]; do sleep 0.05; done`,
   stop: 'if runs; then kill "$(cat $pid)"; fi; while runs; do sleep 0.1; done; rm -f $pid',
 })
 
 export async function openCluster(): Promise<RunningCluster> {
   const names = ['alpha', 'beta', 'gamma']
-  const lab = await openNodes([...names, 'client'])
-  const nodes = names.map(lab.node)
-  await lab.gateway()
+  const testbed = await openNodes([...names, 'client'])
+  const nodes = names.map(testbed.node)
+  await testbed.gateway()
   // One key pair serves as the host key of all hosts and as the key of root.
-  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(lab.dir, 'key')])
-  writeFileSync(join(lab.dir, 'hosts'), nodes.map(({ name, host }) => `${host.address} ${name}\n`).join(''))
+  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(testbed.dir, 'key')])
+  writeFileSync(join(testbed.dir, 'hosts'), nodes.map(({ name, host }) => `${host.address} ${name}\n`).join(''))
   const watched = nodes.map(({ name, host }) => ({ ...host, port: port(name, 'eth0') }))
-  const client = lab.node('client').host.place
-  const observer = await startObserver(resolve('test/hosts/observer.pl'), client, lab.lan, watched, 694, () => {})
+  const client = testbed.node('client').host.place
+  const observer = await startObserver(resolve('test/hosts/observer.pl'), client, testbed.lan, watched, 694, () => {})
   observer.probe(10, address)
 
   let withEarlier = new Set<string>()
 
   async function boot(name: string): Promise<void> {
-    const node = lab.node(name)
-    const programs = withEarlier.has(name) ? withRelease(lab, latestRelease) : lab
+    const node = testbed.node(name)
+    const programs = withEarlier.has(name) ? withRelease(testbed, latestRelease) : testbed
     await powerOn(node)
     await ownSystem(programs, node)
     const script = `
@@ -111,17 +111,17 @@ export async function openCluster(): Promise<RunningCluster> {
       rm -f /usr/bin/systemctl /root/.ssh/* /etc/hosts
       printf %s "$1" >/usr/bin/systemctl; chmod 755 /usr/bin/systemctl
       ln -s ${node.host.dir}/svc /etc/svc
-      cd ${lab.dir}
+      cd ${testbed.dir}
       cp hosts /etc/hosts; cp key /root/.ssh/id_ed25519; cp key.pub /root/.ssh/authorized_keys
       echo "* $(cat key.pub)" >/root/.ssh/known_hosts
-      /usr/sbin/sshd -f /dev/null -h ${lab.dir}/key -o StrictModes=no ${name === 'gamma' ? postQuantum : ''}`
+      /usr/sbin/sshd -f /dev/null -h ${testbed.dir}/key -o StrictModes=no ${name === 'gamma' ? postQuantum : ''}`
     await shell(node, script, systemctl(tandemUnits(programs, node)))
-    await lab.heal(name)
+    await testbed.heal(name)
     if (existsSync(join(node.host.dir, 'enabled'))) await shell(node, 'systemctl enable --now tandemd')
   }
 
   async function wipe(node: TestNode): Promise<void> {
-    if (node.host.power) await powerLoss(lab, node)
+    if (node.host.power) await powerLoss(testbed, node)
     rmSync(join(node.host.dir, 'enabled'), { force: true })
     writeFileSync(join(node.host.dir, 'tandemd.log'), '')
     for (const dir of [node.configDir, node.stateDir, join(node.host.dir, 'svc')]) {
@@ -131,9 +131,9 @@ export async function openCluster(): Promise<RunningCluster> {
     mkdirSync(join(node.configDir, 'resource.d'))
   }
 
-  const path = (name: string, file: string): string => join(lab.node(name).configDir, file)
+  const path = (name: string, file: string): string => join(testbed.node(name).configDir, file)
   const cluster: RunningCluster = {
-    lab,
+    testbed,
     observer,
     boot,
     install: (name, release) => void withEarlier[release === 'earlier' ? 'add' : 'delete'](name),
@@ -146,14 +146,14 @@ export async function openCluster(): Promise<RunningCluster> {
         appendFileSync(join(node.host.dir, 'enabled'), '')
       }
       await Promise.all(names.map(boot))
-      await untilStatus(lab.node('alpha'), 'the start', runs('web', 'alpha'), 60_000)
+      await untilStatus(testbed.node('alpha'), 'the start', runs('web', 'alpha'), 60_000)
       await cluster.untilWell(...members.map(({ name }) => name))
       await cluster.untilServed()
       observer.forget()
     },
-    exchange: name => wipe(lab.node(name)).then(() => boot(name)),
+    exchange: name => wipe(testbed.node(name)).then(() => boot(name)),
     type(name, command, onOutput) {
-      const inHost = ['-t', `${lab.node(name).host.power!.init}`, '-m', '-u', '-i', '-n', '-p', '--']
+      const inHost = ['-t', `${testbed.node(name).host.power!.init}`, '-m', '-u', '-i', '-n', '-p', '--']
       const env = { PATH: process.env['PATH'], HOME: '/root' }
       const child = spawn('nsenter', [...inHost, 'sh', '-c', `${command} 2>&1`], {
         env,
@@ -169,7 +169,7 @@ export async function openCluster(): Promise<RunningCluster> {
     read: (name, file) => readFileSync(path(name, file), 'utf8'),
     edit: (name, file, edit) => writeFileSync(path(name, file), edit(cluster.read(name, file))),
     async untilWell(...wanted) {
-      for (const name of wanted) await untilStatus(lab.node(name), 'all well', well, 60_000)
+      for (const name of wanted) await untilStatus(testbed.node(name), 'all well', well, 60_000)
     },
     async untilServed() {
       const sinceMs = nowMs()
@@ -179,7 +179,7 @@ export async function openCluster(): Promise<RunningCluster> {
       const answered = [...new Set(observer.answers.map(({ question }) => question))].sort((a, b) => a - b)
       return answered.at(-1)! - answered[0]! + 1 - answered.length
     },
-    close: () => observer.close().finally(lab.close),
+    close: () => observer.close().finally(testbed.close),
   }
   return cluster
 }

@@ -31,7 +31,7 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
   beforeEach(async () => {
     const prepare = async (name: string) => {
       await cluster.exchange(name)
-      const node = cluster.lab.node(name)
+      const node = cluster.testbed.node(name)
       await put(node, '/var/lib/dpkg/status', installed)
       await put(node, '/etc/ha.d/resource.d/mine', service, '755')
       await put(node, '/usr/local/bin/apt-get', '#!/bin/sh\nexit 100\n', '755')
@@ -50,7 +50,7 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
 
   /** Removes nft from beta. Its apt-get then installs this file in its place. */
   async function withoutNft(offered: string) {
-    const beta = cluster.lab.node('beta')
+    const beta = cluster.testbed.node('beta')
     await shell(beta, 'mv "$1" /usr/local/real-nft', findProgram('nft')!)
     const aptGet = `#!/bin/sh\ncase $* in *--simulate*) ;; *' nftables') cp ${offered} /usr/sbin/nft ;; *) exit 100 ;; esac\n`
     await put(beta, '/usr/local/broken-nft', brokenNft, '755')
@@ -101,7 +101,7 @@ describe('tandem setup', { ...needs(...forCluster, 'nftables', 'dpkg'), timeout:
     const command = `${setup} --service mine --data none --yes`
     const kill = `mkfifo /run/said; ${command} >/run/said 2>&1 & while read -r line; do
       case $line in '${step}'*) sleep 0.3; kill -KILL $!; echo killed; break ;; esac; done </run/said; rm /run/said; wait`
-    expect(await shell(cluster.lab.node('alpha'), kill)).toContain('killed')
+    expect(await shell(cluster.testbed.node('alpha'), kill)).toContain('killed')
     expect(await type(command)).toMatch(/was broken off.*The pair runs/)
     await cluster.untilServed()
     expect(await type('ls /var/lib/tandem')).not.toContain('setup.json')

@@ -2,12 +2,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { shell } from '../hosts/ownSystem.ts'
 import { until } from '../hosts/shell.ts'
-import { key, leased, powerLoss, runs, untilStatus } from '../integration/nodeLab.ts'
+import { key, leased, powerLoss, runs, untilStatus } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { forCluster, openCluster, type RunningCluster } from './runningCluster.ts'
 
 let cluster: RunningCluster
-const on = (name: string, script: string, ...args: string[]) => shell(cluster.lab.node(name), script, ...args)
+const on = (name: string, script: string, ...args: string[]) => shell(cluster.testbed.node(name), script, ...args)
 
 async function type(node: string, command: string, code = 0): Promise<string> {
   const typed = await cluster.type(node, command)
@@ -51,8 +51,8 @@ describe('a witness', { ...needs(...forCluster), timeout: 180_000 }, () => {
     await cluster.untilWell('alpha', 'beta', 'gamma')
     expect(await type('alpha', 'tandem push --yes')).toContain('Nothing to do')
     expect(await type('gamma', 'tandem push --yes --overwrite', 4)).toContain('type the command on alpha or beta')
-    await powerLoss(cluster.lab, cluster.lab.node('alpha'))
-    await untilStatus(cluster.lab.node('beta'), 'the take-over', runs('web', 'beta'), 60_000)
+    await powerLoss(cluster.testbed, cluster.testbed.node('alpha'))
+    await untilStatus(cluster.testbed.node('beta'), 'the take-over', runs('web', 'beta'), 60_000)
   })
 
   test('that no link reaches is refused with that cause', async () => {

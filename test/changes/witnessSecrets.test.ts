@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exampleKey } from '../../src/config/authKeys.ts'
 import { put, shell } from '../hosts/ownSystem.ts'
-import { calls, outlast, powerLoss, runs, untilStatus } from '../integration/nodeLab.ts'
+import { calls, outlast, powerLoss, runs, untilStatus } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
 import { forCluster, openCluster, pair, type RunningCluster } from './runningCluster.ts'
 
 let cluster: RunningCluster
-const node = (name: string) => cluster.lab.node(name)
+const node = (name: string) => cluster.testbed.node(name)
 const on = (name: string, script: string, ...args: string[]) => shell(node(name), script, ...args)
 const all = ['alpha', 'beta', 'gamma']
 const withWitness = `${pair}ucast eth0 10.77.0.3\nwitness gamma\n`
@@ -42,13 +42,13 @@ async function expectUndisturbed(): Promise<void> {
 
 async function expectVote(): Promise<void> {
   await untilStatus(node('beta'), 'the promise', ({ groups }) => groups[0]!.takeover?.promised === true)
-  await powerLoss(cluster.lab, node('alpha'))
+  await powerLoss(cluster.testbed, node('alpha'))
   await untilStatus(node('beta'), 'the take-over', runs('web', 'beta'), 60_000)
 }
 
 async function rebootWith(name: string, release: 'earlier' | 'present'): Promise<void> {
   await on(name, 'systemctl stop tandemd')
-  await powerLoss(cluster.lab, node(name))
+  await powerLoss(cluster.testbed, node(name))
   cluster.install(name, release)
   await cluster.boot(name)
 }
@@ -75,7 +75,7 @@ async function answerWith(edit: string): Promise<void> {
   const script = `
     const [verb, escapes] = [process.argv.at(-1), ${JSON.stringify(escapes)}]
     const file = text => ({ base64: btoa(text), mode: 0o755 })
-    const words = ['${cluster.lab.dist}/tandem.cjs', ...process.argv.slice(2)]
+    const words = ['${cluster.testbed.dist}/tandem.cjs', ...process.argv.slice(2)]
     const input = process.argv[2] === 'change-step' ? require('fs').readFileSync(0, 'utf8') : ''
     require('fs').appendFileSync('/root/got', verb + ' ' + input + '\\n')
     const printed = require('child_process').spawnSync(process.execPath, words, { input, stdio: ['pipe', 'pipe', 2] }).stdout
@@ -169,7 +169,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
   test('with a key of its own votes, also after all three hosts have started again', async () => {
     await cluster.reset(withWitness)
     await type('alpha', 'tandem key rotate --yes')
-    for (const name of all) await powerLoss(cluster.lab, node(name))
+    for (const name of all) await powerLoss(cluster.testbed, node(name))
     for (const name of all) await cluster.boot(name)
     await cluster.untilWell(...all)
     await expectVote()
@@ -187,7 +187,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     await cluster.reset(withWitness)
     let loss: Promise<void> | undefined
     const first = await cluster.type('alpha', 'tandem key rotate --yes', said => {
-      if (said.includes('Step 3 of')) loss ??= powerLoss(cluster.lab, node('gamma'))
+      if (said.includes('Step 3 of')) loss ??= powerLoss(cluster.testbed, node('gamma'))
     })
     await loss
     expect(first.output).toContain('the connection to gamma is lost')

@@ -2,7 +2,7 @@
 
 import type { Status } from '../../src/protocol/status.ts'
 import { nowMs, until } from '../hosts/shell.ts'
-import { group, hasAddress, log, status, type TestNode } from '../integration/nodeLab.ts'
+import { group, hasAddress, log, status, type TestNode } from '../integration/nodeTestbed.ts'
 import { activeOn, findOverlaps, type Overlap } from './overlaps.ts'
 import type { ServiceGroup, TestCluster } from './testCluster.ts'
 

@@ -3,7 +3,7 @@
 import { randomFor } from '../../src/forecast/hosts/random.ts'
 import { type Gap, longestGap } from '../hosts/observer.ts'
 import { nowMs, sleep } from '../hosts/shell.ts'
-import { log } from '../integration/nodeLab.ts'
+import { log } from '../integration/nodeTestbed.ts'
 import { checkLogs, overlapsSince, waitUntilStable } from './check.ts'
 import { describeOverlap, type Overlap, totalUs } from './overlaps.ts'
 import { type Outcome, restoreCluster, type Scenario } from './scenario.ts'

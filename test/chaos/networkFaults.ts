@@ -4,7 +4,7 @@ import { whole } from '../../src/forecast/hosts/random.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { endInput, inNetwork, startReady } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { port, type TestNode } from '../integration/nodeLab.ts'
+import { port, type TestNode } from '../integration/nodeTestbed.ts'
 import { withTimeLimit } from './serviceManager.ts'
 import type { TestCluster } from './testCluster.ts'
 
@@ -35,16 +35,16 @@ const devices = ['eth0', 'eth1'] as const
 
 /** Starts the relay without any fault. */
 export async function startNetworkFaults(cluster: TestCluster): Promise<NetworkFaults> {
-  const { root, lab, nodes, clientPort } = cluster
+  const { root, testbed, nodes, clientPort } = cluster
   const networks = devices.map(device => nodes.map(node => port(node.name, device)))
   networks[0]!.push(clientPort)
   const seed = String(whole(cluster.random, 1, 1_000_000))
   const argv = ['perl', `${root}/test/chaos/relay.pl`, seed, ...networks.map(ports => ports.join())]
   // With less priority than the daemons, it would lose frames that no scenario has asked for.
-  const relay = await startReady(inNetwork(lab.lan, [...asUnit, ...argv]))
+  const relay = await startReady(inNetwork(testbed.lan, [...asUnit, ...argv]))
   const setAllPorts = (change: (network: number) => string): Promise<string> => {
     const commands = networks.flatMap((ports, i) => ports.map(one => `link set ${one} ${change(i)}`))
-    return run(inNetwork(lab.lan, ['ip', '-batch', '-']), `${commands.join('\n')}\n`)
+    return run(inNetwork(testbed.lan, ['ip', '-batch', '-']), `${commands.join('\n')}\n`)
   }
   await setAllPorts(() => 'nomaster')
   const setRule = async (from: string, to: string, fault: Fault): Promise<void> => {

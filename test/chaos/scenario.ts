@@ -3,7 +3,16 @@
 import { pick } from '../../src/forecast/hosts/random.ts'
 import { type Process, processesOf } from '../hosts/host.ts'
 import { nowMs, patienceMs, signal, sleep, until, wake } from '../hosts/shell.ts'
-import { outlast, pidOf, powerLoss, powerOn, type Said, status, type TestNode, type } from '../integration/nodeLab.ts'
+import {
+  outlast,
+  pidOf,
+  powerLoss,
+  powerOn,
+  type Said,
+  status,
+  type TestNode,
+  type,
+} from '../integration/nodeTestbed.ts'
 import { nodesWithAddress, waitUntilStable } from './check.ts'
 import type { ScenarioInfo } from './plan.ts'
 import { withTimeLimit } from './serviceManager.ts'
@@ -74,14 +83,14 @@ export async function runTandem(node: TestNode, command: string, codes: readonly
 export async function cutPower(cluster: TestCluster, node: TestNode): Promise<number> {
   cluster.serviceManager.disable(node)
   const atMs = nowMs()
-  await powerLoss(cluster.lab, node)
+  await powerLoss(cluster.testbed, node)
   cluster.recordPowerLoss(node)
   return atMs
 }
 
 export async function restorePower(cluster: TestCluster, node: TestNode): Promise<void> {
   await powerOn(node)
-  await cluster.lab.heal(node.name)
+  await cluster.testbed.heal(node.name)
   cluster.serviceManager.enable(node)
 }
 
@@ -89,7 +98,7 @@ export async function restorePower(cluster: TestCluster, node: TestNode): Promis
 export async function restoreCluster(cluster: TestCluster): Promise<void> {
   for (const node of cluster.nodes) {
     if (node.host.power === undefined) await powerOn(node)
-    await cluster.lab.heal(node.name)
+    await cluster.testbed.heal(node.name)
     cluster.serviceManager.enable(node)
   }
   await waitUntilStable(cluster)

@@ -1,6 +1,6 @@
 /** Checks the observer before any daemon runs: activates an address and a tracer on two nodes, which the observer must report. */
 import { nowMs, patienceMs, sleep, until } from '../hosts/shell.ts'
-import { ip, runIn } from '../integration/nodeLab.ts'
+import { ip, runIn } from '../integration/nodeTestbed.ts'
 import { nothingActive, overlapsSince } from './check.ts'
 import { totalUs } from './overlaps.ts'
 import type { TestCluster } from './testCluster.ts'

@@ -1,6 +1,6 @@
 /** The service manager of all nodes. While a node is enabled, it starts tandemd again 100 ms after each exit. */
 import { signal, until } from '../hosts/shell.ts'
-import { ended, type NodeLab, pidOf, startDaemon, type TestNode } from '../integration/nodeLab.ts'
+import { ended, type NodeTestbed, pidOf, startDaemon, type TestNode } from '../integration/nodeTestbed.ts'
 
 export interface ServiceManager {
   /** Starts tandemd, and starts it again after each exit. */
@@ -14,10 +14,10 @@ export interface ServiceManager {
 const restartMs = 100
 const defaultLimitMs = 20_000
 
-export function startServiceManager(lab: NodeLab): ServiceManager {
+export function startServiceManager(testbed: NodeTestbed): ServiceManager {
   const enabled = new Set<TestNode>()
   function launch(node: TestNode): void {
-    const daemon = startDaemon(lab, node)
+    const daemon = startDaemon(testbed, node)
     daemon.once('exit', () => {
       setTimeout(() => {
         if (enabled.has(node) && node.host.power && node.daemon === daemon) launch(node)

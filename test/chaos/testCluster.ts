@@ -7,14 +7,14 @@ import type { Random } from '../../src/forecast/hosts/random.ts'
 import { type Observer, startObserver } from '../hosts/observer.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { nowMs, run } from '../hosts/shell.ts'
-import { configure, type NodeLab, openNodes, port, type TestNode } from '../integration/nodeLab.ts'
+import { configure, type NodeTestbed, openNodes, port, type TestNode } from '../integration/nodeTestbed.ts'
 import { type Activity, activityIn } from './activity.ts'
 import type { Change } from './overlaps.ts'
 import type { ClusterSetup, Policy, TimingName } from './plan.ts'
 import { type ServiceManager, startServiceManager } from './serviceManager.ts'
 
 /**
- * A group with three resources: an address, the tracer (tracer.pl) and the test service `svc` of nodeLab.ts, which can be
+ * A group with three resources: an address, the tracer (tracer.pl) and the test service `svc` of nodeTestbed.ts, which can be
  * made to fail.
  */
 export interface ServiceGroup {
@@ -29,7 +29,7 @@ export interface ServiceGroup {
 export interface TestCluster {
   /** The folder of the source tree. */
   readonly root: string
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   readonly setup: ClusterSetup
   readonly timing: Timing
   /** The lease is the lifetime of an address. Otherwise it is exact: the address may still be on its node, but is silent. */
@@ -80,31 +80,31 @@ export async function openTestCluster(
   setup: ClusterSetup,
   note: (text: string) => void,
 ): Promise<TestCluster> {
-  const lab = await openNodes(['alpha', 'beta', ...(setup.policy === 'majority' ? ['gamma'] : [])])
-  const closers: (() => Promise<unknown>)[] = [lab.close]
+  const testbed = await openNodes(['alpha', 'beta', ...(setup.policy === 'majority' ? ['gamma'] : [])])
+  const closers: (() => Promise<unknown>)[] = [testbed.close]
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) await closer().catch(error => note(String(error)))
   }
   try {
-    const nodes = [...lab.nodes.values()]
-    const client = await connectClient(lab.lan, closers)
-    const record = join(lab.dir, 'observer')
+    const nodes = [...testbed.nodes.values()]
+    const client = await connectClient(testbed.lan, closers)
+    const record = join(testbed.dir, 'observer')
     const hosts = nodes.map(({ name, host }) => ({ ...host, port: port(name, 'eth0') }))
-    const observer = await startObserver(`${root}/test/hosts/observer.pl`, client, lab.lan, hosts, 694, line => {
+    const observer = await startObserver(`${root}/test/hosts/observer.pl`, client, testbed.lan, hosts, 694, line => {
       if (!/^[RWH]/.test(line)) appendFileSync(record, `${line}\n`)
     })
     closers.push(observer.close)
-    const activity = writeFiles(root, lab, setup)
+    const activity = writeFiles(root, testbed, setup)
     const powerLosses: Change[] = []
     return {
       root,
-      lab,
+      testbed,
       setup,
       timing: timings[setup.timing],
       hasLifetimeLease: hasLifetimeLease(timings[setup.timing]),
       nodes,
       groups,
-      serviceManager: startServiceManager(lab),
+      serviceManager: startServiceManager(testbed),
       observer,
       activity,
       clientPort,
@@ -153,7 +153,7 @@ const policyLines: Readonly<Record<Policy, readonly string[]>> = {
   majority: [],
 }
 
-function writeFiles(root: string, { dir, nodes }: NodeLab, { timing, policy, failback }: ClusterSetup): Activity {
+function writeFiles(root: string, { dir, nodes }: NodeTestbed, { timing, policy, failback }: ClusterSetup): Activity {
   const shared = join(dir, 'shared')
   mkdirSync(shared)
   const names = [...nodes.keys()]
@@ -187,13 +187,13 @@ function writeFiles(root: string, { dir, nodes }: NodeLab, { timing, policy, fai
 }
 
 /** Copies the logs, configuration and state of all nodes to a new folder. Returns its path. */
-export function copyLogs({ lab }: TestCluster): string {
+export function copyLogs({ testbed }: TestCluster): string {
   const copy = mkdtempSync(join(tmpdir(), 'tandem-chaos-'))
   const names = /(^|\/)(tandemd\.log|ha\.d|state|svc|calls|activity|observer|shared)(\/|$)/
-  cpSync(lab.dir, copy, {
+  cpSync(testbed.dir, copy, {
     recursive: true,
     errorOnExist: false,
-    filter: path => path === lab.dir || lab.nodes.has(path.slice(lab.dir.length + 1)) || names.test(path),
+    filter: path => path === testbed.dir || testbed.nodes.has(path.slice(testbed.dir.length + 1)) || names.test(path),
   })
   return copy
 }

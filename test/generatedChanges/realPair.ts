@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { powerOff, waitUntilDark } from '../hosts/host.ts'
 import { procFile } from '../hosts/processes.ts'
 import { peek, signal, sleep } from '../hosts/shell.ts'
-import * as hosts from '../integration/nodeLab.ts'
+import * as hosts from '../integration/nodeTestbed.ts'
 import { type Name, nodes } from './generate.ts'
 import { agentsIni, haCf, type Pair, type Running } from './pair.ts'
 
@@ -39,8 +39,8 @@ esac
 `
 
 /** The hosts must be clean. */
-export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair {
-  const folder = (node: Name): string => join(lab.node(node).host.dir, 'svc')
+export function realPair(testbed: hosts.NodeTestbed, log: (text: string) => void): Pair {
+  const folder = (node: Name): string => join(testbed.node(node).host.dir, 'svc')
   const linesOf = (node: Name, file: string): string[] =>
     (peek(join(folder(node), file)) ?? '').split('\n').filter(Boolean)
   const filesOf = (node: Name, ending: string): string[] =>
@@ -49,7 +49,7 @@ export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair 
   const doubles = new Set<string>()
 
   function running(node: Name): Running {
-    const { place, power } = lab.node(node).host
+    const { place, power } = testbed.node(node).host
     const starts = linesOf(node, 'starts')
     const services = filesOf(node, '.up').map(file => ({ service: file.slice(0, -3), size: linesOf(node, file)[0]! }))
     const local = power && procFile(place.pid, 'net/fib_trie')?.match(/10\.77\.0\.1\d\d(?=\s+\/32 host LOCAL)/g)
@@ -62,24 +62,24 @@ export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair 
   async function cutPower(node: Name): Promise<void> {
     log(`${node} is off`)
     up.delete(node)
-    const { host } = lab.node(node)
+    const { host } = testbed.node(node)
     const { init } = host.power!
     const endServices = () => filesOf(node, '.up').map(file => rmSync(join(folder(node), file)))
     powerOff(host)
     endServices()
-    await lab.cut(node)
+    await testbed.cut(node)
     await waitUntilDark(host, init)
     endServices() // a script may have been about to write
   }
 
   return {
     write(haresources) {
-      for (const node of nodes) writeFileSync(join(lab.node(node).configDir, 'haresources'), haresources)
+      for (const node of nodes) writeFileSync(join(testbed.node(node).configDir, 'haresources'), haresources)
     },
     async boot(name) {
-      const node = lab.node(name)
+      const node = testbed.node(name)
       if (node.host.power === undefined) await hosts.powerOn(node)
-      await lab.heal(name)
+      await testbed.heal(name)
       hosts.configure(node, { haCf, agentsIni })
       const ocf = join(node.host.dir, 'ocf')
       mkdirSync(join(ocf, 'test'), { recursive: true })
@@ -88,12 +88,12 @@ export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair 
         writeFileSync(file, text, { mode: 0o755 })
       const place = '/usr/lib/ocf/resource.d'
       await hosts.runIn(node.host, ['sh', '-c', `[ -e ${place}/test/svc ] || mount --bind ${ocf} ${place}`])
-      hosts.startDaemon(lab, node)
+      hosts.startDaemon(testbed, node)
       up.add(name)
     },
     async shutDown(name) {
-      signal(hosts.pidOf(lab.node(name), 'tandemd')!, 'SIGTERM')
-      await hosts.ended(lab.node(name).daemon!)
+      signal(hosts.pidOf(testbed.node(name), 'tandemd')!, 'SIGTERM')
+      await hosts.ended(testbed.node(name).daemon!)
       await cutPower(name)
     },
     cutPower,
@@ -103,10 +103,10 @@ export function realPair(lab: hosts.NodeLab, log: (text: string) => void): Pair 
       for (const node of fault?.on ?? []) writeFileSync(join(folder(node), `${fault!.service}.how`), `${fault!.how}\n`)
     },
     async type(node, words) {
-      const { code, out, err } = await hosts.type(lab.node(node), ...words.split(' '))
+      const { code, out, err } = await hosts.type(testbed.node(node), ...words.split(' '))
       return { code, text: out + err }
     },
-    status: node => hosts.status(lab.node(node)),
+    status: node => hosts.status(testbed.node(node)),
     running,
     stopByHand: (node, service) => rmSync(join(folder(node), `${service}.up`), { force: true }),
     takeCalls(node) {

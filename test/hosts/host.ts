@@ -1,5 +1,5 @@
 /**
- * A host of the laboratory: separate namespaces for network, processes, mounts, host name and IPC.
+ * A host of the testbed: separate namespaces for network, processes, mounts, host name and IPC.
  * A power loss ends its processes and removes /run and /dev/shm. Its network interface survives.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -34,8 +34,8 @@ interface Power {
   readonly entered: ChildProcess[]
 }
 
-export async function newHost(name: string, number: number, labDir: string, prefix = 24): Promise<Host> {
-  const dir = `${labDir}/${name}`
+export async function newHost(name: string, number: number, testbedDir: string, prefix = 24): Promise<Host> {
+  const dir = `${testbedDir}/${name}`
   mkdirSync(dir, { recursive: true })
   const mac = `02:00:0a:4d:00:${number.toString(16).padStart(2, '0')}`
   const place = await newPlace()

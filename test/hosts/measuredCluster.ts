@@ -2,15 +2,15 @@
 
 import { seeded } from '../seed.ts'
 import type { Host } from './host.ts'
-import { forget, hostNamed, type Lab, otherThan } from './lab.ts'
 import { answeredByTwo, type Gap, longestGap, overlapMs, steady } from './observer.ts'
 import type { Product, Timing } from './product.ts'
 import { nowMs, sleep, until } from './shell.ts'
+import { forget, hostNamed, otherThan, type Testbed } from './testbed.ts'
 
 const random = seeded('the moment of a fault')
 
 export interface MeasuredCluster {
-  readonly lab: Lab
+  readonly testbed: Testbed
   /** Controls Tandem on the hosts. */
   readonly product: Product
   readonly timing: Timing
@@ -24,26 +24,26 @@ export interface MeasuredCluster {
 
 /** Starts the probes of the client and Tandem on all hosts. Waits until the service is available. */
 export async function startServing(cluster: MeasuredCluster): Promise<void> {
-  cluster.lab.observer.probe(5, cluster.address)
-  for (const host of cluster.lab.hosts) cluster.product.start(host)
+  cluster.testbed.observer.probe(5, cluster.address)
+  for (const host of cluster.testbed.hosts) cluster.product.start(host)
   await waitUntilServing(cluster)
 }
 
 /** Waits until every node reports all nodes as up, one host has the address, and the client gets steady answers. */
 export async function waitUntilServing(cluster: MeasuredCluster, limitMs = 60_000): Promise<void> {
-  const { lab, product, address } = cluster
+  const { testbed, product, address } = cluster
   let lastState = 'no status'
   const isReady = async () => {
-    const holders = lab.observer.holders(address)
-    for (const host of lab.hosts) {
+    const holders = testbed.observer.holders(address)
+    for (const host of testbed.hosts) {
       const status = await product.status(host)
       lastState = status ? `${host.name} reports "${status.headline}"` : `no status from ${host.name}`
       const up = status?.nodes.filter(node => node.state === 'up').length
-      if (up !== lab.hosts.length) return false
+      if (up !== testbed.hosts.length) return false
       if (status?.groups.some(group => group.owner !== holders[0])) return false
     }
     lastState = `address on ${holders.join(' and ') || 'no host'}`
-    return holders.length === 1 && steady(lab.observer.answers, 500, holders[0])
+    return holders.length === 1 && steady(testbed.observer.answers, 500, holders[0])
   }
   await until('a steady cluster', limitMs, isReady, 50).catch(error => {
     throw new Error(`${(error as Error).message} (${lastState})`)
@@ -52,8 +52,8 @@ export async function waitUntilServing(cluster: MeasuredCluster, limitMs = 60_00
 
 /** `active`: the host with the service address. `standby`: the other host. */
 export function roles(cluster: MeasuredCluster): { active: Host; standby: Host } {
-  const active = hostNamed(cluster.lab, cluster.lab.observer.holders(cluster.address)[0])
-  return { active, standby: otherThan(cluster.lab, active) }
+  const active = hostNamed(cluster.testbed, cluster.testbed.observer.holders(cluster.address)[0])
+  return { active, standby: otherThan(cluster.testbed, active) }
 }
 
 /** The start of a measurement. */
@@ -67,16 +67,16 @@ export interface Measurement {
 /** Waits for a steady cluster and for a random part of a heartbeat interval. Then starts a measurement. */
 export async function beginMeasurement(cluster: MeasuredCluster): Promise<Measurement> {
   await waitUntilServing(cluster)
-  forget(cluster.lab)
+  forget(cluster.testbed)
   const fromMs = nowMs()
-  const holders = cluster.lab.observer.holders(cluster.address)
+  const holders = cluster.testbed.observer.holders(cluster.address)
   await sleep(300 + random() * cluster.timing.keepaliveMs)
   return { ...roles(cluster), fromMs, holders }
 }
 
 /** Writes an event to the records and prints it. Returns its time. */
 export function note(cluster: MeasuredCluster, text: string, atMs = nowMs()): number {
-  cluster.lab.record(`N ${atMs.toFixed(3)} ${text}`)
+  cluster.testbed.record(`N ${atMs.toFixed(3)} ${text}`)
   cluster.say(text)
   return atMs
 }
@@ -86,7 +86,7 @@ export async function waitUntilServedBy(cluster: MeasuredCluster, by: Host, limi
   const printer = cluster.live ? printStateChanges(cluster, by) : undefined
   try {
     await until(`${by.name} to serve ${cluster.address}`, limitMs, () =>
-      steady(cluster.lab.observer.answers, 300, by.name),
+      steady(cluster.testbed.observer.answers, 300, by.name),
     )
   } finally {
     printer?.stop()
@@ -117,7 +117,7 @@ export interface Figures {
 }
 
 export function figures(cluster: MeasuredCluster, { holders, fromMs }: Measurement, sinceMs: number): Figures {
-  const { observer, cuts } = cluster.lab
+  const { observer, cuts } = cluster.testbed
   const holdings = observer.holdings.filter(change => change.address === cluster.address)
   return {
     outage: longestGap(observer.answers, sinceMs),
@@ -128,7 +128,7 @@ export function figures(cluster: MeasuredCluster, { holders, fromMs }: Measureme
 
 /** The first time after `sinceMs` at which the address was added to the host (`held`) or removed from it. */
 export function changedAt(cluster: MeasuredCluster, host: Host, held: boolean, sinceMs: number): number | undefined {
-  const all = cluster.lab.observer.holdings
+  const all = cluster.testbed.observer.holdings
   return all.find(
     one => one.host === host.name && one.address === cluster.address && one.held === held && one.atMs >= sinceMs,
   )?.atMs

@@ -1,6 +1,6 @@
 /** Gives eth1 of a simulated host to the real NetworkManager or systemd-networkd. */
 import { existsSync } from 'node:fs'
-import type { NodeLab, TestNode } from '../integration/nodeLab.ts'
+import type { NodeTestbed, TestNode } from '../integration/nodeTestbed.ts'
 import { ofHost } from '../needs.ts'
 import { spawnIn } from './host.ts'
 import { ownSystem, put, shell } from './ownSystem.ts'
@@ -20,8 +20,8 @@ async function startBus(node: TestNode): Promise<void> {
 }
 
 /** @param ipv4 that section of the profile `lan`. */
-export async function startNetworkManager(lab: NodeLab, node: TestNode, ipv4: string): Promise<void> {
-  await ownSystem(lab, node)
+export async function startNetworkManager(testbed: NodeTestbed, node: TestNode, ipv4: string): Promise<void> {
+  await ownSystem(testbed, node)
   if (unpacked !== undefined) await shell(node, 'cp -a "$1/usr" "$1/etc" "$1/var" /', unpacked)
   const settings =
     '[main]\nplugins=keyfile\ndns=none\nhostname-mode=none\nno-auto-default=*\nauth-polkit=false\n[keyfile]\nunmanaged-devices=eth0\n'
@@ -33,8 +33,8 @@ export async function startNetworkManager(lab: NodeLab, node: TestNode, ipv4: st
 }
 
 /** eth1 gets its address by DHCP. */
-export async function startNetworkd(lab: NodeLab, node: TestNode): Promise<void> {
-  await ownSystem(lab, node)
+export async function startNetworkd(testbed: NodeTestbed, node: TestNode): Promise<void> {
+  await ownSystem(testbed, node)
   const profile = '[Match]\nName=eth1\n[Network]\nDHCP=ipv4\n[DHCPv4]\nClientIdentifier=mac\nUseHostname=no\n'
   await shell(
     node,

@@ -1,5 +1,5 @@
 #!/usr/bin/perl
-# Records what happens in the laboratory. It is one process with sockets in all network namespaces. It does not use any code of
+# Records what happens in the testbed. It is one process with sockets in all network namespaces. It does not use any code of
 # Tandem, and needs only perl-base.
 #
 #   observer.pl CLIENT-NETNS SWITCH-NETNS HEARTBEAT-PORT NAME,NETNS,MAC,SWITCH-PORT... [NAME@ADDRESS...]

@@ -1,5 +1,5 @@
 /** Makes a simulated host look like a server of its own: the usual paths, the command `tandem`, and a real sshd. */
-import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
+import { type NodeTestbed, runIn, type TestNode } from '../integration/nodeTestbed.ts'
 
 /** Runs shell commands on the host, and fails at the first one that fails. `args` are $1, $2, ... */
 export const shell = (node: TestNode, script: string, ...args: string[]): Promise<string> =>
@@ -13,7 +13,7 @@ export const put = (node: TestNode, path: string, text: string, mode = '644'): P
  * Gives the host its own /etc, /root, /usr and /var until its next boot, so that its changes do not reach this machine. Also installs the
  * command `tandem` with its usual folders, and adds the address 10.0.0.N, where N is the number of the host.
  */
-export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
+export async function ownSystem(testbed: NodeTestbed, node: TestNode): Promise<void> {
   const script = `
     chmod 755 "$1"
     for top in etc root usr var; do
@@ -29,8 +29,16 @@ export async function ownSystem(lab: NodeLab, node: TestNode): Promise<void> {
     touch /run/own/node
     mount --bind "$3" /run/own/node
     ip addr add 10.0.0.$4/24 brd + dev eth0`
-  await shell(node, script, lab.dir, node.runDir, process.execPath, node.host.address.split('.')[3]!, node.configDir)
-  await put(node, '/usr/sbin/tandem', `#!/bin/sh\nexec /run/own/node ${lab.dist}/tandem.cjs "$@"\n`, '755')
+  await shell(
+    node,
+    script,
+    testbed.dir,
+    node.runDir,
+    process.execPath,
+    node.host.address.split('.')[3]!,
+    node.configDir,
+  )
+  await put(node, '/usr/sbin/tandem', `#!/bin/sh\nexec /run/own/node ${testbed.dist}/tandem.cjs "$@"\n`, '755')
 }
 
 /** Starts Debian's sshd with its usual configuration and a new host key. Call `ownSystem` first. */

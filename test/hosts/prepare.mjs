@@ -1,5 +1,5 @@
 /**
- * Prepares a fresh clone for the laboratory: installs missing programs and node_modules, builds Tandem, and gets the right to create
+ * Prepares a fresh clone for the testbed: installs missing programs and node_modules, builds Tandem, and gets the right to create
  * namespaces. Plain JavaScript without dependencies, because node_modules may be missing.
  */
 import { spawn, spawnSync } from 'node:child_process'
@@ -77,7 +77,7 @@ function becomeRoot() {
     !runs('unshare', [...own, 'unshare', '--pid', '--fork', '--mount', '--uts', 'mount', '-t', 'proc', 'proc', '/proc'])
   ) {
     fail(
-      'The laboratory needs root or user namespaces. Run this command as root, or allow user namespaces:\n' +
+      'The testbed needs root or user namespaces. Run this command as root, or allow user namespaces:\n' +
         '  sysctl kernel.unprivileged_userns_clone=1 user.max_user_namespaces=10000\n' +
         '  sysctl kernel.apparmor_restrict_unprivileged_userns=0    (if the system has this setting)\n' +
         'In a container, /proc must not be masked (docker run --privileged).',

@@ -8,7 +8,7 @@ import { daemonsOf, startTandemd } from './daemons.ts'
 import { type Host, runIn } from './host.ts'
 import { rootOf } from './processes.ts'
 
-/** The part of `tandem status --json` that the laboratory reads. */
+/** The part of `tandem status --json` that the testbed reads. */
 export interface Status {
   readonly headline: string
   readonly nodes: readonly { readonly name: string; readonly state: string }[]

@@ -1,7 +1,8 @@
-/** Creates a laboratory with two hosts and the configuration files of Tandem. */
-import { type LabOptions, openLab } from './lab.ts'
+/** Creates a testbed with two hosts and the configuration files of Tandem. */
+
 import type { MeasuredCluster } from './measuredCluster.ts'
 import { configure, type Timing, tandem } from './product.ts'
+import { openTestbed, type TestbedOptions } from './testbed.ts'
 
 export const serviceAddress = '10.77.0.100'
 
@@ -11,22 +12,22 @@ export interface SetupOptions {
   readonly timing: Timing
   /** The text of `haresources`. Default: the file of the example. */
   readonly haresources?: string
-  readonly record?: LabOptions['record']
+  readonly record?: TestbedOptions['record']
   /** See `MeasuredCluster`. */
   readonly live: boolean
   say(text: string): void
 }
 
-/** Starts no daemon. The caller must close the laboratory. */
+/** Starts no daemon. The caller must close the testbed. */
 export async function setUp(options: SetupOptions): Promise<MeasuredCluster> {
   const { root, timing, live, say } = options
-  const lab = await openLab({
+  const testbed = await openTestbed({
     names: ['alpha', 'beta'],
     observerScript: `${root}/test/hosts/observer.pl`,
     ...(options.record && { record: options.record }),
   })
-  for (const host of lab.hosts) configure(host, `${root}/etc-examples/demo`, timing, options.haresources)
-  return { lab, product: tandem(root), timing, address: serviceAddress, say, live }
+  for (const host of testbed.hosts) configure(host, `${root}/etc-examples/demo`, timing, options.haresources)
+  return { testbed, product: tandem(root), timing, address: serviceAddress, say, live }
 }
 
 export const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

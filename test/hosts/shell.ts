@@ -1,4 +1,4 @@
-/** Helpers for all parts of the laboratory: time, waiting, programs, signals. */
+/** Helpers for all parts of the testbed: time, waiting, programs, signals. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { statOf } from './processes.ts'
@@ -37,7 +37,7 @@ const longestStepMs = 500
 
 /**
  * Returns when something has worked for `ms`, and has then answered once more, so that the timers that were due have run. A host that
- * stands still does not get there, as it would with a sleep. For daemons, use `outlast` of nodeLab.ts.
+ * stands still does not get there, as it would with a sleep. For daemons, use `outlast` of nodeTestbed.ts.
  * @param ask puts a question, and returns the time of the answer, or undefined if none came
  */
 export async function whileAnswering(who: string, ms: number, ask: () => Promise<number | undefined>): Promise<void> {

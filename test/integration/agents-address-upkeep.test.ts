@@ -13,7 +13,7 @@ import { createHost } from '../../src/agents/host.ts'
 import { raisePriority } from '../../src/daemon/host/leaseInUse.ts'
 import { timesWithLifetime } from '../agents/address/times.ts'
 import { patienceMs, until } from '../hosts/shell.ts'
-import { endChildren, isRenewer, outlastKeeper, ownChild } from './keeperLab.ts'
+import { endChildren, isRenewer, outlastKeeper, ownChild } from './ownKeeper.ts'
 
 const here = `tupkeep${process.pid}`
 const there = `tclient${process.pid}`

@@ -18,7 +18,7 @@ import { timesWithLifetime } from '../agents/address/times.ts'
 import { capture } from '../hosts/capture.ts'
 import { patienceMs, sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { endChildren, outlastKeeper, ownChild } from './keeperLab.ts'
+import { endChildren, outlastKeeper, ownChild } from './ownKeeper.ts'
 
 const here = `tagent${process.pid}`
 const there = `tpeer${process.pid}`

@@ -9,7 +9,6 @@ import { timesWithLifetime } from '../agents/address/times.ts'
 import { inNetwork, newPlace } from '../hosts/place.ts'
 import { patienceMs, run, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { outlastKeeper } from './keeperLab.ts'
 import {
   answers,
   changes,
@@ -17,7 +16,6 @@ import {
   hookedRenewer,
   isThere,
   keepRenewing,
-  lab,
   leaseKey,
   lookAtRenewer,
   newManager,
@@ -31,23 +29,25 @@ import {
   shown,
   standInForBeat,
   startBriefly,
+  testbed,
   timing,
-  useLeaseLab,
+  useLeaseTestbed,
   v4,
   v6,
   whole,
-} from './leaseLab.ts'
+} from './leaseTestbed.ts'
+import { outlastKeeper } from './ownKeeper.ts'
 
 // The trial runs its programs on the server.
 vi.mock(import('../../src/system/program.ts'), async original => {
   const real = await original()
   const resultNow: typeof real.resultNow = (file, args, options) =>
-    real.resultNow('nsenter', [`--net=${lab.server.netns}`, file, ...args], options)
+    real.resultNow('nsenter', [`--net=${testbed.server.netns}`, file, ...args], options)
   return { ...real, resultNow }
 })
 
 const withNft = needs('nftables')
-useLeaseLab()
+useLeaseTestbed()
 
 /** Whether the server tells the client the hardware address: by ARP, or by neighbour discovery. */
 async function resolves(address: string): Promise<boolean> {
@@ -95,7 +95,7 @@ test('a renewal that reaches the kernel late revives nothing', withNft, async ()
   const beforeFrame = await hookedRenewer()
   const beat = await standInForBeat()
   const untilMs = await startBriefly(v4)
-  lab.host.close()
+  testbed.host.close()
   // The guard comes after the lease. There the renewer stops, so that it removes nothing.
   beforeFrame(`wait_ms(3_500) if $timer == 2 && !$was_late++; kill 'STOP', $$ if $timer == 1 && $was_late`)
   beat.tell(`until ${Math.floor(untilMs + 100)}`)
@@ -106,8 +106,8 @@ test('a renewal that reaches the kernel late revives nothing', withNft, async ()
 test('a renewal that is late, but within its ticket, does not prolong the lease', withNft, async () => {
   const beforeFrame = await hookedRenewer()
   const untilMs = nowMs() + 8_000
-  await lab.host.addresses.add([v4], untilMs)
-  lab.host.close()
+  await testbed.host.addresses.add([v4], untilMs)
+  testbed.host.close()
   beforeFrame('wait_ms(120) if $timer == 2')
   const endsMs: number[] = []
   for (let askedMs = nowMs(); askedMs < untilMs - 1_000; askedMs = nowMs()) {
@@ -122,8 +122,8 @@ test('a renewal that is late, but within its ticket, does not prolong the lease'
 
 test('the last address is free of the tables before nft has deleted them', withNft, async () => {
   const untilMs = whole()
-  await lab.host.addresses.add([v4], untilMs)
-  lab.nftDelayMs = 60_000
+  await testbed.host.addresses.add([v4], untilMs)
+  testbed.nftDelayMs = 60_000
   expect(await newManager([v4], timesWithLifetime(0))).toEqual(['running'])
   await past(untilMs)
   expect([await pings(v4.address), await onServer('nft list tables')]).toEqual([
@@ -136,7 +136,7 @@ test('a slow host gets longer tickets; renewals that are always too late are rep
   const beforeFrame = await hookedRenewer()
   const beat = await standInForBeat()
   await startBriefly(v4)
-  lab.host.close()
+  testbed.host.close()
   beforeFrame('wait_ms(30) if $timer == 2')
   const untilMs = Math.floor(nowMs() + 11_000)
   beat.tell(`until ${untilMs}`)
@@ -150,10 +150,10 @@ test(
   withNft,
   async () => {
     await past(await startBriefly(v4))
-    expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
+    expect(await testbed.host.addresses.add([other], whole())).toEqual({ ok: true })
     await answers(other.address)
     expect(await pings(v4.address)).toBe(false)
-    await lab.host.addresses.renew(whole(), () => false)
+    await testbed.host.addresses.renew(whole(), () => false)
     await expect.poll(changes).toEqual(['expired'])
     expect(await isThere(v4.address)).toBe(false)
     keepRenewing()
@@ -166,7 +166,7 @@ test(
 async function startInMaintenance(): Promise<number> {
   const untilMs = await startBriefly(v4, other)
   const longer = { untilMs: nowMs() + 11_000, covers: (address: string) => address === other.address }
-  await lab.host.addresses.renew(untilMs, () => false, longer)
+  await testbed.host.addresses.renew(untilMs, () => false, longer)
   return untilMs
 }
 
@@ -180,23 +180,25 @@ test('in maintenance an address has the longer lease, and the others do not', wi
 test('the last moments of a lease are no lapse, for this address or one with the longer lease', withNft, async () => {
   const untilMs = await startInMaintenance()
   // The timer ends a little before the lease, and a renewal in between cannot set it again.
-  const manager = connect(join(lab.dir, 'lease.sock'))
+  const manager = connect(join(testbed.dir, 'lease.sock'))
   const renewals = setInterval(() => manager.write('again\n'), 3)
   await past(untilMs)
   clearInterval(renewals)
   manager.destroy()
-  await lab.host.addresses.refresh()
+  await testbed.host.addresses.refresh()
   await expect.poll(changes).toContain('expired')
   expect(changes()).toEqual(['expired'])
 })
 
 test('a lapse of the shorter lease is not reported for an address with the longer one', withNft, async () => {
-  await lab.host.addresses.add([v4, other], whole())
+  await testbed.host.addresses.add([v4, other], whole())
   const longer = { untilMs: nowMs() + 11_000, covers: (address: string) => address === other.address }
-  await lab.host.addresses.renew(whole(), () => false, longer)
+  await testbed.host.addresses.renew(whole(), () => false, longer)
   await onServer(`nft delete element inet tandem leases '{ ${leaseKey} }'`)
-  await expect.poll(() => lab.host.addresses.renew(whole(), () => false, longer).then(changes)).toContain('restored')
-  expect(lab.reports.filter(({ type }) => type !== 'note')).toMatchObject([
+  await expect
+    .poll(() => testbed.host.addresses.renew(whole(), () => false, longer).then(changes))
+    .toContain('restored')
+  expect(testbed.reports.filter(({ type }) => type !== 'note')).toMatchObject([
     { type: 'expired', address: v4.address },
     { type: 'restored', address: v4.address },
   ])
@@ -210,13 +212,13 @@ test('the longer lease outlasts a new renewer, and a new manager', withNft, asyn
   await expect.poll(async () => renewerPid() !== first && (await lookAtRenewer()).hasOrder).toBe(true)
   expect([await pings(other.address), await isThere(v4.address)]).toEqual([true, false])
   expect(await newManager([v4, other])).toEqual(['stopped', 'running'])
-  await outlastKeeper(lab.host, 500)
+  await outlastKeeper(testbed.host, 500)
   expect(await pings(other.address)).toBe(true)
 })
 
 test('a new manager continues a running lease, and removes an address whose lease has ended', withNft, async () => {
   const untilMs = nowMs() + 4_000
-  expect(await lab.host.addresses.add([v4, v6], untilMs)).toEqual({ ok: true })
+  expect(await testbed.host.addresses.add([v4, v6], untilMs)).toEqual({ ok: true })
   expect(await newManager([v4, v6])).toEqual(['running', 'running'])
   await crash()
   expect(await newManager([v4, v6])).toEqual(['running', 'running'])
@@ -239,13 +241,13 @@ test.for([12, 4])(
     expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(endMs)
     keepRenewing()
     await expect.poll(() => onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
-    await outlastKeeper(lab.host, 4_500)
+    await outlastKeeper(testbed.host, 4_500)
     expect([await pings(v4.address), changes()]).toEqual([true, []])
   },
 )
 
 test('tables that take no frames of this release are replaced, and their lease goes on', withNft, async () => {
-  await lab.host.addresses.add([v4], whole())
+  await testbed.host.addresses.add([v4], whole())
   await crash()
   await onServer('for family in inet arp; do nft insert rule $family tandem renewal drop; done')
   expect(await newManager([v4])).toEqual(['running'])
@@ -259,7 +261,7 @@ test('the timers of a saved ruleset that is loaded at boot are no lease', withNf
   await startBriefly(v4)
   const saved = await onServer('nft --stateless list ruleset')
   await crash()
-  await run(inNetwork(lab.server, ['nft', '-f', '-']), `flush ruleset\n${saved}`)
+  await run(inNetwork(testbed.server, ['nft', '-f', '-']), `flush ruleset\n${saved}`)
   await onServer(`ip addr del ${v4.address}/32 dev eth0`)
   await newManager([v4])
   const untilMs = await startBriefly(v4)
@@ -273,7 +275,7 @@ test('a reload changes between the exact lease, a lifetime and no lease, and the
     lifetime: /valid_lft [1-5]sec.*\n$/,
     none: /forever.*\n$/,
   }
-  await lab.host.addresses.add([v4], whole())
+  await testbed.host.addresses.add([v4], whole())
   keepRenewing()
   for (const kind of ['lifetime', 'none', 'exact', 'none', 'lifetime', 'exact'] as const) {
     expect(await newManager([v4], { exact: timing, lifetime, none }[kind])).toEqual(['running'])
@@ -287,21 +289,21 @@ test(
   withNft,
   async () => {
     const foreign = 'table inet filter {\n\tchain input {\n\t\ttcp dport 23 drop\n\t}\n}\n'
-    await run(inNetwork(lab.server, ['nft', '-f', '-']), foreign)
+    await run(inNetwork(testbed.server, ['nft', '-f', '-']), foreign)
     const { args, input } = exactLeaseTrial()
-    await run(inNetwork(lab.server, ['nft', ...args]), input)
+    await run(inNetwork(testbed.server, ['nft', ...args]), input)
     expect(await onServer('nft list ruleset')).toBe(foreign)
-    expect(await lab.host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
+    expect(await testbed.host.addresses.add([v4, v6], whole())).toEqual({ ok: true })
     const saved = [await onServer('nft list ruleset'), await onServer('nft --stateless list ruleset')]
-    expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
+    expect(await testbed.host.addresses.add([other], whole())).toEqual({ ok: true })
     const count = async (text: string) => (await onServer('nft list ruleset')).split(text).length - 1
     keepRenewing()
     for (const ruleset of [foreign, ...saved]) {
-      await run(inNetwork(lab.server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
+      await run(inNetwork(testbed.server, ['nft', '-f', '-']), `flush ruleset\n${ruleset}`)
       await expect.poll(() => count(' : goto leased')).toBe(5)
       await expect.poll(() => count(`${leaseKey} timeout`)).toBe(2)
     }
-    expect(await lab.host.addresses.remove([v4, v6, other])).toEqual({ ok: true })
+    expect(await testbed.host.addresses.remove([v4, v6, other])).toEqual({ ok: true })
     await expect.poll(() => onServer('nft list ruleset')).toBe(foreign)
     expect(changes()).toEqual([])
   },
@@ -309,7 +311,7 @@ test(
 
 test('a ruleset can be loaded again that was saved after the lease had grown', withNft, async () => {
   await startBriefly(v4)
-  await lab.host.addresses.renew(whole())
+  await testbed.host.addresses.renew(whole())
   await onServer('rules=$(nft list ruleset); echo "flush ruleset; $rules" | nft -f -')
 })
 
@@ -329,11 +331,11 @@ test.for([
 ] as const)('says why it fails if lo is down%s', withNft, async ([, isLate]) => {
   await startBriefly(v4)
   await onServer('ip link set lo down')
-  await lab.host.addresses.renew(whole())
-  if (isLate) lab.nftDelayMs = 60_000
+  await testbed.host.addresses.renew(whole())
+  if (isLate) testbed.nftDelayMs = 60_000
   keepRenewing()
-  await until('the reason', patienceMs, () => lab.host.addresses.whyLeaseFails() !== undefined)
-  expect(lab.host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')
+  await until('the reason', patienceMs, () => testbed.host.addresses.whyLeaseFails() !== undefined)
+  expect(testbed.host.addresses.whyLeaseFails()).toBe('cannot send on lo: Network is down')
 })
 
 test.for([
@@ -358,7 +360,7 @@ test.for([
 })
 
 test('a lease that has ended only in the kernel counts as a lapse, and the address stays', withNft, async () => {
-  await lab.host.addresses.add([v4], whole())
+  await testbed.host.addresses.add([v4], whole())
   await onServer(`nft delete element inet tandem leases '{ ${leaseKey} }'`)
   keepRenewing()
   await expect.poll(changes).toEqual(['expired', 'restored'])
@@ -370,8 +372,8 @@ test('an address stays while nft needs longer than a lease for another one', wit
   await newManager([], short)
   await startBriefly(v4)
   keepRenewing()
-  lab.nftDelayMs = 2_500
-  expect(await lab.host.addresses.add([other], whole())).toEqual({ ok: true })
+  testbed.nftDelayMs = 2_500
+  expect(await testbed.host.addresses.add([other], whole())).toEqual({ ok: true })
   expect(changes()).toEqual([])
 })
 
@@ -379,7 +381,7 @@ test(
   'giving it up keeps an address that still has it for ever, and removes one that has lost it',
   withNft,
   async () => {
-    await lab.host.addresses.add([v4], whole())
+    await testbed.host.addresses.add([v4], whole())
     expect(await newManager([v4], timesWithLifetime(0))).toEqual(['running'])
     expect(await shown(v4.address)).toContain('valid_lft forever')
     await newManager()
@@ -393,7 +395,7 @@ test(
 
 test('silences a link-local address only on its interface, also under an alternative name', withNft, async () => {
   const local = { family: 6, address: 'fe80::1', prefix: 64, device: 'inside' } as const
-  await onServer(`ip link property add dev eth0 altname inside; ip link add eth1 type veth peer name eth1 netns ${lab.client.pid}
+  await onServer(`ip link property add dev eth0 altname inside; ip link add eth1 type veth peer name eth1 netns ${testbed.client.pid}
     ip link set eth1 up; ip addr add fe80::1/64 dev eth1 nodad`)
   await onClient('ip link set eth1 up')
   await answers('fe80::1%eth1')
@@ -420,14 +422,14 @@ test('1000 addresses have one lease, and are removed after it', withNft, async (
   const many = Array.from({ length: 1_000 }, (_, at) => ({ ...v4, prefix: 32, address: `10.7.${at >> 8}.${at % 256}` }))
   await onClient('ip route add 10.7.0.0/16 dev eth0')
   const stop = keepRenewing()
-  expect(await lab.host.addresses.add(many, whole())).toEqual({ ok: true })
+  expect(await testbed.host.addresses.add(many, whole())).toEqual({ ok: true })
   const first = renewerPid()
-  await outlastKeeper(lab.host, 4_000) // a renewal of the lifetimes is due
+  await outlastKeeper(testbed.host, 4_000) // a renewal of the lifetimes is due
   const ends = () => Promise.all([pings('10.7.0.1'), pings('10.7.3.231')])
   expect([await ends(), changes(), renewerPid()]).toEqual([[true, true], [], first])
   stop()
   const untilMs = whole()
-  lab.host.close()
+  testbed.host.close()
   await past(untilMs)
   expect(await ends()).toEqual([false, false])
   await removed('10.7.0.0/16')
@@ -435,12 +437,12 @@ test('1000 addresses have one lease, and are removed after it', withNft, async (
 
 test('an expected address starts without a transaction, and its lease ends in time', withNft, async () => {
   await onClient(`ip addr add ${v4.address}/24 dev eth0`)
-  await lab.host.addresses.expect([v4])
+  await testbed.host.addresses.expect([v4])
   await onServer(`ping -c 1 -W 5 ${v4.address}`) // where it still is
   await onClient(`ip addr del ${v4.address}/24 dev eth0`)
-  expect([lab.transactions, await onServer('nft list tables')]).toEqual([1, expect.stringContaining('arp tandem')])
+  expect([testbed.transactions, await onServer('nft list tables')]).toEqual([1, expect.stringContaining('arp tandem')])
   const untilMs = await startBriefly(v4)
-  expect(lab.transactions, JSON.stringify(lab.reports)).toBe(1)
+  expect(testbed.transactions, JSON.stringify(testbed.reports)).toBe(1)
   await answers(v4.address)
   await crash()
   await past(untilMs)
@@ -448,7 +450,7 @@ test('an expected address starts without a transaction, and its lease ends in ti
 })
 
 test('an expected address gets its lease although the tables were removed meanwhile', withNft, async () => {
-  await lab.host.addresses.expect([v4])
+  await testbed.host.addresses.expect([v4])
   await onServer('nft flush ruleset')
   const untilMs = await startBriefly(v4)
   await crash()

@@ -11,7 +11,7 @@ import { readMainConfig } from '../../src/agents/nagios/mainConfig.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { runner } from '../../src/system/runner.ts'
 import { needs } from '../needs.ts'
-import { patienceMs, until } from './nodeLab.ts'
+import { patienceMs, until } from './nodeTestbed.ts'
 
 const program = '/usr/sbin/nagios4'
 

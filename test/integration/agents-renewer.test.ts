@@ -5,13 +5,11 @@ import { timesWithLifetime } from '../agents/address/times.ts'
 import { descendantsOf, isAlive, numbersOf } from '../hosts/processes.ts'
 import { sleep } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { outlastKeeper } from './keeperLab.ts'
 import {
   changes,
   crash,
   isThere,
   keepRenewing,
-  lab,
   lookAtRenewer,
   newManager,
   onClient,
@@ -25,15 +23,17 @@ import {
   standInForBeat,
   startBriefly,
   startRenewer,
+  testbed,
   timing,
-  useLeaseLab,
+  useLeaseTestbed,
   v4,
   v6,
   whole,
-} from './leaseLab.ts'
+} from './leaseTestbed.ts'
+import { outlastKeeper } from './ownKeeper.ts'
 
 const withNft = needs('nftables')
-useLeaseLab()
+useLeaseTestbed()
 
 const both = () => Promise.all([pings(v4.address), pings(v6.address)])
 
@@ -54,8 +54,8 @@ async function leaveToBeat(...addresses: Parameters<typeof startBriefly>): Promi
   const beat = await standInForBeat()
   const stop = beat.extend()
   const untilMs = whole()
-  expect(await lab.host.addresses.add(addresses, untilMs)).toEqual({ ok: true })
-  lab.host.close()
+  expect(await testbed.host.addresses.add(addresses, untilMs)).toEqual({ ok: true })
+  testbed.host.close()
   return () => Math.max(untilMs, stop())
 }
 
@@ -77,7 +77,7 @@ describe('without a manager', withNft, () => {
     await newManager([], timesWithLifetime(3))
     const beat = await standInForBeat()
     await startBriefly(v4)
-    lab.host.close()
+    testbed.host.close()
     for (let round = 0; round < 12; round++) {
       beat.tell(`until ${Math.floor(nowMs() + 3_500)}`)
       await sleep(500)
@@ -99,7 +99,7 @@ describe('without a manager', withNft, () => {
   test('after the end of the lease, neither a flush nor a late extension revives an address', async () => {
     const beat = await standInForBeat()
     const untilMs = await startBriefly(v4)
-    lab.host.close()
+    testbed.host.close()
     process.kill(renewerPid(), 'SIGSTOP')
     await past(untilMs)
     expect([await pings(v4.address), await isThere(v4.address)]).toEqual([false, true])
@@ -128,8 +128,8 @@ describe('without a manager', withNft, () => {
   test('a long lease has no gap, although the rules have few long timers', async () => {
     await newManager([], { ...timing, keepaliveMs: 100, deadtimeMs: 1_000 })
     const untilMs = nowMs() + 5_000
-    await lab.host.addresses.add([v4], untilMs)
-    lab.host.close()
+    await testbed.host.addresses.add([v4], untilMs)
+    testbed.host.close()
     await sleep(untilMs - 800 - nowMs())
     expect((await lookAtRenewer()).silentAtMs).toBe(0)
   })
@@ -137,7 +137,7 @@ describe('without a manager', withNft, () => {
   test('the renewer ends with its children when it has nothing to keep', async () => {
     const untilMs = await startBriefly(v4)
     const all = [renewerPid(), ...descendantsOf(renewerPid())]
-    lab.host.close()
+    testbed.host.close()
     await past(untilMs)
     await expect.poll(() => all.map(isAlive)).toEqual([false, false, false])
     expect(await isThere(v4.address)).toBe(false)
@@ -148,9 +148,9 @@ describe('the lines of tandem-beat', withNft, () => {
   test('`cut` shortens the lease; `until` and the manager do not', async () => {
     const beat = await standInForBeat()
     const longMs = Math.floor(nowMs() + 11_000)
-    await lab.host.addresses.add([v4], longMs)
+    await testbed.host.addresses.add([v4], longMs)
     beat.tell(`until ${Math.floor(nowMs())}`)
-    await lab.host.addresses.renew(Number.NEGATIVE_INFINITY)
+    await testbed.host.addresses.renew(Number.NEGATIVE_INFINITY)
     expect((await lookAtRenewer()).untilMs).toBe(longMs)
     const untilMs = Math.floor(nowMs() + 2_000)
     beat.tell(`cut ${untilMs}`)
@@ -162,7 +162,7 @@ describe('the lines of tandem-beat', withNft, () => {
 
   test('nonsense and the orders of a manager are ignored, and no lease is longer than 12 s', async () => {
     const beat = await standInForBeat()
-    await lab.host.addresses.add([v4], whole())
+    await testbed.host.addresses.add([v4], whole())
     const [first, before] = [renewerPid(), await lookAtRenewer()]
     for (const line of [
       '',
@@ -199,14 +199,14 @@ describe('the lines of tandem-beat', withNft, () => {
   ] as const)('`ping` is confirmed only if %s answers, and with the time of the question', async ([node, deaf]) => {
     const beat = await standInForBeat()
     const pinged = () => beat.heard.flatMap(line => Number(/^pinged (\d+)$/.exec(line)?.[1]) || [])
-    lab.host.addresses.usePingNodes([node])
-    await lab.host.addresses.renew(0)
+    testbed.host.addresses.usePingNodes([node])
+    await testbed.host.addresses.renew(0)
     await onClient(`echo 1 >/proc/sys/net/${deaf}`)
     beat.tell('ping')
     // Neither a question of the ping node is an answer, nor an answer to another program.
     await onClient(`ping -c 2 -i 0.3 ${node.replace(/2$/, '1')}; echo 0 >/proc/sys/net/${deaf}`)
     await onServer(`ping -c 1 ${node}`)
-    await outlastKeeper(lab.host, 200)
+    await outlastKeeper(testbed.host, 200)
     expect(pinged()).toEqual([])
     const askedMs = Math.floor(nowMs())
     beat.tell('ping')
@@ -214,7 +214,7 @@ describe('the lines of tandem-beat', withNft, () => {
     expect(pinged()[0]).toBeGreaterThanOrEqual(askedMs)
     expect(pinged()[0]).toBeLessThanOrEqual(nowMs())
     // The questions of a client do not even reach the renewer.
-    lab.host.close()
+    testbed.host.close()
     process.kill(renewerPid(), 'SIGSTOP')
     await onClient(`ping -c 1 ${node.replace(/2$/, '1')}`)
     expect(await onServer('ss --raw --all --numeric --no-header')).toMatch(/^UNCONN +0 [^\n]*\n$/)
@@ -224,24 +224,24 @@ describe('the lines of tandem-beat', withNft, () => {
 describe('a process that fails', withNft, () => {
   test.for(['SIGKILL', 'SIGSTOP'])('the renewer is replaced after %s, and the address stays', async signal => {
     const untilMs = whole()
-    await lab.host.addresses.add([v4], untilMs)
+    await testbed.host.addresses.add([v4], untilMs)
     keepRenewing()
     const all = [renewerPid(), ...descendantsOf(renewerPid())]
     process.kill(all[0]!, signal)
     await past(untilMs)
     await renewed(v4.address)
     expect([await pings(v4.address), changes(), all.map(isAlive)]).toEqual([true, [], [false, false, false]])
-    expect(lab.reports).toContainEqual({
+    expect(testbed.reports).toContainEqual({
       type: 'note',
       text: expect.stringMatching(/^tandem-lease .* starts it again$/),
     })
   })
 
   test('a renewer that pauses for a tenth of the lease is not replaced', async () => {
-    await lab.host.addresses.add([v4], whole())
+    await testbed.host.addresses.add([v4], whole())
     const first = renewerPid()
     process.kill(first, 'SIGSTOP')
-    const renewal = lab.host.addresses.renew(whole())
+    const renewal = testbed.host.addresses.renew(whole())
     await sleep(500)
     expect(isAlive(first)).toBe(true)
     process.kill(first, 'SIGCONT')
@@ -251,7 +251,7 @@ describe('a process that fails', withNft, () => {
 
   test('a frozen child dies with the renewer, so that it cannot add an address again', async () => {
     await startBriefly(v4)
-    lab.host.close()
+    testbed.host.close()
     const [child] = descendantsOf(renewerPid()) as [number]
     process.kill(child, 'SIGSTOP')
     process.kill(renewerPid(), 'SIGKILL')
@@ -265,8 +265,8 @@ describe('a process that fails', withNft, () => {
   test('a frozen child does not delay the removal after a flush', async () => {
     await newManager([], { ...timing, deadtimeMs: 200_000 }) // a child that only waits gets 30 s
     const untilMs = nowMs() + 2_000
-    await lab.host.addresses.add([v4], untilMs)
-    lab.host.close()
+    await testbed.host.addresses.add([v4], untilMs)
+    testbed.host.close()
     await onServer('nft flush ruleset')
     await sleep(500)
     process.kill(descendantsOf(renewerPid())[0]!, 'SIGSTOP')
@@ -294,7 +294,7 @@ describe('a process that fails', withNft, () => {
 
   test('it leaves an address alone that was stopped before', async () => {
     await startBriefly(v4)
-    await lab.host.addresses.remove([v4])
+    await testbed.host.addresses.remove([v4])
     await expect.poll(async () => (await lookAtRenewer()).kept).toEqual([])
     await crash()
     await onServer(`nft flush ruleset; ip addr add ${v4.address}/32 dev eth0 preferred_lft 0`)
@@ -305,7 +305,7 @@ describe('a process that fails', withNft, () => {
 
   test('a run folder on a disk that hangs delays no renewal', async () => {
     await crash()
-    lab.launcher = ['perl', '-e', 'BEGIN { *CORE::GLOBAL::sysseek = sub (*$$) { sleep 60 } } do shift']
+    testbed.launcher = ['perl', '-e', 'BEGIN { *CORE::GLOBAL::sysseek = sub (*$$) { sleep 60 } } do shift']
     await newManager()
     const untilMs = await startBriefly(v4)
     const first = renewerPid()
@@ -328,7 +328,7 @@ describe('a process that fails', withNft, () => {
     ['forever', 'a lease by lifetime', timesWithLifetime(5)],
   ] as const)('an address that gets the lifetime %s while the child is away has %s again', async ([valid, , times]) => {
     await newManager([], times)
-    await lab.host.addresses.add([v4], whole())
+    await testbed.host.addresses.add([v4], whole())
     const [child] = descendantsOf(renewerPid()) as [number]
     // The renewer waits too: it would replace a frozen child before the change.
     for (const pid of [renewerPid(), child]) process.kill(pid, 'SIGSTOP')
@@ -344,17 +344,17 @@ describe('a process that fails', withNft, () => {
 describe('a lease by lifetime', withNft, () => {
   test('a second address that begins with a short lifetime is renewed in time', async () => {
     await newManager([], timesWithLifetime(30))
-    await lab.host.addresses.add([v4], nowMs() + 30_000)
-    await outlastKeeper(lab.host, 500)
+    await testbed.host.addresses.add([v4], nowMs() + 30_000)
+    await outlastKeeper(testbed.host, 500)
     await startBriefly(other)
-    await outlastKeeper(lab.host, 4_500)
+    await outlastKeeper(testbed.host, 4_500)
     expect([await isThere(other.address), changes()]).toEqual([true, []])
   })
 
   test('no lifetime outlasts the lease', async () => {
     await newManager([], timesWithLifetime(30))
-    await lab.host.addresses.add([v4], nowMs() + 5_900)
-    await lab.host.addresses.renew(nowMs() + 9_900)
+    await testbed.host.addresses.add([v4], nowMs() + 5_900)
+    await testbed.host.addresses.renew(nowMs() + 9_900)
     await expect.poll(() => shown(v4.address)).toMatch(/valid_lft [6-9]sec/)
   })
 })
@@ -364,27 +364,27 @@ describe('memory', withNft, () => {
 
   async function start(launcher: readonly string[]): Promise<void> {
     await crash()
-    lab.launcher = launcher
+    testbed.launcher = launcher
     await newManager([], timing, true)
     await standInForBeat()
     keepRenewing()
-    await lab.host.addresses.add([v4], whole())
+    await testbed.host.addresses.add([v4], whole())
   }
 
   test('that of the renewer and the files of tandem-beat are locked', async () => {
     await start([])
-    await expect.poll(() => lab.host.addresses.lockedMemory()?.lockedKiB).toBeGreaterThan(20_000)
+    await expect.poll(() => testbed.host.addresses.lockedMemory()?.lockedKiB).toBeGreaterThan(20_000)
     const locked = [renewerPid(), ...descendantsOf(renewerPid())].map(lockedKiB)
     // Nothing waits for the child that writes the list.
     expect(locked.map(kiB => kiB > 0)).toEqual([true, true, false, true])
     expect(Math.max(...locked)).toBeGreaterThan(20_000)
-    expect(lab.host.addresses.lockedMemory()?.whyUnlocked).toBeUndefined()
+    expect(testbed.host.addresses.lockedMemory()?.whyUnlocked).toBeUndefined()
   })
 
   test('without the right to lock it, the reason is reported, and the lease works', async () => {
     await start(['prlimit', '--memlock=0', 'setpriv', '--bounding-set', '-ipc_lock'])
     await renewed(v4.address)
-    expect(lab.host.addresses.lockedMemory()).toEqual({ lockedKiB: 0, whyUnlocked: 'Operation not permitted' })
+    expect(testbed.host.addresses.lockedMemory()).toEqual({ lockedKiB: 0, whyUnlocked: 'Operation not permitted' })
     expect(await pings(v4.address)).toBe(true)
   })
 })

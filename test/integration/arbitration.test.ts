@@ -2,36 +2,42 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { nowMs } from '../../src/system/clock.ts'
 import { patienceMs, signal, sleep, until } from '../hosts/shell.ts'
-import { type ArbitrationLab, type Driver, type DriverEvent, openArbitrationLab, untilEnded } from './arbitrationLab.ts'
+import {
+  type ArbitrationTestbed,
+  type Driver,
+  type DriverEvent,
+  openArbitrationTestbed,
+  untilEnded,
+} from './arbitrationTestbed.ts'
 
-let lab: ArbitrationLab
+let testbed: ArbitrationTestbed
 let driver: Driver
 
 beforeAll(async () => {
-  lab = await openArbitrationLab()
+  testbed = await openArbitrationTestbed()
 })
-afterAll(() => lab?.close())
+afterAll(() => testbed?.close())
 beforeEach(async () => {
-  driver = await lab.start()
+  driver = await testbed.start()
 })
 afterEach(async () => {
-  await lab.stopDrivers()
-  await lab.inside(
+  await testbed.stopDrivers()
+  await testbed.inside(
     'there',
     'ip addr flush dev eth0; ip addr add 10.79.0.2/24 dev eth0; ip addr add fd79::2/64 dev eth0 nodad',
   )
-  await lab.inside(
+  await testbed.inside(
     'there',
     'echo 0 >/proc/sys/net/ipv4/icmp_echo_ignore_all; echo 0 >/proc/sys/net/ipv6/icmp/echo_ignore_all',
   )
-  await lab.inside(
+  await testbed.inside(
     'gateway',
     'echo 0 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip link set eth0 up; ip addr replace fd79::3/64 dev eth0 nodad',
   )
-  await lab.inside('here', 'ip neigh flush dev eth0')
+  await testbed.inside('here', 'ip neigh flush dev eth0')
   for (const host of ['here', 'there', 'gateway'] as const) {
-    await lab.port(host, 'up')
-    await lab.heal(host)
+    await testbed.port(host, 'up')
+    await testbed.heal(host)
   }
 })
 
@@ -69,27 +75,27 @@ describe('ping nodes', () => {
   test('do not answer while their interface is down, and answer again afterwards', async () => {
     openPings(gateway, { name: 'there', addresses: ['10.79.0.2'] })
     await untilMore('gw', 2)
-    await lab.inside('gateway', 'ip link set eth0 down')
+    await testbed.inside('gateway', 'ip link set eth0 down')
     const downAtMs = nowMs()
     await untilMore('there', 8)
     for (const { atMs } of pingsOf('gw')) expect(atMs!).toBeLessThanOrEqual(downAtMs)
-    await lab.inside('gateway', 'ip link set eth0 up')
+    await testbed.inside('gateway', 'ip link set eth0 up')
     await untilMore('gw', 2)
   })
 
   test('an answer that a stopped program reads late keeps the time of its probe', async () => {
-    const mac = (await lab.inside('gateway', 'ip -o link show eth0')).split('link/ether ')[1]!.slice(0, 17)
-    await lab.inside('gateway', 'echo 8 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip neigh flush dev eth0')
-    await lab.inside('here', 'ip neigh flush dev eth0')
+    const mac = (await testbed.inside('gateway', 'ip -o link show eth0')).split('link/ether ')[1]!.slice(0, 17)
+    await testbed.inside('gateway', 'echo 8 >/proc/sys/net/ipv4/conf/all/arp_ignore; ip neigh flush dev eth0')
+    await testbed.inside('here', 'ip neigh flush dev eth0')
     const beforeMs = nowMs()
     driver.order({ do: 'open-pings', pings: [gateway], keepaliveMs: 20_000 })
     const ping = (): number | undefined => driver.children().find(({ command }) => command.endsWith('probe ask'))?.pid
     await until('a probe that waits for ARP', patienceMs, async () =>
-      (await lab.inside('here', 'ip neigh show 10.79.0.3 dev eth0')).includes('INCOMPLETE'),
+      (await testbed.inside('here', 'ip neigh show 10.79.0.3 dev eth0')).includes('INCOMPLETE'),
     )
     signal(ping()!, 'SIGSTOP')
     const stoppedMs = nowMs()
-    await lab.inside('here', `ip neigh replace 10.79.0.3 lladdr ${mac} dev eth0`)
+    await testbed.inside('here', `ip neigh replace 10.79.0.3 lladdr ${mac} dev eth0`)
     await sleep(2_500)
     expect(eventsOf('ping')).toEqual([])
     signal(ping()!, 'SIGCONT')
@@ -106,7 +112,7 @@ describe('ping nodes', () => {
     const count = eventsOf('ping').length
     signal(driver.process.pid!, 'SIGSTOP')
     await sleep(2_500)
-    await lab.cut('gateway') // so no answer can arrive after `stoppedMs`
+    await testbed.cut('gateway') // so no answer can arrive after `stoppedMs`
     const stoppedMs = nowMs()
     signal(driver.process.pid!, 'SIGCONT')
     await until(
@@ -177,14 +183,14 @@ describe('the check of a silent node', () => {
     return eventsOf('asked')[0]!
   }
   const ignorePings = (): Promise<string> =>
-    lab.inside(
+    testbed.inside(
       'there',
       'echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all; echo 1 >/proc/sys/net/ipv6/icmp/echo_ignore_all',
     )
 
   test('ARP shows that the host still holds a service address, even if it ignores pings, within a second', async () => {
     await ignorePings()
-    await lab.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
+    await testbed.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
     const asked = await ask({ connects: false })
     expect(asked).toMatchObject({
       outcome: 'answered',
@@ -212,7 +218,7 @@ describe('the check of a silent node', () => {
   })
 
   test('works with IPv6 addresses', async () => {
-    await lab.inside('there', 'ip addr add fd79::100/128 dev eth0 nodad')
+    await testbed.inside('there', 'ip addr add fd79::100/128 dev eth0 nodad')
     const asked = await ask({ node: 'unknown.invalid', addresses: ['[fd79::100]/64/eth0'], connects: false })
     expect(asked).toMatchObject({ outcome: 'answered', by: 'fd79::100 answered ping' })
   })
@@ -220,8 +226,8 @@ describe('the check of a silent node', () => {
   test.each([200, 1_000])(
     'a host that is cut off is silent; the check takes a keepalive of %i ms but at least 500 ms, and its result is at most 500 ms late',
     async keepaliveMs => {
-      await lab.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
-      await lab.cut('there')
+      await testbed.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
+      await testbed.cut('there')
       let asked = await ask({ keepaliveMs })
       for (let i = 2; i < 10 && asked.outcome === 'unable'; i += 1) {
         // On a busy machine, the probes may not be sent within a short keepalive. Then check again.
@@ -238,7 +244,7 @@ describe('the check of a silent node', () => {
   )
 
   test('gives no result without perl', async () => {
-    await lab.cut('there')
+    await testbed.cut('there')
     expect(await ask({ missing: ['perl'] })).toMatchObject({
       outcome: 'unable',
       by: 'ARP for 10.79.0.100 on eth0: perl is not installed; apt-get install perl',
@@ -246,7 +252,7 @@ describe('the check of a silent node', () => {
   })
 
   test('gives no result without perl if the node has only an IPv6 address', async () => {
-    await lab.cut('there')
+    await testbed.cut('there')
     expect(await ask({ node: 'fd79::2', addresses: [], missing: ['perl'] })).toMatchObject({
       outcome: 'unable',
       by: 'ping fd79::2: perl is not installed; apt-get install perl',
@@ -254,11 +260,11 @@ describe('the check of a silent node', () => {
   })
 
   test('gives no result if the interface has no carrier', async () => {
-    await lab.port('here', 'down')
+    await testbed.port('here', 'down')
     await until(
       'the report of the kernel',
       patienceMs,
-      async () => !(await lab.inside('here', 'ip link show eth0')).includes('state UP'),
+      async () => !(await testbed.inside('here', 'ip link show eth0')).includes('state UP'),
     )
     expect(await ask()).toMatchObject({ outcome: 'unable', by: '10.79.0.100: eth0 is down or has no carrier' })
   })
@@ -266,10 +272,10 @@ describe('the check of a silent node', () => {
   test('gives no result if the carrier is lost during the check', async () => {
     driver.order({ do: 'open-peer-check', keepaliveMs: 1_000, node: '10.79.0.2', addresses: [service] })
     await untilEvents('opened', 1)
-    await lab.cut('there')
+    await testbed.cut('there')
     driver.order({ do: 'check-peer', node: '10.79.0.2', addresses: [service] })
     await until('a probe', patienceMs, () => driver.children().some(({ command }) => /probe ask$/.test(command)), 5)
-    await lab.port('here', 'down')
+    await testbed.port('here', 'down')
     await until('the result of the check', patienceMs, () => eventsOf('asked').length > 0)
     expect(eventsOf('asked')[0]).toMatchObject({
       outcome: 'unable',
@@ -278,25 +284,25 @@ describe('the check of a silent node', () => {
   })
 
   test('works through an interface without an own address', async () => {
-    await lab.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
-    await lab.inside('here', 'ip addr flush dev eth0')
+    await testbed.inside('there', 'ip addr add 10.79.0.100/32 dev eth0')
+    await testbed.inside('here', 'ip addr flush dev eth0')
     try {
       expect(await ask({ connects: false })).toMatchObject({ outcome: 'answered', by: expect.stringContaining('ARP') })
     } finally {
-      await lab.inside('here', 'ip addr add 10.79.0.1/24 dev eth0; ip addr add fd79::1/64 dev eth0 nodad')
+      await testbed.inside('here', 'ip addr add 10.79.0.1/24 dev eth0; ip addr add fd79::1/64 dev eth0 nodad')
     }
   })
 })
 
 test('a change of carrier on a service interface is reported once', async () => {
-  driver.order({ do: 'watch-carrier', runDir: lab.dir, addresses: ['10.79.0.100'] })
+  driver.order({ do: 'watch-carrier', runDir: testbed.dir, addresses: ['10.79.0.100'] })
   await until('the probe', patienceMs, () => eventsOf('probed').length > 0)
   await untilEvents('listed', 2) // the second list is made when ip monitor runs
   expect(eventsOf('carrier')).toEqual([])
   const changes = (): string[] => eventsOf('carrier').map(({ device, up }) => `${device} ${up ? 'up' : 'down'}`)
-  await lab.port('here', 'down')
+  await testbed.port('here', 'down')
   await until('no carrier', patienceMs, () => changes().length === 1)
-  await lab.port('here', 'up')
+  await testbed.port('here', 'up')
   await until('carrier again', patienceMs, () => changes().length === 2)
   expect(changes()).toEqual(['eth0 down', 'eth0 up'])
 })

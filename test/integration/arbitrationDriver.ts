@@ -14,7 +14,7 @@ import { openLocalResources } from '../../src/daemon/resources/localResources.ts
 import { monotonicClock, nowMs } from '../../src/system/clock.ts'
 import { realChild } from '../../src/system/longLived.ts'
 import { realProbe, tryConnect } from '../../src/system/probe.ts'
-import type { Order } from './arbitrationLab.ts'
+import type { Order } from './arbitrationTestbed.ts'
 
 const print = (event: object): void => void process.stdout.write(`${JSON.stringify({ ...event, nowMs: nowMs() })}\n`)
 const timing = (keepaliveMs: number) => ({ keepaliveMs, warntimeMs: 3_000, deadtimeMs: 10_000, initdeadMs: 20_000 })

@@ -12,30 +12,30 @@ import { quiet } from '../membership/beat-world.ts'
 import {
   addressOf,
   type Beat,
+  type BeatTestbed,
   connectManager,
   type HostName,
   hostNames,
-  type Lab,
   linksOf,
   type Manager,
-  makeLab,
   mcast,
   nowMs,
   ofType,
+  openBeatTestbed,
   peerOf,
   settingsOf,
   startHeartbeats,
   timing,
   ucast,
-} from './beatLab.ts'
+} from './beatTestbed.ts'
 
-let lab: Lab
+let testbed: BeatTestbed
 let running: { beat: Beat; manager: Manager }[] = []
 
 beforeAll(async () => {
-  lab = await makeLab()
+  testbed = await openBeatTestbed()
 })
-afterAll(() => lab?.remove())
+afterAll(() => testbed?.remove())
 afterEach(async () => {
   for (const { beat, manager } of running) {
     manager.close()
@@ -48,7 +48,7 @@ afterEach(async () => {
 type Node = { name: HostName; beat: Beat; manager: Manager }
 
 async function launch(name: HostName, runDir?: string): Promise<Node> {
-  const beat = await lab.start(name, runDir)
+  const beat = await testbed.start(name, runDir)
   const manager = await connectManager(beat)
   running.push({ beat, manager })
   return { name, beat, manager }
@@ -134,14 +134,14 @@ describe('two heartbeat processes hear each other', () => {
     const links = [mcast('225.0.0.7', 'eth0'), mcast('225.0.0.7', 'eth1')]
     const { alice, bob } = await startPair(() => links)
     const from = alice.manager.lines.length
-    lab.setDown('bob', 1)
+    testbed.setDown('bob', 1)
     const down = await alice.manager.until(
       'loss',
       ofType('link', line => !line.up),
       from,
     )
     expect(down.link).toBe(links[1]!.name)
-    lab.setUp('bob', 1)
+    testbed.setUp('bob', 1)
     expect((await bob.manager.stats()).peers[0]!.paths[0]!.up).toBe(true)
   })
 
@@ -201,7 +201,7 @@ describe('the read mark messages to the manager', () => {
 describe('invalid input and keys', () => {
   test('random, oversized and wrongly signed datagrams are counted by reason and change nothing', async () => {
     const { alice, bob } = await startPair(() => [linksOf['bcast']!('alice')])
-    const script = join(lab.dir, 'junk.mjs')
+    const script = join(testbed.dir, 'junk.mjs')
     writeFileSync(
       script,
       `import { createSocket } from 'node:dgram'
@@ -217,7 +217,7 @@ describe('invalid input and keys', () => {
          socket.close()
        })`,
     )
-    lab.run('bob', process.execPath, script)
+    testbed.run('bob', process.execPath, script)
     const trouble = await alice.manager.until(
       'trouble',
       ofType('trouble', line => line.code === 'wrong-key'),
@@ -241,7 +241,7 @@ describe('invalid input and keys', () => {
     const { alice, bob } = await startPair(name => [linksOf['ucast']!(name)])
     const from = alice.manager.lines.length
     const script = join(import.meta.dirname, 'icmp.pl')
-    lab.run('bob', 'perl', script, addressOf('alice'), addressOf('bob'), '694', code, '100', '1.5')
+    testbed.run('bob', 'perl', script, addressOf('alice'), addressOf('bob'), '694', code, '100', '1.5')
     expect((await alice.manager.stats()).links).toMatchObject([{ open: true, sendErrors: 0 }])
     expect(alice.manager.lines.slice(from).filter(ofType('trouble'))).toEqual([])
     for (const node of [alice, bob]) expect((await node.manager.stats()).peers[0]!.paths).toMatchObject([{ lost: 0 }])
@@ -306,7 +306,7 @@ describe('interfaces', () => {
         ofType('link', line => line.link === link && line.up),
       )
     let from = alice.manager.lines.length
-    lab.setDown('alice', 1)
+    testbed.setDown('alice', 1)
     for (const link of eth1) {
       await alice.manager.until(
         `${link} lost`,
@@ -320,7 +320,7 @@ describe('interfaces', () => {
       )
     }
     from = alice.manager.lines.length
-    lab.setUp('alice', 1)
+    testbed.setUp('alice', 1)
     for (const link of eth1) {
       await alice.manager.until(
         `${link} back`,
@@ -343,14 +343,14 @@ describe('interfaces', () => {
     const create = (): void => {
       const end = (name: HostName) => ['eth2', 'address', name === 'alice' ? '02:00:00:00:00:01' : '02:00:00:00:00:02']
       const bob = String(nodes[1]!.beat.process.pid)
-      lab.run('alice', 'ip', 'link', 'add', ...end('alice'), 'type', 'veth', 'peer', ...end('bob'), 'netns', bob)
+      testbed.run('alice', 'ip', 'link', 'add', ...end('alice'), 'type', 'veth', 'peer', ...end('bob'), 'netns', bob)
       for (const name of hostNames) {
-        lab.run(name, 'ip', 'addr', 'add', `${addressOf(name, 2)}/24`, 'dev', 'eth2')
-        lab.setUp(name, 2)
+        testbed.run(name, 'ip', 'addr', 'add', `${addressOf(name, 2)}/24`, 'dev', 'eth2')
+        testbed.setUp(name, 2)
       }
     }
     create()
-    onTestFinished(() => void lab.run('alice', 'ip', 'link', 'delete', 'eth2'))
+    onTestFinished(() => void testbed.run('alice', 'ip', 'link', 'delete', 'eth2'))
     const links = (name: HostName) => [
       mcast('225.0.0.7', 'eth2'),
       mcast('ff02::7:7', 'eth2'),
@@ -367,7 +367,7 @@ describe('interfaces', () => {
       )
     await untilAllHave(3)
     for (const { beat } of nodes) beat.process.kill('SIGSTOP')
-    lab.run('alice', 'ip', 'link', 'delete', 'eth2')
+    testbed.run('alice', 'ip', 'link', 'delete', 'eth2')
     create()
     for (const { beat } of nodes) beat.process.kill('SIGCONT')
     const most = Math.max(...(await Promise.all(nodes.map(received))).flat())
@@ -396,7 +396,7 @@ describe('the heartbeat process', () => {
     const next = await connectManager(alice.beat)
     running.push({ beat: alice.beat, manager: next })
     const hello = await next.until('hello', ofType('hello'))
-    const realtime = lab.run('alice', 'chrt', '-p', String(hello.pid)).includes('SCHED_RR')
+    const realtime = testbed.run('alice', 'chrt', '-p', String(hello.pid)).includes('SCHED_RR')
     expect(hello).toMatchObject({ hasSettings: true, gen: 1, realtime })
     expect(hello.boot).toMatch(/^[0-9a-f]{32}$/)
     await next.until(
@@ -474,7 +474,7 @@ describe('the heartbeat process', () => {
 
   test('replaces the socket of a process that has died, and exits if another process answers on it', async () => {
     const first = await launch('alice')
-    const second = await lab.start('alice', first.beat.runDir)
+    const second = await testbed.start('alice', first.beat.runDir)
     expect(await second.ended).toBe(1)
     expect(second.errors()).toContain('another tandem-beat already runs')
     first.beat.process.kill('SIGKILL')
@@ -485,7 +485,7 @@ describe('the heartbeat process', () => {
   })
 
   test('starts if the run folder has no room for the pid file', async () => {
-    const runDir = join(lab.dir, 'full')
+    const runDir = join(testbed.dir, 'full')
     mkdirSync(join(runDir, 'beat.pid'), { recursive: true }) // fails like a full disk
     const { beat, manager } = await launch('alice', runDir)
     await manager.until('hello', ofType('hello'))
@@ -493,11 +493,11 @@ describe('the heartbeat process', () => {
   })
 
   test('exits with an error if its run folder is missing or if it cannot listen there', async () => {
-    const beat = await lab.start('alice', join(lab.dir, 'nowhere'))
+    const beat = await testbed.start('alice', join(testbed.dir, 'nowhere'))
     expect(await beat.ended).toBe(1)
     expect(beat.errors()).toContain('tandem-beat:')
-    const server = createServer().listen(join(lab.dir, 'beat.sock'))
-    const taken = await lab.start('alice', lab.dir)
+    const server = createServer().listen(join(testbed.dir, 'beat.sock'))
+    const taken = await testbed.start('alice', testbed.dir)
     expect(await taken.ended).toBe(1)
     server.close()
   })

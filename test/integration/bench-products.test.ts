@@ -9,8 +9,8 @@ import { keepalived } from '../../bench/products/keepalived.ts'
 import { pacemaker } from '../../bench/products/pacemaker.ts'
 import { tandemWithCheck, tandemWithService } from '../../bench/products/tandem.ts'
 import { runIn } from '../hosts/host.ts'
-import { openLab } from '../hosts/lab.ts'
 import { patienceMs, peek, until } from '../hosts/shell.ts'
+import { openTestbed } from '../hosts/testbed.ts'
 import { needs, needsNow, program } from '../needs.ts'
 
 const root = process.cwd()
@@ -37,11 +37,11 @@ test.for([keepalived(root), pacemaker(root), tandemWithCheck(root)])(
 )
 
 test('a confined daemon writes only to the folders of its host, and may neither reboot nor mount', async () => {
-  const lab = await openLab({ names: ['alpha'], observerScript: 'test/hosts/observer.pl' })
-  onTestFinished(lab.close)
-  const host = lab.hosts[0]!
+  const testbed = await openTestbed({ names: ['alpha'], observerScript: 'test/hosts/observer.pl' })
+  onTestFinished(testbed.close)
+  const host = testbed.hosts[0]!
   await seal(host, ['/var/log'])
-  const paths = [lab.dir, '/etc', '/sys', '/proc/sys/kernel/sysrq', '/proc/sysrq-trigger', '/run', '/var/log']
+  const paths = [testbed.dir, '/etc', '/sys', '/proc/sys/kernel/sysrq', '/proc/sysrq-trigger', '/run', '/var/log']
   const writable = await runIn(host, ['sh', '-c', 'for one; do ! [ -w "$one" ] || echo "$one"; done', 'sh', ...paths])
   expect(writable).toBe('/run\n/var/log\n')
 

@@ -7,10 +7,10 @@ import { nowMs } from '../hosts/shell.ts'
 import { startWebServers } from '../hosts/web.ts'
 import { needs } from '../needs.ts'
 import { options } from '../suite.ts'
-import { logFromNow, sleep, type TestNode } from './nodeLab.ts'
+import { logFromNow, sleep, type TestNode } from './nodeTestbed.ts'
 import { proxyFiles, startProxy } from './proxies.ts'
 import { holders, nft, otherThan, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const { minutes = 30, loops = 4 } = options as { minutes?: number; loops?: number }
 
@@ -26,7 +26,7 @@ test(
   `${minutes} minutes at deadtime 1 beside ${loops} busy loops: no move, and no packet dropped`,
   needs('haproxy', 'nftables'),
   async () => {
-    onTestFinished(await startWebServers(lab.lan))
+    onTestFinished(await startWebServers(testbed.lan))
     for (const node of [alpha, beta]) await startProxy(node)
     startPair({ ...proxyFiles, haresources: proxyFiles.haresources.replace('/eth0', `/eth0 ${service.ipv6}/64/eth0`) })
     const active = await untilSettled()

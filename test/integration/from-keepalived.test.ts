@@ -3,8 +3,8 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
-import { configure, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { configure, runs, startDaemon, type TestNode, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 /** haresources, agents.ini and resource.d/notify. */
 const blocks = [
@@ -36,7 +36,7 @@ test('the address follows the old check script, and the old notify script hears 
       haresources,
       agentsIni,
     })
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
   await untilStatus(alpha, 'the start', runs('lb', 'alpha'))

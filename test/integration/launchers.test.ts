@@ -10,8 +10,19 @@ import { daemonsOf, startTandemd } from '../hosts/daemons.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { asUnit } from '../hosts/installed.ts'
 import { procLink } from '../hosts/processes.ts'
-import { configure, log, powerLoss, runIn, runs, serves, type TestNode, until, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import {
+  configure,
+  log,
+  powerLoss,
+  runIn,
+  runs,
+  serves,
+  type TestNode,
+  until,
+  untilStatus,
+  well,
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const bin = resolve('bin')
 const nodeJs = process.env['TANDEM_TEST_NODE'] ?? process.execPath
@@ -28,7 +39,7 @@ interface Ran {
 /** With pipefail, the exit code is that of the launcher. */
 const shell = (script: string): Promise<Ran> =>
   new Promise(done => {
-    const options = { env: { PATH: `${bin}:${PATH}` }, cwd: lab.dir, maxBuffer: 1 << 26, timeout: 50_000 }
+    const options = { env: { PATH: `${bin}:${PATH}` }, cwd: testbed.dir, maxBuffer: 1 << 26, timeout: 50_000 }
     execFile('bash', ['--norc', '-o', 'pipefail', '-c', script], options, (error, out, err) =>
       done({ code: error === null ? 0 : error.code, out, err }),
     )
@@ -90,8 +101,8 @@ describe('long output', () => {
   beforeAll(() => {
     const record = { v: 1, time: '2026-01-01T00:00:00.000Z', boot: 'b', node: 'alpha', code: 'ordered', level: 'info' }
     const lines = Array.from({ length: 3000 }, (_, atMs) => JSON.stringify({ ...record, atMs, text: 'ü'.repeat(40) }))
-    mkdirSync(join(lab.dir, 'long'))
-    writeFileSync(join(lab.dir, 'long/records.jsonl'), `${lines.join('\n')}\n`)
+    mkdirSync(join(testbed.dir, 'long'))
+    writeFileSync(join(testbed.dir, 'long/records.jsonl'), `${lines.join('\n')}\n`)
   })
 
   test('arrives in a pipe as in a file, with stderr in its place', async () => {
@@ -149,7 +160,7 @@ test('a pair moves its group, serves the page and fails over', async () => {
   expect(await runIn(alpha.host, ['env', `PATH=${PATH}`, 'sh', '-c', watch])).toBe('{')
 
   const beatLog = readFileSync(join(beta.runDir, 'beat.log'), 'utf8')
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(alpha, 'the take-over', runs('web', 'alpha'), 30_000)
   expect(log(alpha) + log(beta) + beatLog).not.toMatch(/Warning:|Deprecat/)
 })

@@ -2,8 +2,8 @@
 import { chownSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { configure, quickPair, runs, startDaemon, type, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { configure, quickPair, runs, startDaemon, type, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
@@ -16,7 +16,7 @@ test('the node starts and serves; the status has an error until its cure is type
       haCf: quickPair + (node === alpha ? `respawn root ${program}\n` : ''),
       haresources: 'alpha svc::web\n',
     })
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   const status = await untilStatus(alpha, 'the group runs', runs('svc::web', 'alpha'))
   expect(existsSync(`${program}.ran`)).toBe(true)

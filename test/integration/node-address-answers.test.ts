@@ -20,9 +20,9 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { atRouter, limitMs, on, onBoth } from './probeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { atRouter, limitMs, on, onBoth } from './routedPair.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.78.0.100'
 const problem = (status: Status, code: string) => status.problems.find(one => one.code === code)
@@ -32,11 +32,11 @@ const all = (answer: string) => (status: Status) => answers(status)?.every(one =
 const times = 'keepalive 200ms\nwarntime 1\ndeadtime 4\ninitdead 60\n'
 
 useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'new hosts' })
-beforeEach(() => lab.gateway())
+beforeEach(() => testbed.gateway())
 
 function start(more = 'ping 10.78.0.254\n', resources = `${address}/24/eth1`, nodes = [alpha, beta]): Promise<void> {
   const haCf = `${times}bcast eth0\nauto_failback off\nnode ${nodes.map(({ name }) => name).join(' ')}\n${more}`
-  return startNodes(lab, nodes, { haCf, haresources: `alpha name=lb ${resources}\n` }, runs('lb', 'alpha'))
+  return startNodes(testbed, nodes, { haCf, haresources: `alpha name=lb ${resources}\n` }, runs('lb', 'alpha'))
 }
 
 const staysQuiet = (ms = 8_000): Promise<void> => outlast([alpha, beta], ms, now => expect(now.problems).toEqual([]))
@@ -48,7 +48,7 @@ test('both nodes say which addresses a client has confirmed, and why not the oth
     expect((await type(node, 'status')).out.replace(/\s+/g, ' ')).toContain(
       `${address} is confirmed by beta; 192.0.2.9 is not confirmed: it is on lo`,
     )
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   const alone = await untilStatus(alpha, 'the doubt', all('unconfirmed'), limitMs)
   expect(group(alone, 'lb').addresses![0]!.why).toBe('no other node is there to ask it')
 })
@@ -96,7 +96,7 @@ test.for([
   needs('nftables'),
   async ([, rule]) => {
     const wall = `table bridge wall { chain one { type filter hook prerouting priority 0; ${rule} drop; }; }`
-    await run(inNetwork(lab.lan, ['nft', wall]))
+    await run(inNetwork(testbed.lan, ['nft', wall]))
     await start('ping 10.78.0.254\nucast eth1 10.78.0.1\nucast eth1 10.78.0.2\n')
     for (const now of await onBoth('the warning', one => !!problem(one, 'UNCONFIRMED'))) {
       expect(problem(now, 'UNCONFIRMED')).toMatchObject({ level: 'warning', fix: expect.stringContaining('provider') })
@@ -104,10 +104,10 @@ test.for([
     }
     expect((await type(alpha, 'clear', 'lb')).code).toBe(0)
     await onBoth('the end', now => !problem(now, 'UNCONFIRMED'))
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the take-over', runs('lb', 'beta'), limitMs)
-    await switchOn(lab)
-    startDaemon(lab, alpha)
+    await switchOn(testbed)
+    startDaemon(testbed, alpha)
     await onBoth('the return', well)
     await outlast([alpha, beta], 8_000, now => expect(problem(now, 'UNCONFIRMED')).toBeUndefined())
   },

@@ -16,8 +16,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
@@ -28,7 +28,7 @@ test.for([
   ['is switched off', disableIpv6(1), disableIpv6(0), 'IPv6 is switched off on eth1; type: sysctl'],
   ['lacks the MTU', 'ip link set eth1 mtu 1200', 'ip link set eth1 mtu 1500', 'eth1 has no IPv6'],
 ] as const)('a node on which IPv6 %s gets no IPv6 address, and says why', async ([, harm, repair, why]) => {
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: 'alpha name=lb [fd78::99]/64/eth1\n' })
+  await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: 'alpha name=lb [fd78::99]/64/eth1\n' })
   await onBeta(harm)
   expect(await type(beta, 'takeover', 'all')).toMatchObject({ code: 4 })
   const status = await untilStatus(beta, 'the group alone', now => group(now, 'lb').state === 'alone')
@@ -40,7 +40,7 @@ test.for([
 })
 
 test('a node that has the address as its own is promised no take-over, and says why', async () => {
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: 'alpha name=lb [fd78::99]/64/eth1\n' })
+  await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: 'alpha name=lb [fd78::99]/64/eth1\n' })
   await ip(beta, 'addr add fd78::99/64 dev eth1 nodad')
   expect(await type(beta, 'takeover', 'all')).toMatchObject({ code: 4 })
   const status = await untilStatus(beta, 'the group alone', now => group(now, 'lb').state === 'alone')
@@ -70,7 +70,7 @@ describe('a route through the only address of an interface', needs('resource-age
     ['the interface was down', downAndUp],
   ] as const)('is back before its next regular check after %s', async ([, harm]) => {
     for (const node of [alpha, beta]) await ip(node, 'addr flush dev eth1')
-    await startNodes(lab, [alpha, beta], {
+    await startNodes(testbed, [alpha, beta], {
       haCf: `${leased}bcast eth0\nauto_failback off\nnode alpha beta\n`,
       haresources: `alpha name=gw data=none 192.0.2.10/24/eth1 ${route}\n`,
       agentsIni: `[${route}]\nmonitor_interval = 1h\n`,

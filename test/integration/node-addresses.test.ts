@@ -21,14 +21,14 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const service = '10.78.0.100'
 const soon = { timeout: 30_000, interval: 250 }
 
 useNodes({ eachTest: 'new hosts' })
-beforeEach(() => lab.gateway())
+beforeEach(() => testbed.gateway())
 
 function write(deadtimeS: number, resource = `${service}/24/eth1`, settings = 'auto_failback on'): void {
   const haCf = `keepalive 500ms\nwarntime 3\ndeadtime ${deadtimeS}\ninitdead 60\nbcast eth0\n${settings}\nnode alpha beta\n`
@@ -37,11 +37,11 @@ function write(deadtimeS: number, resource = `${service}/24/eth1`, settings = 'a
 
 async function start(deadtimeS: number, resource?: string, settings?: string): Promise<void> {
   write(deadtimeS, resource, settings)
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', runs('web', 'alpha'), soon.timeout)
 }
 
-const atSwitch = (words: string): Promise<string> => run(inNetwork(lab.lan, words.split(' ')))
+const atSwitch = (words: string): Promise<string> => run(inNetwork(testbed.lan, words.split(' ')))
 const answers = (address: string): Promise<boolean> =>
   atSwitch(`ping -c1 -W0.5 ${address}`).then(
     () => true,
@@ -98,7 +98,7 @@ test.for([
 ] as const)(
   'after a pause of %s, the node does not announce an address that another one has taken over (%s)',
   async ([who, setting]) => {
-    const sent = await capture(inNetwork(lab.lan, []), port('alpha', 'eth1'), '-Q', 'in', 'arp')
+    const sent = await capture(inNetwork(testbed.lan, []), port('alpha', 'eth1'), '-Q', 'in', 'arp')
     onTestFinished(sent.stop)
     const announcements = (): number => sent.count(/Reply 10\.78\.0\.100 is-at/)
     await start(6, undefined, `auto_failback off\n${setting}`)
@@ -118,7 +118,7 @@ describe('with NetworkManager', needs(networkManager, 'dbus-daemon'), () => {
   const defaultRoute = (): Promise<string> => ip(alpha, 'route show default')
 
   beforeEach(async () => {
-    await startNetworkManager(lab, alpha, 'method=manual\naddress1=10.78.0.1/24,10.78.0.254')
+    await startNetworkManager(testbed, alpha, 'method=manual\naddress1=10.78.0.1/24,10.78.0.254')
     await expect.poll(defaultRoute, soon).toContain('10.78.0.254')
   })
 
@@ -141,7 +141,7 @@ describe('with NetworkManager', needs(networkManager, 'dbus-daemon'), () => {
     await carrier('down')
     await expect.poll(() => hasAddress(alpha, '10.78.0.1'), soon).toBe(false)
     write(6)
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     await untilStatus(alpha, 'a start', ({ groups }) => groups[0]!.on.length > 0, soon.timeout)
     await sleep(2_000)
     await expectRecovery()

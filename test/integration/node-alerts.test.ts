@@ -21,8 +21,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 /** The messages that were sent, each as a file that begins with the name of its node. */
 let inbox: string
@@ -30,25 +30,25 @@ let haCf: string
 
 useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'clean hosts' })
 beforeAll(() => {
-  inbox = join(lab.dir, 'inbox')
+  inbox = join(testbed.dir, 'inbox')
 })
 beforeEach(() => {
   rmSync(inbox, { recursive: true, force: true })
   mkdirSync(inbox)
-  const program = join(lab.dir, 'tell')
+  const program = join(testbed.dir, 'tell')
   // The program that delivers the messages. On the node NAME it fails while the file NAME.down exists.
   const lines = [
     '#!/bin/sh',
-    `[ -e ${lab.dir}/$(uname -n).down ] && exit 75`,
-    `cat >${lab.dir}/$(uname -n).$$ && mv ${lab.dir}/$(uname -n).$$ ${inbox}`,
+    `[ -e ${testbed.dir}/$(uname -n).down ] && exit 75`,
+    `cat >${testbed.dir}/$(uname -n).$$ && mv ${testbed.dir}/$(uname -n).$$ ${inbox}`,
   ]
   writeFileSync(program, `${lines.join('\n')}\n`, { mode: 0o755 })
-  for (const { name } of lab.nodes.values()) rmSync(join(lab.dir, `${name}.down`), { force: true })
+  for (const { name } of testbed.nodes.values()) rmSync(join(testbed.dir, `${name}.down`), { force: true })
   haCf = `${quickPair}alert program ${program}\n`
 })
 
 const startPair = (): Promise<void> =>
-  startNodes(lab, [alpha, beta], { haCf, haresources: 'alpha svc::web\nbeta svc::db\n' })
+  startNodes(testbed, [alpha, beta], { haCf, haresources: 'alpha svc::web\nbeta svc::db\n' })
 
 const sent = (): readonly string[] =>
   readdirSync(inbox).map(file => `${file.split('.')[0]}: ${readFileSync(join(inbox, file), 'utf8').split('\n')[0]}`)
@@ -57,10 +57,10 @@ const untilSent = (count: number): Promise<unknown> =>
 
 test('a node dies and comes back: the other one sends one message', async () => {
   await startPair()
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilSent(1)
-  await switchOn(lab)
-  startDaemon(lab, alpha)
+  await switchOn(testbed)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'both nodes', well, patienceMs)
   await outlast([alpha, beta], 5_000)
   expect(sent()).toEqual(['beta: tandem: svc::web runs on beta (alpha died)'])
@@ -68,7 +68,7 @@ test('a node dies and comes back: the other one sends one message', async () => 
 
 test('an error that both nodes have leads to one message', async () => {
   const files = { haCf: `${haCf}ping 10.77.0.249\n`, haresources: 'alpha svc::web\n' }
-  await startNodes(lab, [alpha, beta], files, now => now.problems.some(({ code }) => code === 'PING'))
+  await startNodes(testbed, [alpha, beta], files, now => now.problems.some(({ code }) => code === 'PING'))
   await until('the message', 60_000 + patienceMs, () => sent().length > 0)
   await outlast([alpha, beta], 15_000)
   expect(sent()).toEqual(['alpha: tandem: svc::web cannot fail over to another node'])
@@ -77,8 +77,8 @@ test('an error that both nodes have leads to one message', async () => {
 
 test('the message waits while all alert lines fail, also over a restart of the manager', async () => {
   await startPair()
-  writeFileSync(join(lab.dir, 'beta.down'), '')
-  await powerLoss(lab, alpha)
+  writeFileSync(join(testbed.dir, 'beta.down'), '')
+  await powerLoss(testbed, alpha)
   const status = await untilStatus(
     beta,
     'a waiting message',
@@ -89,8 +89,8 @@ test('the message waits while all alert lines fail, also over a restart of the m
   expect(await type(beta, 'alert', 'test')).toMatchObject({ code: 1 })
   signal(pidOf(beta, 'tandemd')!, 'SIGKILL')
   await ended(beta.daemon!)
-  rmSync(join(lab.dir, 'beta.down'))
-  startDaemon(lab, beta)
+  rmSync(join(testbed.dir, 'beta.down'))
+  startDaemon(testbed, beta)
   await untilSent(1)
   await untilStatus(beta, 'the group on beta', runs('svc::web', 'beta'))
   await outlast(beta, 5_000)
@@ -100,7 +100,7 @@ test('the message waits while all alert lines fail, also over a restart of the m
 
 test('a group fails on beta: one node reports it, and the other one does if the first one dies too early', async () => {
   await startPair()
-  for (const { name } of [alpha, beta]) writeFileSync(join(lab.dir, `${name}.down`), '')
+  for (const { name } of [alpha, beta]) writeFileSync(join(testbed.dir, `${name}.down`), '')
   misbehave(beta, 'db.start-fails')
   rmSync(join(beta.host.dir, 'svc', 'db.up')) // the next check finds it stopped
   await untilStatus(alpha, 'the group on alpha', runs('svc::db', 'alpha'), patienceMs)
@@ -110,8 +110,8 @@ test('a group fails on beta: one node reports it, and the other one does if the 
   const hasCopy = (): boolean => /"by":"beta"/.test(peek(join(alpha.stateDir, 'alerts.json')) ?? '')
   await until('the copy of the message on alpha', patienceMs, hasCopy)
   expect(isWaiting((await status(alpha))!)).toBe(false)
-  rmSync(join(lab.dir, 'alpha.down'))
-  await powerLoss(lab, beta)
+  rmSync(join(testbed.dir, 'alpha.down'))
+  await powerLoss(testbed, beta)
   await untilSent(2)
   expect([...sent()].sort()).toEqual([
     'alpha: tandem: beta died',
@@ -121,11 +121,11 @@ test('a group fails on beta: one node reports it, and the other one does if the 
 
 test('one of three nodes dies: one of the others sends one message', async () => {
   const haresources = 'gamma svc::web\nalpha svc::db\nbeta svc::extra\n'
-  await startNodes(lab, [alpha, beta, gamma], {
+  await startNodes(testbed, [alpha, beta, gamma], {
     haCf: haCf.replace('node alpha beta', 'node alpha beta gamma'),
     haresources,
   })
-  await powerLoss(lab, gamma)
+  await powerLoss(testbed, gamma)
   await untilSent(1)
   await outlast([alpha, beta], 5_000)
   expect(sent()).toEqual(['alpha: tandem: svc::web runs on alpha (gamma died)'])

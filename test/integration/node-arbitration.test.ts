@@ -26,8 +26,8 @@ import {
   status,
   type,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const vip = '10.78.0.100'
 /** The address of the second group, which has no other resource. */
@@ -37,27 +37,27 @@ const deadtimeMs = 4_000
 useNodes({ eachTest: 'clean hosts' })
 
 beforeEach(async () => {
-  const gateway = await lab.gateway()
+  const gateway = await testbed.gateway()
   const ipfail = 'deadping 2s\nrespawn hacluster /usr/lib/heartbeat/ipfail\n'
   const haCf = `${leased}${ipfail}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nauto_failback off\nnode alpha beta\nping ${gateway}\n`
-  for (const node of lab.nodes.values()) {
+  for (const node of testbed.nodes.values()) {
     // The test before may have left the service running.
     behave(node, 'web.up')
     for (const address of [vip, secondVip])
       for (const length of [24, 32]) await ip(node, `addr del ${address}/${length} dev eth1`).catch(() => '')
   }
   const haresources = `alpha IPaddr2::${vip}/24/eth1 svc::web\nalpha IPaddr2::${secondVip}/24/eth1\n`
-  await startNodes(lab, lab.nodes.values(), { haCf, haresources }, runs(`IPaddr2::${vip}/24/eth1`, 'alpha'))
+  await startNodes(testbed, testbed.nodes.values(), { haCf, haresources }, runs(`IPaddr2::${vip}/24/eth1`, 'alpha'))
 })
 
 const holders = async (address = vip): Promise<string[]> => {
   const held: string[] = []
-  for (const node of lab.nodes.values()) if (await hasAddress(node, address)) held.push(node.name)
+  for (const node of testbed.nodes.values()) if (await hasAddress(node, address)) held.push(node.name)
   return held
 }
 
 test('a cut heartbeat link moves no group if the peer answers on the service network, and a takeover is refused', async () => {
-  await lab.cut('alpha', 'eth0')
+  await testbed.cut('alpha', 'eth0')
   await until('beta detects that alpha is alive', patienceMs, () =>
     log(beta).includes('sends no heartbeats and may be alive'),
   )
@@ -75,7 +75,7 @@ test('a node that was started with another key takes nothing, and names the key 
   await killAll(beta)
   configure(beta, { authkeys: key('6') })
   const since = logFromNow(beta)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await until('beta detects that alpha is alive', patienceMs, () =>
     since().includes('sends no heartbeats and may be alive'),
   )
@@ -87,7 +87,7 @@ test('a node that was started with another key takes nothing, and names the key 
 })
 
 test('a node that is cut off from peer and ping node stops its groups before the peer starts them', async () => {
-  await lab.cut('alpha')
+  await testbed.cut('alpha')
   let onBoth = 0
   let onNone = false
   await until('the address on beta only', patienceMs, async () => {
@@ -101,7 +101,7 @@ test('a node that is cut off from peer and ping node stops its groups before the
   expect(log(alpha)).toContain('isolated: this node reaches neither its peer nor a ping node')
 
   const since = logFromNow(alpha)
-  await lab.heal('alpha')
+  await testbed.heal('alpha')
   await untilStatus(alpha, 'alpha reports the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
   await until('the log message of alpha', patienceMs, () => since().includes('no longer isolated'))
   expect(serves(beta, 'web')).toBe(true)
@@ -109,7 +109,7 @@ test('a node that is cut off from peer and ping node stops its groups before the
 
 test('the peer takes over after deadtime if the active node loses power', async () => {
   const since = logFromNow(beta)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilStatus(beta, 'the group on beta', runs(`IPaddr2::${vip}/24/eth1`, 'beta'))
   expect(await hasAddress(beta, vip)).toBe(true)
   expect(since()).not.toContain('sends no heartbeats and may be alive')
@@ -135,11 +135,11 @@ test('the peer does not take over if only the daemons of the active node died, u
 
 test('after a complete cut between the nodes, an address that both hold is released by the node that is not its home', async () => {
   const isolate = async (isolated: 'on' | 'off'): Promise<void> => {
-    for (const { name } of lab.nodes.values())
-      await run(inNetwork(lab.lan, ['bridge', 'link', 'set', 'dev', port(name, 'eth1'), 'isolated', isolated]))
+    for (const { name } of testbed.nodes.values())
+      await run(inNetwork(testbed.lan, ['bridge', 'link', 'set', 'dev', port(name, 'eth1'), 'isolated', isolated]))
   }
   await isolate('on')
-  await lab.cut('alpha', 'eth0')
+  await testbed.cut('alpha', 'eth0')
   await until('the address on both nodes', patienceMs, async () => (await holders(secondVip)).length === 2)
   await isolate('off')
   await until('the address on alpha only', patienceMs, async () => {
@@ -177,7 +177,7 @@ test('a group moves to the node that reaches more ping nodes, and stays there', 
 
 test('a group moves to the peer if its service interface loses its carrier, and status shows that', async () => {
   const setCable = (state: 'up' | 'down') =>
-    run(inNetwork(lab.lan, ['ip', 'link', 'set', port('alpha', 'eth1'), state]))
+    run(inNetwork(testbed.lan, ['ip', 'link', 'set', port('alpha', 'eth1'), state]))
   const hasWarning = (seen: Status) => seen.problems.some(({ text }) => text.startsWith('eth1 has no carrier'))
   await setCable('down')
   try {
@@ -204,6 +204,6 @@ test('status warns if a stop takes too long for deadtime, also after a restart o
     fix: expect.stringMatching(/^write deadtime 5 /),
   })
   await killAll(alpha)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'the warning after the restart', one => slow(one) !== undefined)
 })

@@ -22,8 +22,8 @@ import {
   status,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const files = {
   haCf: `${leased}auto_failback off\nping 10.78.0.254\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nnode alpha beta\n`,
@@ -34,9 +34,9 @@ const leaseMs = 4_000
 let logged: () => string
 
 useNodes({ eachTest: 'clean hosts' })
-beforeAll(() => lab.gateway())
+beforeAll(() => testbed.gateway())
 beforeEach(async () => {
-  await startNodes(lab, lab.nodes.values(), files, runs('web', 'alpha'))
+  await startNodes(testbed, testbed.nodes.values(), files, runs('web', 'alpha'))
   logged = logFromNow(alpha)
 })
 

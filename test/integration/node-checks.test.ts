@@ -26,8 +26,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
@@ -49,13 +49,13 @@ test('a start waits for its check; a restart or a wrong check changes nothing; a
   const agentsIni =
     '[svc::web]\ncheck = http://127.0.0.1:81/\nmonitor_interval = 200ms\nretries = 0\ncheck_timeout = 2s\n'
   const other = await serve(beta, 81)
-  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, () => calls(alpha).length > 0)
+  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni }, () => calls(alpha).length > 0)
   await outlast(alpha, 500)
   expect(calls(alpha)).toEqual(['start web'])
   const server = await serve(alpha, 81)
   await untilStatus(alpha, 'the start', runs('g', 'alpha'))
 
-  await restartManager(lab, alpha)
+  await restartManager(testbed, alpha)
   await untilStatus(alpha, 'the new manager', runs('g', 'alpha'))
   configure(alpha, { agentsIni: agentsIni.replace('http://', 'htp://') })
   expect(await type(alpha, 'reload')).toMatchObject({ code: 1 })
@@ -72,7 +72,7 @@ test('an address keeps its lease while its start waits, and a stop does not wait
   const haresources = 'alpha name=g 10.77.0.100/24/eth0\n'
   const agentsIni = '[10.77.0.100]\ncheck = tcp://10.77.0.100:82\nstart_timeout = 10m\n'
   const own = `${leased.replace('8s', '60s')}bcast eth0\nauto_failback off\nnode alpha beta\n`
-  await startNodes(lab, [alpha, beta], { haCf: own, haresources, agentsIni }, () => true)
+  await startNodes(testbed, [alpha, beta], { haCf: own, haresources, agentsIni }, () => true)
   await until('the address', 60_000, () => hasAddress(alpha, '10.77.0.100'))
   await outlast(alpha, 4_000)
   expect(await hasAddress(alpha, '10.77.0.100')).toBe(true)
@@ -89,7 +89,7 @@ test('healthy:: keeps a starting group from a sick home, and follows the health'
   const touch = (node: TestNode) => runIn(node.host, ['touch', '/run/well'])
   await touch(beta)
   const logged = logFromNow(alpha)
-  await startNodes(lab, [alpha, beta], files, runs('g', 'beta'))
+  await startNodes(testbed, [alpha, beta], files, runs('g', 'beta'))
   expect(logged()).not.toContain('10.77.0.100/24/eth0 start')
   await touch(alpha)
   await runIn(beta.host, ['rm', '/run/well'])
@@ -118,7 +118,7 @@ test('pauses of tandemd fail no check and no monitor, and the status tells of th
   spawnIn(alpha.host, [process.execPath, '-e', script], 'server.log')
   await until('the server', 60_000, () => existsSync(pid))
   const other = await serve(beta, 83)
-  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, runs('g', 'alpha'))
+  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni }, runs('g', 'alpha'))
   const [logged, manager] = [logFromNow(alpha), pidOf(alpha, 'tandemd')!]
   const inHost = String(numbersOf(manager, 'status', 'NSpid')[0])
   for (const pauseMs of [700, 1_500, 4_000, 13_000]) {

@@ -15,8 +15,8 @@ import {
   startNodes,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
@@ -24,7 +24,7 @@ const files = { haCf: `${quickPair}bcast eth1\n`, haresources: 'alpha 10.77.0.10
 const clash = ({ problems }: Status) => problems.find(({ code }) => code === 'SAME-MAC')
 
 test('both nodes say so, and the command that they name ends it', async () => {
-  await startNodes(lab, [alpha, beta], files)
+  await startNodes(testbed, [alpha, beta], files)
   await run(inNetwork(beta.host.place, ['ip', 'link', 'set', 'eth0', 'address', alpha.host.mac]))
   const [here, there] = await Promise.all(
     [alpha, beta].map(node => untilStatus(node, 'the error', now => clash(now) !== undefined, patienceMs)),
@@ -38,9 +38,9 @@ test('both nodes say so, and the command that they name ends it', async () => {
 })
 
 test('0.3.0 reads the heartbeats that name hardware addresses', needs(history(beforeRecords)), async () => {
-  const old = withRelease(lab, beforeRecords)
+  const old = withRelease(testbed, beforeRecords)
   for (const node of [alpha, beta]) configure(node, files)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   startDaemon(old, beta)
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, patienceMs)
   await outlast([alpha, beta], 12_000)

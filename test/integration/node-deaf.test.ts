@@ -19,8 +19,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const filesWith = (links: string): Files => ({
   haCf: impatient(`${quick}${links}\nsplit_policy take\nauto_failback off\nnode alpha beta\n`),
@@ -30,7 +30,7 @@ const filesWith = (links: string): Files => ({
 useNodes({ names: ['alpha', 'beta', 'copy'], eachTest: 'clean hosts' })
 
 test('a node that the other one does not hear stops its groups, and takes none, also after a restart', async () => {
-  await startNodes(lab, [alpha, beta], filesWith('ucast eth1 10.78.0.1\nucast eth1 10.78.0.2'))
+  await startNodes(testbed, [alpha, beta], filesWith('ucast eth1 10.78.0.1\nucast eth1 10.78.0.2'))
   const twice = new Set<string>()
   const look = (): void => {
     for (const name of ['web', 'db']) if (serves(alpha, name) && serves(beta, name)) twice.add(name)
@@ -43,7 +43,7 @@ test('a node that the other one does not hear stops its groups, and takes none, 
       return serves(beta, 'web') && serves(beta, 'db') && !serves(alpha, 'web')
     })
     await killAll(alpha)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await untilStatus(alpha, 'the reason', ({ problems }) =>
       problems.some(({ text }) => text.includes('beta is alive, but it does not hear this node')),
     )
@@ -56,12 +56,12 @@ test('a node that the other one does not hear stops its groups, and takes none, 
 })
 
 test('a copy of a node, started beside it, runs no groups', async () => {
-  const copy = lab.node('copy')
+  const copy = testbed.node('copy')
   const files = filesWith('bcast eth1')
-  await startNodes(lab, [alpha, beta], files)
+  await startNodes(testbed, [alpha, beta], files)
   cpSync(alpha.stateDir, copy.stateDir, { recursive: true })
   configure(copy, files)
-  startDaemon(lab, { ...copy, name: 'alpha' })
+  startDaemon(testbed, { ...copy, name: 'alpha' })
   const seen = await untilStatus(copy, 'the reason', ({ problems }) => problems.some(({ code }) => code === 'ISOLATED'))
   expect(seen.problems.map(({ text }) => text).join()).toContain(
     'another machine has the name and the keys of this node',

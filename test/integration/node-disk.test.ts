@@ -26,8 +26,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const haCf = `${leased}bcast eth0\nbcast eth1\nauto_failback off\nnode alpha beta\n`
 let disk: HangingDisk
@@ -35,18 +35,18 @@ const withDisk = needs(loopDevices, fuse, 'e2fsprogs')
 
 useNodes()
 beforeAll(async () => {
-  disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
+  disk = await hangingDisk(join(testbed.dir, 'hanging'), 24 * 1024 * 1024)
   await runIn(alpha.host, ['sh', '-c', `mkfs.ext4 -qF ${disk.device} && mount ${disk.device} ${alpha.stateDir}`])
 })
 afterAll(async () => {
   disk.answer()
   // The mounts end with the namespaces of the hosts.
-  for (const node of [alpha, beta]) await powerLoss(lab, node)
+  for (const node of [alpha, beta]) await powerLoss(testbed, node)
   await disk.close()
 })
 
 test('a hanging state folder is reported, and does not stop a new heartbeat process', withDisk, async () => {
-  await startNodes(lab, [alpha, beta], { haCf, haresources: 'alpha svc::db\n' })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources: 'alpha svc::db\n' })
   disk.hang()
   const seen = await untilStatus(alpha, 'the disk failure', ({ state }) => state !== 'ok')
   expect(seen.headline).toContain('DEGRADED: the state folder cannot be written (the disk does not answer)')
@@ -91,7 +91,7 @@ test('a failed stop is remembered after a restart, even if the disk hung meanwhi
   await sleep(1_400)
   disk.answer()
   await ended(alpha.daemon!)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'the blocked group after the restart', isBlocked)
   await outlast([alpha, beta], 1_000)
   expect(serves(beta, 'db')).toBe(false)

@@ -11,9 +11,9 @@ import { statOf } from '../hosts/processes.ts'
 import { nowMs, run } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
-import { powerLoss, sleep, type TestNode, type } from './nodeLab.ts'
+import { powerLoss, sleep, type TestNode, type } from './nodeTestbed.ts'
 import { bothAddresses, holders, recipeFile, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const networks = Array.from({ length: 100_000 }, (_, n) => `${20 + (n >> 15)}.${(n >> 7) & 255}.${2 * (n & 127)}.0/24`)
 const firewall = `table inet blocked {
@@ -65,7 +65,7 @@ describe('beside 100 000 blocked networks', { ...needs('nftables'), timeout: isL
     expect(transactions, 'the list, and one repair after it').toBeLessThanOrEqual(2)
 
     const faultMs = nowMs()
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     const takenMs = (await holders.untilOnly('beta')) - faultMs
     expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
     if (!isLong) return

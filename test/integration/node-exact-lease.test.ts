@@ -33,7 +33,7 @@ import {
   startDaemon,
   type TestNode,
   until,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   bothAddresses,
   expectAllAnswers,
@@ -47,7 +47,7 @@ import {
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const files = { haCf: haCfAt(1), haresources: `alpha name=lb ${bothAddresses}\n` }
 const firewall = `table inet filter {
@@ -66,11 +66,11 @@ function freezeRenewer(node: TestNode): () => void {
 const faults: Record<string, (node: TestNode) => Promise<() => unknown>> = {
   async 'both daemons are killed'(node) {
     await killAll(node)
-    return () => startDaemon(lab, node)
+    return () => startDaemon(testbed, node)
   },
   async 'tandem-lease and both daemons are killed'(node) {
     await killAll(node, { withRenewer: true })
-    return () => startDaemon(lab, node)
+    return () => startDaemon(testbed, node)
   },
   'both daemons are frozen': async node => freeze(daemonsOf(node)),
   // tandem-lease stops first and goes on first, so that it finds renewals in its sockets that are out of date.
@@ -149,7 +149,7 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
       else {
         signal(pidOf(from, 'tandemd')!, 'SIGUSR2')
         await ended(from.daemon!)
-        startDaemon(lab, from)
+        startDaemon(testbed, from)
         await until('the next manager', patienceMs, () => pidOf(from, 'tandemd') !== undefined)
       }
       await sleep((round * 370) % 2_500)
@@ -158,7 +158,7 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
       await holders.untilOnly(otherThan(from).name, ways, 2 * patienceMs) // a restart announces 15 s
       expect(withTwoHolders(await holders.since(beganMs)), `round ${round + 1}`).toEqual([])
       await separate(false)
-      startDaemon(lab, from)
+      startDaemon(testbed, from)
     }
   })
 
@@ -255,12 +255,12 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
     })
 
     test('without peer and manager, the address answers while the ping node does, and less than a deadtime longer', async () => {
-      const beganMs = await start(haCfAt(deadtime).replace(/^ping .*/m, `ping ${await lab.gateway()}`))
+      const beganMs = await start(haCfAt(deadtime).replace(/^ping .*/m, `ping ${await testbed.gateway()}`))
       await shutDown(beta, alpha)
       freezeManager(alpha)
       await sleep(1_000 * deadtime + 500)
       await expectAllAnswers(alpha, beganMs)
-      await lab.cut('alpha', 'eth1')
+      await testbed.cut('alpha', 'eth1')
       const cutMs = nowMs()
       await untilRemoved(alpha)
       expect(lastAnswerMs(await holders.since(cutMs), alpha, cutMs) - cutMs).toBeLessThan(1_000 * deadtime)
@@ -305,7 +305,7 @@ describe('the exact lease', { ...needs('nftables'), timeout: isLong ? 3_600_000 
       goneMs.push(Math.round(lastAnswerMs(seen, from, faultMs) - faultMs))
       twiceMs.push(Math.round((twice.at(-1)?.atMs ?? 0) - (twice[0]?.atMs ?? 0)))
       await separate(false)
-      startDaemon(lab, from)
+      startDaemon(testbed, from)
     }
     expect(Math.max(...goneMs)).toBeLessThan(15_000)
     report(

@@ -23,13 +23,13 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
 const startBoth = (haresources: string, condition = well): Promise<void> =>
-  startNodes(lab, [alpha, beta], { haCf, haresources }, condition)
+  startNodes(testbed, [alpha, beta], { haCf, haresources }, condition)
 
 describe('a start that fails', () => {
   test('is undone in reverse order; the other node starts the group and keeps it', async () => {
@@ -164,7 +164,7 @@ describe('a script that wrongly reports a successful start', () => {
     behave(alpha, 'web.lies')
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await untilStatus(alpha, 'web running', seen => well(seen) && serves(alpha, 'web'))
     expect(calls(beta)).toEqual([])
   })
@@ -181,7 +181,7 @@ describe('a state folder that is full', () => {
     await fill(alpha)
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     const sick = await untilStatus(alpha, 'alpha reports itself as sick', seen => peer(seen, 'alpha').state === 'sick')
     expect(peer(sick, 'alpha').why).toMatch(/state folder cannot be written \(ENOSPC.*takes over no groups/)
     expect(sick.headline).toBe('DEGRADED: alpha is sick')

@@ -37,8 +37,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.110'
 const haresources = `alpha name=web ${address}/24/eth0 svc::web\n`
@@ -53,7 +53,7 @@ async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'):
   const haCf = haCfWith(link)
   for (const node of [alpha, beta]) configure(node, { haCf, haresources })
   configure(gamma, { haCf, ...(keys !== 'one key' && { authkeys: witnessAuthKeys(settingsOn(alpha).keys, 'gamma') }) })
-  for (const node of [alpha, beta, gamma]) startDaemon(lab, node)
+  for (const node of [alpha, beta, gamma]) startDaemon(testbed, node)
   for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
   // A new witness begins with pledges to both nodes.
   await outlast([alpha, beta, gamma], 2_000)
@@ -159,7 +159,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
       haCf: haCfWith('bcast eth0').replace('witness gamma', 'node gamma\nspare beta'),
       haresources,
     })
-    startDaemon(lab, gamma)
+    startDaemon(testbed, gamma)
     await untilStatus(gamma, 'the group, seen from a node', runs('web', 'alpha'))
     const orders = [
       'stop web',
@@ -174,7 +174,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     for (const words of orders) await type(gamma, ...words.split(' '), '--timeout', '1')
     for (const words of orders) expect(log(gamma)).toContain(`ordered here: ${words.split(' --')[0]}`)
     await expectUndisturbed()
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the take-over', runs('web', 'beta'))
   })
 
@@ -218,7 +218,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
 
   /** beta is off, and the witness tells alpha in its name that an operator has stopped the group. */
   async function poseAsBeta(): Pledge<(more?: Partial<BeatSettings>) => void> {
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await untilStatus(gamma, 'the death of beta', seen => peer(seen, 'beta').state === 'dead')
     await outlast([alpha, gamma], 1_000)
     const { say } = await takeOverWitness()

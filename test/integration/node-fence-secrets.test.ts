@@ -3,18 +3,18 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { patienceMs, peek } from '../hosts/shell.ts'
-import { configure, log, powerLoss, quickPair, runs, startDaemon, type, until, untilStatus } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { configure, log, powerLoss, quickPair, runs, startDaemon, type, until, untilStatus } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const canary = 'c4n4ry'
 
 useNodes()
 
 test('passwords are in no argument list, environment, log, record, message or status', async () => {
-  const at = (name: string): string => join(lab.dir, name)
+  const at = (name: string): string => join(testbed.dir, name)
   const read = (name: string): string => peek(at(name)) ?? ''
   // Each program that tandemd starts first copies the arguments and environments of all processes of its host.
-  const spy = `#!/bin/sh\ncd ${lab.dir}\ncat /proc/[0-9]*/cmdline /proc/[0-9]*/environ >>processes 2>/dev/null\n`
+  const spy = `#!/bin/sh\ncd ${testbed.dir}\ncat /proc/[0-9]*/cmdline /proc/[0-9]*/environ >>processes 2>/dev/null\n`
   const script = (path: string, text: string): void => writeFileSync(path, `${spy}${text}\n`, { mode: 0o755 })
   // The programs of fence-agents print their input too, with verbose=1 or after a misspelt parameter.
   script(at('fence_lab'), 'tee -a input | tr "\\n" " "; exit 1')
@@ -34,7 +34,7 @@ test('passwords are in no argument list, environment, log, record, message or st
   const files = { haCf: `${quickPair}${lines.join('\n')}\n`, haresources: 'beta spy\n' }
   for (const node of [alpha, beta]) {
     configure(node, files)
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   await untilStatus(alpha, 'a failed test', ({ problems }) => problems.some(({ code }) => code === 'FENCE'), 30_000)
 
@@ -59,7 +59,7 @@ test('passwords are in no argument list, environment, log, record, message or st
     'alert test',
     'move spy --to alpha',
   )
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await until('the order', patienceMs, () => read('input').includes('action=off'))
   await typeAll('fence confirm beta --reason test', 'history', 'history --format json')
   found.set('processes', read('processes')).set('messages', read('messages'))

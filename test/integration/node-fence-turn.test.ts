@@ -23,20 +23,20 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const turnS = 8
-const orderOf = (node: TestNode): string => join(lab.dir, `${node.name}.order`)
-const offOf = (node: TestNode): string => join(lab.dir, `${node.name}.off`)
-const program = (): string => join(lab.dir, 'fence_lab')
+const orderOf = (node: TestNode): string => join(testbed.dir, `${node.name}.order`)
+const offOf = (node: TestNode): string => join(testbed.dir, `${node.name}.off`)
+const program = (): string => join(testbed.dir, 'fence_lab')
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(() => {
   const lines = [
     '#!/bin/sh',
     'while read -r line; do export "$line"; done',
-    `cd ${lab.dir}`,
+    `cd ${testbed.dir}`,
     '[ "$action" = off ] && : >$plug.order && until [ -e $plug.off ]; do sleep 0.1; done',
     '[ "$action" = on ] && rm -f $plug.off',
     '[ "$action" = status ] && [ -e $plug.off ] && exit 2',
@@ -63,7 +63,7 @@ async function untilReady(): Promise<void> {
 }
 
 async function switchOff(node: TestNode): Promise<void> {
-  await powerLoss(lab, node)
+  await powerLoss(testbed, node)
   writeFileSync(offOf(node), '')
 }
 
@@ -76,7 +76,7 @@ async function waitIn(log: () => string): Promise<number> {
 
 test('the proof advises a turn; with it, beta takes over from a hanging alpha after that turn', async () => {
   for (const node of [alpha, beta]) write(node, '')
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   await untilReady()
   await untilStatus(alpha, 'all well', well)
   expect(await type(alpha, 'fence', 'test')).toMatchObject({ code: 0 })
@@ -85,8 +85,8 @@ test('the proof advises a turn; with it, beta takes over from a hanging alpha af
   expect(await Promise.race([proof, ordered])).toBeUndefined() // or else the proof says why it has ended
   await switchOff(beta)
   await until('the order to start', 2 * patienceMs, () => !existsSync(offOf(beta)))
-  await switchOn(lab)
-  startDaemon(lab, beta)
+  await switchOn(testbed)
+  startDaemon(testbed, beta)
   expect((await proof).out).toMatch(/the slowest "off" of beta took [\d.]+ s, so "fence_turn \d+" is long enough/)
 
   write(alpha, `fence_turn ${turnS}`)
@@ -116,8 +116,8 @@ test.each(isLong ? ['alpha', 'beta'] : ['alpha'])(
     const [old, recent] = oldName === 'alpha' ? [alpha, beta] : [beta, alpha]
     write(old, '')
     write(recent, `fence_turn ${turnS}`)
-    startDaemon(withRelease(lab, 'd90248b0'), old)
-    startDaemon(lab, recent)
+    startDaemon(withRelease(testbed, 'd90248b0'), old)
+    startDaemon(testbed, recent)
     await untilReady()
     await untilStatus(old, 'all well', well)
     await untilStatus(recent, 'the warning', ({ problems }) =>
@@ -126,7 +126,7 @@ test.each(isLong ? ['alpha', 'beta'] : ['alpha'])(
     await outlast([alpha, beta], 2_000) // until each has acknowledged the other
 
     const log = logFromNow(beta)
-    await lab.cut('alpha')
+    await testbed.cut('alpha')
     await until('the order of alpha', patienceMs, () => existsSync(orderOf(beta)))
     expect(await waitIn(log)).toBeGreaterThan(2 * turnS)
     if (isLong) {

@@ -25,27 +25,27 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 let files: { readonly haCf: string; readonly haresources: string }
 
 /** The state of the plug of a node, which its power switch reports. */
-const plugOf = (node: TestNode): string => join(lab.dir, `${node.name}.plug`)
+const plugOf = (node: TestNode): string => join(testbed.dir, `${node.name}.plug`)
 /** Exists as soon as a node has ordered to switch this node off. */
-const orderOf = (node: TestNode): string => join(lab.dir, `${node.name}.order`)
+const orderOf = (node: TestNode): string => join(testbed.dir, `${node.name}.order`)
 /** Exists as soon as a node has ordered to switch this node on. */
-const startOf = (node: TestNode): string => join(lab.dir, `${node.name}.start`)
+const startOf = (node: TestNode): string => join(testbed.dir, `${node.name}.start`)
 /** While this file exists, the power switches do not answer. */
-const silence = (): string => join(lab.dir, 'silence')
+const silence = (): string => join(testbed.dir, 'silence')
 
 useNodes({ eachTest: 'clean hosts' })
 beforeAll(() => {
-  const program = join(lab.dir, 'fence_lab')
+  const program = join(testbed.dir, 'fence_lab')
   const lines = [
     '#!/bin/sh',
     'while read -r line; do export "$line"; done',
-    `cd ${lab.dir}`,
+    `cd ${testbed.dir}`,
     '[ -e silence ] && sleep 600',
     '[ "$action" = off ] && : >$plug.order && while [ "$(cat $plug.plug)" = on ]; do sleep 0.1; done',
     '[ "$action" = on ] && : >$plug.start && while [ "$(cat $plug.plug)" = off ]; do sleep 0.1; done',
@@ -61,14 +61,14 @@ beforeEach(async () => {
     writeFileSync(plugOf(node), 'on')
     for (const path of [orderOf(node), startOf(node)]) rmSync(path, { force: true })
   }
-  await startNodes(lab, [alpha, beta], files)
+  await startNodes(testbed, [alpha, beta], files)
   await until('tests of the power switches', patienceMs, async () =>
     (await status(alpha))!.nodes.some(({ fenceTestedS }) => fenceTestedS !== undefined),
   )
 })
 
 async function switchOff(node: TestNode): Promise<void> {
-  await powerLoss(lab, node)
+  await powerLoss(testbed, node)
   writeFileSync(plugOf(node), 'off')
 }
 
@@ -79,14 +79,14 @@ test('a node loses its power: its power switch says so, and the other node takes
   })
   // First the plug: on a busy machine, the end of all processes of a host can take longer than a deadtime.
   writeFileSync(plugOf(beta), 'off')
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
   expect(existsSync(orderOf(beta))).toBe(false)
   expect(await type(alpha, 'fence', 'test')).toMatchObject({ code: 0, out: expect.stringContaining('says off') })
 })
 
 test('a node is cut off, but runs: it is switched off before the other node takes over', async () => {
-  await lab.cut('beta')
+  await testbed.cut('beta')
   await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   await outlast(alpha, 1_000)
   expect(serves(alpha, 'db')).toBe(false)
@@ -103,9 +103,9 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
   await switchOff(beta)
   await until('the order to start', patienceMs, () => existsSync(startOf(beta)))
   expect((await type(alpha, 'reload')).err).toContain('ordered to switch off beta')
-  await switchOn(lab)
+  await switchOn(testbed)
   writeFileSync(plugOf(beta), 'on')
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   const { code, out, err } = await proof
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toContain('fencing of beta is proven')
@@ -118,9 +118,9 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
 /** Waits for the order to switch the node on, and carries it out. */
 async function bootOnOrder(node: TestNode): Promise<void> {
   await until('the order to start', patienceMs, () => existsSync(startOf(node)))
-  await switchOn(lab)
+  await switchOn(testbed)
   writeFileSync(plugOf(node), 'on')
-  startDaemon(lab, node)
+  startDaemon(testbed, node)
 }
 
 test('tandemd is killed during a proof: the next one switches beta on, and gives it its group back', async () => {
@@ -128,7 +128,7 @@ test('tandemd is killed during a proof: the next one switches beta on, and gives
   await until('the order', patienceMs, () => existsSync(orderOf(beta)))
   process.kill(pidOf(alpha, 'tandemd')!, 'SIGKILL')
   await Promise.all([ended(alpha.daemon!), proof, switchOff(beta)])
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await bootOnOrder(beta)
   const found = await untilStatus(alpha, 'the move back', runs('svc::db', 'beta'))
   expect(found.suspended).toBeUndefined()
@@ -192,15 +192,15 @@ test('failed_stop fence: beta cannot stop its group, so alpha switches it off an
 
 test('the power switch says off, and beta is heard again: alpha reports that fencing does not work', async () => {
   writeFileSync(plugOf(beta), 'off')
-  await lab.cut('beta')
+  await testbed.cut('beta')
   await untilStatus(alpha, 'the take-over', runs('svc::db', 'alpha'))
-  await lab.heal('beta')
+  await testbed.heal('beta')
   await untilStatus(alpha, 'the alarm', ({ problems }) => problems.some(({ text }) => text.includes('went on sending')))
 })
 
 test('the power switch is silent: nothing is taken over until an operator confirms that the node is off', async () => {
   writeFileSync(silence(), '')
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   const hasFailed = (found: Awaited<ReturnType<typeof status>>): boolean =>
     found!.problems.some(({ text }) => text.includes('could not be switched off'))
   const found = await untilStatus(alpha, 'the failure', hasFailed, 50_000)
@@ -215,8 +215,8 @@ test('the power switch is silent: nothing is taken over until an operator confir
 })
 
 test('a node that does not know the address of its peer can take over, because the power switch decides', async () => {
-  await clean(lab)
-  await startNodes(lab, [alpha, beta], { ...files, haCf: `${files.haCf}ping ${await lab.gateway()}\n` })
+  await clean(testbed)
+  await startNodes(testbed, [alpha, beta], { ...files, haCf: `${files.haCf}ping ${await testbed.gateway()}\n` })
   await outlast(beta, 1_500) // until the search for the address has failed
   expect(await status(beta)).toMatchObject({ state: 'ok', groups: [{ state: 'running' }, { state: 'running' }] })
 })

@@ -32,21 +32,21 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const files = { haCf: quickPair.replace('initdead 8s', 'initdead 3s'), haresources: 'alpha svc::web\nbeta svc::db\n' }
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await startNodes(lab, [alpha, beta], files)
+  await startNodes(testbed, [alpha, beta], files)
 })
 
 /** The same signal as `systemctl restart tandemd`: no resource is stopped. */
 async function restart(node: TestNode): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   expect(await ended(node.daemon!)).toBe(0)
-  startDaemon(lab, node)
+  startDaemon(testbed, node)
 }
 
 const misspell = (node: TestNode): void => appendFileSync(join(node.configDir, 'ha.cf'), 'deadtme 5\n')
@@ -75,7 +75,7 @@ test('a node with older files takes over a group only if no other node can run i
   misspell(alpha)
   await restart(alpha)
   await untilStatus(beta, 'beta reports alpha as sick', one => peer(one, 'alpha').state === 'sick')
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(alpha, 'both groups', one => runs('svc::web', 'alpha')(one) && runs('svc::db', 'alpha')(one))
   expect(calls(alpha)).toEqual(['start web', 'start db'])
 })
@@ -115,13 +115,13 @@ test('with an error in authkeys, the heartbeat process keeps its keys; no copy o
 
   // Without both processes the keys are lost, and no node could hear this one.
   await killAll(alpha)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   expect(await ended(alpha.daemon!)).toBe(6)
   expect(calls(alpha)).toEqual(['start web', 'stop web'])
   expect(since()).toMatch(/CRIT: authkeys has errors, .* without keys/)
   await untilStatus(beta, 'svc::web on beta', runs('svc::web', 'beta'))
   configure(alpha, files)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })
 
@@ -174,8 +174,8 @@ test('after a restart with another key, status says why it is not in use, also i
 test('a resource that is moved to the line of the other node keeps running until both nodes have the new files', async () => {
   const before = { ...files, haresources: 'alpha svc::web svc::db\nbeta svc::extra\n' }
   const after = { ...files, haresources: 'alpha svc::web\nbeta svc::extra svc::db\n' }
-  await clean(lab)
-  await startNodes(lab, [alpha, beta], before)
+  await clean(testbed)
+  await startNodes(testbed, [alpha, beta], before)
   configure(alpha, after)
   expect((await type(alpha, 'reload')).code).toBe(0)
   await outlast([alpha, beta], 2_500)
@@ -194,8 +194,8 @@ describe('a group that runs', () => {
   }
 
   beforeEach(async () => {
-    await clean(lab)
-    await startNodes(lab, [alpha, beta], { ...files, haresources: `alpha name=web ${service} svc::web\n` })
+    await clean(testbed)
+    await startNodes(testbed, [alpha, beta], { ...files, haresources: `alpha name=web ${service} svc::web\n` })
   })
 
   test('gets another resource and loses it again; nothing else stops or moves', async () => {
@@ -284,6 +284,6 @@ test('new keys can be loaded while the peer is down, as soon as it counts as dea
   await killAll(beta)
   for (const node of [alpha, beta]) configure(node, { ...files, authkeys: key('7') })
   expect(await type(alpha, 'reload')).toMatchObject({ code: 0 })
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })

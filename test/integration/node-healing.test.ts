@@ -29,8 +29,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 let loopDevice: string | undefined
 
@@ -50,7 +50,7 @@ const crash = (node: TestNode, name: string): void => rmSync(join(node.host.dir,
 const starts = (node: TestNode): number => calls(node).filter(call => call.startsWith('start')).length
 
 async function startBoth(haresources: string, agentsIni = ''): Promise<void> {
-  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni }, () => true)
+  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni }, () => true)
 }
 
 test('after a short failure on each node, status names the next attempt, and the group comes back', async () => {
@@ -113,7 +113,7 @@ const withDisk = needs(loopDevices, 'e2fsprogs')
 
 /** Returns the resource for a new file system that both nodes can mount. */
 function sharedDisk(): string {
-  const [image, point] = [join(lab.dir, 'disk'), join(lab.dir, 'data')]
+  const [image, point] = [join(testbed.dir, 'disk'), join(testbed.dir, 'data')]
   writeFileSync(image, Buffer.alloc(16 * 2 ** 20))
   mkdirSync(point)
   loopDevice = execFileSync('losetup', ['-f', '--show', image], { encoding: 'utf8' }).trim()
@@ -124,7 +124,7 @@ function sharedDisk(): string {
 test('a blocked group repeats only its stop, and moves when the holder of its mount has ended', withDisk, async () => {
   await startBoth(`alpha name=db ${sharedDisk()} svc::db\n`)
   await untilStatus(alpha, 'all well', well, limitMs)
-  const [held, release] = [join(lab.dir, 'held'), join(lab.dir, 'release')]
+  const [held, release] = [join(testbed.dir, 'held'), join(testbed.dir, 'release')]
   const hold = `: >${held}; until [ -e ${release} ]; do sleep 0.2; done`
   spawnIn(alpha.host, ['unshare', '-m', '--propagation', 'private', 'sh', '-c', hold], 'holder.log')
   await until('the holder', limitMs, () => existsSync(held))
@@ -161,7 +161,7 @@ test(
     for (const node of [alpha, beta]) behave(node, 'db.start-hangs')
     signal(pidOf(beta, 'tandemd')!, 'SIGTERM')
     await ended(beta.daemon!)
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     await untilStatus(beta, 'db failed', failedOnBoth('db'), limitMs)
     await outlast([alpha, beta], 15_000)
     expect([starts(alpha), starts(beta)]).toEqual([1, 1])

@@ -22,8 +22,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const hasOverlay = readFileSync('/proc/filesystems', 'utf8').includes('overlay')
 const haCf =
@@ -73,10 +73,10 @@ async function expectRefusal(text: string, node = alpha, words = ['move', 'db', 
 describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
   useNodes()
   beforeAll(async () => {
-    base = join(lab.dir, 'base')
+    base = join(testbed.dir, 'base')
     for (const name of ['data', 'other', 'merged', 'pins']) mkdirSync(join(base, name), { recursive: true })
     copyFileSync('/bin/sleep', join(base, 'sshd'))
-    const image = join(lab.dir, 'disk')
+    const image = join(testbed.dir, 'disk')
     writeFileSync(image, '')
     truncateSync(image, 32 * 2 ** 20)
     device = execFileSync('losetup', ['-f', '--show', image], { encoding: 'utf8' }).trim()
@@ -85,13 +85,13 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
       await sh(`mount --bind ${base} ${base}; mount --make-shared ${base}`, node)
       configure(node, { haCf, haresources: `alpha name=db Filesystem::${device}::${base}/data::ext4 box svc::db\n` })
       writeFileSync(join(node.configDir, 'resource.d/box'), boxScript, { mode: 0o755 })
-      startDaemon(lab, node)
+      startDaemon(testbed, node)
     }
     for (const node of [alpha, beta]) await untilStatus(node, 'all well', well, limitMs)
     await sh('mkdir data/a data/b data/c; truncate -s 2M data/image; mkfs.ext2 -q data/image')
   }, 180_000)
   afterAll(async () => {
-    for (const node of [alpha, beta]) await powerLoss(lab, node)
+    for (const node of [alpha, beta]) await powerLoss(testbed, node)
     execFileSync('losetup', ['-d', device])
   })
 
@@ -188,7 +188,7 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
     // Both nodes have the same kernel, so a starting daemon would see that the device is in use.
     expect((await type(alpha, 'stop', 'db')).code).toBe(0)
     await killAll(beta)
-    startDaemon(withRelease(lab, 'd90248b0'), beta)
+    startDaemon(withRelease(testbed, 'd90248b0'), beta)
     for (const node of [beta, alpha])
       await untilStatus(
         node,

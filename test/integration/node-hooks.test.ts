@@ -18,12 +18,12 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
-const flag = (node: TestNode, name: string) => join(lab.dir, `${node.name}.${name}`)
+const flag = (node: TestNode, name: string) => join(testbed.dir, `${node.name}.${name}`)
 const raise = (node: TestNode, name: string) => writeFileSync(flag(node, name), '')
 const called = (node: TestNode) =>
   existsSync(flag(node, 'calls')) ? readFileSync(flag(node, 'calls'), 'utf8').trim().split('\n') : []
@@ -31,8 +31,8 @@ const untilCalled = (node: TestNode, ...all: string[]) =>
   expect.poll(() => called(node), { timeout: patienceMs }).toEqual(all)
 
 function files(more = '', times = leased) {
-  const own = `${lab.dir}/$(uname -n)`
-  const hook = join(lab.dir, 'hook')
+  const own = `${testbed.dir}/$(uname -n)`
+  const hook = join(testbed.dir, 'hook')
   writeFileSync(
     hook,
     `#!/bin/sh
@@ -54,7 +54,7 @@ fails=; [ ! -e ${own}.fails ] || fails=yes
 test('each change is told once: start, sickness, recovery, move, restart, reload and shutdown', async () => {
   // The lease must outlast the restart on a busy host. Otherwise the group does stop, and the hooks say so.
   const times = 'keepalive 200ms\nwarntime 5s\ndeadtime 15s\ninitdead 30s\n'
-  await startNodes(lab, [alpha, beta], files('', times))
+  await startNodes(testbed, [alpha, beta], files('', times))
   await untilCalled(alpha, 'waiting', 'active')
   await untilCalled(beta, 'waiting')
 
@@ -64,7 +64,7 @@ test('each change is told once: start, sickness, recovery, move, restart, reload
   rmSync(flag(alpha, 'sick'))
   await untilCalled(alpha, 'waiting', 'active', 'sick', 'waiting')
 
-  await restartManager(lab, beta)
+  await restartManager(testbed, beta)
   await untilStatus(beta, 'all well', well)
   for (const node of [alpha, beta]) {
     configure(node, files('timeout = 50s\n', times))
@@ -78,14 +78,14 @@ test('each change is told once: start, sickness, recovery, move, restart, reload
 })
 
 test('a node without carrier is sick', async () => {
-  await startNodes(lab, [alpha, beta], files())
+  await startNodes(testbed, [alpha, beta], files())
   await untilCalled(beta, 'waiting')
   await ip(beta, 'link set eth0 down')
   await untilCalled(beta, 'waiting', 'sick')
 })
 
 test('no move waits for a hook, and the calls keep their order', async () => {
-  await startNodes(lab, [alpha, beta], files())
+  await startNodes(testbed, [alpha, beta], files())
   await untilCalled(alpha, 'waiting', 'active')
   await untilCalled(beta, 'waiting')
   for (const node of [alpha, beta]) raise(node, 'hangs')
@@ -100,7 +100,7 @@ test('no move waits for a hook, and the calls keep their order', async () => {
 })
 
 test('a failure and a time limit are warnings without the password, until the command succeeds', async () => {
-  await startNodes(lab, [alpha, beta], files('timeout = 2s\n'))
+  await startNodes(testbed, [alpha, beta], files('timeout = 2s\n'))
   await untilCalled(alpha, 'waiting', 'active')
   await untilCalled(beta, 'waiting')
   raise(alpha, 'fails')

@@ -18,8 +18,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.100'
 const files = {
@@ -27,7 +27,7 @@ const files = {
   haresources: `alpha name=web ${address}/24/eth0\n`,
 }
 
-const start = (): Promise<void> => startNodes(lab, [alpha, beta], files, runs('web', 'alpha'))
+const start = (): Promise<void> => startNodes(testbed, [alpha, beta], files, runs('web', 'alpha'))
 const untilGone = (node: TestNode): Promise<void> =>
   until(`the end of the address on ${node.name}`, patienceMs, async () => !(await hasAddress(node, address)))
 const hasPermanentCopy = async (node: TestNode): Promise<boolean> =>
@@ -42,7 +42,7 @@ describe.each([24, 32])('a permanent copy with the mask /%i', { timeout: 4 * pat
 
   test('that a node has at its start counts as the running group, and gets a lease', async () => {
     await addCopy(beta)
-    await startNodes(lab, [alpha, beta], files, runs('web', 'beta'))
+    await startNodes(testbed, [alpha, beta], files, runs('web', 'beta'))
     await until('a lease', patienceMs, async () => !(await hasPermanentCopy(beta)))
     expect([await hasAddress(alpha, address), await hasAddress(beta, address)]).toEqual([false, true])
   })
@@ -79,7 +79,7 @@ test('a copy that came before the answer of DHCP stays, and the status says how 
   await ip(beta, `addr add ${address}/24 dev eth0`)
   await ip(beta, `addr add ${beta.host.address}/24 dev eth0 valid_lft 3600 preferred_lft 3600`)
   for (const node of [alpha, beta]) configure(node, files)
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   await untilStatus(beta, 'the advice', status => JSON.stringify(status).includes(`ip addr del ${address}/24 dev eth0`))
   expect(await hasAddress(beta, address)).toBe(true)
 })

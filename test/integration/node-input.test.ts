@@ -25,14 +25,14 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\nbeta svc::db\n'
 
 useNodes({ names: ['alpha', 'beta', 'mallory'], eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await startNodes(lab, [alpha, beta], { haCf, haresources })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources })
 })
 
 const bytesFrom =
@@ -42,7 +42,7 @@ const bytesFrom =
 
 /** Runs a Node.js program on the host mallory, which is no node of the cluster. Returns its output. */
 const mallory = (program: string, input = ''): Promise<string> =>
-  run(inNetwork(lab.node('mallory').host.place, [process.execPath, '-e', program]), input)
+  run(inNetwork(testbed.node('mallory').host.place, [process.execPath, '-e', program]), input)
 
 /** The next heartbeats that the node with this address broadcasts. */
 async function record(address: string, count: number): Promise<Buffer[]> {
@@ -128,14 +128,14 @@ describe('datagrams', () => {
 
     signal(pidOf(alpha, 'beat')!, 'SIGKILL')
     await untilStatus(beta, 'a new heartbeat process of alpha', seen => peer(seen, 'alpha').generation === 2)
-    await lab.cut('alpha')
+    await testbed.cut('alpha')
     await untilStatus(beta, 'alpha dead', seen => peer(seen, 'alpha').state === 'dead')
     for (let i = 0; i < 10; i++) await broadcast(old)
     await outlast(beta, seen => total(seen.beat.refused) > total(before) + 5 * old.length)
     const seen = (await status(beta))!
     expect(peer(seen, 'alpha')).toMatchObject({ state: 'dead', generation: 2 })
     expect(runs('svc::web', 'beta')(seen)).toBe(true)
-    await lab.heal('alpha')
+    await testbed.heal('alpha')
     const healed = await untilStatus(beta, 'svc::web on beta only', one => runs('svc::web', 'beta')(one) && well(one))
     expect(peer(healed, 'alpha').state).toBe('up')
     await until('svc::web stopped on alpha', patienceMs, () => !serves(alpha, 'web'))
@@ -146,7 +146,7 @@ describe('datagrams', () => {
     await ended(beta.daemon!)
     const since = logFromNow(alpha)
     configure(beta, { authkeys: key('6') })
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     await until('the reason in the log', patienceMs, () =>
       since().includes('are not signed with a key of this node (the sender signs with its key 1): compare authkeys'),
     )

@@ -37,9 +37,9 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import { bothAddresses, expectAllAnswers, haCfAt, holders, untilSettled, useWatchedNodes } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 useWatchedNodes()
 
@@ -54,15 +54,15 @@ const filesWith = (times: string) => ({
 })
 
 async function startPair(): Promise<void> {
-  await lab.gateway()
-  await startNodes(lab, [alpha, beta], filesWith(exact), status => well(status) && runs('lb', 'alpha')(status))
+  await testbed.gateway()
+  await startNodes(testbed, [alpha, beta], filesWith(exact), status => well(status) && runs('lb', 'alpha')(status))
 }
 
 const tables = () => run(inNetwork(alpha.host.place, ['nft', 'list', 'tables']))
 
 /** Pings the address from the switch. The result ends that, and returns the requests without an answer, and when they were sent. */
 function watchAnswers(): () => Promise<string[]> {
-  const [file, ...args] = inNetwork(lab.lan, ['ping', '-n', '-D', '-i', '0.02', vip])
+  const [file, ...args] = inNetwork(testbed.lan, ['ping', '-n', '-D', '-i', '0.02', vip])
   const ping = spawn(file!, args)
   onTestFinished(() => void ping.kill())
   let output = ''
@@ -101,9 +101,9 @@ const troubles: Record<string, () => Promise<unknown>> = {
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
     await sleep(1_000)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
   },
-  'a restart of the manager': () => restartManager(lab, alpha),
+  'a restart of the manager': () => restartManager(testbed, alpha),
   'a reload': async () => expect((await type(alpha, 'reload')).code).toBe(0),
   'a restart of tandem-beat': () => restartBeat(alpha),
 }
@@ -111,7 +111,7 @@ const troubles: Record<string, () => Promise<unknown>> = {
 const departures = {
   'shut down': () => shutDown(beta, alpha),
   async 'without power'() {
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await untilStatus(alpha, 'the death of beta', now => peer(now, 'beta').state === 'dead')
   },
 }
@@ -129,7 +129,7 @@ for (const [deadtime, service, line, departure, form] of [
     needs('nftables', form),
     async () => {
       const files = { haCf: `${haCfAt(deadtime)}${line}\n`, haresources: `alpha name=lb ${bothAddresses} ${service}\n` }
-      await startNodes(lab, [alpha, beta], files)
+      await startNodes(testbed, [alpha, beta], files)
       expect(await untilSettled()).toBe(alpha)
       const beganMs = await holders.untilOnly('alpha')
       const [ofAlpha, ofBeta] = [logFromNow(alpha), logFromNow(beta)]
@@ -154,7 +154,7 @@ test(
   'while the manager is frozen, the peer may freeze too, shut down and start again: the address answers',
   withNft,
   async () => {
-    await startNodes(lab, [alpha, beta], { haCf: haCfAt(1), haresources: `alpha name=lb ${bothAddresses}\n` })
+    await startNodes(testbed, [alpha, beta], { haCf: haCfAt(1), haresources: `alpha name=lb ${bothAddresses}\n` })
     expect(await untilSettled()).toBe(alpha)
     const beganMs = await holders.untilOnly('alpha')
     const events: Record<string, () => Promise<unknown>> = {
@@ -168,7 +168,7 @@ test(
         await ended(beta.daemon!)
       },
       async 'it starts'() {
-        startDaemon(lab, beta)
+        startDaemon(testbed, beta)
         await untilStatus(beta, 'a heartbeat of alpha', now => peer(now, 'alpha').silentS !== undefined)
       },
     }
@@ -206,7 +206,7 @@ test(
     signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
     await ended(alpha.daemon!)
     await sleep(deadtimeMs)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await untilStatus(alpha, 'an answer', () => true)
     await restartBeat(alpha) // at once, as in an upgrade
     const newBeat = pidOf(alpha, 'beat')!
@@ -218,7 +218,7 @@ test(
     freeze([nftOfAlpha(), ...renewerOf(alpha)])
     await outlast([alpha, beta], deadtimeMs)
     expect(ofBeta()).not.toMatch(/is dead|Running IPaddr2/)
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await until('beta counts as dead', patienceMs, () => /beta.* is dead/.test(log(alpha)))
     await outlast(alpha, deadtimeMs)
     expect(await lost(), log(alpha)).toEqual([])
@@ -246,7 +246,7 @@ for (const [how, form] of [['SIGKILL'], ['SIGUSR2', 'long form']] as const)
       signal(pidOf(alpha, 'tandemd')!, how)
       await untilStatus(beta, 'the address on beta', runs('lb', 'beta'), graceMs + patienceMs)
       expect(await hasAddress(alpha, vip)).toBe(false)
-      startDaemon(lab, alpha)
+      startDaemon(testbed, alpha)
       await untilStatus(alpha, 'all is well', status => well(status) && runs('lb', 'beta')(status))
       expect(await hasAddress(alpha, vip)).toBe(false)
     },
@@ -260,7 +260,7 @@ test('last-resort reads the grace of 14 s, also after a restart of the manager',
   signal(pidOf(alpha, 'tandemd')!, 'SIGUSR2')
   await ended(alpha.daemon!)
   const { mtimeMs } = statSync(`${alpha.runDir}/held`)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await until('a new file', patienceMs, () => statSync(`${alpha.runDir}/held`).mtimeMs !== mtimeMs)
   await expect.poll(timingWords).toEqual(wanted)
 })

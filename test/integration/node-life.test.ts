@@ -21,8 +21,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(() => {
@@ -30,7 +30,7 @@ beforeEach(() => {
 })
 
 async function startBoth(): Promise<void> {
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 }
 
@@ -66,7 +66,7 @@ describe('a cold start', () => {
   test('of one node: it waits for its peer until initdead, then starts all groups', async () => {
     configure(alpha, { haCf: haCf.replace('initdead 8s', 'initdead 50s') })
     expect((await type(alpha, 'status')).code).toBe(3)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     const waiting = await untilStatus(
       alpha,
       'the groups, still stopped',
@@ -82,7 +82,7 @@ describe('a cold start', () => {
     expect((await type(alpha, 'status')).code).toBe(6)
     await killAll(alpha)
     for (const node of [alpha, beta]) configure(node, { haCf: impatient(haCf) })
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     const alone = await untilStatus(
       alpha,
       'both groups on alpha',
@@ -92,7 +92,7 @@ describe('a cold start', () => {
     expect(group(alone, 'svc::db').why).toBe('no other node could take it: beta is dead')
     expect(log(alpha)).toContain('WARN: node beta: is dead (never seen')
 
-    startDaemon(lab, beta) // auto_failback off: its group stays on alpha
+    startDaemon(testbed, beta) // auto_failback off: its group stays on alpha
     await untilStatus(beta, 'all well', well)
     await outlast([alpha, beta], 500)
     expect([serves(alpha, 'db'), calls(beta)]).toEqual([true, []])
@@ -138,7 +138,7 @@ describe('orders', () => {
     const daemon = beta.daemon!
     signal(pidOf(beta, 'tandemd')!, 'SIGTERM')
     expect(await ended(daemon)).toBe(0)
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     const again = await untilStatus(beta, 'alpha up', seen => peer(seen, 'alpha').state === 'up')
     expect(peer(again, 'beta').standby).toBe(true)
 

@@ -17,8 +17,8 @@ import {
   type TestNode,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'new hosts' })
 
@@ -35,7 +35,7 @@ async function rename(node: TestNode, ...changes: readonly (readonly [from: stri
 
 /** As at the end of a direct cable whose other end has no power. */
 const dropCarrier = (node: TestNode): Promise<string> =>
-  run(inNetwork(lab.lan, ['ip', 'link', 'set', port(node.name, 'eth1'), 'down']))
+  run(inNetwork(testbed.lan, ['ip', 'link', 'set', port(node.name, 'eth1'), 'down']))
 
 const linksIn = (seen: Status): string[] =>
   peer(seen, seen.node === 'alpha' ? 'beta' : 'alpha').links.map(({ name, state }) => `${name} ${state}`)
@@ -52,12 +52,12 @@ async function expectOnly(node: TestNode, ...links: string[]): Promise<void> {
 
 const check = (node: TestNode): Promise<string> =>
   runIn(node.host, [
-    ...['sh', '-c', '"$@" 2>&1; :', 'sh', launcher(lab, 'tandem')],
+    ...['sh', '-c', '"$@" 2>&1; :', 'sh', launcher(testbed, 'tandem')],
     ...['check', '--config-dir', node.configDir, '--node', node.name],
   ])
 
 async function start(...links: string[]): Promise<void> {
-  await startNodes(lab, [alpha, beta], files(...links), () => true)
+  await startNodes(testbed, [alpha, beta], files(...links), () => true)
 }
 
 test('a line with an own address is ignored, although this host lacks its interface', async () => {
@@ -147,8 +147,8 @@ test('each node can name its own interface in bcast and mcast lines', async () =
   await rename(beta, ['eth0', 'ens18'], ['eth1', 'ens19'])
   const ofAlpha = ['bcast eth0', 'mcast eth1 225.0.0.1 695']
   const ofBeta = ['bcast ens18', 'mcast ens19 225.0.0.1 695']
-  await startNodes(lab, [alpha], files(...ofAlpha), () => true)
-  await startNodes(lab, [beta], files(...ofBeta), () => true)
+  await startNodes(testbed, [alpha], files(...ofAlpha), () => true)
+  await startNodes(testbed, [beta], files(...ofBeta), () => true)
   await expectOnly(alpha, ...ofAlpha)
   await expectOnly(beta, ...ofBeta)
 })
@@ -163,7 +163,7 @@ test.each([
   const stranger = { ...gamma, name }
   const haCf = `${quick}bcast eth0\n${lines}\n`
   configure(stranger, { haCf, haresources: `${name} svc::db\n`, authkeys: key('6') })
-  startDaemon(lab, stranger)
+  startDaemon(testbed, stranger)
   const told = ({ problems }: Status): string[] => problems.flatMap(one => (one.code === 'HEARTBEAT' ? one.text : []))
   const isNamed = (seen: Status): boolean => told(seen).length === 1 && !told(seen)[0]!.includes('authkeys')
   const seen = await untilStatus(alpha, 'only the other cluster', isNamed, 30_000)

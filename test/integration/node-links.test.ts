@@ -1,17 +1,17 @@
 /** Three nodes with a one-way cut: alpha hears beta, but beta does not hear alpha. */
 import { beforeAll, expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { ip, quick, startNodes, type, untilStatus } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { ip, quick, startNodes, type, untilStatus } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
   const ucasts = [1, 2, 3].map(n => `ucast eth1 10.78.0.${n}`).join('\n')
   const haCf = `${quick}${ucasts}\nauto_failback off\nnode alpha beta gamma\nspare alpha beta\n`
-  await startNodes(lab, lab.nodes.values(), { haCf, haresources: 'gamma svc::web\n' })
+  await startNodes(testbed, testbed.nodes.values(), { haCf, haresources: 'gamma svc::web\n' })
 })
 
-const showLinks = (name: string) => type(lab.node(name), 'status', '--links')
+const showLinks = (name: string) => type(testbed.node(name), 'status', '--links')
 
 test('without a cut, status --links reports that all nodes hear each other', async () => {
   const { code, out } = await showLinks('alpha')
@@ -26,7 +26,7 @@ test('nodes that hear both sides report a one-way cut, and the node that does no
   // A wrong hardware address for beta: the datagrams of alpha leave, but do not arrive.
   await ip(alpha, 'neigh replace 10.78.0.2 lladdr 02:00:00:00:00:99 dev eth1 nud permanent')
   for (const name of ['alpha', 'gamma']) {
-    const seen = await untilStatus(lab.node(name), 'the one-way cut', problem('ONE-WAY'))
+    const seen = await untilStatus(testbed.node(name), 'the one-way cut', problem('ONE-WAY'))
     expect(seen.problems.filter(({ code }) => code === 'ONE-WAY')).toMatchObject([
       { level: 'error', text: 'beta does not hear alpha, but alpha hears beta: heartbeats pass in one direction only' },
     ])

@@ -14,8 +14,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const inDir = (node: TestNode, file: string): string => join(node.host.dir, file)
 const read = (node: TestNode, file: string): string => readFileSync(inDir(node, file), 'utf8')
@@ -36,7 +36,7 @@ beforeAll(async () => {
         mode: 0o755,
       },
     )
-    startDaemon(lab, node, { path: node.host.dir })
+    startDaemon(testbed, node, { path: node.host.dir })
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 })
@@ -77,17 +77,17 @@ test('logfacility uses one logger(1) process, with facility, priority and the ta
 test('the log reports a late node, a dead node, and its return', async () => {
   const isLogged = (text: string | RegExp): boolean =>
     texts(read(alpha, 'ha-log')).some(one => one.match(text) !== null)
-  await lab.cut('beta')
+  await testbed.cut('beta')
   await until('the message about a late heartbeat', patienceMs, () =>
     isLogged(/^WARN: Late heartbeat: Node beta: interval \d+ ms$/),
   )
   await untilStatus(alpha, 'beta late', seen => peer(seen, 'beta').state === 'late')
-  await lab.heal('beta')
+  await testbed.heal('beta')
   await until('beta heard again', patienceMs, () => isLogged('info: node beta: heard again'))
-  await lab.cut('beta')
+  await testbed.cut('beta')
   await until('the message about the dead node', patienceMs, () => isLogged(/^WARN: node beta: is dead/))
   await until('the message about the dead link', patienceMs, () => isLogged(/^WARN: Link beta:bcast eth0 dead\.$/))
-  await lab.heal('beta')
+  await testbed.heal('beta')
   await until('the message about the return of beta', patienceMs, () =>
     isLogged(/^CRIT: Cluster node beta returning after partition\.$/),
   )

@@ -22,8 +22,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.110'
 const name = `${address}/24/eth0`
@@ -32,7 +32,7 @@ const command = 'tandem takeover all --accept-lost-nodes --reason WHY'
 useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
   const haCf = `${leased}bcast eth0\nauto_failback off\nnode alpha beta gamma\nspare beta gamma\n`
-  await startNodes(lab, [alpha, beta, gamma], { haCf, haresources: `alpha ${name} svc::web\n` })
+  await startNodes(testbed, [alpha, beta, gamma], { haCf, haresources: `alpha ${name} svc::web\n` })
 })
 
 async function typeWhatStatusNames(): Promise<void> {
@@ -50,14 +50,14 @@ async function typeWhatStatusNames(): Promise<void> {
 
 test('one node is shut down and one dies: the command that status names starts the group on the last one', async () => {
   await shutDown(beta, gamma)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await typeWhatStatusNames()
 })
 
 test('the order outlasts a reload and restarts of both daemons, and the handler of DRBD answers', async () => {
   const before = calls(gamma)
   const reload = async () => expect((await type(gamma, 'reload')).code).toBe(0)
-  for (const disturb of [reload, () => restartBeat(gamma), () => restartManager(lab, gamma)]) {
+  for (const disturb of [reload, () => restartBeat(gamma), () => restartManager(testbed, gamma)]) {
     await disturb()
     await outlast(gamma, 5_000)
     expect(await hasAddress(gamma, address)).toBe(true)
@@ -71,8 +71,8 @@ test('the order outlasts a reload and restarts of both daemons, and the handler 
 test('the order ends for the nodes that return, and the group runs on', async () => {
   const before = calls(gamma)
   await powerOn(alpha)
-  await lab.heal('alpha')
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  await testbed.heal('alpha')
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   const seen = await untilStatus(gamma, 'all well', well)
   expect([peer(seen, 'alpha').lost, peer(seen, 'beta').lost]).toEqual([undefined, undefined])
   expect(runs(name, 'gamma')(seen)).toBe(true)
@@ -80,9 +80,9 @@ test('the order ends for the nodes that return, and the group runs on', async ()
 })
 
 test('the next loss of the majority needs a new order, also after a restart', async () => {
-  for (const node of [alpha, beta]) await powerLoss(lab, node)
+  for (const node of [alpha, beta]) await powerLoss(testbed, node)
   await until('the release of the address', patienceMs, async () => !(await hasAddress(gamma, address)))
   await killAll(gamma)
-  startDaemon(lab, gamma)
+  startDaemon(testbed, gamma)
   await typeWhatStatusNames()
 })

@@ -23,12 +23,12 @@ import {
   status,
   type,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ names: ['alpha'] })
 beforeAll(() => {
-  chmodSync(lab.dir, 0o755)
+  chmodSync(testbed.dir, 0o755)
 })
 
 interface Ended {
@@ -46,7 +46,7 @@ const start = (argv: readonly string[], asUser?: number): Promise<Ended> =>
     )
   })
 
-const daemon = (...more: string[]): string[] => [launcher(lab, 'tandemd'), ...folderOptions(alpha), ...more]
+const daemon = (...more: string[]): string[] => [launcher(testbed, 'tandemd'), ...folderOptions(alpha), ...more]
 const writeValidFiles = () =>
   configure(alpha, { haCf: `${quick}bcast eth0\nnode alpha\n`, haresources: 'alpha svc::web\n' })
 
@@ -81,14 +81,14 @@ test('without root the daemon exits with one clear message', async () => {
 })
 
 test('a missing program file is reported with the command that builds it', async () => {
-  const bin = join(lab.dir, 'checkout', 'bin')
+  const bin = join(testbed.dir, 'checkout', 'bin')
   mkdirSync(bin, { recursive: true })
   copyFileSync('bin/tandemd', join(bin, 'tandemd'))
   const unbuilt = await start([join(bin, 'tandemd')])
   expect(unbuilt.code).toBe(1)
   expect(unbuilt.err).toMatch(/^tandemd: .*dist\/tandemd\.cjs is missing; .*run "npm ci && npm run build"\n$/)
   writeValidFiles()
-  cpSync(join(lab.dist, 'tandemd.cjs'), join(bin, '../dist/tandemd.cjs'))
+  cpSync(join(testbed.dist, 'tandemd.cjs'), join(bin, '../dist/tandemd.cjs'))
   const withoutBeat = await start([join(bin, 'tandemd'), ...daemon('--node', 'alpha').slice(1)])
   expect(withoutBeat.code).toBe(1)
   expect(withoutBeat.err).toMatch(/tandemd: .*checkout\/dist\/tandem-beat\.cjs is missing; run: npm run build\n$/)
@@ -97,27 +97,27 @@ test('a missing program file is reported with the command that builds it', async
 test('the daemon creates a missing run folder, and reports in one line if it cannot', async () => {
   writeValidFiles()
   rmSync(alpha.runDir, { recursive: true })
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'svc::web on alpha', runs('svc::web', 'alpha'))
   expect(existsSync(join(alpha.runDir, 'control.sock'))).toBe(true)
-  writeFileSync(join(lab.dir, 'file'), '')
+  writeFileSync(join(testbed.dir, 'file'), '')
   const { code, err } = await start([
     ...daemon('--node', 'alpha').slice(0, -3),
-    join(lab.dir, 'file', 'run'),
+    join(testbed.dir, 'file', 'run'),
     '--node',
     'alpha',
   ])
   expect(code).toBe(1)
   expect(err).toMatch(/tandemd: .*ENOTDIR.*\n$/)
   expect(err).not.toMatch(/^ +at /m)
-  await clean(lab)
+  await clean(testbed)
 })
 
 test('a second daemon with the same run folder exits, and the first one keeps running', async () => {
   writeValidFiles()
-  const first = startDaemon(lab, alpha)
+  const first = startDaemon(testbed, alpha)
   await untilStatus(alpha, 'svc::web on alpha', runs('svc::web', 'alpha'))
-  const second = startDaemon(lab, alpha)
+  const second = startDaemon(testbed, alpha)
   expect(await ended(second)).toBe(1)
   expect(log(alpha)).toMatch(/^tandemd: another tandemd runs already and answers on .*control\.sock$/m)
   expect(runs('svc::web', 'alpha')((await status(alpha))!)).toBe(true)
@@ -132,21 +132,21 @@ test.each([
 ])('only the own address of the host is refused as service address; %s', async (_, timing) => {
   const haCf = `${timing}bcast eth0\nnode alpha\n`
   const own = 'alpha 10.77.0.1/24/eth0\n'
-  await clean(lab) // also removes the copy of the last valid files, which the daemon would use
+  await clean(testbed) // also removes the copy of the last valid files, which the daemon would use
   configure(alpha, { haCf, haresources: own })
   const since = logFromNow(alpha)
-  expect(await ended(startDaemon(lab, alpha))).toBe(6)
+  expect(await ended(startDaemon(testbed, alpha))).toBe(6)
   expect(since()).toMatch(/error\[HA223\]: 10\.77\.0\.1 is the address of this host/)
 
   configure(alpha, { haCf, haresources: 'alpha 10.77.0.100/24/eth0\n' })
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'the service address on alpha', runs('10.77.0.100/24/eth0', 'alpha'))
   expect(await type(alpha, 'reload')).toMatchObject({ code: 0, out: expect.not.stringContaining('HA223') })
   configure(alpha, { haCf, haresources: `alpha 10.77.0.100/24/eth0\n${own}` })
   const reload = await type(alpha, 'reload')
   expect([reload.code, reload.out + reload.err]).toEqual([1, expect.stringContaining('HA223')])
-  const check = `${launcher(lab, 'tandem')} check --live --no-ssh --config-dir ${alpha.configDir}`
+  const check = `${launcher(testbed, 'tandem')} check --live --no-ssh --config-dir ${alpha.configDir}`
   const live = await runIn(alpha.host, ['sh', '-c', `${check}; echo "exit code $?"`])
   expect(live).toMatch(/error\[HA223\]: 10\.77\.0\.1 is the address of this host[\s\S]*exit code 1$/m)
-  await clean(lab)
+  await clean(testbed)
 })

@@ -19,15 +19,15 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, testbed, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\n'
 
 useNodes()
 beforeAll(async () => {
-  await startNodes(lab, lab.nodes.values(), { haCf: quickPair, haresources })
-  for (const dir of [lab.dir, alpha.host.dir]) chmodSync(dir, 0o755)
+  await startNodes(testbed, testbed.nodes.values(), { haCf: quickPair, haresources })
+  for (const dir of [testbed.dir, alpha.host.dir]) chmodSync(dir, 0o755)
 })
 
 async function reload(more = ''): Promise<void> {
@@ -38,7 +38,7 @@ async function reload(more = ''): Promise<void> {
 /** The user `daemon`, which exists on every Debian. */
 const member = { uid: 1, gid: 1, encoding: 'utf8' } as const
 const asMember = (words: string) =>
-  spawnSync(launcher(lab, 'tandem'), ['--run-dir', alpha.runDir, ...words.split(' ')], member)
+  spawnSync(launcher(testbed, 'tandem'), ['--run-dir', alpha.runDir, ...words.split(' ')], member)
 
 /** Runs the plugin without root rights, as Nagios does. */
 function plugin(): { readonly code: number | null; readonly out: string } {
@@ -127,10 +127,10 @@ host_notification_commands check_tandem\nservice_notification_commands check_tan
 define host {\nhost_name alpha\naddress 10.0.0.1\n${always}}
 define host {\nhost_name beta\naddress 10.0.0.2\n${always}}
 define service {\nname generic-service\nregister 0\n${always}}\n`
-  writeFileSync(join(lab.dir, 'objects.cfg'), objects + definitions)
-  const files = `cfg_file=${lab.dir}/objects.cfg\nlog_file=${lab.dir}/nagios.log\ncheck_result_path=${lab.dir}\n`
-  writeFileSync(join(lab.dir, 'nagios.cfg'), `${files}nagios_user=root\nnagios_group=root\n`)
-  const { stdout } = spawnSync('nagios4', ['-v', join(lab.dir, 'nagios.cfg')], { encoding: 'utf8' })
+  writeFileSync(join(testbed.dir, 'objects.cfg'), objects + definitions)
+  const files = `cfg_file=${testbed.dir}/objects.cfg\nlog_file=${testbed.dir}/nagios.log\ncheck_result_path=${testbed.dir}\n`
+  writeFileSync(join(testbed.dir, 'nagios.cfg'), `${files}nagios_user=root\nnagios_group=root\n`)
+  const { stdout } = spawnSync('nagios4', ['-v', join(testbed.dir, 'nagios.cfg')], { encoding: 'utf8' })
   expect(stdout).toContain('Checked 2 services.')
   expect(stdout).toMatch(/^Total Errors: +0$/m)
 })

@@ -14,9 +14,9 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { atRouter, limitMs, on, onBoth } from './probeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { atRouter, limitMs, on, onBoth } from './routedPair.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.78.0.100'
 const own = (node: TestNode): string => `10.78.0.${node === alpha ? 1 : 2}`
@@ -24,12 +24,12 @@ const own = (node: TestNode): string => `10.78.0.${node === alpha ? 1 : 2}`
 const times = 'keepalive 200ms\nwarntime 1\ndeadtime 4\ninitdead 60\n'
 
 useNodes({ eachTest: 'new hosts' })
-beforeEach(() => lab.gateway())
+beforeEach(() => testbed.gateway())
 
 function start(resources: string, more = 'auto_failback off\n', agentsIni?: string): Promise<void> {
   const haCf = `${times}bcast eth0\nping 10.78.0.254\nnode alpha beta\n${more}`
   const files = { haCf, haresources: `alpha name=lb ${resources}\n`, ...(agentsIni && { agentsIni }) }
-  return startNodes(lab, [alpha, beta], files, runs('lb', 'alpha'))
+  return startNodes(testbed, [alpha, beta], files, runs('lb', 'alpha'))
 }
 
 const isServed = (): Promise<boolean> =>
@@ -74,7 +74,7 @@ test.for(Object.keys(acts))('an interface that %s on both nodes moves nothing, a
     `ip -o addr show to ${address} | while read -r _ device _ one _; do ip addr del $one dev $device; done`,
   )
   await until('an answer', 4_000, isServed)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilStatus(beta, 'the take-over', runs('lb', 'beta'), limitMs)
   await until('an answer', 4_000, isServed)
 })
@@ -99,7 +99,7 @@ describe('a node whose switch port forwards nothing', () => {
     // Outside its bridge, the port itself would answer ARP for the router.
     await atRouter(`ip link set ${port('alpha', 'eth1')} up arp off`)
     await staysOn(beta, 12_000)
-    await lab.heal('alpha', 'eth1')
+    await testbed.heal('alpha', 'eth1')
     await untilStatus(alpha, 'the return', runs('lb', 'alpha'), 3 * limitMs)
   })
 
@@ -110,11 +110,11 @@ describe('a node whose switch port forwards nothing', () => {
       '[healthy::ok]\ncheck = command /usr/bin/test ! -e /run/ill\nmonitor_interval = 500ms\n',
     )
     await onBoth('the promise', promises)
-    await lab.cut('beta', 'eth1')
+    await testbed.cut('beta', 'eth1')
     await untilStatus(alpha, 'the difference', isCutOff, limitMs)
     await on(alpha, ': >/run/ill')
     await untilStatus(alpha, 'the reason', now => /beta reaches no ping node/.test(group(now, 'lb').why ?? ''), limitMs)
-    await lab.heal('beta', 'eth1')
+    await testbed.heal('beta', 'eth1')
     await untilStatus(beta, 'the move', runs('lb', 'beta'), limitMs)
   })
 })

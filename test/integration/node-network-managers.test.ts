@@ -7,9 +7,9 @@ import { inNetwork } from '../hosts/place.ts'
 import { nowMs } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { rounds } from '../size.ts'
-import { group, ip, outlast, runs, startNodes, until, well } from './nodeLab.ts'
-import { atRouter, limitMs, onBoth } from './probeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { group, ip, outlast, runs, startNodes, until, well } from './nodeTestbed.ts'
+import { atRouter, limitMs, onBoth } from './routedPair.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const service = '10.78.0.100'
 const deadtimeMs = 4_000
@@ -17,13 +17,13 @@ const deadtimeMs = 4_000
 const times = 'keepalive 200ms\nwarntime 1\ndeadtime 4\ninitdead 60\n'
 
 useNodes({ eachTest: 'new hosts' })
-beforeEach(() => lab.gateway())
+beforeEach(() => testbed.gateway())
 
 /** Asks for a renewal every 3 s. Returns a function that counts the leases. */
 function startDhcp(): () => number {
   const words = `dnsmasq --no-daemon --conf-file=/dev/null --leasefile-ro --port=0 --no-ping --interface=br1 --dhcp-authoritative
     --dhcp-range=10.78.0.11,10.78.0.11,2m --dhcp-option=option:T1,3 --dhcp-option=option:T2,60`
-  const [file, ...args] = inNetwork(lab.lan, words.split(/\s+/))
+  const [file, ...args] = inNetwork(testbed.lan, words.split(/\s+/))
   const server = spawn(file!, args, { stdio: ['ignore', 'ignore', 'pipe'] })
   onTestFinished(() => void server.kill())
   let log = ''
@@ -43,7 +43,7 @@ async function play(start: () => Promise<void>, acts: readonly string[]): Promis
   await until('the first lease', limitMs, async () => (await ip(alpha, 'route show default')).includes('10.78.0.254'))
   const haCf = `${times}bcast eth0\nping 10.78.0.254\nauto_failback off\nnode alpha beta\n`
   await startNodes(
-    lab,
+    testbed,
     [alpha, beta],
     { haCf, haresources: `alpha name=web ${service}/24/eth1\n` },
     runs('web', 'alpha'),
@@ -74,9 +74,12 @@ async function play(start: () => Promise<void>, acts: readonly string[]): Promis
 const long = { timeout: 900_000 }
 
 test('NetworkManager', { ...needs(networkManager, 'dbus-daemon', 'dnsmasq-base'), ...long }, () =>
-  play(() => startNetworkManager(lab, alpha, 'method=auto'), ['nmcli device reapply eth1', 'nmcli connection up lan']),
+  play(
+    () => startNetworkManager(testbed, alpha, 'method=auto'),
+    ['nmcli device reapply eth1', 'nmcli connection up lan'],
+  ),
 )
 
 test('systemd-networkd', { ...needs('systemd', 'dbus-daemon', 'dnsmasq-base'), ...long }, () =>
-  play(() => startNetworkd(lab, alpha), ['networkctl renew eth1', 'networkctl reconfigure eth1']),
+  play(() => startNetworkd(testbed, alpha), ['networkctl renew eth1', 'networkctl reconfigure eth1']),
 )

@@ -30,8 +30,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
@@ -41,7 +41,11 @@ const edit = (node: TestNode, rest: string): void => writeFileSync(join(node.con
 const problemsOf = async (node: TestNode): Promise<string> => JSON.stringify((await status(node))?.problems)
 
 async function start(rest = 'svc::web', agentsIni?: string): Promise<void> {
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: lineOf(rest), ...(agentsIni && { agentsIni }) })
+  await startNodes(testbed, [alpha, beta], {
+    haCf: quickPair,
+    haresources: lineOf(rest),
+    ...(agentsIni && { agentsIni }),
+  })
   forgetCalls(alpha)
 }
 
@@ -99,7 +103,7 @@ describe('a line that does not run', () => {
       1,
       expect.stringMatching(/no luck with extra.*taken back, and shop runs with the former line/),
     ])
-    await restartManager(lab, alpha)
+    await restartManager(testbed, alpha)
     await untilStatus(alpha, 'shop runs', runs('shop', 'alpha'))
     await outlast([alpha, beta], 2_000)
     expect([calls(alpha), calls(beta)]).toEqual([['start extra', 'stop extra'], []])
@@ -153,7 +157,7 @@ describe('a line that does not run', () => {
   })
 
   test('a stopped group that the change has removed is still stopped afterwards', async () => {
-    await startNodes(lab, [alpha, beta], {
+    await startNodes(testbed, [alpha, beta], {
       haCf: quickPair,
       haresources: `${lineOf('svc::web')}alpha name=old svc::db\n`,
     })
@@ -161,14 +165,14 @@ describe('a line that does not run', () => {
     forgetCalls(alpha)
     for (const how of ['slow', 'fails']) misbehave(alpha, `extra.start-${how}`)
     expect((await change('svc::web svc::extra')).err).toContain('taken back')
-    await restartManager(lab, alpha)
+    await restartManager(testbed, alpha)
     await untilStatus(alpha, 'the stop', now => group(now, 'old').state === 'halted')
     expect(calls(alpha)).toEqual(['start extra', 'stop extra'])
   })
 
   test('a service that has run on a new file system blocks the way back', async ({ onTestFinished }) => {
     await start()
-    const mount = join(lab.dir, 'data')
+    const mount = join(testbed.dir, 'data')
     mkdirSync(mount, { recursive: true })
     onTestFinished(async () => void (await runIn(alpha.host, ['sh', '-c', `umount ${mount} || true`])))
     const isMounted = async () => (await runIn(alpha.host, ['cat', '/proc/mounts'])).includes(mount)
@@ -209,7 +213,7 @@ describe('in maintenance', () => {
     expect(await type(alpha, 'reload')).toMatchObject({ code: 4, err: expect.stringContaining('maintenance off shop') })
     const { code, out } = await change('svc::web svc::extra svc::db')
     expect([code, out]).toEqual([0, expect.stringMatching(/after its maintenance: stop svc::db, .*in maintenance/s)])
-    await restartManager(lab, alpha)
+    await restartManager(testbed, alpha)
     await untilStatus(alpha, 'the status check', now => group(now, 'shop').resources[1]?.state === 'running')
     await type(alpha, 'maintenance', 'off', 'shop')
     await untilWell()
@@ -244,7 +248,7 @@ describe('in maintenance', () => {
   test('the trial outlasts a restart of tandemd on both nodes, but not its own end', async () => {
     const restartBoth = async () => {
       for (const node of [beta, alpha]) {
-        await restartManager(lab, node)
+        await restartManager(testbed, node)
         await untilStatus(node, 'the status check', now => group(now, 'shop').on.join() === 'alpha')
       }
     }
@@ -277,7 +281,7 @@ describe('a group that gets another name', () => {
 
   test('stays where an operator has moved it, in spite of auto_failback', async () => {
     const haCf = quickPair.replace('failback off', 'failback on')
-    await startNodes(lab, [alpha, beta], { haCf, haresources: lineOf('svc::web') })
+    await startNodes(testbed, [alpha, beta], { haCf, haresources: lineOf('svc::web') })
     expect((await type(alpha, 'move', 'shop', '--to', 'beta')).code).toBe(0)
     forgetCalls(beta)
     await rewrite(lineOf('svc::web').replace('shop', 'store'))
@@ -288,13 +292,13 @@ describe('a group that gets another name', () => {
 
   test('is refused if another group has that name', async () => {
     const two = (a: string, b: string) => `alpha name=${a} svc::web\nbeta name=${b} svc::db`
-    await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `${two('one', 'two')}\n` })
+    await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: `${two('one', 'two')}\n` })
     for (const { code, err } of await rewrite(two('two', 'one')))
       expect([code, err]).toEqual([4, expect.stringContaining('which another group has now')])
   })
 
   test('by an address that cannot be added gets the former one back', async () => {
-    await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}/24/eth0\n` })
+    await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}/24/eth0\n` })
     const [onAlpha] = await rewrite('alpha 10.77.0.101/24/eth7')
     expect([onAlpha!.code, onAlpha!.err]).toEqual([1, expect.stringContaining('taken back')])
     expect(await hasAddress(alpha, address)).toBe(true)
@@ -350,7 +354,7 @@ case $1 in start) : >own.up ;; stop) rm -f own.up ;; monitor) [ -e own.up ] || e
     await shutDown(beta, alpha)
     misbehave(beta, 'own.broken')
     const since = logFromNow(beta)
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     await until('the failed stop', patienceMs, () => /ocf::test:own stop.*fail/.test(since()))
     await outlast([alpha, beta], 1_000)
     rmSync(join(alpha.host.dir, 'svc', 'web.up'))
@@ -365,16 +369,16 @@ case $1 in start) : >own.up ;; stop) rm -f own.up ;; monitor) [ -e own.up ] || e
 
 test('a group that was stopped and removed does not come back with a node that was off', async () => {
   const both = `${lineOf('svc::web')}beta name=old svc::db\n`
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: both })
+  await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: both })
   await shutDown(beta, alpha)
   await untilStatus(alpha, 'old runs', runs('old', 'alpha'))
   expect((await type(alpha, 'stop', 'old')).code).toBe(0)
   edit(alpha, 'svc::web')
   expect((await type(alpha, 'reload')).code).toBe(0)
-  await restartManager(lab, alpha)
+  await restartManager(testbed, alpha)
   forgetCalls(beta)
   const since = logFromNow(beta)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await untilStatus(beta, 'shop runs', runs('shop', 'alpha'))
   await outlast([alpha, beta], 2_000)
   expect([calls(beta), since()]).toEqual([[], expect.stringMatching(/old .*operator|operator .*old/)])

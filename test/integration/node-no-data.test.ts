@@ -15,19 +15,19 @@ import {
   startDaemon,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
 test('a node that boots alone starts the groups for which both nodes had the word', async () => {
   // A node that boots alone needs the address of its peer, to find out that the host is off.
-  const haCf = `${quickPair}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping ${await lab.gateway()}\n`
+  const haCf = `${quickPair}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping ${await testbed.gateway()}\n`
   const lines = (db: string): string => `alpha name=web data=none svc::web\nalpha name=db ${db} svc::db\n`
   // Both have the word for web. Only alpha has it for db.
   configure(alpha, { haCf, haresources: lines('data=none') })
   configure(beta, { haCf, haresources: lines('') })
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   for (const node of [alpha, beta])
     await untilStatus(node, 'both groups on alpha', seen => runs('web', 'alpha')(seen) && runs('db', 'alpha')(seen))
   await until(
@@ -36,12 +36,12 @@ test('a node that boots alone starts the groups for which both nodes had the wor
     () => String(JSON.parse(readFileSync(join(alpha.stateDir, 'state.json'), 'utf8')).noData) === 'web',
   )
   // alpha goes first, so that it cannot claim to have run last.
-  for (const node of [alpha, beta]) await powerLoss(lab, node)
+  for (const node of [alpha, beta]) await powerLoss(testbed, node)
 
   await powerOn(alpha)
-  await lab.heal('alpha')
+  await testbed.heal('alpha')
   configure(alpha, { haCf: impatient(haCf) })
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   const alone = await untilStatus(alpha, 'web on alpha', runs('web', 'alpha'))
   expect(group(alone, 'db').why).toContain('"data=none" does not count until beta has been heard with that word too')
   expect([serves(alpha, 'web'), serves(alpha, 'db')]).toEqual([true, false])

@@ -19,12 +19,15 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await startNodes(lab, [alpha, beta], { haCf: impatient(quickPair), haresources: 'alpha svc::web\nbeta svc::db\n' })
+  await startNodes(testbed, [alpha, beta], {
+    haCf: impatient(quickPair),
+    haresources: 'alpha svc::web\nbeta svc::db\n',
+  })
 })
 
 const halted = (name: string) => (status: Parameters<typeof group>[0]) => group(status, name).state === 'halted'
@@ -55,7 +58,7 @@ test('neither a takeover nor a restart of all daemons starts a stopped group, an
 
   for (const node of [alpha, beta]) await killAll(node)
   for (const node of [alpha, beta]) forgetCalls(node)
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   for (const node of [alpha, beta]) await untilStatus(node, 'svc::db on beta', runs('svc::db', 'beta'))
   for (const node of [alpha, beta]) await untilStatus(node, 'the group still stopped', halted('svc::web'))
   expect([...calls(alpha), ...calls(beta)]).not.toContain('start web')
@@ -73,7 +76,7 @@ test('a node that was down during the stop learns of it when it is back, and doe
   expect(stopped).toMatchObject({ code: 0 })
   expect(stopped.out).toContain('stopped everywhere except perhaps on beta, from which no heartbeats arrive')
   forgetCalls(beta)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await untilStatus(beta, 'the stopped group', halted('svc::db'))
   await killAll(alpha)
   await untilStatus(beta, 'svc::web on beta', runs('svc::web', 'beta'))
@@ -103,7 +106,7 @@ test('a stopped group stays stopped if its first resource, and so its name, chan
     configure(node, { haCf: impatient(quickPair), haresources: 'alpha svc::extra svc::web\nbeta svc::db\n' })
   expect((await type(alpha, 'reload')).code).toBe(0)
   await killAll(beta)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   for (const node of [alpha, beta]) {
     await untilStatus(node, 'the new name', status => group(status, 'svc::extra')?.state === 'halted')
     expect(serves(node, 'web') || serves(node, 'extra')).toBe(false)

@@ -11,7 +11,7 @@ import {
   hasAddress,
   killAll,
   logFromNow,
-  type NodeLab,
+  type NodeTestbed,
   outlast,
   powerLoss,
   runs,
@@ -23,8 +23,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const deadtimeMs = 6_000
 const address = '10.77.0.100'
@@ -49,15 +49,15 @@ setInterval(() => existsSync(dir + '/replay') && socket.send(recorded[sent++ % 1
 setTimeout(process.exit, 90_000)`
 
 describe('beside a node of the first release', needs(history('3e9415d7')), () => {
-  let old: NodeLab
+  let old: NodeTestbed
 
   useNodes({ names: ['alpha', 'beta', 'client'], eachTest: 'clean hosts' })
   beforeAll(() => {
-    old = withRelease(lab, '3e9415d7')
+    old = withRelease(testbed, '3e9415d7')
   })
 
   const holds = async (node: TestNode) => serves(node, 'web') || (await hasAddress(node, address))
-  async function restart(node: TestNode, programs: NodeLab): Promise<void> {
+  async function restart(node: TestNode, programs: NodeTestbed): Promise<void> {
     await killAll(node)
     startDaemon(programs, node)
   }
@@ -69,7 +69,7 @@ describe('beside a node of the first release', needs(history('3e9415d7')), () =>
   test('an upgraded holder stops its group before the other node takes it, and says why', async () => {
     // No last-resort stop runs here, so the deadtime must cover a cold start of both daemons on a busy machine.
     await startNodes(old, [alpha, beta], { ...files, haCf: files.haCf.replace('6s\ninitdead 8s', '20s\ninitdead 20s') })
-    await restart(alpha, lab)
+    await restart(alpha, testbed)
     await neverBoth(20_000 + 3_000)
     await until('the take-over', 20_000, () => serves(beta, 'web'))
     const said = (await type(alpha, 'status')).out.replace(/\s+/g, ' ')
@@ -77,21 +77,21 @@ describe('beside a node of the first release', needs(history('3e9415d7')), () =>
     expect(said).not.toMatch(/authkeys|firewall/)
     expect((await type(alpha, 'takeover', 'all', '--accept-two-holders', '--reason', 'test')).code).toBe(4)
 
-    await restart(beta, lab)
+    await restart(beta, testbed)
     for (const node of [alpha, beta]) await untilStatus(node, 'the end of the upgrade', well, 30_000)
   })
 
   test('an upgraded waiting node starts nothing until the heartbeats have ceased', async () => {
     await startNodes(old, [alpha, beta], files)
-    await restart(beta, lab)
+    await restart(beta, testbed)
     await neverBoth(8_000 + deadtimeMs)
     expect([serves(alpha, 'web'), calls(beta)]).toEqual([true, []])
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the take-over', runs(group, 'beta'), 30_000)
   })
 
   test('a node gives way to a peer that goes back to the first release', async () => {
-    await startNodes(lab, [alpha, beta], files)
+    await startNodes(testbed, [alpha, beta], files)
     await killAll(beta)
     const stateFile = join(beta.stateDir, 'state.json')
     const { generation } = JSON.parse(readFileSync(stateFile, 'utf8'))
@@ -103,19 +103,19 @@ describe('beside a node of the first release', needs(history('3e9415d7')), () =>
   })
 
   test('a replay stops neither an upgraded pair nor its survivor, also after restarts', async () => {
-    const { host } = lab.node('client')
+    const { host } = testbed.node('client')
     spawnIn(host, [process.execPath, '-e', recorder, '10.77.0.1', host.dir], 'recorder.log')
     await startNodes(old, [alpha, beta], files)
     await until('the recording', 20_000, () => existsSync(join(host.dir, 'recorded')))
     for (const node of [alpha, beta]) await killAll(node)
     for (const node of [alpha, beta]) configure(node, files)
-    await startNodes(lab, [alpha, beta], files)
+    await startNodes(testbed, [alpha, beta], files)
     const logged = logFromNow(beta)
     writeFileSync(join(host.dir, 'replay'), '')
     await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['malformed'] ?? 0) > 20, 20_000)
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the take-over', runs(group, 'beta'), 30_000)
-    await restart(beta, lab)
+    await restart(beta, testbed)
     await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['malformed'] ?? 0) > 40, 20_000)
     expect(calls(beta)).toEqual(['start web'])
     expect(logged()).not.toMatch(/isolated/)

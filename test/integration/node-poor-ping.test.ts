@@ -20,7 +20,7 @@ import {
   type TestNode,
   type,
   untilStatus,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   bothAddresses,
   holders,
@@ -32,7 +32,7 @@ import {
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const random = seeded('the moment of a crash')
 const near = { ipv4: '10.77.0.253', ipv6: 'fd77::fd' }
@@ -40,7 +40,7 @@ const near = { ipv4: '10.77.0.253', ipv6: 'fd77::fd' }
 const far = '192.0.2.1'
 
 async function start(ping: string, manner: Manner, onFinished: (end: () => Promise<void>) => void): Promise<Router> {
-  const router = await openRouter(lab.lan, 'br0', [`${near.ipv4}/24`, `${near.ipv6}/64`], far)
+  const router = await openRouter(testbed.lan, 'br0', [`${near.ipv4}/24`, `${near.ipv6}/64`], far)
   onFinished(router.close)
   await router.behave(manner)
   for (const { host } of [alpha, beta]) await run(inNetwork(host.place, ['ip', 'route', 'add', far, 'via', near.ipv4]))
@@ -52,7 +52,7 @@ async function start(ping: string, manner: Manner, onFinished: (end: () => Promi
 /** Cuts the power of the active node, and returns the time from its last answer to the first one of the other node. */
 async function crash(active: TestNode): Promise<number> {
   await sleep(1_000 * random())
-  const [servedMs] = await Promise.all([holders.untilOnly(otherThan(active).name), powerLoss(lab, active)])
+  const [servedMs] = await Promise.all([holders.untilOnly(otherThan(active).name), powerLoss(testbed, active)])
   const last = (await holders.since(0)).findLast(round => holdersIn(round).includes(active.name))!
   return servedMs - last.atMs
 }
@@ -82,8 +82,8 @@ describe('a ping node', needs('root', 'nftables'), () => {
         tookMs.push(await crash(active))
         active = otherThan(active)
         if (left === 1) break
-        await switchOn(lab)
-        startDaemon(lab, otherThan(active))
+        await switchOn(testbed)
+        startDaemon(testbed, otherThan(active))
         expect(await untilSettled()).toBe(active)
       }
       const [aloneMs, logged, asked] = [nowMs(), logFromNow(active), await router.asked()]
@@ -106,7 +106,7 @@ describe('a ping node', needs('root', 'nftables'), () => {
     const active = await untilSettled()
     await outlast([alpha, beta], 2_500)
     const fromMs = nowMs()
-    await powerLoss(lab, otherThan(active))
+    await powerLoss(testbed, otherThan(active))
     await outlast(active, 2_000)
     for (let i = 0; i < 3; i++) {
       expect((await type(active, 'reload')).code).toBe(0)
@@ -123,11 +123,11 @@ describe('a ping node', needs('root', 'nftables'), () => {
       const other = otherThan(active)
       await outlast([alpha, beta], 2_500)
       const logged = logFromNow(active)
-      await lab.cut(active.name)
+      await testbed.cut(active.name)
       await holders.untilOnly(other.name)
       expect(logged()).toMatch(/isolated/)
       expect(await run(inNetwork(active.host.place, ['ip', 'addr']))).not.toContain(`${service.ipv4}/`)
-      await lab.heal(active.name)
+      await testbed.heal(active.name)
       expect(await untilSettled()).toBe(other)
       await outlast([alpha, beta], 2_500)
 

@@ -1,8 +1,8 @@
 /** What `tandem status` prints can be pasted into a shell and into a ticket. */
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { configure, impatient, quickPair, startDaemon, type, untilStatus } from './nodeLab.ts'
-import { alpha, lab, useNodes } from './useNodes.ts'
+import { configure, impatient, quickPair, startDaemon, type, untilStatus } from './nodeTestbed.ts'
+import { alpha, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ names: ['alpha'] })
 
@@ -10,7 +10,7 @@ test('the command for a stopped group works in a shell, and shows no password', 
   const name = 'svc::a&b=2&password=s3cret'
   const is = (state: string) => untilStatus(alpha, state, ({ groups }) => groups[0]?.state === state, 30_000)
   configure(alpha, { haCf: impatient(quickPair), haresources: `alpha ${name}\n` })
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await is('alone')
   expect((await type(alpha, 'stop', name, '--reason', 'test')).code).toBe(0)
   const { groups } = await is('halted')

@@ -15,7 +15,7 @@ import {
   silentFor,
   type,
   untilStatus,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   limitMs,
   on,
@@ -28,8 +28,8 @@ import {
   useRoutedPair,
   wrap,
   writeHosts,
-} from './probeLab.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+} from './routedPair.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 useRoutedPair()
 
@@ -84,7 +84,7 @@ test.each([
   await start(onLan, 'svc::db svc::extra 10.78.0.100/24/eth1 svc::web')
   await promised(beta)
   for (const name of ['db', 'extra']) misbehave(beta, `${name}.start-slow`)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await until('the first start', limitMs, () => calls(beta).length > 0)
   await begin()
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), limitMs)
@@ -95,7 +95,7 @@ test('a program for probes that dies, and needs two seconds to start, still allo
   await start(onLan)
   await promised(beta)
   await beforeProber('sleep 2')
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   signalProber('SIGKILL')
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), limitMs)
   expect(serves(beta, 'web')).toBe(true)

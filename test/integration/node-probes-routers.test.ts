@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { needs } from '../needs.ts'
-import { outlast, port } from './nodeLab.ts'
-import { atRouter, expectTakeover, onLan, promised, refused, start, useRoutedPair, writeHosts } from './probeLab.ts'
+import { outlast, port } from './nodeTestbed.ts'
+import { atRouter, expectTakeover, onLan, promised, refused, start, useRoutedPair, writeHosts } from './routedPair.ts'
 import { alpha, beta } from './useNodes.ts'
 
 useRoutedPair()

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { group } from './nodeLab.ts'
-import { expectTakeover, on, onBoth, onCable, onLan, refused, start, useRoutedPair, writeHosts } from './probeLab.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { group } from './nodeTestbed.ts'
+import { expectTakeover, on, onBoth, onCable, onLan, refused, start, useRoutedPair, writeHosts } from './routedPair.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 useRoutedPair()
 
 test.each(['alpha', 'beta'])('with a direct cable, the death of %s is taken over', async home => {
   await start(onLan + onCable, undefined, home)
-  await expectTakeover(lab.node(home), home === 'alpha' ? beta : alpha)
+  await expectTakeover(testbed.node(home), home === 'alpha' ? beta : alpha)
 })
 
 test('a peer that is known only by its address on the cable is probed on the network of the clients', async () => {

@@ -21,8 +21,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
@@ -30,7 +30,7 @@ const haresources = 'alpha svc::db svc::web svc::extra\n'
 const frequentChecks = '[default]\nmonitor_interval = 1s\nmonitor_timeout = 1s\n'
 
 async function startBoth(agentsIni: string): Promise<void> {
-  await startNodes(lab, [alpha, beta], { haCf, haresources, agentsIni })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni })
   forgetCalls(alpha)
 }
 

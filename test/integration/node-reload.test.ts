@@ -24,14 +24,14 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const haresources = 'alpha svc::web\nbeta svc::db\n'
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await startNodes(lab, [alpha, beta], { haCf, haresources })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources })
 })
 
 describe('reload', () => {
@@ -133,7 +133,7 @@ describe('reload', () => {
   })
 
   test('on the only running node does not interrupt the groups that it has taken over', async () => {
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await untilStatus(alpha, 'db on alpha', runs('svc::db', 'alpha'))
     configure(alpha, { haCf: impatient(haCf) })
     expect((await type(alpha, 'reload')).code).toBe(0)
@@ -149,7 +149,7 @@ describe('reload', () => {
     expect(group(seen, 'svc::db')).toMatchObject({ on: ['alpha'], because: 'beta died' })
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await untilStatus(
       alpha,
       'both groups again',

@@ -7,8 +7,8 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { endInput, inNetwork, type Place, startReady } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
 import { needs, ofHost } from '../needs.ts'
-import { configure, leased, restartManager, runIn, runs, startNodes, type, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { configure, leased, restartManager, runIn, runs, startNodes, type, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const canDestroy =
   !existsSync('/proc/config.gz') || gunzipSync(readFileSync('/proc/config.gz')).includes('CONFIG_INET_DIAG_DESTROY=y')
@@ -35,13 +35,13 @@ describe('idle clients', needs('root', ofHost(canDestroy, 'CONFIG_INET_DIAG_DEST
   useNodes({ eachTest: 'new hosts' })
   beforeEach(async () => {
     const addresses = ['10.77.0.254/24', 'fd77::fe/64 nodad', 'fe80::fe/64 nodad']
-    await run(inNetwork(lab.lan, ['ip', '-batch', '-']), addresses.map(one => `addr add ${one} dev br0\n`).join(''))
-    await startNodes(lab, [alpha, beta], { haCf, haresources: linesWith(24) })
+    await run(inNetwork(testbed.lan, ['ip', '-batch', '-']), addresses.map(one => `addr add ${one} dev br0\n`).join(''))
+    await startNodes(testbed, [alpha, beta], { haCf, haresources: linesWith(24) })
   })
 
   async function connectAll() {
     for (const { host } of [alpha, beta]) await tcpPeer(host.place, 'serve', '0.0.0.0:80', ':::81')
-    return tcpPeer(lab.lan, 'connect', ...ofWeb, ...others)
+    return tcpPeer(testbed.lan, 'connect', ...ofWeb, ...others)
   }
 
   test('get one reset at a move, and reach the next node although they return at once; other connections stay', async () => {
@@ -64,13 +64,13 @@ describe('idle clients', needs('root', ofHost(canDestroy, 'CONFIG_INET_DIAG_DEST
 
     // The address works again on its first node, and so does a socket that listens on it.
     expect(await type(alpha, 'move', 'web', '--to', 'alpha')).toMatchObject({ code: 0 })
-    const later = await tcpPeer(lab.lan, 'connect', '10.77.0.100:82', 'fd77::100:81')
+    const later = await tcpPeer(testbed.lan, 'connect', '10.77.0.100:82', 'fd77::100:81')
     expect(await later('ask')).toEqual(each(['10.77.0.100:82', 'fd77::100:81'], 'open', 'answer'))
   })
 
   test('keep their connections at a restart of the manager and at a new mask, and get a reset at standby', async () => {
     const clients = await connectAll()
-    await restartManager(lab, alpha)
+    await restartManager(testbed, alpha)
     await untilStatus(alpha, 'the new manager', well)
     for (const node of [alpha, beta]) configure(node, { haresources: linesWith(25) })
     for (const node of [beta, alpha]) await type(node, 'reload')

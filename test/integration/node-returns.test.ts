@@ -24,8 +24,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(() => {
@@ -33,7 +33,7 @@ beforeEach(() => {
 })
 
 async function startBoth(): Promise<void> {
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
 }
 
@@ -41,11 +41,11 @@ describe('auto_failback on', () => {
   test('a group returns to its home after the home has been up for a deadtime', async () => {
     for (const node of [alpha, beta]) configure(node, { haCf: haCf.replace('failback off', 'failback on') })
     await startBoth()
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'web on beta', runs('svc::web', 'beta'))
     await powerOn(alpha)
-    await lab.heal('alpha')
-    startDaemon(lab, alpha)
+    await testbed.heal('alpha')
+    startDaemon(testbed, alpha)
     const home = await untilStatus(beta, 'web at home', runs('svc::web', 'alpha'))
     expect(group(home, 'svc::web').because).toBe('alpha is its home and came back (auto_failback)')
     expect(calls(beta)).toEqual(['start db', 'start web', 'stop web'])
@@ -62,7 +62,7 @@ describe('a process that ends or hangs', () => {
     signal(pidOf(alpha, 'tandemd')!, 'SIGKILL')
     await ended(alpha.daemon!)
     await sleep(500)
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     const after = await untilStatus(alpha, 'all well', well)
     expect(after.beat.pid).toBe(before.beat.pid)
     await outlast([alpha, beta], 1_000)
@@ -102,7 +102,7 @@ describe('a process that ends or hangs', () => {
   })
 
   test('the daemon keeps working if the program that reads its output ends', async () => {
-    for (const node of [alpha, beta]) startDaemon(lab, node, { reader: 'head -n 1' })
+    for (const node of [alpha, beta]) startDaemon(testbed, node, { reader: 'head -n 1' })
     for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
     expect((await type(alpha, 'takeover')).code).toBe(0)
     expect((await type(alpha, 'status')).code).toBe(0)
@@ -127,7 +127,7 @@ describe('a process that ends or hangs', () => {
 
   test('a stop right after the start also ends a heartbeat process that is not connected yet', async () => {
     configure(alpha, { haCf, haresources: '' }) // so that the stop takes less time than the start of the heartbeat process
-    startDaemon(lab, alpha)
+    startDaemon(testbed, alpha)
     await until('a process that will send heartbeats', patienceMs, () => pidOf(alpha, 'beat') !== undefined)
     signal(pidOf(alpha, 'tandemd')!, 'SIGTERM')
     expect(await ended(alpha.daemon!)).toBe(0)

@@ -18,8 +18,8 @@ import {
   type TestNode,
   type,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
@@ -55,11 +55,16 @@ esac
 
 /** The same signal as `systemctl restart tandemd`: all resources keep running. */
 async function restart(node: TestNode): Promise<void> {
-  await restartManager(lab, node)
+  await restartManager(testbed, node)
 }
 
 test('a resource whose script is no longer executable keeps running, and its group can move only after the repair', async () => {
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: 'alpha svc::db\n' }, runs('svc::db', 'alpha'))
+  await startNodes(
+    testbed,
+    [alpha, beta],
+    { haCf: quickPair, haresources: 'alpha svc::db\n' },
+    runs('svc::db', 'alpha'),
+  )
   const script = join(alpha.configDir, 'resource.d/svc')
   chmodSync(script, 0o644)
   const reload = await type(alpha, 'reload')
@@ -83,8 +88,8 @@ test('a resource whose script is no longer executable keeps running, and its gro
 })
 
 test('after the package heartbeat is removed, the built-in agent Filesystem manages the running resource', async () => {
-  await clean(lab)
-  const directory = join(lab.dir, 'data')
+  await clean(testbed)
+  const directory = join(testbed.dir, 'data')
   const uninstalls = [await installHeartbeat(alpha), await installHeartbeat(beta)]
   const name = `Filesystem::tmpfs::${directory}::tmpfs`
   mkdirSync(directory)
@@ -93,7 +98,7 @@ test('after the package heartbeat is removed, the built-in agent Filesystem mana
     haresources: `alpha ${name} svc::web\n`,
     agentsIni: '[default]\nmonitor_interval = 300ms\n',
   }
-  await startNodes(lab, [alpha, beta], files, runs(name, 'alpha'))
+  await startNodes(testbed, [alpha, beta], files, runs(name, 'alpha'))
   expect((await type(alpha, 'status', '--json')).out).toContain('running')
   const mounted = async (node: TestNode) => (await runIn(node.host, ['cat', '/proc/mounts'])).includes(directory)
   expect([await mounted(alpha), await mounted(beta)]).toEqual([true, false])
@@ -108,14 +113,14 @@ test('after the package heartbeat is removed, the built-in agent Filesystem mana
 })
 
 test('a script without status is neither restarted nor moved, and its group can still move', async () => {
-  await clean(lab)
+  await clean(testbed)
   const script = '#!/bin/sh\ncase $1 in start | stop) echo "$1" >>"$HA_DIR/../mytask" ;; esac\n'
   for (const { configDir } of [alpha, beta]) {
     mkdirSync(join(configDir, 'resource.d'), { recursive: true })
     writeFileSync(join(configDir, 'resource.d/mytask'), script, { mode: 0o755 })
   }
   const files = { haCf: quickPair, haresources: 'alpha mytask\n', agentsIni: '[default]\nmonitor_interval = 300ms\n' }
-  await startNodes(lab, [alpha, beta], files, runs('mytask', 'alpha'))
+  await startNodes(testbed, [alpha, beta], files, runs('mytask', 'alpha'))
   const did = ({ configDir }: TestNode) => readFileSync(join(configDir, '../mytask'), 'utf8').trim().split('\n')
   const warning = { code: 'STATUS', text: expect.stringContaining('mytask does not know the argument "status"') }
   const isWarned = ({ problems }: Status) => problems.some(({ code }) => code === 'STATUS')

@@ -21,12 +21,12 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 /** No message has these letters in a row. Half of the secrets look like ordinary words. */
 const trace = /zq/i
-const at = (name: string): string => join(lab.dir, name)
+const at = (name: string): string => join(testbed.dir, name)
 const key = `${'5'.repeat(56)}0badc0de`
 
 const resources = {
@@ -89,7 +89,7 @@ function expectNoSecret(): void {
 
 /** Types a command inside the host. */
 async function say(node: TestNode, ...words: string[]): Promise<string> {
-  const command = [launcher(lab, 'tandem'), '--run-dir', node.runDir, ...words]
+  const command = [launcher(testbed, 'tandem'), '--run-dir', node.runDir, ...words]
   const text = await runIn(node.host, ['sh', '-c', '"$@" 2>&1; echo "exit code $?"', 'sh', ...command])
   seen.set(`${seen.size} ${words.slice(0, 2).join(' ')}`, text)
   return text
@@ -136,7 +136,7 @@ beforeAll(async () => {
       'for last; do :; done\ncase $last in start) echo "no login with $*"; exit 1 ;; status) echo stopped ;; esac',
     )
     configure(node, files())
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'the failures', hasFailed, 60_000)
 }, 120_000)
@@ -221,7 +221,7 @@ pasword = zqkey\npassword: zqcolon\ncheck = comand /bin/true zqguess\n`,
     await say(alpha, 'export', 'pcs', '--config-dir', alpha.configDir)
   }
   configure(alpha, { ...good, ...mistakes[0], ...mistakes[1] })
-  await restartManager(lab, alpha)
+  await restartManager(testbed, alpha)
   await untilStatus(alpha, 'the older files', ({ problems }) => problems.some(({ code }) => code === 'FILES'))
   await read(alpha, { verb: 'status' })
   configure(alpha, good)
@@ -268,7 +268,7 @@ test('the history of an earlier release has no secret either, with or without a 
   }
   const records = [record(resources.argument, 'zqargument?'), record('talk::old::password=zqformer', 'not zqformer')]
   appendFileSync(join(beta.stateDir, 'records.jsonl'), records.join(''))
-  await restartManager(lab, beta)
+  await restartManager(testbed, beta)
   await untilStatus(beta, 'the restart', () => true)
   expect((await read(beta, allRecords)).match(/"earlier talk/g)).toHaveLength(2)
   await read(beta, { verb: 'overview' })

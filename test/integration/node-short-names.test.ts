@@ -12,8 +12,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
@@ -23,7 +23,7 @@ test('a name on one node restarts nothing, and shows in its status and its log',
   const line = ['10.77.0.100/24/eth0', 'svc::web', 'svc::db']
   const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth0\nnode alpha beta\n'
   for (const node of [alpha, beta]) configure(node, { haCf, haresources: `alpha name=shop ${line.join(' ')}\n` })
-  for (const node of [alpha, beta]) startDaemon(lab, node)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   await untilStatus(alpha, 'all well', well, limitMs)
 
   configure(alpha, { agentsIni: '[IPaddr2]\nname = vip\n[svc::db]\nname = orders\n' })

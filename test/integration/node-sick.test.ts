@@ -3,18 +3,18 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { metricsText } from '../../src/views/metrics.ts'
-import { group, leased, startNodes, type TestNode, type, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { group, leased, startNodes, type TestNode, type, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
-const sickFile = ({ name }: TestNode) => join(lab.dir, `${name}.sick`)
+const sickFile = ({ name }: TestNode) => join(testbed.dir, `${name}.sick`)
 const fallIll = (node: TestNode) => writeFileSync(sickFile(node), '')
 const recover = (node: TestNode) => rmSync(sickFile(node))
 
 function script(name: string, text: string): string {
-  writeFileSync(join(lab.dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 })
-  return join(lab.dir, name)
+  writeFileSync(join(testbed.dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 })
+  return join(testbed.dir, name)
 }
 
 async function said(node: TestNode, ...words: string[]) {
@@ -29,11 +29,14 @@ const untilSick = (node: TestNode, ...names: string[]) =>
   })
 
 test('the waiting node is sick, then both are, then only the active one, and at last none', async () => {
-  const check = script('check', `[ ! -e ${lab.dir}/$(uname -n).sick ] || { echo 'no <b>backend</b> | 503'; exit 1; }`)
-  const inbox = join(lab.dir, 'inbox')
+  const check = script(
+    'check',
+    `[ ! -e ${testbed.dir}/$(uname -n).sick ] || { echo 'no <b>backend</b> | 503'; exit 1; }`,
+  )
+  const inbox = join(testbed.dir, 'inbox')
   writeFileSync(inbox, '')
   const tell = script('tell', `cat >${inbox}.$$ && cat ${inbox}.$$ >>${inbox}`)
-  await startNodes(lab, [alpha, beta], {
+  await startNodes(testbed, [alpha, beta], {
     haCf: `${leased}bcast eth0\nauto_failback off\nnode alpha beta\nalert program ${tell}\n`,
     haresources: 'alpha name=lb 10.77.0.100/24/eth0 healthy::proxy\n',
     agentsIni: `[healthy::proxy]\ncheck = command ${check}\nmonitor_interval = 300ms\nfall = 2\ncheck_timeout = 10s\n`,

@@ -22,9 +22,9 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import { bothAddresses, holders, nft, recipeFile, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 /** What the manual states at these times: 3 deadtime + 5 s. */
 const detectionMs = 8_000
@@ -52,7 +52,7 @@ const withSecondLink = (haCf: string): string => `${haCf}bcast eth1\n`
 
 const isolate = (state: 'on' | 'off'): Promise<string> =>
   run(
-    inNetwork(lab.lan, ['ip', '-batch', '-']),
+    inNetwork(testbed.lan, ['ip', '-batch', '-']),
     both()
       .map(({ name }) => `link set ${port(name, 'eth0')} type bridge_slave isolated ${state}\n`)
       .join(''),
@@ -107,7 +107,7 @@ describe('a silent service address', needs('nftables'), () => {
   test('the group leaves a node whose switch port passes nothing', async () => {
     await start(withSecondLink)
     await untilAsked()
-    await lab.cut('alpha', 'eth0')
+    await testbed.cut('alpha', 'eth0')
     await holders.untilOnly('beta')
   })
 
@@ -117,7 +117,7 @@ describe('a silent service address', needs('nftables'), () => {
     await type(beta, 'standby')
     await nft(alpha, noArp)
     await untilStatus(alpha, 'the cause', now => /sends no answer/.test(problem(now, 'UNANSWERED')?.text ?? ''))
-    await restartManager(lab, beta)
+    await restartManager(testbed, beta)
     const told = await untilStatus(beta, 'the alarm', now => group(now, 'lb').answers === false)
     expect(problem(told, 'UNANSWERED')!.text).toContain(`lb runs on alpha, but ${service.ipv4} does not answer beta`)
     await nft(alpha, 'delete table arp wall')
@@ -139,7 +139,7 @@ describe('a silent service address', needs('nftables'), () => {
 
   test('an address that could never be asked raises no alarm', async () => {
     const filter = `arp daddr ip ${service.ipv4} ether saddr ${beta.host.mac}`
-    await run(inNetwork(lab.lan, ['nft', dropping('bridge', 'forward', filter)]))
+    await run(inNetwork(testbed.lan, ['nft', dropping('bridge', 'forward', filter)]))
     await start()
     await staysWell()
   })
@@ -170,7 +170,7 @@ describe('a silent service address', needs('nftables'), () => {
     await untilAsked()
     // The bridge itself is the router, whose answers are ignored.
     const stranger = `link add stranger link br0 type macvlan\nlink set stranger up\naddr add ${service.ipv4}/32 dev stranger\n`
-    await run(inNetwork(lab.lan, ['ip', '-batch', '-']), stranger)
+    await run(inNetwork(testbed.lan, ['ip', '-batch', '-']), stranger)
     await untilStatus(beta, 'the stranger', now =>
       now.problems.some(({ text }) => text.includes('is also used by a host')),
     )

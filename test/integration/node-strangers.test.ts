@@ -20,8 +20,8 @@ import {
   status,
   type TestNode,
   until,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.100'
 const name = `${address}/24/eth0`
@@ -31,11 +31,11 @@ let hardwareAddress: string
 
 useNodes({ names: ['alpha', 'beta', 'outsider'], eachTest: 'new hosts' })
 beforeEach(async () => {
-  outsider = lab.node('outsider')
+  outsider = testbed.node('outsider')
   hardwareAddress = outsider.host.mac
   const links = ['ucast eth0 10.77.0.1', 'ucast eth0 10.77.0.2', 'ucast eth1 10.78.0.1', 'ucast eth1 10.78.0.2']
-  const haCf = `${leased}${links.join('\n')}\nauto_failback off\nnode alpha beta\nping ${await lab.gateway()}\n`
-  await startNodes(lab, [alpha, beta], { haCf, haresources: `alpha ${name}\n` }, runs(name, 'alpha'))
+  const haCf = `${leased}${links.join('\n')}\nauto_failback off\nnode alpha beta\nping ${await testbed.gateway()}\n`
+  await startNodes(testbed, [alpha, beta], { haCf, haresources: `alpha ${name}\n` }, runs(name, 'alpha'))
   // Until then every answer counts as that of alpha.
   await until('the hardware address of alpha', 20_000, () => existsSync(join(beta.runDir, 'peers/alpha.json')))
 })
@@ -55,18 +55,18 @@ async function untilReported(since: () => string): Promise<void> {
 
 test('the remaining node keeps the service address, also during a restart of its manager', async () => {
   const since = logFromNow(beta)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilTakenOver()
   await ip(outsider, `addr add ${address}/24 dev eth0`)
   await untilReported(since)
-  await restartManager(lab, beta)
+  await restartManager(testbed, beta)
   await outlast(beta, 6_000)
   await untilTakenOver() // if the restart took longer than the address lease, the address is started again
   expect(since()).not.toMatch(/Both alpha and this node/)
 })
 
 test('the remaining node brings back an address that it loses just after a restart of its manager', async () => {
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilTakenOver()
   await until('the saved move', patienceMs, () =>
     readFileSync(join(beta.stateDir, 'state.json'), 'utf8').includes('owner-dead'),
@@ -75,7 +75,7 @@ test('the remaining node brings back an address that it loses just after a resta
   await ended(beta.daemon!)
   await ip(beta, `addr replace ${address}/32 dev eth0 valid_lft 30 preferred_lft 0`) // however long the restart takes
   const since = logFromNow(beta)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await until('the first check', 20_000, () => since().includes('status: done'))
   await ip(beta, `addr flush dev eth0 to ${address}`)
   await untilTakenOver()
@@ -85,7 +85,7 @@ test('the peer takes over the service address although the other host answers fo
   const since = logFromNow(beta)
   await ip(outsider, `addr add ${address}/24 dev eth0`)
   await outlast(beta, 1_000)
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilTakenOver()
   await untilReported(since)
 })

@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { systemctl } from '../hosts/systemctl.ts'
-import { configure, runIn, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
-import { lab, useNodes } from './useNodes.ts'
+import { configure, runIn, runs, startDaemon, type TestNode, untilStatus, well } from './nodeTestbed.ts'
+import { testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
@@ -12,7 +12,7 @@ const verbs = { start: 'start; echo start >>/run/demo.log', stop: 'stop; echo st
 const sh = (node: TestNode, script: string) => runIn(node.host, ['sh', '-ec', script], 120_000)
 
 test('a unit that starts on the waiting node is stopped there', async () => {
-  const [alpha, beta] = [...lab.nodes.values()] as [TestNode, TestNode]
+  const [alpha, beta] = [...testbed.nodes.values()] as [TestNode, TestNode]
   for (const node of [alpha, beta]) {
     mkdirSync(node.host.dir, { recursive: true })
     writeFileSync(join(node.host.dir, 'systemctl'), systemctl({ verbs }), { mode: 0o755 })
@@ -24,7 +24,7 @@ test('a unit that starts on the waiting node is stopped there', async () => {
     const haCf = 'keepalive 500ms\ndeadtime 30\ninitdead 120\nbcast eth0\nauto_failback off\nnode alpha beta\n'
     configure(node, { haCf, haresources: 'alpha demo@one\n' })
     writeFileSync(join(node.configDir, 'agents.ini'), '[demo@one]\nmonitor_interval = 1s\n')
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   const untilWell = (node: TestNode) =>
     untilStatus(node, 'all well', seen => well(seen) && runs('demo@one', 'alpha')(seen), 120_000)

@@ -32,8 +32,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const vip = '10.78.0.100'
 const web = `IPaddr2::${vip}/24/eth1`
@@ -43,13 +43,13 @@ let haCf: string
 useNodes({ eachTest: 'clean hosts' })
 
 beforeEach(async () => {
-  const gateway = await lab.gateway()
+  const gateway = await testbed.gateway()
   haCf = `${leased}ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nauto_failback off\nnode alpha beta\nping ${gateway}\n`
   for (const node of [alpha, beta]) {
     behave(node, 'web.up')
     for (const length of [24, 32]) await ip(node, `addr del ${vip}/${length} dev eth1`).catch(() => '')
   }
-  await startNodes(lab, [alpha, beta], { haCf, haresources: `alpha ${web} svc::web\n` }, runs(web, 'alpha'))
+  await startNodes(testbed, [alpha, beta], { haCf, haresources: `alpha ${web} svc::web\n` }, runs(web, 'alpha'))
   for (const node of [alpha, beta]) forgetCalls(node)
 })
 
@@ -64,19 +64,19 @@ test('while fail-over is disarmed, an outage of the switch for three deadtimes m
   for (const node of [alpha, beta]) await untilStatus(node, 'disarm confirmed by the peer', confirmed)
   expect(JSON.parse(readFileSync(join(beta.stateDir, 'state.json'), 'utf8'))).toHaveProperty('suspension.counter', 1)
 
-  for (const node of [alpha, beta]) await lab.cut(node.name)
+  for (const node of [alpha, beta]) await testbed.cut(node.name)
   const pid = pidOf(beta, 'tandemd')!
   const daemon = beta.daemon!
   signal(pid, 'SIGKILL')
   await ended(daemon)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await outlast([alpha, beta], 3 * deadtimeMs, async () => expect(await hasAddress(alpha, vip)).toBe(true))
   expect([serves(alpha, 'web'), await hasAddress(beta, vip), serves(beta, 'web')]).toEqual([true, false, false])
   const seen = await untilStatus(beta, 'alpha dead', ({ nodes }) => nodes.some(({ state }) => state === 'dead'))
   expect(seen.suspended?.disarmed).toMatchObject({ by: 'alpha' })
   expect(seen.problems.map(({ code }) => code)).toContain('DISARMED')
 
-  for (const node of [alpha, beta]) await lab.heal(node.name)
+  for (const node of [alpha, beta]) await testbed.heal(node.name)
   const again = await untilStatus(
     alpha,
     'all nodes up, disarm confirmed',
@@ -118,10 +118,10 @@ test('a group in maintenance is neither stopped at shutdown nor taken over after
   expect(since()).toContain(`groups in maintenance keep running here: ${web}`)
   expect(serves(alpha, 'web')).toBe(true)
   await killAll(alpha)
-  startDaemon(lab, alpha)
+  startDaemon(testbed, alpha)
   await untilStatus(alpha, 'the group still on alpha', runs(web, 'alpha'))
 
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilStatus(beta, 'alpha is dead', ({ nodes }) => nodes.some(({ state }) => state === 'dead'), 30_000)
   await outlast(beta, deadtimeMs)
   expect([await hasAddress(beta, vip), serves(beta, 'web')]).toEqual([false, false])

@@ -23,8 +23,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const addresses = ['10.77.0.110', '10.77.0.111', '2001:db8::10']
 const name = '10.77.0.110/24/eth0'
@@ -32,12 +32,12 @@ let nodes: readonly TestNode[]
 
 useNodes({ names: ['alpha', 'beta', 'gamma'] })
 beforeAll(async () => {
-  nodes = [...lab.nodes.values()]
+  nodes = [...testbed.nodes.values()]
   const ucasts = [1, 2, 3].flatMap(n => [`ucast eth1 10.78.0.${n}`, `ucast6 eth1 fd78::${n}`]).join('\n')
   const links = `bcast eth0\nmcast eth0 239.0.0.42 694 1 0\n${ucasts}\n`
   const haCf = `${leased}${links}auto_failback off\nnode alpha beta gamma\nspare beta gamma\n`
   const haresources = 'alpha 10.77.0.110/24/eth0 IPaddr2::10.77.0.111/24/eth0 [2001:db8::10]/64/eth0 svc::web\n'
-  await startNodes(lab, nodes, { haCf, haresources })
+  await startNodes(testbed, nodes, { haCf, haresources })
   if (await hasAddress(alpha, addresses[0]!)) return
   // On a busy machine, the start may time out on alpha. That is not tested here, so only show the reason and move the group back.
   console.log((await type(beta, 'explain', name)).out)
@@ -65,7 +65,7 @@ test('the home holds all addresses with a lease, and all links to other nodes ar
 
 test('the loss of one of two networks moves no group, and status shows the dead links', async () => {
   const since = logFromNow(beta)
-  await lab.cut('alpha', 'eth1')
+  await testbed.cut('alpha', 'eth1')
   const lost = await untilStatus(
     beta,
     'the dead links',
@@ -75,7 +75,7 @@ test('the loss of one of two networks moves no group, and status shows the dead 
   expect(runs(name, 'alpha')(lost)).toBe(true)
   expect(lost.headline).toBe('DEGRADED: no heartbeats from alpha over ucast eth1 10.78.0.1')
   expect((await type(beta, 'status')).out).toContain('ucast eth1 fd78::1 DEAD, silent for')
-  await lab.heal('alpha', 'eth1')
+  await testbed.heal('alpha', 'eth1')
   await untilStatus(beta, 'all well', well)
   expect(since()).not.toMatch(/is dead|Late|goes to/)
 })
@@ -136,13 +136,13 @@ test('any node can order the move of a group to another node and back home', asy
 })
 
 test('if the active node crashes, exactly one of the other nodes takes over all addresses', async () => {
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   const successor = await Promise.race(
     [beta, gamma].map(node =>
       untilStatus(node, 'the group on another node', seen => ['beta', 'gamma'].some(on => runs(name, on)(seen))),
     ),
   ).then(seen => group(seen, name).on[0]!)
-  await until('all addresses', patienceMs, async () => !(await held(lab.node(successor))).includes(false))
+  await until('all addresses', patienceMs, async () => !(await held(testbed.node(successor))).includes(false))
   await outlast([beta, gamma], 1_000) // the other node must not take them too
   expect(await Promise.all([beta, gamma].map(held))).toEqual(successor === 'beta' ? [all, none] : [none, all])
   for (const node of [beta, gamma]) {
@@ -150,21 +150,21 @@ test('if the active node crashes, exactly one of the other nodes takes over all 
     expect(group(seen, name)).toMatchObject({ on: [successor], owner: successor, because: 'alpha died' })
   }
   await powerOn(alpha)
-  await lab.heal('alpha')
-  startDaemon(lab, alpha)
+  await testbed.heal('alpha')
+  startDaemon(testbed, alpha)
   const back = await untilStatus(alpha, 'all well', well)
   expect(group(back, name).on).toEqual([successor])
   expect(await held(alpha)).toEqual(none)
 })
 
 test('the last of three nodes stops its groups, as it has no majority, and they start again when another node is back', async () => {
-  const holder = lab.node((await status(alpha))!.groups[0]!.on[0]!)
+  const holder = testbed.node((await status(alpha))!.groups[0]!.on[0]!)
   const [first, second] = nodes.filter(one => one !== holder)
-  await powerLoss(lab, first!)
+  await powerLoss(testbed, first!)
   await untilStatus(holder, 'one node dead', seen => seen.nodes.some(({ state }) => state === 'dead'))
   await outlast(holder, 1_000)
   expect(await held(holder)).toEqual(all) // two of three nodes are a majority
-  await powerLoss(lab, second!)
+  await powerLoss(testbed, second!)
   await until('the release of all addresses', patienceMs, async () => !(await held(holder)).includes(true))
   expect(log(holder)).toContain('isolated: most of the other nodes do not hear this node')
   const { groups } = await untilStatus(holder, 'both dead', seen =>
@@ -173,8 +173,8 @@ test('the last of three nodes stops its groups, as it has no majority, and they 
   expect(groups[0]!.why).toContain(`lacks a majority (2 of 3 nodes), because ${first!.name} and ${second!.name} are`)
 
   await powerOn(first!)
-  await lab.heal(first!.name)
-  startDaemon(lab, first!)
+  await testbed.heal(first!.name)
+  startDaemon(testbed, first!)
   await untilStatus(holder, 'the group on one node', seen => group(seen, name).on.length === 1, 25_000)
   await until('all addresses on one node', patienceMs, async () => {
     const where = await Promise.all([holder, first!].map(held))

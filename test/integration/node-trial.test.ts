@@ -15,8 +15,8 @@ import {
   startNodes,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const files = {
   haCf: `${leased}auto_failback off\nping 10.78.0.254\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nnode alpha beta\n`,
@@ -24,13 +24,13 @@ const files = {
 }
 
 useNodes({ eachTest: 'clean hosts' })
-beforeAll(() => lab.gateway())
+beforeAll(() => testbed.gateway())
 
 test.each([0, 600])('the peer dies %i ms before a reload with another key, and the group runs on', async delayMs => {
-  await startNodes(lab, [alpha, beta], files)
+  await startNodes(testbed, [alpha, beta], files)
   configure(alpha, { ...files, authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })
   const logged = logFromNow(alpha)
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await sleep(delayMs)
   expect(await ask(alpha.runDir, { verb: 'reload' }, { timeoutMs: 30_000 })).toMatchObject({ answer: { code: 0 } })
   await outlast(alpha, 2_500) // longer than a lease
@@ -40,7 +40,7 @@ test.each([0, 600])('the peer dies %i ms before a reload with another key, and t
 
 /** Starts a pair with that ha.cf, and prepares a reload of alpha with these keys. Returns a function that reads its new log. */
 async function pairBefore(haCf: string, authkeys: string) {
-  await startNodes(lab, [alpha, beta], { ...files, haCf })
+  await startNodes(testbed, [alpha, beta], { ...files, haCf })
   configure(alpha, { ...files, haCf, authkeys })
   return logFromNow(alpha)
 }
@@ -63,7 +63,7 @@ test.each([leased.replace(/initdead.*\n/, ''), 'keepalive 1\nwarntime 5\ndeadtim
   'the ping node is silent, and reloads with a wrong key and a further key leave the group alone: %j',
   async times => {
     const logged = await pairBefore(withTimes(times), key('6'))
-    await lab.cut('alpha', 'eth1')
+    await testbed.cut('alpha', 'eth1')
     await untilStatus(alpha, 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up')
     for (let nth = 0; nth < 3; nth++) expect(await reload()).toMatchObject({ answer: { code: 4 } })
     configure(alpha, { authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })

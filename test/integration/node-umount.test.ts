@@ -20,26 +20,26 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 let disk: HangingDisk
 const withDisk = needs(loopDevices, fuse, 'e2fsprogs')
 
 useNodes()
 beforeAll(async () => {
-  disk = await hangingDisk(join(lab.dir, 'hanging'), 24 * 1024 * 1024)
+  disk = await hangingDisk(join(testbed.dir, 'hanging'), 24 * 1024 * 1024)
   execFileSync('mkfs.ext4', ['-q', '-F', disk.device], { stdio: 'pipe' })
 })
 afterAll(async () => {
   disk.answer()
   // The mounts end with the namespaces of the hosts.
-  for (const node of [alpha, beta]) await powerLoss(lab, node)
+  for (const node of [alpha, beta]) await powerLoss(testbed, node)
   await disk.close()
 })
 
 test('a hanging umount is ended at its time limit, and blocks only its own group', withDisk, async () => {
-  const point = join(lab.dir, 'data')
+  const point = join(testbed.dir, 'data')
   mkdirSync(point)
   const data = `Filesystem::${disk.device}::${point}::ext4`
   for (const node of [alpha, beta]) {
@@ -48,7 +48,7 @@ test('a hanging umount is ended at its time limit, and blocks only its own group
       haresources: `alpha ${data}\nalpha svc::extra\n`,
       agentsIni: `[${data}]\nstop_timeout = 3s\n`,
     })
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   for (const node of [alpha, beta]) await untilStatus(node, 'all well', well, 40_000)
   await runIn(alpha.host, ['sh', '-c', `echo dirty >${point}/file`])

@@ -18,7 +18,7 @@ import {
   type TestNode,
   until,
   untilStatus,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   bothAddresses,
   holders,
@@ -29,17 +29,17 @@ import {
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const outside = '10.78.0.100'
 const noHeartbeats = `table inet wall { chain in { type filter hook input priority 0; udp dport 694 drop; }; }`
 
 const cable = (node: TestNode, state: 'up' | 'down'): Promise<string> =>
-  run(inNetwork(lab.lan, ['ip', 'link', 'set', port(node.name, 'eth0'), state]))
+  run(inNetwork(testbed.lan, ['ip', 'link', 'set', port(node.name, 'eth0'), state]))
 
 /** A router whose only heartbeat link is on the inside, and whose only ping node is on the outside. */
 async function startRouter(more = ''): Promise<void> {
-  const haCf = recipeFile('ha.cf').replace(/^ping .*/m, `ping ${await lab.gateway()}`)
+  const haCf = recipeFile('ha.cf').replace(/^ping .*/m, `ping ${await testbed.gateway()}`)
   startPair({ haCf, haresources: `alpha name=lb ${service.ipv4}/24/eth0 ${outside}/24/eth1 ${more}\n` })
   expect(await untilSettled()).toBe(alpha)
 }
@@ -65,7 +65,7 @@ describe('nodes that do not hear each other', { ...needs('nftables'), timeout: i
 
   test('it serves its other network again if the silent node was dead', async () => {
     await startRouter()
-    await Promise.all([cable(alpha, 'down'), powerLoss(lab, beta)])
+    await Promise.all([cable(alpha, 'down'), powerLoss(testbed, beta)])
     await untilOutside(alpha, false)
     await untilStatus(alpha, 'the reason', ({ groups }) => /leaves the group to beta/.test(groups[0]!.why ?? ''))
     await untilOutside(alpha, true)

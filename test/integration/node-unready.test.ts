@@ -1,13 +1,13 @@
 /** A node that is not ready to start a group: its peer knows that, and no order stops the running group for it. */
 import { beforeAll, expect, test } from 'vitest'
-import { group, hasAddress, ip, quickPair, startNodes, type, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { group, hasAddress, ip, quickPair, startNodes, type, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = 'IPaddr2::10.78.0.99/24/eth1'
 
 useNodes()
 beforeAll(async () => {
-  await startNodes(lab, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}\n` })
+  await startNodes(testbed, [alpha, beta], { haCf: quickPair, haresources: `alpha ${address}\n` })
 })
 
 test('a takeover to a node that is not ready is refused without stopping the group, and works after the repair', async () => {

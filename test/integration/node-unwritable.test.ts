@@ -24,8 +24,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
@@ -37,28 +37,28 @@ type Fault = keyof typeof faults
 const mountSmall = (): Promise<string> =>
   runIn(beta.host, ['mount', '-t', 'tmpfs', '-o', 'size=128k', 'tmpfs', beta.stateDir])
 const spoil = (fault: Fault): Promise<string> => runIn(beta.host, ['sh', '-c', faults[fault], beta.stateDir])
-const offFile = (node: TestNode): string => join(lab.dir, `${node.name}.off`)
+const offFile = (node: TestNode): string => join(testbed.dir, `${node.name}.off`)
 
 function fenceLines(): string {
-  const program = join(lab.dir, 'fence_lab')
-  const script = `while read -r line; do export "$line"; done\n[ -e ${lab.dir}/$plug.off ] || exit 0\n[ "$action" = off ] || exit 2`
+  const program = join(testbed.dir, 'fence_lab')
+  const script = `while read -r line; do export "$line"; done\n[ -e ${testbed.dir}/$plug.off ] || exit 0\n[ "$action" = off ] || exit 2`
   writeFileSync(program, `#!/bin/sh\n${script}\n`, { mode: 0o755 })
   return ['alpha', 'beta'].map(node => `fence ${node} ${program} plug=${node}\n`).join('')
 }
 
 /** alpha runs the group, and both nodes know that beta cannot write. */
-async function begin(fault: Fault, more = '', programs = lab): Promise<void> {
+async function begin(fault: Fault, more = '', programs = testbed): Promise<void> {
   await mountSmall()
   for (const node of [alpha, beta]) configure(node, { haCf: quickPair + more, haresources: `alpha ${name}\n` })
   startDaemon(programs, alpha)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   for (const node of [alpha, beta]) await untilStatus(node, 'the start', well, 30_000)
   await spoil(fault)
   for (const node of [beta, alpha]) await untilStatus(node, 'beta is sick', seen => peer(seen, 'beta').state === 'sick')
 }
 
 async function loseAlpha(): Promise<void> {
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   writeFileSync(offFile(alpha), '')
 }
 
@@ -66,13 +66,13 @@ const says = (text: string) => (seen: Status) => group(seen, name).why?.includes
 
 /** @param fault what is still wrong with the folder of beta after the boot. */
 async function rebootBoth(fault?: Fault): Promise<void> {
-  await powerLoss(lab, beta)
-  await switchOn(lab)
+  await powerLoss(testbed, beta)
+  await switchOn(testbed)
   rmSync(offFile(alpha))
   if (fault !== undefined) await mountSmall().then(() => spoil(fault))
   for (const node of [alpha, beta]) {
     forgetCalls(node)
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   const seen = await untilStatus(alpha, 'the wait for an order', says('beta may have newer data'))
   expect(group(seen, name).why).toContain('type on beta: tandem takeover all')
@@ -117,12 +117,12 @@ test(
   'beside a release that saves no dirty flag it waits for an order, and warns',
   needs(history('ae836c3c')),
   async () => {
-    await begin('full', fenceLines(), withRelease(lab, 'ae836c3c'))
+    await begin('full', fenceLines(), withRelease(testbed, 'ae836c3c'))
     await loseAlpha()
     expect(await takeByOrder()).toContain('alpha could start its older data')
-    await switchOn(lab)
+    await switchOn(testbed)
     forgetCalls(alpha)
-    startDaemon(withRelease(lab, 'ae836c3c'), alpha)
+    startDaemon(withRelease(testbed, 'ae836c3c'), alpha)
     await untilStatus(alpha, 'the return', runs(name, 'beta'))
     expect(calls(alpha)).toEqual([])
   },

@@ -19,8 +19,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ names: ['alpha', 'beta', 'gamma'] })
 
@@ -51,21 +51,21 @@ async function install(node: TestNode, isVoter: boolean): Promise<void> {
 
 test('a node that only votes never starts a group, and status shows no warnings about missing scripts', async () => {
   const haCf = `${quick}bcast eth0\nauto_failback off\nnode alpha beta gamma\nspare beta\n`
-  for (const node of lab.nodes.values()) {
+  for (const node of testbed.nodes.values()) {
     await install(node, node === gamma)
     configure(node, { haCf, haresources: `alpha ${name} systemd::demo\n` })
   }
   rmSync(join(gamma.configDir, 'resource.d/svc'))
-  for (const node of lab.nodes.values()) startDaemon(lab, node)
-  for (const node of lab.nodes.values())
+  for (const node of testbed.nodes.values()) startDaemon(testbed, node)
+  for (const node of testbed.nodes.values())
     await untilStatus(node, 'all well', seen => well(seen) && runs(name, 'alpha')(seen))
   expect((await type(gamma, 'status')).out).not.toMatch(/systemd|script/)
 
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   const seen = await untilStatus(gamma, 'the group on beta', runs(name, 'beta'))
   expect(group(seen, name)).toMatchObject({ owner: 'beta', because: 'alpha died' })
 
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(gamma, 'beta dead', now => peer(now, 'beta').state === 'dead')
   await type(gamma, 'clear')
   await outlast(gamma, 1_000)

@@ -23,14 +23,14 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = 'IPaddr2::10.77.0.101/24/eth0'
 
 useNodes({ eachTest: 'clean hosts' })
 beforeEach(async () => {
-  await startNodes(lab, [alpha, beta], { haCf, haresources: `alpha ${address} svc::web\nbeta svc::db\n` })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources: `alpha ${address} svc::web\nbeta svc::db\n` })
 })
 
 const ask = (node: TestNode, ...words: string[]): Promise<Said> => type(node, ...words, '--state-dir', node.stateDir)
@@ -44,7 +44,7 @@ const history = async (node: TestNode, ...words: string[]): Promise<readonly His
 
 describe('a crash', () => {
   test('is explained by the remaining node, also after its restart and while its daemon does not run', async () => {
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the group on beta', runs(address, 'beta'))
 
     const why = await parsed<Explanation>(beta, 'explain', address)
@@ -77,7 +77,7 @@ describe('a crash', () => {
       code: 0,
       err: expect.stringContaining('the daemon is not running; the records come from'),
     })
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     await untilStatus(beta, 'the group still on beta', runs(address, 'beta'))
     const again = await ask(beta, 'timeline', address)
     expect(again).toEqual({ ...withoutDaemon, err: '' })
@@ -143,7 +143,7 @@ describe('a full disk', () => {
   test('loses no records, neither saved nor new ones, and prevents no move', async () => {
     for (const node of [alpha, beta]) await killAll(node)
     await runIn(beta.host, ['mount', '-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', beta.stateDir])
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     for (const node of [alpha, beta]) await untilStatus(node, 'all well', well)
     const before = await history(beta, '--limit', '500')
     // This must run inside the host, where the mount is visible.
@@ -169,7 +169,7 @@ test('a line that a crash has cut off is skipped and reported', async () => {
   await killAll(beta)
   const text = readFileSync(file, 'utf8')
   writeFileSync(file, `${text}{"v":1,"time":"2026-`)
-  startDaemon(lab, beta)
+  startDaemon(testbed, beta)
   await untilStatus(beta, 'all well', well)
   const shown = await ask(beta, 'history')
   expect(shown).toMatchObject({ code: 0, err: expect.stringContaining('1 damaged line') })

@@ -21,8 +21,8 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const address = '10.77.0.110'
 const name = `${address}/24/eth0`
@@ -35,14 +35,14 @@ beforeAll(async () => {
   configure(gamma, { haCf })
   for (const file of ['haresources', 'resource.d'])
     rmSync(join(gamma.configDir, file), { recursive: true, force: true })
-  for (const node of [alpha, beta, gamma]) startDaemon(lab, node)
+  for (const node of [alpha, beta, gamma]) startDaemon(testbed, node)
   for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
 }, 120_000)
 
 async function boot(node: TestNode): Promise<void> {
   await powerOn(node)
-  await lab.heal(node.name)
-  startDaemon(lab, node)
+  await testbed.heal(node.name)
+  startDaemon(testbed, node)
 }
 
 test('the witness says what it is, and takes no orders about groups', async () => {
@@ -57,10 +57,10 @@ test('the witness says what it is, and takes no orders about groups', async () =
 })
 
 test('beta is away, and the witness is restarted: alpha keeps its groups', async () => {
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(gamma, 'the death of beta', seen => seen.nodes.some(({ state }) => state === 'dead'))
   await outlast([alpha, gamma], 2_000)
-  await powerLoss(lab, gamma)
+  await powerLoss(testbed, gamma)
   await outlast(alpha, silentFor('gamma', 12_000))
   expect(await hasAddress(alpha, address)).toBe(true)
   await boot(gamma)
@@ -70,12 +70,12 @@ test('beta is away, and the witness is restarted: alpha keeps its groups', async
 })
 
 test('both other hosts are away, and both daemons of alpha are restarted: it keeps its groups', async () => {
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(gamma, 'the death of beta', seen => seen.nodes.some(({ state }) => state === 'dead'))
   await outlast([alpha, gamma], 2_000)
-  await powerLoss(lab, gamma)
+  await powerLoss(testbed, gamma)
   await restartBeat(alpha)
-  await restartManager(lab, alpha)
+  await restartManager(testbed, alpha)
   await untilStatus(
     alpha,
     'two deaths',
@@ -92,7 +92,7 @@ test('both other hosts are away, and both daemons of alpha are restarted: it kee
 test('alpha is cut off from both others: it stops its groups, and beta takes them over', async () => {
   // No pause: from the moment of this promise on, the take-over must come.
   await untilStatus(beta, 'the promise', seen => group(seen, name).takeover?.promised === true)
-  await lab.cut('alpha')
+  await testbed.cut('alpha')
   await until('the release of the address', patienceMs, async () => !(await hasAddress(alpha, address)))
   expect(await hasAddress(beta, address)).toBe(false)
   await untilStatus(beta, 'the group on beta', runs(name, 'beta'), 30_000)

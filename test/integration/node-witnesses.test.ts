@@ -2,8 +2,18 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'vitest'
-import { configure, key, leased, powerLoss, runs, startDaemon, type TestNode, untilStatus, well } from './nodeLab.ts'
-import { gamma, lab, useNodes } from './useNodes.ts'
+import {
+  configure,
+  key,
+  leased,
+  powerLoss,
+  runs,
+  startDaemon,
+  type TestNode,
+  untilStatus,
+  well,
+} from './nodeTestbed.ts'
+import { gamma, testbed, useNodes } from './useNodes.ts'
 
 const unit = readFileSync('debian/tandem-witness@.service', 'utf8')
 
@@ -23,7 +33,7 @@ test('the active nodes of both pairs lose their power: the witness gives its vot
   timeout: 120_000,
 }, async () => {
   const pairs = ['web', 'db'].map((name, at) => {
-    const [active, waiting, witness] = [lab.node(`${name}1`), lab.node(`${name}2`), instance(gamma, name)]
+    const [active, waiting, witness] = [testbed.node(`${name}1`), testbed.node(`${name}2`), instance(gamma, name)]
     const all = [active, waiting, witness]
     const times = leased.replace(/initdead .*/, 'initdead 30s')
     const haCf = `${times}node ${name}1 ${name}2\nwitness gamma\nucast eth0 ${all.map(({ host }) => host.address).join(' ')}\n`
@@ -33,11 +43,11 @@ test('the active nodes of both pairs lose their power: the witness gives its vot
         authkeys: key(`${at + 1}`),
         ...(node !== witness && { haresources: `${name}1 svc::${name}\n` }),
       })
-      startDaemon(lab, node)
+      startDaemon(testbed, node)
     }
     return { group: `svc::${name}`, active, waiting, all }
   })
   for (const node of pairs.flatMap(({ all }) => all)) await untilStatus(node, 'the start', well, 60_000)
-  for (const { active } of pairs) await powerLoss(lab, active)
+  for (const { active } of pairs) await powerLoss(testbed, active)
   for (const { group, waiting } of pairs) await untilStatus(waiting, 'the take-over', runs(group, waiting.name), 20_000)
 })

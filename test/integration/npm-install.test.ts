@@ -16,8 +16,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { deadLinksBelow } from '../docs/links.ts'
 import { startTandemd } from '../hosts/daemons.ts'
 import { spawnIn } from '../hosts/host.ts'
-import { configure, powerLoss, runIn, runs, serves, switchOn, until, untilStatus, well } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { configure, powerLoss, runIn, runs, serves, switchOn, until, untilStatus, well } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const patienceMs = 600_000
 /** Without the settings of this checkout, which npm passes on to the test. Others, such as the registry, stay. */
@@ -175,11 +175,11 @@ describe('a pair', () => {
 
     for (const [lost, left] of [pair, [pair[1], pair[0]]] as const) {
       await untilStatus(lost.node, 'the group', runs('web', lost.node.name), 90_000)
-      await powerLoss(lab, lost.node)
+      await powerLoss(testbed, lost.node)
       await untilStatus(left.node, 'the take-over', runs('web', left.node.name), 90_000)
       expect(serves(left.node, 'web')).toBe(true)
       if (lost !== pair[0]) break
-      await switchOn(lab)
+      await switchOn(testbed)
       start(lost)
       await untilStatus(lost.node, 'its return', well, 90_000)
     }

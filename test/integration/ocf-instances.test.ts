@@ -12,7 +12,7 @@ import {
   ended,
   killAll,
   launcher,
-  type NodeLab,
+  type NodeTestbed,
   pidOf,
   powerLoss,
   runIn,
@@ -23,8 +23,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const limitMs = 60_000
 const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth0\nauto_failback off\nnode alpha beta\n'
@@ -36,16 +36,16 @@ let resource: string
 useNodes()
 /** The program that `anything` starts, and a hook that notes each check of it. /run is private to each node. */
 beforeAll(() => {
-  const [service, hook] = [join(lab.dir, 'service'), join(lab.dir, 'hook')]
+  const [service, hook] = [join(testbed.dir, 'service'), join(testbed.dir, 'hook')]
   writeFileSync(service, '#!/bin/sh\nexec sleep 7654\n', { mode: 0o755 })
   const line = '$OCF_RESKEY_CRM_meta_name $OCF_RESOURCE_INSTANCE $OCF_RESKEY_CRM_meta_interval'
   writeFileSync(hook, `#!/bin/sh\necho "${line}" >>/run/checks\n`, { mode: 0o755 })
   resource = `ocf::heartbeat:anything::binfile=${service}::monitor_hook=${hook}::cmdline_options=hunter2`
 })
 beforeEach(async () => {
-  for (const node of [alpha, beta]) if (node.host.power) await powerLoss(lab, node)
-  await switchOn(lab)
-  await clean(lab)
+  for (const node of [alpha, beta]) if (node.host.power) await powerLoss(testbed, node)
+  await switchOn(testbed)
+  await clean(testbed)
 })
 
 const wordsOf = async (node: TestNode, command: string): Promise<string[]> =>
@@ -55,7 +55,7 @@ const copies = (node: TestNode): Promise<string[]> => wordsOf(node, 'pgrep -fx "
 const names = (node: TestNode): Promise<string[]> => wordsOf(node, "ls /run | sed -n 's/^anything_\\(.*\\).pid$/\\1/p'")
 const checks = (node: TestNode): Promise<string[]> => wordsOf(node, 'grep -s ^monitor /run/checks')
 
-async function startPair(ofAlpha: NodeLab, ofBeta: NodeLab): Promise<string[]> {
+async function startPair(ofAlpha: NodeTestbed, ofBeta: NodeTestbed): Promise<string[]> {
   const files = { haCf, haresources: `alpha name=web ${resource}\n`, agentsIni: '[default]\nmonitor_interval = 1s\n' }
   for (const node of [alpha, beta]) configure(node, files)
   startDaemon(ofAlpha, alpha)
@@ -69,7 +69,7 @@ async function runsOn(node: TestNode): Promise<void> {
   await until('the service', limitMs, async () => (await copies(node)).length > 0)
 }
 
-async function restart(programs: NodeLab, node: TestNode, how: NodeJS.Signals = 'SIGUSR2'): Promise<void> {
+async function restart(programs: NodeTestbed, node: TestNode, how: NodeJS.Signals = 'SIGUSR2'): Promise<void> {
   signal(pidOf(node, 'tandemd')!, how)
   await ended(node.daemon!)
   startDaemon(programs, node)
@@ -93,18 +93,18 @@ async function moveTo(node: TestNode): Promise<void> {
 async function stopAsLastResort(node: TestNode): Promise<void> {
   await until('the file held', limitMs, () => peek(join(node.runDir, 'held'))?.includes('group ') === true)
   await killAll(node)
-  const said = await lastResort(lab, node)
+  const said = await lastResort(testbed, node)
   expect([said, await copies(node)]).toEqual([expect.stringContaining('all resources are stopped'), []])
 }
 
 describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_000 }, () => {
   test('has the same short name on both nodes, and only the first check of a daemon is a probe', async () => {
-    const first = await startPair(lab, lab)
+    const first = await startPair(testbed, testbed)
     await checkedAgain(alpha)
     const [name] = await names(alpha)
     expect(name).toMatch(shortName)
     expect(new Set(await checks(alpha))).toEqual(new Set([`monitor ${name} 1000`]))
-    await restart(lab, alpha)
+    await restart(testbed, alpha)
     await checkedAgain(alpha)
     expect((await checks(alpha)).filter(line => line !== `monitor ${name} 1000`)).toEqual([`monitor ${name} 0`])
     expect(await copies(alpha)).toEqual(first)
@@ -118,7 +118,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
     needs(...releases.map(history)),
     async release => {
       // The first release knows no names of groups, so its group is named after the resource.
-      const old = withRelease(lab, release)
+      const old = withRelease(testbed, release)
       const files = { haCf, haresources: `alpha svc::web ${resource}\n` }
       for (const node of [alpha, beta]) configure(node, files)
       for (const node of [alpha, beta]) startDaemon(old, node)
@@ -128,9 +128,9 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
       const given = ['3e9415d7', 'd90248b0'].includes(release) ? longName : shortName
       expect(before).toEqual([[expect.any(String)], [expect.stringMatching(given)]])
       for (const node of [alpha, beta]) await killAll(node)
-      for (const node of [alpha, beta]) startDaemon(lab, node)
+      for (const node of [alpha, beta]) startDaemon(testbed, node)
       await onAlpha()
-      await restart(lab, alpha, 'SIGKILL')
+      await restart(testbed, alpha, 'SIGKILL')
       await onAlpha()
       expect([await copies(alpha), await names(alpha)]).toEqual(before)
       await until('the move', limitMs, async () => (await type(beta, 'move', 'svc::web', '--to', 'beta')).code === 0)
@@ -141,14 +141,14 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
   )
 
   describe('beside d90248b0', needs(history('d90248b0')), () => {
-    const old = (): NodeLab => withRelease(lab, 'd90248b0')
+    const old = (): NodeTestbed => withRelease(testbed, 'd90248b0')
 
     test('moves between the versions, also after a step back', async () => {
       const first = await startPair(old(), old())
       const live = ['check', '--live', '--no-ssh', '--config-dir', alpha.configDir]
-      const command = `${launcher(lab, 'tandem')} --run-dir ${alpha.runDir} ${live.join(' ')} 2>&1`
+      const command = `${launcher(testbed, 'tandem')} --run-dir ${alpha.runDir} ${live.join(' ')} 2>&1`
       expect((await wordsOf(alpha, command)).join('\n')).toMatch(/hunter2 +runs here/)
-      await restart(lab, alpha)
+      await restart(testbed, alpha)
       await checkedAgain(alpha)
       expect((await type(alpha, 'reload')).code).toBe(0)
       await checkedAgain(alpha)
@@ -162,7 +162,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
       await restart(old(), alpha)
       await moveTo(alpha)
       const second = await copies(alpha)
-      await restart(lab, alpha)
+      await restart(testbed, alpha)
       await checkedAgain(alpha)
       expect([await copies(alpha), await names(alpha)]).toEqual([second, [expect.stringMatching(longName)]])
       await stopAsLastResort(alpha)
@@ -171,7 +171,7 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
     test('gets the short name at a restart in place, and the last resort follows', async () => {
       const [pid] = await startPair(old(), old())
       rmSync(join(alpha.runDir, 'held'))
-      await restart(lab, alpha)
+      await restart(testbed, alpha)
       await checkedAgain(alpha)
       await runIn(alpha.host, ['kill', pid!])
       await until('the new start', limitMs, async () => (await names(alpha)).some(name => shortName.test(name)))

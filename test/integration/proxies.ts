@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { processesOf, spawnIn } from '../hosts/host.ts'
-import { type Files, runIn, type TestNode } from './nodeLab.ts'
+import { type Files, runIn, type TestNode } from './nodeTestbed.ts'
 import { recipeFile } from './shortTimes.ts'
 
 export const proxyFiles: Required<Omit<Files, 'authkeys'>> = {

@@ -7,10 +7,10 @@ import { servingProxy, startWebServers } from '../hosts/web.ts'
 import { needs } from '../needs.ts'
 import { order } from '../released/scenario.ts'
 import { isLong, rounds } from '../size.ts'
-import { ip, outlast, patienceMs, sleep, status, type TestNode, until } from './nodeLab.ts'
+import { ip, outlast, patienceMs, sleep, status, type TestNode, until } from './nodeTestbed.ts'
 import { proxyFiles, proxyPids, startProxy } from './proxies.ts'
 import { holders, otherThan, report, startPair, untilSettled, useWatchedNodes } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 /** Each fault returns its repair. */
 const faults = {
@@ -27,7 +27,7 @@ const faults = {
 
 async function untilServedBy(node: TestNode): Promise<void> {
   await holders.untilOnly(node.name, ['IPv4', 'ARP'])
-  await expect.poll(() => servingProxy(lab.lan)).toBe(node.host.address)
+  await expect.poll(() => servingProxy(testbed.lan)).toBe(node.host.address)
 }
 
 const untilCalledSick = (sick: TestNode, by: TestNode): Promise<void> =>
@@ -43,7 +43,7 @@ describe('the recipe haproxy-pair', { ...needs('haproxy', 'nftables'), timeout: 
   let endWebServers: () => Promise<void>
   let active: TestNode
   beforeEach(async () => {
-    endWebServers = await startWebServers(lab.lan)
+    endWebServers = await startWebServers(testbed.lan)
     for (const node of [alpha, beta]) await startProxy(node)
     startPair(proxyFiles)
     active = await untilSettled()
@@ -76,7 +76,7 @@ describe('the recipe haproxy-pair', { ...needs('haproxy', 'nftables'), timeout: 
     const repairWaiting = faults.killed(waiting)
     await untilCalledSick(waiting, active)
     const beganMs = await holders.untilOnly(active.name, ['IPv4', 'ARP'])
-    expect(() => order(lab, active, `move lb --to ${waiting.name}`)).toThrow('which is sick')
+    expect(() => order(testbed, active, `move lb --to ${waiting.name}`)).toThrow('which is sick')
     faults.frozen(active)
     await untilCalledSick(active, waiting)
     await outlast([active, waiting], 3_000)
@@ -89,9 +89,9 @@ describe('the recipe haproxy-pair', { ...needs('haproxy', 'nftables'), timeout: 
 
   test('the address leaves a node that loses its cable, and a HAProxy that reaches no web server', async () => {
     const beganMs = nowMs()
-    await lab.cut(active.name)
+    await testbed.cut(active.name)
     await untilServedBy(otherThan(active))
-    await lab.heal(active.name)
+    await testbed.heal(active.name)
     active = await untilSettled()
     for (const last of [11, 12]) await ip(active, `route add unreachable 10.77.0.${last}`)
     await untilServedBy(otherThan(active))

@@ -9,7 +9,7 @@ import { type Conditions, faultsOf, names, pairOf, pairText } from '../referee/p
 import { openImported, openKeepalived, type Site } from '../referee/sites.ts'
 import { seed } from '../seed.ts'
 import { rounds } from '../size.ts'
-import { sleep, type, until } from './nodeLab.ts'
+import { sleep, type, until } from './nodeTestbed.ts'
 
 const seeds = Array.from({ length: rounds({ short: 2, long: 20 }) }, (_, at) => 20 * (seed - 1) + at + 1)
 
@@ -39,9 +39,9 @@ describe('keepalived and the imported Tandem', needs('keepalived'), () => {
       const pair = pairOf(seed)
       const { said, site: ours } = await openImported(pair)
       expect(ours, said).toBeDefined()
-      onTestFinished(ours!.lab.close)
+      onTestFinished(ours!.testbed.close)
       const theirs = await openKeepalived(pair)
-      onTestFinished(theirs.lab.close)
+      onTestFinished(theirs.testbed.close)
       const sites = [theirs, ours!]
 
       // Where keepalived does not take an address back, the node that starts first holds it.
@@ -75,7 +75,8 @@ describe('keepalived and the imported Tandem', needs('keepalived'), () => {
         for (const site of sites) site.forgetCalls()
         ;[before, last] = [now, step]
         if (why.holders !== undefined) continue
-        for (const node of ours!.lab.nodes.values()) if (node.host.power) told.push((await type(node, 'status')).out)
+        for (const node of ours!.testbed.nodes.values())
+          if (node.host.power) told.push((await type(node, 'status')).out)
         break
       }
       console.log(`seed ${seed}: ${pairText(pair)}\n  ${told.join('\n  ')}`)

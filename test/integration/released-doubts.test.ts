@@ -22,8 +22,8 @@ import {
   type TestNode,
   type,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const release = 'd90248b0'
 const limitMs = 60_000
@@ -45,7 +45,7 @@ describe(`as ${release}`, needs(history(release)), () => {
   })
 
   describe('with real daemons', () => {
-    beforeEach(() => clean(lab))
+    beforeEach(() => clean(testbed))
 
     const haCf = 'keepalive 200ms\ndeadtime 10,8\ninitdead 30\nbcast eth0\nauto_failback off\nnode alpha beta\n'
     const haresources = 'alpha svc::web\nbeta svc::one \\\nalpha svc::two\n'
@@ -60,8 +60,8 @@ describe(`as ${release}`, needs(history(release)), () => {
 
     test('a mixed pair agrees; the files survive an upgrade and a restart, but no reload', async () => {
       for (const node of [alpha, beta]) configureDoubtful(node)
-      startDaemon(withRelease(lab, release), alpha)
-      startDaemon(lab, beta)
+      startDaemon(withRelease(testbed, release), alpha)
+      startDaemon(testbed, beta)
       const agrees = (status: Status): boolean =>
         runs('svc::web', 'alpha')(status) &&
         peer(status, status.node === 'alpha' ? 'beta' : 'alpha').state === 'up' &&
@@ -70,7 +70,7 @@ describe(`as ${release}`, needs(history(release)), () => {
       const doubts = ['ha.cf:2 warning', 'haresources:3 warning', 'authkeys:2 warning', 'agents.ini warning']
       expect(doubtsIn(await untilStatus(beta, 'the start', agrees, limitMs))).toEqual(doubts)
 
-      await restartManager(lab, alpha)
+      await restartManager(testbed, alpha)
       expect(doubtsIn(await untilStatus(alpha, 'the upgrade', agrees, limitMs))).toEqual(doubts)
       const refused = await type(alpha, 'reload')
       expect(refused.code).toBe(1)
@@ -78,7 +78,7 @@ describe(`as ${release}`, needs(history(release)), () => {
 
       // A change that a restart brings into force passes the checks of a reload, but not those for doubts.
       writeFileSync(join(alpha.configDir, 'ha.cf'), `\n${haCf}`)
-      await restartManager(lab, alpha)
+      await restartManager(testbed, alpha)
       await untilStatus(alpha, 'the change', now => agrees(now) && doubtsIn(now)[0] === 'ha.cf:3 warning', limitMs)
       expect(calls(alpha).filter(call => call.endsWith('web'))).toEqual(['start web'])
     }, 240_000)
@@ -89,8 +89,8 @@ describe(`as ${release}`, needs(history(release)), () => {
       const encode = encodings['UTF-16LE with a byte order mark']!
       for (const [name, text] of Object.entries(texts))
         writeFileSync(join(alpha.configDir, name), encode(text.replaceAll('\n', '\r\n')))
-      startDaemon(lab, alpha)
-      startDaemon(withRelease(lab, release), beta)
+      startDaemon(testbed, alpha)
+      startDaemon(withRelease(testbed, release), beta)
       const isWell = (status: Status): boolean => runs('svc::web', 'alpha')(status) && status.state === 'ok'
       for (const node of [alpha, beta]) await untilStatus(node, 'the start', isWell, limitMs)
       expect((await type(alpha, 'reload')).code).toBe(0)

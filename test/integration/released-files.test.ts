@@ -25,8 +25,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 describe('files of a release', needs(history('d90248b0')), () => {
   useNodes({ eachTest: 'new hosts' })
@@ -38,13 +38,13 @@ describe('files of a release', needs(history('d90248b0')), () => {
       configure(node, { ...pair, haresources })
       const script = '#!/bin/sh\nexec "$HA_DIR/resource.d/svc" "$(basename "$2")" "$5"\n'
       writeFileSync(join(node.configDir, 'resource.d/Filesystem'), script, { mode: 0o755 })
-      startDaemon(withRelease(lab, 'd90248b0'), node)
+      startDaemon(withRelease(testbed, 'd90248b0'), node)
     }
     const on = (node: TestNode) => (now: Status) =>
       runs('web', 'alpha')(now) && ['a', 'b'].every(name => runs(name, node.name)(now))
     for (const node of [alpha, beta]) await untilStatus(node, 'the start', on(alpha), limitMs)
     for (const node of [beta, alpha]) {
-      await restartManager(lab, node)
+      await restartManager(testbed, node)
       const { problems } = await untilStatus(node, 'the upgrade', on(alpha), limitMs)
       expect(problems.filter(({ text }) => /two groups mount|differ/.test(text))).toMatchObject([{ level: 'warning' }])
       await restartBeat(node)
@@ -63,7 +63,7 @@ describe('files of a release', needs(history('d90248b0')), () => {
       4,
       expect.stringContaining('tandem move a --to beta'),
     ])
-    order(lab, alpha, 'move a --to beta')
+    order(testbed, alpha, 'move a --to beta')
     for (const node of [alpha, beta]) await untilStatus(node, 'the move', on(beta), limitMs)
   })
 
@@ -79,11 +79,11 @@ describe('files of a release', needs(history('d90248b0')), () => {
       const title = `${nth} (${writeConfiguration(alpha.configDir, nth, true).join('; ')})`
       if (!readers.some(read => read(alpha.configDir, 'alpha').settings)) continue
       started++
-      const daemon = startDaemon(lab, alpha)
+      const daemon = startDaemon(testbed, alpha)
       await until(title, limitMs, async () => daemon.exitCode !== null || (await status(alpha)) !== undefined)
       expect(daemon.exitCode, `${title}: ${log(alpha).slice(-2_000)}`).toBeNull()
       await untilStatus(alpha, title, ({ groups }) => groups.length > 0)
-      await clean({ ...lab, nodes: new Map([['alpha', alpha]]) })
+      await clean({ ...testbed, nodes: new Map([['alpha', alpha]]) })
     }
   })
 })

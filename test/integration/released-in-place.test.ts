@@ -18,7 +18,7 @@ import {
   sleep,
   startDaemon,
   until,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   bothAddresses,
   expectAllAnswers,
@@ -30,27 +30,27 @@ import {
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 describe('from the latest release', needs(history(latestRelease)), () => {
   useNodes({ eachTest: 'clean hosts' })
 
   test('an upgrade in place, one process after the other, neither stops nor moves the group', async () => {
-    const old = withRelease(lab, latestRelease)
+    const old = withRelease(testbed, latestRelease)
     for (const node of [alpha, beta]) configure(node, pair)
     for (const node of [alpha, beta]) startDaemon(old, node)
     await runsOnlyOn(alpha, beta)
     for (const node of [alpha, beta]) {
       // The package has replaced the command, but the old daemon still runs.
-      for (const line of ['status', 'explain web', 'history']) expect(order(lab, node, line)).toContain('web')
-      order(lab, node, `check --config-dir ${node.configDir} --node ${node.name}`)
-      await restartManager(lab, node)
+      for (const line of ['status', 'explain web', 'history']) expect(order(testbed, node, line)).toContain('web')
+      order(testbed, node, `check --config-dir ${node.configDir} --node ${node.name}`)
+      await restartManager(testbed, node)
       await runsOnlyOn(alpha, beta)
       await restartBeat(node)
       await runsOnlyOn(alpha, beta)
     }
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
-    order(lab, beta, 'takeover')
+    order(testbed, beta, 'takeover')
     await runsOnlyOn(beta, alpha)
   }, 180_000)
 })
@@ -66,7 +66,7 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
 
   /** Returns since when alpha has the address. */
   async function startRelease(): Promise<number> {
-    startPair(filesWith('svc::web'), () => withRelease(lab, release))
+    startPair(filesWith('svc::web'), () => withRelease(testbed, release))
     expect(await untilSettled()).toBe(alpha)
     return holders.untilOnly('alpha')
   }
@@ -74,14 +74,14 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
   async function upgrade(): Promise<void> {
     for (const node of [beta, alpha]) {
       const old = pidOf(node, 'beat')
-      await restartManager(lab, node)
+      await restartManager(testbed, node)
       await until('a new tandem-beat', patienceMs, () => (pidOf(node, 'beat') ?? old) !== old)
       expect(log(node)).toContain('the heartbeat process is of an earlier release')
       expect(await untilSettled()).toBe(alpha)
     }
   }
 
-  async function reloadWith(programs: typeof lab, haCf: string): Promise<void> {
+  async function reloadWith(programs: typeof testbed, haCf: string): Promise<void> {
     for (const node of [beta, alpha]) configure(node, { haCf })
     for (const node of [beta, alpha]) order(programs, node, 'reload')
     expect(await untilSettled()).toBe(alpha)
@@ -102,9 +102,9 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
 
   test('an upgrade in place loses no request, and the new manager replaces the old tandem-beat', async () => {
     const beganMs = await startRelease()
-    if (needsLongerTimes) await reloadWith(withRelease(lab, release), longerTimes)
+    if (needsLongerTimes) await reloadWith(withRelease(testbed, release), longerTimes)
     await upgrade()
-    if (needsLongerTimes) await reloadWith(lab, haCfAt(4))
+    if (needsLongerTimes) await reloadWith(testbed, haCfAt(4))
     // Only the new processes together outlast this.
     await outlast([alpha, beta], 1_000)
     const thaw = freezeManager(alpha)
@@ -119,7 +119,7 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
   const cutAfterMs = deadtime === 1 ? 3_000 : 7_000
 
   test('a manager of either version that is frozen for 20 s, and a cut meanwhile, never give two holders', async () => {
-    startPair(filesWith(''), node => (node === beta ? withRelease(lab, release) : lab))
+    startPair(filesWith(''), node => (node === beta ? withRelease(testbed, release) : testbed))
     expect(await untilSettled()).toBe(alpha)
     const beganMs = await holders.untilOnly('alpha')
     for (const node of [alpha, beta]) {

@@ -7,15 +7,15 @@ import { beforeRecords, history, latestRelease, withRelease } from '../released/
 import { limitMs, order } from '../released/scenario.ts'
 import {
   configure,
-  type NodeLab,
+  type NodeTestbed,
   powerLoss,
   runs,
   startDaemon,
   switchOn,
   type TestNode,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
@@ -23,7 +23,8 @@ describe('with the latest release', needs(history(latestRelease)), () => {
   test.each(['alpha', 'beta'])(
     'on %s alone, the pair moves its group both ways, and fails over both ways',
     async oldName => {
-      const programs = (node: TestNode): NodeLab => (node.name === oldName ? withRelease(lab, latestRelease) : lab)
+      const programs = (node: TestNode): NodeTestbed =>
+        node.name === oldName ? withRelease(testbed, latestRelease) : testbed
       for (const node of [alpha, beta]) configure(node, pair)
       for (const node of [alpha, beta]) startDaemon(programs(node), node)
       await runsOnlyOn(alpha, beta)
@@ -33,9 +34,9 @@ describe('with the latest release', needs(history(latestRelease)), () => {
         await runsOnlyOn(to, from)
       }
       for (const [from, to] of ways) {
-        await powerLoss(lab, from)
+        await powerLoss(testbed, from)
         await untilStatus(to, 'the take-over', runs('web', to.name), limitMs)
-        await switchOn(lab)
+        await switchOn(testbed)
         startDaemon(programs(from), from)
         await runsOnlyOn(to, from)
       }
@@ -47,10 +48,10 @@ describe('with the latest release', needs(history(latestRelease)), () => {
   test.each([latestRelease, beforeRecords])(
     'a short maintenance on %s shortens no other, and a downgrade ends none',
     async release => {
-      const old = withRelease(lab, release)
+      const old = withRelease(testbed, release)
       for (const node of [alpha, beta])
         configure(node, { ...pair, haresources: `${pair.haresources}alpha name=db svc::db\n` })
-      startDaemon(lab, alpha)
+      startDaemon(testbed, alpha)
       startDaemon(old, beta)
       await runsOnlyOn(alpha, beta)
       const lastsLong = (groups: string) => (seen: Status) => {
@@ -61,14 +62,14 @@ describe('with the latest release', needs(history(latestRelease)), () => {
           unconfirmed?.length === 0
         )
       }
-      order(lab, alpha, 'maintenance on db --for 2h')
+      order(testbed, alpha, 'maintenance on db --for 2h')
       order(old, beta, 'maintenance on web --for 20s')
       for (const groups of ['db,web', 'db'])
         for (const node of [alpha, beta])
           await untilStatus(node, `${groups} in maintenance`, lastsLong(groups), limitMs)
-      order(lab, alpha, 'maintenance on web --for 10m')
-      await powerLoss(lab, alpha)
-      await switchOn(lab)
+      order(testbed, alpha, 'maintenance on web --for 10m')
+      await powerLoss(testbed, alpha)
+      await switchOn(testbed)
       startDaemon(old, alpha)
       await untilStatus(alpha, 'both in maintenance', lastsLong('db,web'), limitMs)
     },

@@ -13,8 +13,8 @@ import { anyHost, filesOf } from '../config/reading.ts'
 import { needs } from '../needs.ts'
 import { builtRelease, history, withRelease } from '../released/releases.ts'
 import { seed } from '../seed.ts'
-import { clean, configure, runs, startDaemon, type, untilStatus } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import { clean, configure, runs, startDaemon, type, untilStatus } from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const release = 'd90248b0'
 
@@ -64,15 +64,15 @@ describe(`passwords as in ${release}`, { ...needs(history(release)), timeout: 24
   )
 
   test('a released and a new daemon start with doubtful lines; the new one warns, and refuses a reload', async () => {
-    await clean(lab)
+    await clean(testbed)
     const optionFile = join(dir, 'doubtful.cnf')
     writeFileSync(optionFile, '[client]\npassword = hush#hush\n', { mode: 0o600 })
     const agentsIni = `[mysqlwait::127.0.0.1:1]\npassword = “hush”\n[mysqlwait::127.0.0.1:2]\ncredentials = ${optionFile}\n`
     const haCf = 'keepalive 500ms\ndeadtime 30\ninitdead 60\nbcast eth0\nauto_failback off\nnode alpha beta\n'
     const haresources = 'alpha svc::web\nalpha mysqlwait::127.0.0.1:1 mysqlwait::127.0.0.1:2\n'
     for (const node of [alpha, beta]) configure(node, { haCf, haresources, agentsIni })
-    startDaemon(withRelease(lab, release), alpha)
-    startDaemon(lab, beta)
+    startDaemon(withRelease(testbed, release), alpha)
+    startDaemon(testbed, beta)
     const status: Status = await untilStatus(beta, 'the start', runs('svc::web', 'alpha'), 90_000)
     const warnings = status.problems.filter(({ level }) => level === 'warning').map(({ text }) => text)
     expect(warnings).toContainEqual(expect.stringMatching(/agents\.ini:2:1: the password contains a typographic quote/))

@@ -12,7 +12,7 @@ import {
   ended,
   type Files,
   misbehave,
-  type NodeLab,
+  type NodeTestbed,
   outlast,
   patienceMs,
   pidOf,
@@ -23,7 +23,7 @@ import {
   type TestNode,
   until,
   untilStatus,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import {
   bothAddresses,
   holders,
@@ -34,14 +34,14 @@ import {
   untilSettled,
   useWatchedNodes,
 } from './shortTimes.ts'
-import { alpha, beta, lab } from './useNodes.ts'
+import { alpha, beta, testbed } from './useNodes.ts'
 
 const onBeta =
   (release: Release) =>
-  (node: TestNode): NodeLab =>
-    node === beta ? withRelease(lab, release) : lab
+  (node: TestNode): NodeTestbed =>
+    node === beta ? withRelease(testbed, release) : testbed
 
-async function upgradeInPlace(node: TestNode, programs: NodeLab = lab): Promise<void> {
+async function upgradeInPlace(node: TestNode, programs: NodeTestbed = testbed): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   await ended(node.daemon!)
   startDaemon(programs, node)
@@ -66,9 +66,9 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
       }
       for (const _ of [alpha, beta]) {
         const from = await untilSettled()
-        await powerLoss(lab, from)
+        await powerLoss(testbed, from)
         await holders.untilOnly(otherThan(from).name)
-        await switchOn(lab)
+        await switchOn(testbed)
         startDaemon(programs(from), from)
       }
       await holders.untilOnly((await untilSettled()).name)
@@ -78,7 +78,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
 
   test('at deadtime 1 with the exact lease, an upgrade in place loses no request, nor does the way back', async () => {
     const files = { haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses} svc::web\n` }
-    startPair(files, () => withRelease(lab, latestRelease))
+    startPair(files, () => withRelease(testbed, latestRelease))
     expect(await untilSettled()).toBe(alpha)
     const beganMs = await holders.untilOnly('alpha')
     for (const node of [beta, alpha]) {
@@ -87,7 +87,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
       expect(await untilSettled()).toBe(alpha)
       await untilStatus(node, 'the exact lease', ({ lease }) => lease?.kind === 'exact')
     }
-    for (const programs of [withRelease(lab, latestRelease), lab]) {
+    for (const programs of [withRelease(testbed, latestRelease), testbed]) {
       await upgradeInPlace(alpha, programs)
       await until('the tables', patienceMs, async () => (await nft(alpha, 'list tables')).includes('tandem'))
       expect(await untilSettled()).toBe(alpha)
@@ -95,7 +95,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
     const seen = await holders.since(beganMs)
     expect(unanswered(seen, 'alpha'), silences(seen, 'alpha').join(', ')).toBe(0)
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
-    order(lab, beta, 'takeover')
+    order(testbed, beta, 'takeover')
     await holders.untilOnly('beta')
     expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
   })
@@ -103,7 +103,8 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
   test.each(['newer', 'older'])(
     'a manager that is %s than a killed one continues the lease in its tables',
     async is => {
-      const [first, second] = is === 'newer' ? [withRelease(lab, 'ae836c3c'), lab] : [lab, withRelease(lab, 'ae836c3c')]
+      const [first, second] =
+        is === 'newer' ? [withRelease(testbed, 'ae836c3c'), testbed] : [testbed, withRelease(testbed, 'ae836c3c')]
       const haCf = 'keepalive 2\ndeadtime 10\nbcast eth0\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n'
       startPair({ haCf, haresources: `alpha name=lb ${bothAddresses}\n` }, () => first)
       expect(await untilSettled()).toBe(alpha)
@@ -136,11 +137,11 @@ check = command /bin/true
 
     for (const node of [alpha, beta]) configure(node, newFiles(node))
     expect(() => order(programs(beta), beta, 'reload')).toThrow('data=none')
-    order(lab, alpha, 'reload')
+    order(testbed, alpha, 'reload')
     misbehave(alpha, 'sick')
     await untilStatus(alpha, 'alpha is sick', ({ problems }) => JSON.stringify(problems).includes('sick'))
     await outlast([alpha, beta], 3_000)
-    expect(() => order(lab, alpha, 'status')).toThrow(/data=none\s+does\s+not\s+count/)
+    expect(() => order(testbed, alpha, 'status')).toThrow(/data=none\s+does\s+not\s+count/)
     await holders.untilOnly('alpha')
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 

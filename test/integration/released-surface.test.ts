@@ -12,7 +12,7 @@ import { listOf, surfaceOf } from '../released/surface.ts'
 import {
   clean,
   configure,
-  type NodeLab,
+  type NodeTestbed,
   powerLoss,
   runs,
   startDaemon,
@@ -20,13 +20,13 @@ import {
   until,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
 /** The exit codes, JSON fields, metrics and labels that a real pair gives before and after a fail-over. */
-async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string[]> {
+async function answersOf(programs: NodeTestbed, hasMetrics: boolean): Promise<string[]> {
   const lines: string[] = []
   function note(when: string, call: string): void {
     const [called, ...words] = call.split(' ')
@@ -35,8 +35,8 @@ async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string
     const fields = call.endsWith('json') ? fieldsIn(JSON.parse(stdout)) : []
     lines.push(...[`exit ${status}`, ...fields].map(one => `${when}: ${call}: ${one}`))
   }
-  await switchOn(lab)
-  await clean(lab)
+  await switchOn(testbed)
+  await clean(testbed)
   const metrics = join(beta.host.dir, 'tandem.prom')
   rmSync(metrics, { force: true })
   for (const node of [alpha, beta]) {
@@ -56,7 +56,7 @@ async function answersOf(programs: NodeLab, hasMetrics: boolean): Promise<string
     for (const [, name, labels] of readFileSync(metrics, 'utf8').matchAll(/^(\w+)\{(.*)\}/gm))
       lines.push(...[...labels!.matchAll(/(\w+)="/g)].map(([, label]) => `metric ${name} has the label ${label}`))
   }
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilStatus(beta, 'the take-over', runs('svc::web', 'beta'), limitMs)
   for (const call of [
     ...['status --json', 'move svc::web --to alpha', 'explain svc::web --format json'],
@@ -84,9 +84,9 @@ describe.each(releases)('%s', release => {
   })
 
   test('gives no answer that a pair of the present code lacks', options, async () => {
-    const released = await answersOf(withRelease(lab, release), release !== releases[0])
+    const released = await answersOf(withRelease(testbed, release), release !== releases[0])
     expect(released.length).toBeGreaterThan(200)
-    present ??= answersOf(lab, true)
+    present ??= answersOf(testbed, true)
     const now = await present
     expect(released.filter(line => !now.includes(line))).toEqual([])
   })

@@ -12,7 +12,7 @@ import {
   forgetCalls,
   group,
   logFromNow,
-  type NodeLab,
+  type NodeTestbed,
   pidOf,
   powerLoss,
   restartBeat,
@@ -22,8 +22,8 @@ import {
   switchOn,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
@@ -32,7 +32,7 @@ describe.each(releases)('after a bad day with %s', release => {
 
   /** `RETELL=COMMIT` writes the files that test/released/stored.test.ts reads. */
   test('the state folder is kept as a fixture', needs(chosen(process.env['RETELL'] === release)), async () => {
-    await playBadDay(withRelease(lab, release), release !== releases[0])
+    await playBadDay(withRelease(testbed, release), release !== releases[0])
     signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
     await ended(beta.daemon!)
     const folder = join('test/released/corpus', release, 'state')
@@ -41,15 +41,15 @@ describe.each(releases)('after a bad day with %s', release => {
   })
 
   test('the upgraded node knows all that it knew, and the newest data start first', options, async () => {
-    const old = withRelease(lab, release)
+    const old = withRelease(testbed, release)
     await playBadDay(old)
-    const history = (programs: NodeLab): unknown[] =>
+    const history = (programs: NodeTestbed): unknown[] =>
       JSON.parse(order(programs, beta, 'history --format json --verbose --limit 1000')).records
     const before = history(old)
     rmSync(join(beta.host.dir, 'svc/db.up')) // the operator has stopped it by hand, to work on it
     forgetCalls(beta)
     const logged = logFromNow(beta)
-    await restartManager(lab, beta)
+    await restartManager(testbed, beta)
     await restartBeat(beta)
     await until('the end of initdead', limitMs, () => /node alpha: is dead/.test(logged()))
     const status = await untilStatus(beta, 'the upgrade', runs('svc::web', 'beta'), limitMs)
@@ -57,25 +57,25 @@ describe.each(releases)('after a bad day with %s', release => {
     expect(group(status, 'svc::extra').state).toBe('halted')
     expect(group(status, 'svc::weak').failedOn).toEqual(['beta'])
     expect(calls(beta).filter(call => /web|db|extra|weak/.test(call))).toEqual([])
-    expect(history(lab).slice(0, before.length)).toEqual(before)
+    expect(history(testbed).slice(0, before.length)).toEqual(before)
     expect(logged()).not.toContain('state.json')
 
-    await powerLoss(lab, beta)
-    await switchOn(lab)
+    await powerLoss(testbed, beta)
+    await switchOn(testbed)
     forgetCalls(alpha)
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     await untilStatus(alpha, 'the start on the newest data', runs('svc::web', 'beta'), limitMs)
     expect(calls(alpha)).not.toContain('start web')
   })
 
   test('a node that goes back to that release keeps its state', options, async () => {
-    await playBadDay(lab)
+    await playBadDay(testbed)
     const kept = (): Record<string, unknown> => JSON.parse(readFileSync(join(beta.stateDir, 'state.json'), 'utf8'))
-    for (const node of [alpha, beta]) if (node.host.power !== undefined) await powerLoss(lab, node)
+    for (const node of [alpha, beta]) if (node.host.power !== undefined) await powerLoss(testbed, node)
     expect(kept()['newestData']).toContain('svc::web')
-    await switchOn(lab)
+    await switchOn(testbed)
     forgetCalls(alpha)
-    for (const node of [alpha, beta]) startDaemon(withRelease(lab, release), node)
+    for (const node of [alpha, beta]) startDaemon(withRelease(testbed, release), node)
     const status = await untilStatus(beta, 'the start on the newest data', runs('svc::web', 'beta'), limitMs)
     expect(calls(alpha)).not.toContain('start web')
     expect(JSON.stringify(group(status, 'svc::db'))).toMatch(/maintenance/)

@@ -8,7 +8,7 @@ import {
   calls,
   configure,
   log,
-  type NodeLab,
+  type NodeTestbed,
   outlast,
   peer,
   restartBeat,
@@ -18,9 +18,9 @@ import {
   startDaemon,
   type TestNode,
   untilStatus,
-} from './nodeLab.ts'
+} from './nodeTestbed.ts'
 import { nft } from './shortTimes.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const deadtimeMs = 5_000
 const files = {
@@ -35,9 +35,9 @@ describe.each([latestRelease, beforeRecords])(
     useNodes({ names: ['alpha', 'beta', 'gamma'], eachTest: 'new hosts' })
 
     /** Returns a function that gives a host other programs, and one that waits until the status of each host fits the releases. */
-    async function start(programs: NodeLab) {
+    async function start(programs: NodeTestbed) {
       const hosts = [alpha, beta, gamma]
-      const upgraded = new Set(programs === lab ? hosts : [])
+      const upgraded = new Set(programs === testbed ? hosts : [])
 
       async function untilCalm(): Promise<void> {
         for (const host of hosts) {
@@ -51,7 +51,7 @@ describe.each([latestRelease, beforeRecords])(
         }
       }
 
-      async function change(host: TestNode, to: NodeLab): Promise<void> {
+      async function change(host: TestNode, to: NodeTestbed): Promise<void> {
         await restartManager(to, host)
         await untilStatus(
           host,
@@ -59,7 +59,7 @@ describe.each([latestRelease, beforeRecords])(
           status => peer(status, host === gamma ? 'alpha' : 'gamma').state === 'up',
         )
         await restartBeat(host)
-        upgraded[to === lab ? 'add' : 'delete'](host)
+        upgraded[to === testbed ? 'add' : 'delete'](host)
       }
 
       for (const host of hosts) configure(host, host === gamma ? { haCf: files.haCf } : files)
@@ -69,14 +69,14 @@ describe.each([latestRelease, beforeRecords])(
     }
 
     test('upgrades in two opposite orders, and the ways back, neither stop nor move the group', async () => {
-      const old = withRelease(lab, release)
-      const holders = await watchHolders(lab.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
+      const old = withRelease(testbed, release)
+      const holders = await watchHolders(testbed.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
       onTestFinished(() => holders.close())
       const { hosts, change, untilCalm } = await start(old)
       const beganMs = await holders.untilOnly('alpha')
 
       for (const order of [hosts, hosts.toReversed()])
-        for (const programs of [lab, old])
+        for (const programs of [testbed, old])
           for (const host of order) {
             await change(host, programs)
             await untilCalm()
@@ -90,13 +90,13 @@ describe.each([latestRelease, beforeRecords])(
     })
 
     test('a node that was off while the active one went back does not stop the group when it returns', async () => {
-      const { change, untilCalm } = await start(lab)
+      const { change, untilCalm } = await start(testbed)
       await shutDown(beta, alpha)
-      await change(alpha, withRelease(lab, release))
+      await change(alpha, withRelease(testbed, release))
       await outlast(alpha, deadtimeMs)
       // So beta surely sends before it has heard which release alpha has.
       await nft(beta, 'table inet deaf { chain input { type filter hook input priority 0; udp dport 694 drop; }; }')
-      startDaemon(lab, beta)
+      startDaemon(testbed, beta)
       await outlast(beta, 1_000)
       await nft(beta, 'delete table inet deaf')
       await untilCalm()

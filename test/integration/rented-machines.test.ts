@@ -19,11 +19,11 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, gamma, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
 const limitMs = 90_000
-const atRouter = (command: string): Promise<string> => run(inNetwork(lab.lan, ['sh', '-ec', command]))
+const atRouter = (command: string): Promise<string> => run(inNetwork(testbed.lan, ['sh', '-ec', command]))
 
 async function routeNetworks(): Promise<void> {
   await atRouter(`ip addr add 10.77.0.254/24 dev br0; ip addr add 10.0.0.1/24 dev br1; cd /proc/sys/net/ipv4
@@ -44,7 +44,7 @@ describe.each(providers)('%s', { timeout: 6 * limitMs }, provider => {
   test('the address follows two moves and a power loss', async ({ onTestFinished }) => {
     const { cloud, server } = standIn(provider)
     // The hosts have no network to this process.
-    const socket = join(lab.dir, 'api')
+    const socket = join(testbed.dir, 'api')
     await once(server.listen(socket), 'listening')
     onTestFinished(() => void server.close())
     await routeNetworks()
@@ -64,16 +64,16 @@ describe.each(providers)('%s', { timeout: 6 * limitMs }, provider => {
       install(node.configDir, provider, 1, `curl() { command curl "$@" --unix-socket ${socket}; }`)
     }
     configure(gamma, { haCf })
-    for (const node of [alpha, beta, gamma]) startDaemon(lab, node)
+    for (const node of [alpha, beta, gamma]) startDaemon(testbed, node)
     await expectServedBy(alpha)
     for (const line of blocks('tandem move')[0]!.trim().split('\n')) {
       await untilStatus(alpha, 'all well', well, limitMs)
       const words = line.split(' ').slice(1)
       await type(alpha, ...words)
-      await expectServedBy(lab.node(words.at(-1)!))
+      await expectServedBy(testbed.node(words.at(-1)!))
     }
     await untilStatus(beta, 'the promise', status => group(status, 'web').takeover?.promised === true, limitMs)
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await expectServedBy(beta)
     expect(log(alpha) + log(beta)).not.toContain(token)
   })

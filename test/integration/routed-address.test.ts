@@ -21,8 +21,8 @@ import {
   type,
   until,
   untilStatus,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const address = '203.0.113.10'
 const token = 't0ken-of-the-test'
@@ -32,10 +32,10 @@ const example = (name: string): string => join('etc-examples/routed-address', na
 let provider: Started | undefined
 
 const set = (name: 'fault' | 'server' | 'requests', text: string): void =>
-  writeFileSync(join(lab.dir, 'api', name), text)
-const get = (name: 'server' | 'requests'): string => readFileSync(join(lab.dir, 'api', name), 'utf8')
+  writeFileSync(join(testbed.dir, 'api', name), text)
+const get = (name: 'server' | 'requests'): string => readFileSync(join(testbed.dir, 'api', name), 'utf8')
 const requests = (): string[] => get('requests').split('\n').slice(0, -1)
-const atRouter = (command: string): Promise<string> => run(inNetwork(lab.lan, ['sh', '-ec', command]))
+const atRouter = (command: string): Promise<string> => run(inNetwork(testbed.lan, ['sh', '-ec', command]))
 
 /** Writes the example of the settings, with the stand-in as its API. */
 function settle(node: TestNode, more = ''): void {
@@ -81,10 +81,10 @@ beforeAll(async () => {
     chmodSync(path, 0o755)
     settle(node)
   }
-  mkdirSync(join(lab.dir, 'api'))
+  mkdirSync(join(testbed.dir, 'api'))
   for (const name of ['fault', 'server', 'requests'] as const) set(name, '')
   const program = join(import.meta.dirname, 'routingProvider.mjs')
-  provider = await startReady(inNetwork(lab.lan, [process.execPath, program, join(lab.dir, 'api')]))
+  provider = await startReady(inNetwork(testbed.lan, [process.execPath, program, join(testbed.dir, 'api')]))
 }, limitMs)
 
 afterAll(async () => {
@@ -175,7 +175,7 @@ ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\n`
     const agentsIni = '[routed-address]\nmonitor_interval = 1s\n'
     set('requests', '')
     for (const node of [alpha, beta]) configure(node, { haCf, haresources, agentsIni })
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     await expectServedBy(alpha)
     await untilStatus(beta, 'the promise', status => group(status, 'web').takeover?.promised === true, limitMs)
     expect(requests().filter(line => line.endsWith(beta.host.address))).toEqual([])
@@ -224,7 +224,7 @@ ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\n`
   })
 
   test('the route follows a power loss', async () => {
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await untilStatus(alpha, 'web on alpha', runs('web', 'alpha'), limitMs)
     expect(await atRouter(`ip route get ${address}`)).toContain(`via ${alpha.host.address} `)
     await atRouter(`ping -c 1 -w 15 ${address}`)

@@ -10,16 +10,16 @@ import {
   type Files,
   group,
   log,
-  type NodeLab,
+  type NodeTestbed,
   port,
   startDaemon,
   status,
   type TestNode,
   until,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
-/** A file of the recipe for HAProxy, with the names and addresses of the lab. */
+/** A file of the recipe for HAProxy, with the names and addresses of the testbed. */
 export const recipeFile = (name: string): string =>
   readFileSync(join(import.meta.dirname, '../../etc-examples/haproxy-pair', name), 'utf8')
     .replaceAll('lb1', 'alpha')
@@ -40,7 +40,7 @@ export let holders: Holders
 export function useWatchedNodes(): void {
   useNodes({ eachTest: 'new hosts' })
   beforeEach(async ({ onTestFailed }) => {
-    holders = await watchHolders(lab.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
+    holders = await watchHolders(testbed.lan, { alpha: alpha.host.mac, beta: beta.host.mac })
     onTestFailed(() => console.error(lastLogs))
   })
   let lastLogs = ''
@@ -51,7 +51,7 @@ export function useWatchedNodes(): void {
   })
 }
 
-export function startPair(files: Files, programsOf = (_: TestNode): NodeLab => lab): void {
+export function startPair(files: Files, programsOf = (_: TestNode): NodeTestbed => testbed): void {
   for (const node of [alpha, beta]) configure(node, files)
   for (const node of [alpha, beta]) startDaemon(programsOf(node), node)
 }
@@ -68,12 +68,12 @@ export async function untilSettled(): Promise<TestNode> {
         ? group(one, 'lb').on.join()
         : JSON.stringify(one && [one.problems, one.groups]),
     )
-    return lab.nodes.has(said[0]!) && said[0] === said[1]
+    return testbed.nodes.has(said[0]!) && said[0] === said[1]
   }
   await until('"all well" on both nodes', 60_000, isSettled, 200).catch(error => {
     throw new Error(`${error.message}: ${said.join('\n')}`)
   })
-  return lab.node(said[0]!)
+  return testbed.node(said[0]!)
 }
 
 /** Asserts that this host has answered each question since that time, and the other host none. */
@@ -91,7 +91,7 @@ export async function separate(is: boolean): Promise<void> {
   const lines = [alpha, beta].map(
     ({ name }) => `link set ${port(name, 'eth0')} type bridge_slave isolated ${is ? 'on' : 'off'}\n`,
   )
-  await run(inNetwork(lab.lan, ['ip', '-batch', '-']), lines.join(''))
+  await run(inNetwork(testbed.lan, ['ip', '-batch', '-']), lines.join(''))
 }
 
 export const nft = (node: TestNode, ...words: string[]): Promise<string> =>

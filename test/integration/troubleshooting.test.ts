@@ -19,8 +19,8 @@ import {
   type,
   untilStatus,
   well,
-} from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'new hosts' })
 
@@ -34,21 +34,21 @@ esac
 `
 
 const typeOn: TypeOn = async (host, command) => {
-  const printed = await shell(lab.node(host), 'set +e; sh -c "$1" 2>&1; echo "exit $?"', command)
+  const printed = await shell(testbed.node(host), 'set +e; sh -c "$1" 2>&1; echo "exit $?"', command)
   const [, output, code] = /^(.*)exit (\d+)\s*$/s.exec(printed)!
   return { code: Number(code), output: output! }
 }
 
 async function boot(node: TestNode): Promise<void> {
-  await ownSystem(lab, node)
+  await ownSystem(testbed, node)
   await put(node, '/etc/hosts', '10.0.0.1 alpha\n10.0.0.2 beta\n')
   await put(node, '/etc/ha.d/resource.d/shop', shop, '755')
-  startDaemon(lab, { ...node, configDir: '/etc/ha.d' })
+  startDaemon(testbed, { ...node, configDir: '/etc/ha.d' })
 }
 
 async function start(files: Files = {}, condition = well): Promise<void> {
   const all = {
-    haCf: `${leased}bcast eth0 eth1\nping ${await lab.gateway()}\nauto_failback off\nnode alpha beta\n`,
+    haCf: `${leased}bcast eth0 eth1\nping ${await testbed.gateway()}\nauto_failback off\nnode alpha beta\n`,
     haresources: `alpha name=web ${address}/24/eth0 shop\n`,
     ...files,
   }
@@ -59,7 +59,7 @@ async function start(files: Files = {}, condition = well): Promise<void> {
 
 async function loseAlpha(): Promise<void> {
   await start()
-  await powerLoss(lab, alpha)
+  await powerLoss(testbed, alpha)
   await untilStatus(beta, 'the take-over', runs('web', 'beta'), 60_000)
 }
 
@@ -67,9 +67,9 @@ test('a group has moved; then both nodes are off, and the one with the older dat
   await loseAlpha()
   await playSection('Why did it move?', typeOn, page => page.until('beta# tandem explain'))
 
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await powerOn(alpha)
-  await lab.heal('alpha')
+  await testbed.heal('alpha')
   await boot(alpha)
   await untilStatus(alpha, 'the wait', now => /may have newer data/.test(group(now, 'web').why ?? ''), 60_000)
   await playSection('Tandem waits for an order', typeOn, async page => {
@@ -96,7 +96,7 @@ test('a group is blocked; the second time, its node is switched off', async () =
   await shell(beta, 'touch /run/export')
   await type(beta, 'move', 'web', '--to', 'alpha', '--no-wait')
   await untilStatus(alpha, 'the failed stop', now => group(now, 'web').state === 'blocked', 60_000)
-  await powerLoss(lab, beta)
+  await powerLoss(testbed, beta)
   await untilStatus(alpha, 'the death', now => peer(now, 'beta').state === 'dead', 60_000)
   expect(await typeOn('alpha', 'tandem clear web')).toMatchObject({ code: 0 })
   await untilStatus(alpha, 'the group', runs('web', 'alpha'), 60_000)

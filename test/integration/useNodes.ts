@@ -3,15 +3,15 @@
  * after the call, then find the hosts in the variables below. Each test file has a process of its own, and so its own variables.
  */
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest'
-import { clean, type NodeLab, openNodes, switchOn, type TestNode } from './nodeLab.ts'
+import { clean, type NodeTestbed, openNodes, switchOn, type TestNode } from './nodeTestbed.ts'
 
-export let lab: NodeLab
+export let testbed: NodeTestbed
 export let alpha: TestNode
 export let beta: TestNode
 export let gamma: TestNode
 
 interface Options {
-  /** By default alpha and beta. A host with another name than the three above is `lab.node(name)`. */
+  /** By default alpha and beta. A host with another name than the three above is `testbed.node(name)`. */
   readonly names?: readonly string[]
   /**
    * What each test begins with: `clean hosts` are switched on and connected, without daemons, state and service addresses; `new
@@ -23,15 +23,15 @@ interface Options {
 export function useNodes({ names, eachTest }: Options = {}): void {
   const [before, after] = eachTest === 'new hosts' ? [beforeEach, afterEach] : [beforeAll, afterAll]
   before(async () => {
-    lab = await openNodes(names)
-    alpha = lab.node('alpha')
-    beta = lab.node('beta')
-    gamma = lab.node('gamma')
+    testbed = await openNodes(names)
+    alpha = testbed.node('alpha')
+    beta = testbed.node('beta')
+    gamma = testbed.node('gamma')
   })
-  after(() => lab?.close())
+  after(() => testbed?.close())
   if (eachTest === 'clean hosts')
     beforeEach(async () => {
-      await switchOn(lab)
-      await clean(lab)
+      await switchOn(testbed)
+      await clean(testbed)
     })
 }

@@ -1,6 +1,6 @@
 /** A client that writes records one after the other through the service address, and remembers which were acknowledged. */
 import { address, port } from './files.ts'
-import type { Laboratory } from './laboratory.ts'
+import type { Lab } from './lab.ts'
 
 export interface Writer {
   /** Numbers of the acknowledged records, with the time of each acknowledgement: monotonic clock of this machine, in ms. */
@@ -63,7 +63,7 @@ interface WriterOptions {
 }
 
 /** @param pauseMs between an answer and the next record */
-export function startWriter(lab: Laboratory, firstNumber: number, pauseMs = 5, options: WriterOptions = {}): Writer {
+export function startWriter(lab: Lab, firstNumber: number, pauseMs = 5, options: WriterOptions = {}): Writer {
   const { host = address, patienceMs = 0, onConfirmed } = options
   const acknowledged = new Map<number, number>()
   const sent = new Map<number, number>()

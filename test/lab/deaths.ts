@@ -3,7 +3,7 @@
 import { seeded } from '../seed.ts'
 import { nowMs, type Writer } from './client.ts'
 import { deadtimeMs } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { type GuestName, guests, other } from './lab.ts'
 import { checkJournal, ensure, type Pair, sleep, until, untilWell } from './pair.ts'
 
 export interface NodeFailure {

@@ -2,14 +2,14 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { mountPoint } from './files.ts'
-import { type GuestName, guests, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, type Lab } from './lab.ts'
 import { until } from './pair.ts'
 
 /**
  * Leaves the resource r0 down, with two equal copies.
  * @param fill a command that runs on n1 while the file system is mounted
  */
-export async function makeDrbdDisk(lab: Laboratory, resource: string, fill?: string): Promise<void> {
+export async function makeDrbdDisk(lab: Lab, resource: string, fill?: string): Promise<void> {
   await Promise.all(
     guests.map(async guest => {
       await lab.write(guest, '/etc/drbd.d/r0.res', resource.replace(/.*fencing .*/, '')) // the handler needs a manager
@@ -32,7 +32,7 @@ export async function makeDrbdDisk(lab: Laboratory, resource: string, fill?: str
 /** `img` are the disks that the guest uses. */
 type Disks = readonly [guest: GuestName, kind: 'img' | 'new' | 'backup']
 
-export function copyDisks(lab: Laboratory, from: Disks, to: Disks): void {
+export function copyDisks(lab: Lab, from: Disks, to: Disks): void {
   for (const disk of ['system', 'disk0'])
     execFileSync('cp', [
       '--sparse=always',
@@ -41,10 +41,10 @@ export function copyDisks(lab: Laboratory, from: Disks, to: Disks): void {
 }
 
 /** The guests must be off for these two. */
-export function keepDisks(lab: Laboratory): void {
+export function keepDisks(lab: Lab): void {
   for (const guest of guests) copyDisks(lab, [guest, 'img'], [guest, 'new'])
 }
 
-export function restoreDisks(lab: Laboratory): void {
+export function restoreDisks(lab: Lab): void {
   for (const guest of guests) copyDisks(lab, [guest, 'new'], [guest, 'img'])
 }

@@ -1,6 +1,6 @@
 /** Fencing by DRBD with the handler of Tandem: its answer must be correct, and writes must continue after it. */
 import { mountPoint } from './files.ts'
-import { type GuestName, guests, hasNine, other } from './laboratory.ts'
+import { type GuestName, guests, hasNine, other } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, until, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 import { quickDrbd, resourceFile } from './settings.ts'

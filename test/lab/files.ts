@@ -1,6 +1,6 @@
 /** The files that make two guests an Opsview cluster in the style of Heartbeat: service address, DRBD, ext4, monitoring, web server. */
 import { timesOf } from '../../src/tools/setup/times.ts'
-import { type GuestName, hasNine, type Laboratory } from './laboratory.ts'
+import { type GuestName, hasNine, type Lab } from './lab.ts'
 import { haCfFile, quickDrbd, resourceFile } from './settings.ts'
 
 export const address = '10.77.0.100'
@@ -136,7 +136,7 @@ const pageTwo = service([
 ])
 
 /** Writes the files of the second group. */
-export async function installSecondGroup(lab: Laboratory, guest: GuestName): Promise<void> {
+export async function installSecondGroup(lab: Lab, guest: GuestName): Promise<void> {
   const missing = await missingPrograms(lab, guest, programs)
   const files: readonly (readonly [string, string, string?])[] = [
     [
@@ -161,7 +161,7 @@ const programs = ['nagios4', 'apache2']
 
 /** The wanted programs that are missing in /usr/sbin of the guest. */
 export async function missingPrograms(
-  lab: Laboratory,
+  lab: Lab,
   guest: GuestName,
   wanted: readonly string[],
 ): Promise<readonly string[]> {
@@ -173,7 +173,7 @@ const haResourcesFor = (missing: readonly string[]): string =>
   missing.includes('nagios4') ? haResources.replace(' opsview ', ' ') : haResources
 
 /** Writes all files of the first group. @param root folder of the checkout, as the guests see it @returns missing programs */
-export async function installFiles(lab: Laboratory, guest: GuestName, root: string): Promise<readonly string[]> {
+export async function installFiles(lab: Lab, guest: GuestName, root: string): Promise<readonly string[]> {
   const missing = await missingPrograms(lab, guest, programs)
   const files: readonly (readonly [string, string, string?])[] = [
     ['/etc/ha.d/ha.cf', haCfFile({ pace: 'steady' }, { initdead: 15 })],

@@ -1,6 +1,6 @@
 /** Programs that hang or are killed: the fault must be reported within its time limit, and nothing else may be delayed. */
 import { group, secondGroup } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { type GuestName, guests, other } from './lab.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilLogged, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 

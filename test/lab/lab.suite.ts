@@ -9,7 +9,7 @@ import { type NodeFailure, orderlyReboot, powerLoss } from './deaths.ts'
 import { fencingScenarios } from './fencing.ts'
 import { installFiles, installSecondGroup, missingPrograms, mountPoint } from './files.ts'
 import { hangScenarios } from './hangs.ts'
-import { guests, openLaboratory, other } from './laboratory.ts'
+import { guests, openLab, other } from './lab.ts'
 import { networkScenarios } from './network.ts'
 import { type Pair, until, untilWell } from './pair.ts'
 import { upgradeCluster } from './postgresql.ts'
@@ -62,7 +62,7 @@ const rounds = openRounds(options.record)
 describe('real DRBD', needs(...forMachines), () => {
   let pair: Pair
   beforeAll(async () => {
-    pair = { lab: await openLaboratory(labFolder), root: `/lab/host${root}` }
+    pair = { lab: await openLab(labFolder), root: `/lab/host${root}` }
   })
   endAtFirstFailure(() => printDiagnosis(pair))
   afterAll(() => {
@@ -133,7 +133,7 @@ describe('faults of the replication', needs(...forMachines), () => {
 })
 
 test(ofPostgresql.name, needs(...forMachines, chosen(isChosen(ofPostgresql)), 'postgresql'), async context => {
-  const lab = await openLaboratory(labFolder, { disk: '256M' })
+  const lab = await openLab(labFolder, { disk: '256M' })
   context.onTestFinished(() => lab.close())
   await upgradeCluster(lab, root).catch(async error => {
     await printDiagnosis({ lab, root: installed })

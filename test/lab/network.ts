@@ -1,5 +1,5 @@
 /** A group that mounts from an NFS server which stops answering. The guest n2 is also the server. */
-import { type GuestName, guests } from './laboratory.ts'
+import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilLogged, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 

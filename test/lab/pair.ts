@@ -1,7 +1,7 @@
 /** The cluster on the two guests: status, commands, log and the records on its disk. */
 import type { Step } from '../../src/common/advice.ts'
 import { group, journal } from './files.ts'
-import { type GuestName, guests, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, type Lab } from './lab.ts'
 
 /** The fields of `tandem status --json` that the tests use. */
 export interface PairStatus {
@@ -35,7 +35,7 @@ export interface PairStatus {
 }
 
 export interface Pair {
-  readonly lab: Laboratory
+  readonly lab: Lab
   /** The folder with `bin/tandem`, as the guests see it. */
   readonly root: string
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { makeDrbdDisk } from './disks.ts'
 import { mountPoint } from './files.ts'
-import { type GuestName, guests, hasNine, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, hasNine, type Lab } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until } from './pair.ts'
 import { installed, startWitness } from './protection.ts'
 import { haCfOfWitness } from './settings.ts'
@@ -23,7 +23,7 @@ const untilPromised = (pair: Pair, guest: GuestName) =>
     return statuses.every(status => status?.state === 'ok') && promisedFor(statuses) === guest
   })
 
-async function install(lab: Laboratory, checkout: string): Promise<Pair> {
+async function install(lab: Lab, checkout: string): Promise<Pair> {
   const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
   await onBoth(`systemctl disable -q postgresql; systemctl stop postgresql 'postgresql@*'`)
   await makeDrbdDisk(lab, drbdOfSetup(await hasNine(lab)), `cp -a ${folder}/. ${mountPoint}`)
@@ -44,7 +44,7 @@ pg_upgradecluster -v $new $([ $old != $new ] || echo --rename next) $old main
 pg_lsclusters; sync`
 
 /** @param checkout the folder of the checkout on this machine */
-export async function upgradeCluster(lab: Laboratory, checkout: string): Promise<void> {
+export async function upgradeCluster(lab: Lab, checkout: string): Promise<void> {
   const pair = await install(lab, checkout)
   await untilPromised(pair, 'n1')
   await sql(pair, 'n1', 'CREATE TABLE t (id int); INSERT INTO t VALUES (1)')

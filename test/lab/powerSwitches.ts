@@ -1,7 +1,7 @@
 /** Fencing by power switches: two guests with management boards, Debian's `fence_redfish`, DRBD, and a client that writes. */
 import { group } from './files.ts'
 import { freezeUserSpace, hostFaults } from './hostFaults.ts'
-import { type GuestName, other } from './laboratory.ts'
+import { type GuestName, other } from './lab.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import { type FencingScenario, offLimitMs } from './rounds.ts'
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { type Need, ofHost, program } from '../needs.ts'
 import { authkeys, group, mountPoint, secondGroup } from './files.ts'
-import { type GuestName, guests, hasNine, type Laboratory } from './laboratory.ts'
+import { type GuestName, guests, hasNine, type Lab } from './lab.ts'
 import { haCfFile, haCfOfWitness, resourceFile } from './settings.ts'
 
 /** `board`: management boards and Debian's `fence_redfish`. `watchdog`: `softdog` in each guest, and a witness on this machine. */
@@ -83,7 +83,7 @@ sync`
  * @returns what this machine lacks for the scenarios; undefined: nothing
  */
 export async function protect(
-  lab: Laboratory,
+  lab: Lab,
   checkout: string,
   protection: Protection,
   onLine: (line: string) => void,
@@ -107,7 +107,7 @@ export async function protect(
 
 /** The witness runs on this machine, which costs much less than a third guest. Returns a function that ends it. */
 export function startWitness(
-  lab: Laboratory,
+  lab: Lab,
   checkout: string,
   ownHaCf: string,
   onLine: (line: string) => void,
@@ -122,10 +122,10 @@ export function startWitness(
 
 /** Starts the witness as after a boot of its host: with the files and the state that it had, and a new boot id. */
 export function bootWitness(
-  lab: Laboratory,
+  lab: Lab,
   checkout: string,
   onLine: (line: string) => void,
-): ReturnType<Laboratory['runOnNetwork']> {
+): ReturnType<Lab['runOnNetwork']> {
   const folder = join(lab.dir, 'witness')
   rmSync(join(folder, 'run'), { recursive: true, force: true })
   mkdirSync(join(folder, 'run'))
@@ -139,7 +139,7 @@ export function bootWitness(
 }
 
 /** Changes ha.cf of the witness and of both nodes with a script for sed, and reloads it. */
-export async function editHaCf(lab: Laboratory, checkout: string, script: string): Pledge<void> {
+export async function editHaCf(lab: Lab, checkout: string, script: string): Pledge<void> {
   const folder = join(lab.dir, 'witness')
   const run = promisify(execFile)
   await run('sed', ['-i', script, join(folder, 'config/ha.cf')])
@@ -149,7 +149,7 @@ export async function editHaCf(lab: Laboratory, checkout: string, script: string
 }
 
 /** After the return of a node, the witness keeps its pledge not to call the other one dead for some seconds (`pledges.ts`). */
-export function witnessHasPledged({ dir }: Laboratory): boolean {
+export function witnessHasPledged({ dir }: Lab): boolean {
   const folder = join(dir, 'witness/state')
   const files = readdirSync(folder).filter(name => name.endsWith('.json'))
   return files.some(name => /"exempt":\s*\[\s*"/.test(readFileSync(join(folder, name), 'utf8')))

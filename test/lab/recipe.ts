@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { apacheConf, mountPoint } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { type GuestName, guests, other } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
 import type { Scenario } from './scenes.ts'
 

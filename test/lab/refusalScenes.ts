@@ -1,7 +1,7 @@
 /** DRBD refuses to connect. Both nodes must name the cause and the same way out, and that way must lead out. */
 import type { Step } from '../../src/common/advice.ts'
 import { group } from './files.ts'
-import { type GuestName, guests } from './laboratory.ts'
+import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
 import { plain, type ReplicationScenario, resourceOf, type Stage, typeSteps, withWitness } from './replication.ts'
 import { splitBrain } from './splitBrain.ts'
@@ -76,7 +76,7 @@ const differing: readonly (readonly [what: string, edit: string, cause: RegExp])
   ['protocol', 's/protocol C/protocol B/', /differ in protocol/],
   ['verify-alg', 's/verify-alg crc32c/verify-alg md5/', /differ in verify-alg/],
   ['after-sb-0pri', 's/discard-zero-changes/disconnect/', /differ in after-sb-0pri/],
-  ['shared-secret', 's/of-the-laboratory/another/', /shared-secret/],
+  ['shared-secret', 's/of-the-lab/another/', /shared-secret/],
 ]
 
 export const refusalScenarios: readonly ReplicationScenario[] = [

@@ -4,7 +4,7 @@ import { labFolder } from '../machines/folder.mjs'
 import { nowMs, startWriter, type Writer } from './client.ts'
 import { untilUnderLoad } from './deaths.ts'
 import { group, installFiles, mountPoint } from './files.ts'
-import { type GuestName, guests, hasNine, type Machine, openLaboratory, other } from './laboratory.ts'
+import { type GuestName, guests, hasNine, type Machine, openLab, other } from './lab.ts'
 import { checkJournal, ensure, groupIn, type Pair, statusOf, until, untilWell } from './pair.ts'
 import { maskUnneeded, startWitness } from './protection.ts'
 import { haCfFile, haCfOfWitness, quickDrbd, resourceFile } from './settings.ts'
@@ -67,7 +67,7 @@ export const resourceOf = ({ onNoQuorum, hasHandler }: Layout, isNine: boolean):
 
 /** @param checkout the folder of the checkout on this machine */
 export async function openReplicationLab(checkout: string, hasThird: boolean): Promise<ReplicationLab> {
-  const lab = await openLaboratory(labFolder, { hasThird, disk: '32M', secondDisk: '8M' })
+  const lab = await openLab(labFolder, { hasThird, disk: '32M', secondDisk: '8M' })
   const pair = { lab, root: `/lab/host${checkout}` }
   const machines: readonly Machine[] = hasThird ? [...guests, 'n3'] : guests
   const onEach = (some: readonly Machine[], command: string) => Promise.all(some.map(one => lab.sh(one, command)))

@@ -1,6 +1,6 @@
 /** Faults of DRBD's links, volumes and quorum. After each, the commands that `tandem status` advises must bring all back. */
 import { group } from './files.ts'
-import { type GuestName, guests } from './laboratory.ts'
+import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, type PairStatus, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import { refusalScenarios } from './refusalScenes.ts'
 import {

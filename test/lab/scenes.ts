@@ -1,6 +1,6 @@
 /** Scenarios: faults of disks and networks, with the expected reaction. At the end of each one, the cluster is healthy again. */
 import { group, mountPoint } from './files.ts'
-import { type GuestName, guests, other } from './laboratory.ts'
+import { type GuestName, guests, other } from './lab.ts'
 import { ensure, groupIn, type Pair, sleep, statusOf, tandem, until, untilWell } from './pair.ts'
 import { followAdvice } from './replication.ts'
 import { resolveByManual, splitBrain } from './splitBrain.ts'

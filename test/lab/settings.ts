@@ -1,7 +1,7 @@
 /** The files of DRBD and ha.cf for the guests: those of `tandem setup`, with the further settings of this one list. */
 import { resourceText } from '../../src/tools/setup/drbdResource.ts'
 import { haCfFor, type Wishes } from '../../src/tools/setup/texts.ts'
-import { type GuestName, guests } from './laboratory.ts'
+import { type GuestName, guests } from './lab.ts'
 
 const quicker = 'a scene takes seconds, and DRBD notices a cut within the deadtime also without a witness'
 const slower = 'a verify of a small disk lasts long enough for a fault'
@@ -48,7 +48,7 @@ export interface Resource {
 /** @param settings `volume` is the disk of a second volume; `connection-mesh` the name of a third host, which has no disk. */
 export function resourceFile({ isNine, hasHandler, network = 0 }: Resource, settings: Settings<'drbd'> = {}): string {
   const ends = guests.map(host => ({ host, disk: '/dev/ubdb', address: addressOf(host, network) }))
-  let text = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, secret: 'of-the-laboratory', ends }, hasHandler)
+  let text = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, secret: 'of-the-lab', ends }, hasHandler)
   const { volume, 'connection-mesh': host, ...options } = settings
   for (const [key, value] of Object.entries(options)) {
     const section = /quorum/.test(key) ? 'options' : /rate/.test(key) ? 'disk' : 'net'

@@ -2,7 +2,7 @@
 import { textsFor } from '../../src/tools/setup/texts.ts'
 import type { Pace } from '../../src/tools/setup/times.ts'
 import { authkeys, group, mountPoint } from './files.ts'
-import { guests, type Laboratory } from './laboratory.ts'
+import { guests, type Lab } from './lab.ts'
 import { fenceDevice, installed, installPackage } from './protection.ts'
 import { haCfFile, resourceFile } from './settings.ts'
 
@@ -20,7 +20,7 @@ export const haCfOfSetup = (pace: Pace, { hasWitness, hasBoards }: Guards): stri
 export const drbdOfSetup = (isNine: boolean): string => resourceFile({ isNine, hasHandler: true })
 
 /** Installs and enables Tandem of a built tree, with one group: the disk, the service, and last the address. */
-export async function installTandem(lab: Laboratory, tree: string, haCf: string, service: string): Promise<void> {
+export async function installTandem(lab: Lab, tree: string, haCf: string, service: string): Promise<void> {
   const resources = ['drbddisk::r0', `Filesystem::/dev/drbd0::${mountPoint}::ext4`, service, group]
   const { haResources } = textsFor({ nodes: guests, links: [], group: 'web', resources, pace: 'usual' })
   const script = `${installPackage(tree)}

@@ -1,6 +1,6 @@
 /** Fencing by management boards, with the `fence_turn` that `tandem fence prove` advises. */
 import { freezeUserSpace } from './hostFaults.ts'
-import { guests, other } from './laboratory.ts'
+import { guests, other } from './lab.ts'
 import { ensure, type Pair, untilWell } from './pair.ts'
 import type { FencingScenario } from './rounds.ts'
 

@@ -2,7 +2,7 @@
 import type { TypeOn } from '../docs/page.ts'
 import { playSection } from '../docs/troubleshooting.ts'
 import { group, mountPoint } from './files.ts'
-import { type GuestName, guests, hasNine, other } from './laboratory.ts'
+import { type GuestName, guests, hasNine, other } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
 import { startWatch } from './watch.ts'
 

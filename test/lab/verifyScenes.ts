@@ -1,6 +1,6 @@
 /** `drbdadm verify` finds blocks that differ. No node may serve the other copy unasked, and each cure must end the error. */
 import { group, mountPoint } from './files.ts'
-import { type GuestName, guests } from './laboratory.ts'
+import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
 import { untilBothName, untilResynced } from './refusalScenes.ts'
 import { type ReplicationScenario, type Stage, typeSteps, withWitness } from './replication.ts'

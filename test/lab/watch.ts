@@ -1,6 +1,6 @@
 /** Checks both guests ten times a second. At no time may both be DRBD primary or have the file system mounted. */
 import { address, mountPoint } from './files.ts'
-import { type GuestName, guests, type Laboratory, other } from './laboratory.ts'
+import { type GuestName, guests, type Lab, other } from './lab.ts'
 
 /** `ms`: the clock of the guest, which is the same as that of this machine. */
 interface Sample {
@@ -68,7 +68,7 @@ export function ensureOnce(watch: Watch): void {
 type Property = 'primary' | 'writable' | 'mounted'
 
 /** @param once what only one guest may be. A node that is cut off and not switched off stays primary for a while, but must not write. */
-export function startWatch(lab: Laboratory, once: readonly Property[] = ['primary', 'mounted']): Watch {
+export function startWatch(lab: Lab, once: readonly Property[] = ['primary', 'mounted']): Watch {
   const seen: Record<GuestName, Sample[]> = { n1: [], n2: [] }
   const ends = guests.map(guest => watchOne(lab, guest, seen[guest]))
   return {
@@ -86,7 +86,7 @@ export function startWatch(lab: Laboratory, once: readonly Property[] = ['primar
 }
 
 /** Starts the program in the guest again whenever it ends, for example after a crash. */
-function watchOne(lab: Laboratory, guest: GuestName, samples: Sample[]): AbortController {
+function watchOne(lab: Lab, guest: GuestName, samples: Sample[]): AbortController {
   const ended = new AbortController()
   const watchAgain = async (): Promise<void> => {
     let rest = ''

@@ -16,7 +16,7 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forNagios, type NagiosPair, openNagiosPair, pairHaCf } from './nagiosPair.ts'
@@ -30,13 +30,13 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   let pair: NagiosPair
   let active: TestNode
   beforeAll(async () => {
-    pair = await openNagiosPair(async lab => ({
-      haCf: `${pairHaCf.replace('deadtime 2s', 'deadtime 3s')}ping ${await lab.gateway()}\n`,
+    pair = await openNagiosPair(async testbed => ({
+      haCf: `${pairHaCf.replace('deadtime 2s', 'deadtime 3s')}ping ${await testbed.gateway()}\n`,
       agentsIni: `[nagios]\nstop_timeout = ${stopTimeoutMs / 1_000}s\nmonitor_interval = 2s\n`,
     }))
-    active = pair.lab.node('alpha')
+    active = pair.testbed.node('alpha')
   }, 120_000)
-  afterAll(() => pair?.lab.close())
+  afterAll(() => pair?.testbed.close())
 
   const inVar = (name: string): string => join(pair.disk, 'var', name)
   const saved = (): string => peek(inVar('retention.dat')) ?? ''
@@ -77,7 +77,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   }
 
   test('with the files of the recipe, no node has a warning about Nagios', needs('long form'), async () => {
-    for (const node of pair.lab.nodes.values()) {
+    for (const node of pair.testbed.nodes.values()) {
       const { resources } = await checkLive(node)
       expect(resources.find(({ resource }) => resource === 'nagios')!.findings).toEqual([])
       expect(JSON.stringify((await status(node))!.problems)).not.toContain('nagios')
@@ -86,7 +86,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
 
   async function checkLive({ host, configDir, runDir }: TestNode) {
     const words = ['--run-dir', runDir, 'check', '--config-dir', configDir, '--live', '--no-ssh', '--format', 'json']
-    const program = [process.execPath, join(pair.lab.dist, 'tandem.cjs'), ...words]
+    const program = [process.execPath, join(pair.testbed.dist, 'tandem.cjs'), ...words]
     const output = await runIn(host, ['sh', '-c', '"$@" || :', 'sh', ...program])
     return (JSON.parse(output) as { live: { resources: { resource: string; findings: unknown[] }[] } }).live
   }
@@ -121,7 +121,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   test('after a power loss in a drain, the other node checks', async () => {
     await beginDrain()
     const [was, since] = [active, logFromNow(pair.other(active))]
-    await powerLoss(pair.lab, was)
+    await powerLoss(pair.testbed, was)
     await arrives()
     await expectChecks()
     expect(since()).toContain('nagios: switched the checks on again, because the last stop was interrupted')
@@ -131,13 +131,13 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
   test('a node that is cut off ends its drain within deadtime', async () => {
     await beginDrain()
     const [was, since, cutAtMs] = [active, logFromNow(active), Date.now()]
-    await pair.lab.cut(was.name)
+    await pair.testbed.cut(was.name)
     await until('the stop', patienceMs, () => stopBeganMs(was) > cutAtMs)
     console.log(`the stop began ${stopBeganMs(was) - cutAtMs} ms after the cut`)
     expect(since()).toContain('because this node is cut off')
     expect(stopBeganMs(was) - cutAtMs).toBeLessThan(3_000) // deadtime
     await arrives()
-    await pair.lab.heal(was.name)
+    await pair.testbed.heal(was.name)
     await untilStatus(was, 'the return', ({ state }) => state === 'ok', patienceMs)
   })
 
@@ -172,7 +172,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     for (const pid of [pidOf(active, 'tandemd')!, ...drains]) signal(pid, 'SIGKILL')
     if (!killsDrain) await until('checks', patienceMs, () => /^active_service_checks_enabled=1$/m.test(saved()))
     const since = logFromNow(active)
-    startDaemon(pair.lab, active)
+    startDaemon(pair.testbed, active)
     if (killsDrain) await until('checks', patienceMs, () => since().includes('switched the checks on again'))
     await arrives()
     await expectChecks()

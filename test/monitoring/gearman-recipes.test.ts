@@ -18,7 +18,7 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { needs, ofHost } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forGearman } from './gearman/site.ts'
@@ -54,14 +54,14 @@ check_interval 0.05
 ).join('')}`
 
 async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promise<void> {
-  const lab = await openNodes(['nag1', 'nag2', 'worker'])
-  onTestFinished(lab.close)
-  const [nag1, nag2, worker] = [lab.node('nag1'), lab.node('nag2'), lab.node('worker')]
-  await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.0.0.254/24', 'dev', 'br0']))
-  await run(['cp', '-a', recipeFolder(name), `${lab.dir}/recipe`])
+  const testbed = await openNodes(['nag1', 'nag2', 'worker'])
+  onTestFinished(testbed.close)
+  const [nag1, nag2, worker] = [testbed.node('nag1'), testbed.node('nag2'), testbed.node('worker')]
+  await run(inNetwork(testbed.lan, ['ip', 'addr', 'add', '10.0.0.254/24', 'dev', 'br0']))
+  await run(['cp', '-a', recipeFolder(name), `${testbed.dir}/recipe`])
   const follow = async (node: TestNode, steps: readonly number[]): Promise<void> => {
     const commands = steps.map(step => commandsOfStep(name, step).replace(/^apt-get .*/gm, ''))
-    await shell(node, `cd "$1"\n${commands.join('\n')}`, `${lab.dir}/recipe`)
+    await shell(node, `cd "$1"\n${commands.join('\n')}`, `${testbed.dir}/recipe`)
   }
   const install = `
     install -D -t /usr/lib/tandem/bin "$1"/bin/notify "$1"/bin/tandem-gearman
@@ -69,8 +69,8 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
     cp "$1"/debian/tandem-gearman.service /usr/lib/systemd/system/
     ln -sf /run/own/node /usr/local/sbin/node
     install -d -o nagios /run/nagios4`
-  for (const node of lab.nodes.values()) {
-    await ownSystem(lab, node)
+  for (const node of testbed.nodes.values()) {
+    await ownSystem(testbed, node)
     await shell(node, install, process.cwd())
     await put(node, '/usr/bin/systemctl', systemctl(unitFiles), '755')
     await put(node, '/usr/local/bin/check_where', '#!/bin/sh\necho "on $(hostname) at $(date +%s)"\n', '755')
@@ -102,7 +102,7 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
   const files = { haCf: fileOf(name, 'ha.cf'), haresources: fileOf(name, 'haresources') }
   for (const node of [nag1, nag2]) {
     configure(node, files)
-    startDaemon(lab, node)
+    startDaemon(testbed, node)
   }
   await untilStatus(nag1, 'the group runs', runs('monitoring', 'nag1'), 60_000)
   await untilChecksRun(nag1, nag1)
@@ -114,7 +114,7 @@ async function play({ name, core, workerSteps, nodesAreWorkers }: Recipe): Promi
   await untilChecksRun(nag2, worker)
   if (!isLong) return
 
-  await powerLoss(lab, nag2)
+  await powerLoss(testbed, nag2)
   await untilStatus(nag1, 'the group runs again', runs('monitoring', 'nag1'), 60_000)
   await untilChecksRun(nag1, worker)
 }

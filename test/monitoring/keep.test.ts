@@ -22,8 +22,8 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
-import { alpha, gamma, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, gamma, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { seeded } from '../seed.ts'
 import { isLong, rounds } from '../size.ts'
@@ -56,7 +56,7 @@ status) if [ -e /run/writer ]; then echo running; else echo stopped; fi ;;
 esac
 `
 
-const nodes = (): TestNode[] => [...lab.nodes.values()]
+const nodes = (): TestNode[] => [...testbed.nodes.values()]
 const others = (node: TestNode): TestNode[] => nodes().filter(one => one !== node)
 const inFolder = (node: TestNode, name: string): string | undefined => peek(onDisk(node, `${folder}/${name}`))
 const note = (node: TestNode, name: string): string => peek(join(node.host.dir, 'svc', name)) ?? ''
@@ -123,10 +123,10 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
       configure(node, files)
       writeFileSync(join(node.configDir, 'resource.d/writer'), writer, { mode: 0o755 })
     }
-    await setUpKeep(lab)
+    await setUpKeep(testbed)
     await shell(alpha, `mkdir ${folder}; echo precious >${folder}/leases`)
     await shell(gamma, `mkdir ${folder}; echo mine >${folder}/foreign`)
-    for (const node of nodes()) startDaemon(lab, node)
+    for (const node of nodes()) startDaemon(testbed, node)
   }, 120_000)
 
   test('a folder that keep did not create is not replaced, and status says what to do', async () => {
@@ -146,7 +146,7 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
 
   test('owners, modes and links arrive, also from new and renamed subfolders after a restart of tandemd', async () => {
     const holder = await settled()
-    await restartManager(lab, holder)
+    await restartManager(testbed, holder)
     await shell(
       holder,
       `cd ${folder}; mkdir -p a/b; echo x >a/b/f; chown -R 1234:4321 a; chmod 2750 a; chmod 640 a/b/f; ln a/b/f a/hard
@@ -154,7 +154,7 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
     )
     await until('the subfolder', limitMs, () => others(holder).every(node => inFolder(node, 'a/b/f') === 'x\n'))
     await shell(holder, `cd ${folder}; mv a c; echo y >>c/b/f`)
-    expect(await keepIn(lab, holder, 'push')).toMatch(/^(\/srv\/state: copied to \w+\n){2}$/)
+    expect(await keepIn(testbed, holder, 'push')).toMatch(/^(\/srv\/state: copied to \w+\n){2}$/)
     const listing = (node: TestNode) =>
       shell(node, `cd ${folder}; find c -printf '%p %M %U %G %n %l\\n' | sort; cat c/hard`)
     for (const node of others(holder)) {
@@ -187,10 +187,10 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
         )
         await sleep(random() * (isLong ? 3_000 : 1_000))
         // The time is read between the cut and the kill: on a busy machine, cutting the cables takes a while.
-        await lab.cut(victim.name)
+        await testbed.cut(victim.name)
         const diedAtS = Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
         signal(victim.host.power!.init, 'SIGKILL')
-        await powerLoss(lab, victim)
+        await powerLoss(testbed, victim)
         const heir = await holderAmong(others(victim))
         const found = parse(note(heir, 'found'))
         expect(found.term).toBe(term)
@@ -200,14 +200,14 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
         // Before its daemon runs, the returning node offers its old folder, as a node would that was only frozen.
         const third = others(victim).find(node => node !== heir)!
         await until('the new term on the third node', limitMs, () => termOn(third) === term + 1)
-        await switchOn(lab)
-        await bootKeepHost(lab, victim)
+        await switchOn(testbed)
+        await bootKeepHost(testbed, victim)
         const old = { ...stampOn(victim), number: 1_000_000 }
         const answers = await Promise.all(
           [heir, third].map(({ name }) => withKey(victim, offer(old, `${folder}/ ${name}::copy/`))),
         )
         expect(answers).toEqual([expect.stringContaining('runs app too'), expect.stringContaining('has a newer copy')])
-        startDaemon(lab, victim)
+        startDaemon(testbed, victim)
         await settled()
         expect(nodes().map(termOn)).toEqual([term + 1, term + 1, term + 1])
         if (isLong) console.log(`kill ${round + 1}: ${victim.name}, state ${agesS.at(-1)!.toFixed(2)} s old`)
@@ -226,11 +226,11 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
     const helper = others(holder)[0]!
     await shell(holder, `rm -rf ${folder}/*`)
     await until('the mistake on all nodes', limitMs, () => nodes().every(node => !inFolder(node, 'leases')))
-    await expect(keepIn(lab, helper, 'restore', folder, 'hourly')).rejects.toThrow('first type: tandem stop app')
+    await expect(keepIn(testbed, helper, 'restore', folder, 'hourly')).rejects.toThrow('first type: tandem stop app')
     expect((await type(holder, 'stop', 'app')).code).toBe(0)
-    const list = await keepIn(lab, helper, 'list')
+    const list = await keepIn(testbed, helper, 'list')
     expect(list).toMatch(/\n {2}hourly +\d+ (s|min) +\d .*\n( {2}hourly.1 .*\n)? {2}daily /)
-    await keepIn(lab, helper, 'restore', folder, 'hourly')
+    await keepIn(testbed, helper, 'restore', folder, 'hourly')
     expect((await type(holder, 'start', 'app')).code).toBe(0)
     await until('the files on all nodes', limitMs, () =>
       nodes().every(node => inFolder(node, 'leases') === 'precious\n'),

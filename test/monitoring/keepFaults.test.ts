@@ -15,8 +15,8 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { bootKeepHost, forKeep, installSshd, keepIn, keyOptions, onDisk } from './keepHosts.ts'
 
@@ -30,7 +30,7 @@ const write = (node: TestNode, text: string): void => writeFileSync(onDisk(node,
 const read = (node: TestNode, from = folder): string | undefined => peek(onDisk(node, `${from}/f`))
 const arrives = (node: TestNode, text: string) => until(`"${text}" on ${node.name}`, limitMs, () => read(node) === text)
 const shell = (node: TestNode, script: string): Promise<string> => runIn(node.host, ['sh', '-c', script], limitMs)
-const tandemOn = (node: TestNode): string => `${process.execPath} ${lab.dist}/tandem.cjs --run-dir ${node.runDir}`
+const tandemOn = (node: TestNode): string => `${process.execPath} ${testbed.dist}/tandem.cjs --run-dir ${node.runDir}`
 const checkLive = (node: TestNode): Promise<string> =>
   shell(node, `${tandemOn(node)} check --live --no-ssh --config-dir ${node.configDir}; true`)
 const reports = (node: TestNode, words: string) =>
@@ -42,14 +42,14 @@ const hangUp = (node: TestNode, peer: TestNode) =>
 
 async function boot(node: TestNode): Promise<void> {
   await powerOn(node)
-  await lab.heal(node.name)
-  await bootKeepHost(lab, node)
-  startDaemon(lab, node)
+  await testbed.heal(node.name)
+  await bootKeepHost(testbed, node)
+  startDaemon(testbed, node)
 }
 
 /** Lets root on alpha run `tandem keep ...` on beta, with the folders of the simulated host. */
 async function allowRootLogin(): Promise<void> {
-  const key = join(lab.dir, 'operator')
+  const key = join(testbed.dir, 'operator')
   await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key])
   const command = `${tandemOn(beta)} \${SSH_ORIGINAL_COMMAND#tandem} --config-dir ${beta.configDir} ${keyOptions(beta).join(' ')}`
   appendFileSync(join(beta.host.dir, 'ssh/authorized_keys'), `command="${command}" ${readFileSync(`${key}.pub`)}`)
@@ -61,7 +61,7 @@ describe('keep on a pair', { ...needs('long form', ...forKeep), timeout: 240_000
   useNodes()
   beforeAll(async () => {
     for (const node of [alpha, beta]) configure(node, { haCf, haresources })
-    await installSshd(lab)
+    await installSshd(testbed)
   }, 120_000)
 
   test('the agent follows the rules for agents', async () => {
@@ -71,13 +71,13 @@ describe('keep on a pair', { ...needs('long form', ...forKeep), timeout: 240_000
 
   test('without keys the group runs; check --live and status name the command that sets them up', async () => {
     expect(await checkLive(alpha)).toContain('no ssh key for copies; type: tandem keep setup')
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     await runsOn(alpha)
     await reports(alpha, 'copying to beta fails: this node has no ssh key')
     write(alpha, 'one')
     await allowRootLogin()
     for (const _twice of [1, 2])
-      expect(await keepIn(lab, alpha, 'setup', ...keyOptions(alpha))).toContain('each other: alpha, beta')
+      expect(await keepIn(testbed, alpha, 'setup', ...keyOptions(alpha))).toContain('each other: alpha, beta')
     expect(readFileSync(join(beta.host.dir, 'ssh/authorized_keys'), 'utf8').match(/^\w+/gm)).toEqual([
       'command',
       'restrict',
@@ -142,14 +142,14 @@ describe('keep on a pair', { ...needs('long form', ...forKeep), timeout: 240_000
   })
 
   test('if the node with the newest copy returns late, the running group wins, and that copy is saved', async () => {
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await type(beta, 'stop', 'app')
     write(beta, 'only on beta')
     // As after many moves that alpha has missed.
     const record = onDisk(beta, '/srv/.state.keep/record.json')
     writeFileSync(record, readFileSync(record, 'utf8').replace(/"counter":\d+/, '"counter":9000'))
     await type(beta, 'start', 'app')
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await boot(alpha)
     await untilStatus(alpha, 'the daemon', () => true, limitMs)
     await type(alpha, 'takeover')

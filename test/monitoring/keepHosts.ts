@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findProgram } from '../../src/system/program.ts'
 import { run } from '../hosts/shell.ts'
-import { type NodeLab, runIn, type TestNode } from '../integration/nodeLab.ts'
+import { type NodeTestbed, runIn, type TestNode } from '../integration/nodeTestbed.ts'
 
 export const forKeep = ['root', 'openssh-server', 'rsync']
 
@@ -17,12 +17,12 @@ export const onDisk = (node: TestNode, path: string): string => join(node.host.d
 const sshDir = (node: TestNode): string => join(node.host.dir, 'ssh')
 
 /** Runs the built `tandem` inside the host, and returns its output. Rejects unless it exits with 0. */
-export const tandemIn = (lab: NodeLab, node: TestNode, ...words: string[]): Promise<string> =>
-  runIn(node.host, [process.execPath, join(lab.dist, 'tandem.cjs'), '--run-dir', node.runDir, ...words], 60_000)
+export const tandemIn = (testbed: NodeTestbed, node: TestNode, ...words: string[]): Promise<string> =>
+  runIn(node.host, [process.execPath, join(testbed.dist, 'tandem.cjs'), '--run-dir', node.runDir, ...words], 60_000)
 
 /** Runs `tandem keep ...` inside the host. */
-export const keepIn = (lab: NodeLab, node: TestNode, ...words: string[]): Promise<string> =>
-  tandemIn(lab, node, 'keep', ...words, '--config-dir', node.configDir)
+export const keepIn = (testbed: NodeTestbed, node: TestNode, ...words: string[]): Promise<string> =>
+  tandemIn(testbed, node, 'keep', ...words, '--config-dir', node.configDir)
 
 /** The options of `tandem keep setup`, `key` and `trust` for the sshd of this host. */
 export const keyOptions = (node: TestNode): string[] => [
@@ -31,10 +31,10 @@ export const keyOptions = (node: TestNode): string[] => [
 ]
 
 /** Gives each host its sshd, but no keys for copies. */
-export async function installSshd(lab: NodeLab): Promise<void> {
-  const nodes = [...lab.nodes.values()]
+export async function installSshd(testbed: NodeTestbed): Promise<void> {
+  const nodes = [...testbed.nodes.values()]
   const hosts = nodes.map(({ name, host }) => `${host.address} ${name}\n`).join('')
-  writeFileSync(join(lab.dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
+  writeFileSync(join(testbed.dir, 'hosts'), `127.0.0.1 localhost\n${hosts}`)
   for (const node of nodes) {
     const dir = sshDir(node)
     for (const folder of [dir, onDisk(node, '/srv')]) mkdirSync(folder, { recursive: true })
@@ -42,30 +42,30 @@ export async function installSshd(lab: NodeLab): Promise<void> {
     // StrictModes refuses a file below /tmp.
     const config = `HostKey ${dir}/host_key\nAuthorizedKeysFile ${dir}/authorized_keys\nStrictModes no\nPermitRootLogin prohibit-password\nSetEnv HOME=${dir}\n`
     writeFileSync(join(dir, 'sshd_config'), config)
-    await bootKeepHost(lab, node)
+    await bootKeepHost(testbed, node)
   }
 }
 
 /** Gives each host its sshd, and exchanges the keys. */
-export async function setUpKeep(lab: NodeLab): Promise<void> {
-  await installSshd(lab)
-  await exchangeKeys(lab)
+export async function setUpKeep(testbed: NodeTestbed): Promise<void> {
+  await installSshd(testbed)
+  await exchangeKeys(testbed)
 }
 
 /** What `tandem keep setup` does, without its login. */
-export async function exchangeKeys(lab: NodeLab): Promise<void> {
-  const nodes = [...lab.nodes.values()]
-  const lines = await Promise.all(nodes.map(node => keepIn(lab, node, 'key', ...keyOptions(node))))
-  const file = join(lab.dir, 'keys')
+export async function exchangeKeys(testbed: NodeTestbed): Promise<void> {
+  const nodes = [...testbed.nodes.values()]
+  const lines = await Promise.all(nodes.map(node => keepIn(testbed, node, 'key', ...keyOptions(node))))
+  const file = join(testbed.dir, 'keys')
   writeFileSync(file, lines.join('\n'))
-  await Promise.all(nodes.map(node => keepIn(lab, node, 'trust', file, ...keyOptions(node))))
+  await Promise.all(nodes.map(node => keepIn(testbed, node, 'trust', file, ...keyOptions(node))))
 }
 
 /** Mounts /srv and /etc/hosts of a host that has just booted, and starts its sshd. */
-export async function bootKeepHost(lab: NodeLab, node: TestNode): Promise<void> {
+export async function bootKeepHost(testbed: NodeTestbed, node: TestNode): Promise<void> {
   const script = [
     `mount --bind ${onDisk(node, '/srv')} /srv`,
-    `mount --bind ${lab.dir}/hosts /etc/hosts`,
+    `mount --bind ${testbed.dir}/hosts /etc/hosts`,
     'mkdir -p /run/sshd',
     `${findProgram('sshd')} -f ${sshDir(node)}/sshd_config -E ${sshDir(node)}/log`,
   ]

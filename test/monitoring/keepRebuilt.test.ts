@@ -15,8 +15,8 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { bootKeepHost, exchangeKeys, forKeep, keepIn, onDisk, setUpKeep } from './keepHosts.ts'
 
@@ -50,9 +50,9 @@ const tried = (node: TestNode) =>
 
 async function boot(node: TestNode): Promise<void> {
   await powerOn(node)
-  await lab.heal(node.name)
-  await bootKeepHost(lab, node)
-  startDaemon(lab, node)
+  await testbed.heal(node.name)
+  await bootKeepHost(testbed, node)
+  startDaemon(testbed, node)
 }
 
 /** Leaves alpha what `tandem node replace` gives a new machine: the configuration, but no state, data or keys for copies. */
@@ -72,12 +72,12 @@ describe('keep beside a home that was installed anew', { ...needs(...forKeep), t
       configure(node, files)
       writeFileSync(join(node.configDir, 'resource.d/reader'), reader, { mode: 0o755 })
     }
-    await setUpKeep(lab)
-    for (const node of [alpha, beta]) startDaemon(lab, node)
+    await setUpKeep(testbed)
+    for (const node of [alpha, beta]) startDaemon(testbed, node)
     await runsOn(alpha)
     writeFileSync(onDisk(alpha, `${folder}/client`), 'first')
     await copied('first')
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await runsOn(beta)
     expect(found(beta)).toEqual(['first'])
     writeFileSync(onDisk(beta, `${folder}/client`), 'second')
@@ -90,7 +90,7 @@ describe('keep beside a home that was installed anew', { ...needs(...forKeep), t
     await outlast(beta, 4 * deadtimeMs)
     expect([found(alpha), found(beta)]).toEqual([[], ['first']])
     expect((await type(beta, 'move', 'app', '--to', 'alpha')).code).toBe(4)
-    await exchangeKeys(lab)
+    await exchangeKeys(testbed)
     await runsOn(alpha)
     expect([found(alpha), written(alpha), written(beta)]).toEqual([['second'], 'second', 'second'])
   })
@@ -110,23 +110,23 @@ describe('keep beside a home that was installed anew', { ...needs(...forKeep), t
   test('if the other node is gone, it starts empty only after the one command that status names', async () => {
     await boot(alpha)
     await untilStatus(alpha, 'beta', now => now.nodes.every(({ state }) => state === 'up'), limitMs)
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await tried(alpha)
     expect(found(alpha)).toEqual([])
     const advice = /type on alpha: tandem keep (restore \S+ current)/
     const now = await untilStatus(alpha, 'the advice', one => advice.test(JSON.stringify(one.problems)), limitMs)
-    await keepIn(lab, alpha, ...advice.exec(JSON.stringify(now.problems))![1]!.split(' '))
+    await keepIn(testbed, alpha, ...advice.exec(JSON.stringify(now.problems))![1]!.split(' '))
     await runsOn(alpha)
     expect(found(alpha)).toEqual(['nothing'])
   })
 
   test('a node that has started alone, like the first one of a new cluster, replaces no copy', async () => {
-    await powerLoss(lab, beta)
+    await powerLoss(testbed, beta)
     await boot(alpha)
     await runsOn(alpha)
     writeFileSync(onDisk(alpha, `${folder}/other`), 'meanwhile')
     await boot(beta)
-    await exchangeKeys(lab)
+    await exchangeKeys(testbed)
     await untilStatus(alpha, 'beta', now => now.nodes.every(({ state }) => state === 'up'), limitMs)
     await outlast(alpha, overruleMs)
     expect(written(beta)).toBe('second')

@@ -1,6 +1,6 @@
 /** The node with a real Nagios is killed again and again while services fail and recover. */
 import { expect, onTestFinished, test } from 'vitest'
-import { patienceMs, powerLoss, runIn, sleep, type TestNode, until } from '../integration/nodeLab.ts'
+import { patienceMs, powerLoss, runIn, sleep, type TestNode, until } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { seeded } from '../seed.ts'
 import { rounds } from '../size.ts'
@@ -16,11 +16,11 @@ test(`${kills} nodes killed, one event a second, a mailer that takes 300 ms: no 
   ...needs(...forNagios),
   timeout: 90_000 + kills * 30_000,
 }, async () => {
-  const { lab, events, other, untilRuns, reboot } = await openNagiosPair()
-  onTestFinished(lab.close)
+  const { testbed, events, other, untilRuns, reboot } = await openNagiosPair()
+  onTestFinished(testbed.close)
   const random = seeded('kills of Nagios')
   events.begin()
-  let active = lab.node('alpha')
+  let active = testbed.node('alpha')
   /** For each kill, the time since the last moment at which no told was at work. */
   const unsaved: { fromMs: number; toMs: number }[] = []
   let fromMs = Date.now()
@@ -30,7 +30,7 @@ test(`${kills} nodes killed, one event a second, a mailer that takes 300 ms: no 
       const askedMs = Date.now()
       if (!(await isTelling(active))) fromMs = askedMs
     }
-    await powerLoss(lab, active)
+    await powerLoss(testbed, active)
     unsaved.push({ fromMs, toMs: Date.now() })
     await untilRuns(other(active))
     await reboot(active)

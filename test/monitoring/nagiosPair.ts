@@ -10,7 +10,7 @@ import { inOwnNamespace, systemctl } from '../hosts/systemctl.ts'
 import {
   configure,
   type Files,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   powerOn,
   runIn,
@@ -19,7 +19,7 @@ import {
   type TestNode,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { type Events, openEvents, quickChecks } from './events.ts'
 
 export const forNagios = ['root', 'nagios4-core']
@@ -29,7 +29,7 @@ export const toldProgram = inProject('bin/told')
 export const recipeFile = (name: string): string => readFileSync(inProject(`etc-examples/nagios-drbd/${name}`), 'utf8')
 
 export interface NagiosPair {
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   readonly events: Events
   /** The folder that the active node has at /srv/mon. */
   readonly disk: string
@@ -60,43 +60,43 @@ export async function makeFolders(top: string, files: Readonly<Record<string, st
 }
 
 /** Starts both nodes. Nagios then runs on alpha. `files` may return another ha.cf, and an agents.ini. */
-export async function openNagiosPair(files = async (_: NodeLab): Promise<Files> => ({})): Promise<NagiosPair> {
-  const lab = await openNodes()
+export async function openNagiosPair(files = async (_: NodeTestbed): Promise<Files> => ({})): Promise<NagiosPair> {
+  const testbed = await openNodes()
   try {
-    chmodSync(lab.dir, 0o755)
-    const events = openEvents(join(lab.dir, 'events'))
-    const disk = join(lab.dir, 'disk')
+    chmodSync(testbed.dir, 0o755)
+    const events = openEvents(join(testbed.dir, 'events'))
+    const disk = join(testbed.dir, 'disk')
     await makeFolders(disk, {
       'nagios.cfg': debianConfig('/srv/mon', ['commands.cfg', 'objects.cfg']) + recipeFile('nagios.cfg') + quickChecks,
       'commands.cfg': recipeFile('commands.cfg').replaceAll('/usr/bin/mail', events.mailer),
       'objects.cfg': events.objects,
     })
-    for (const node of lab.nodes.values()) await install(node)
+    for (const node of testbed.nodes.values()) await install(node)
     const haresources = `alpha name=mon Filesystem::${disk}::/srv/mon::none::bind nagios\n`
-    const all = { haCf: pairHaCf, haresources, ...(await files(lab)) }
-    for (const node of lab.nodes.values()) configure(node, all)
-    for (const node of lab.nodes.values()) startDaemon(lab, node)
+    const all = { haCf: pairHaCf, haresources, ...(await files(testbed)) }
+    for (const node of testbed.nodes.values()) configure(node, all)
+    for (const node of testbed.nodes.values()) startDaemon(testbed, node)
     const pair: NagiosPair = {
-      lab,
+      testbed,
       events,
       disk,
-      other: node => lab.node(node.name === 'alpha' ? 'beta' : 'alpha'),
+      other: node => testbed.node(node.name === 'alpha' ? 'beta' : 'alpha'),
       async untilRuns(node) {
         await untilStatus(node, `Nagios on ${node.name}`, runs('mon', node.name), 40_000)
       },
       async reboot(node) {
         await powerOn(node)
         await install(node)
-        await lab.heal(node.name)
-        startDaemon(lab, node)
+        await testbed.heal(node.name)
+        startDaemon(testbed, node)
         await untilStatus(node, `the return of ${node.name}`, ({ state }) => state === 'ok', 40_000)
       },
     }
-    await pair.untilRuns(lab.node('alpha'))
+    await pair.untilRuns(testbed.node('alpha'))
     await until('the first checks', patienceMs, () => peek(join(disk, 'var/status.dat')) !== undefined)
     return pair
   } catch (error) {
-    await lab.close()
+    await testbed.close()
     throw error
   }
 }

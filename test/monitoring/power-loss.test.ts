@@ -1,6 +1,6 @@
 /** The recipe `nagios-drbd` on two virtual machines with real DRBD, ext4, Nagios and nullmailer, while the active one loses power. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type GuestName, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
+import { type GuestName, type Lab, openLab, other } from '../lab/lab.ts'
 import { sleep, until } from '../lab/pair.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { needs } from '../needs.ts'
@@ -29,13 +29,13 @@ const needed = needs(powerLosses > 0 ? undefined : 'long form', ...forPair)
 const report = (line: string): boolean => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${line}\n`)
 
 describe('the recipe nagios-drbd on virtual machines', needed, () => {
-  let lab: Laboratory
+  let lab: Lab
   let relay: Relay
   let services: Services
   const random = seeded('power losses of Nagios')
 
   beforeAll(async () => {
-    lab = await openLaboratory(labFolder)
+    lab = await openLab(labFolder)
     relay = openRelay(lab)
     services = openServices(lab)
     await relay.start()

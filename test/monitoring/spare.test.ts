@@ -13,7 +13,7 @@ import {
   group,
   hasAddress,
   launcher,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   powerLoss,
   runs,
@@ -24,7 +24,7 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { forKeep, onDisk } from './keepHosts.ts'
@@ -78,9 +78,9 @@ const objects = (core: string, share: string): string => {
   ].join('')
 }
 
-const share = (lab: NodeLab): string => `${lab.dir}/share`
+const share = (testbed: NodeTestbed): string => `${testbed.dir}/share`
 /** The node and the subject of each mail. */
-const mails = (lab: NodeLab): string[] => (peek(`${share(lab)}/mails`) ?? '').split('\n').slice(0, -1)
+const mails = (testbed: NodeTestbed): string[] => (peek(`${share(testbed)}/mails`) ?? '').split('\n').slice(0, -1)
 const follow = (node: TestNode, step: number, core = ''): Promise<string> =>
   shell(node, `cd "$1"; core=$2\n${commandsOfStep('monitoring-spare', step)}`, folder, core)
 
@@ -92,58 +92,63 @@ const prepare = `
   cp "$1/operator.pub" /root/.ssh/authorized_keys
   printf 'IdentityFile %s/operator\\nStrictHostKeyChecking accept-new\\n' "$1" >/root/.ssh/config`
 
-async function install(lab: NodeLab, node: TestNode): Promise<void> {
-  const hosts = [...lab.nodes.keys()].map((name, i) => `10.0.0.${i + 1} ${name}\n`)
+async function install(testbed: NodeTestbed, node: TestNode): Promise<void> {
+  const hosts = [...testbed.nodes.keys()].map((name, i) => `10.0.0.${i + 1} ${name}\n`)
   await put(node, '/etc/hosts', hosts.join(''))
-  await shell(node, prepare, lab.dir, onDisk(node, '/srv'), launcher(lab, 'told'))
+  await shell(node, prepare, testbed.dir, onDisk(node, '/srv'), launcher(testbed, 'told'))
   await startSshd(node)
   await put(node, '/usr/local/sbin/systemctl', systemctl(instances), '755')
-  await put(node, '/usr/bin/mail', `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(lab)}/mails\n`, '755')
+  await put(
+    node,
+    '/usr/bin/mail',
+    `#!/bin/sh\ncat >/dev/null\necho "${node.name} $2" >>${share(testbed)}/mails\n`,
+    '755',
+  )
   if (node.name !== 'gamma') await put(node, ownCheck, '#!/bin/sh\necho OK\n', '755')
   await follow(node, 2)
 }
 
 /** Sets up the recipe on five new hosts. Returns when both cores have told that `web` fails, and gamma has that state. */
-async function setUp(lab: NodeLab): Promise<void> {
-  const nodes = [...lab.nodes.values()]
-  mkdirSync(share(lab))
-  chmodSync(share(lab), 0o777)
-  writeFileSync(`${share(lab)}/check_flag`, checkFlag, { mode: 0o755 })
+async function setUp(testbed: NodeTestbed): Promise<void> {
+  const nodes = [...testbed.nodes.values()]
+  mkdirSync(share(testbed))
+  chmodSync(share(testbed), 0o777)
+  writeFileSync(`${share(testbed)}/check_flag`, checkFlag, { mode: 0o755 })
   for (const node of nodes) configure(node, { haCf, haresources: recipe('haresources') })
-  await Promise.all(nodes.map(node => ownSystem(lab, node)))
-  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${lab.dir}/operator`])
-  await Promise.all(['alpha', 'beta', 'gamma'].map(name => install(lab, lab.node(name))))
-  await follow(lab.node('alpha'), 6)
+  await Promise.all(nodes.map(node => ownSystem(testbed, node)))
+  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${testbed.dir}/operator`])
+  await Promise.all(['alpha', 'beta', 'gamma'].map(name => install(testbed, testbed.node(name))))
+  await follow(testbed.node('alpha'), 6)
   for (const { core, home } of cores) {
-    await follow(lab.node(home), 3, core)
-    writeFileSync(onDisk(lab.node(home), `/srv/${core}/etc/conf.d/own.cfg`), objects(core, share(lab)))
-    await follow(lab.node(home), 4, core)
-    writeFileSync(`${share(lab)}/${core}-fails`, '')
+    await follow(testbed.node(home), 3, core)
+    writeFileSync(onDisk(testbed.node(home), `/srv/${core}/etc/conf.d/own.cfg`), objects(core, share(testbed)))
+    await follow(testbed.node(home), 4, core)
+    writeFileSync(`${share(testbed)}/${core}-fails`, '')
   }
-  for (const node of nodes) startDaemon(lab, node)
+  for (const node of nodes) startDaemon(testbed, node)
   for (const { core, home } of cores) {
-    await untilStatus(lab.node('gamma'), `${core} on ${home}`, runs(core, home), 120_000)
-    const state = (): string => peek(onDisk(lab.node('gamma'), `/srv/${core}/var/retention.dat`)) ?? ''
+    await untilStatus(testbed.node('gamma'), `${core} on ${home}`, runs(core, home), 120_000)
+    const state = (): string => peek(onDisk(testbed.node('gamma'), `/srv/${core}/var/retention.dat`)) ?? ''
     await until(`the state of ${core} on gamma`, 120_000, () => /^current_notification_number=1$/m.test(state()))
   }
 }
 
 /** Returns the seconds from the power loss until gamma has the address, and its core has run a check. */
-async function kill(lab: NodeLab, { core, home, address }: Core): Promise<number> {
-  const gamma = lab.node('gamma')
-  rmSync(`${share(lab)}/${core}-on-gamma`, { force: true })
+async function kill(testbed: NodeTestbed, { core, home, address }: Core): Promise<number> {
+  const gamma = testbed.node('gamma')
+  rmSync(`${share(testbed)}/${core}-on-gamma`, { force: true })
   const atMs = nowMs()
-  await powerLoss(lab, lab.node(home))
+  await powerLoss(testbed, testbed.node(home))
   await untilStatus(gamma, `${core} on gamma`, runs(core, 'gamma'), 40_000)
-  await until(`a check of ${core} on gamma`, 40_000, () => existsSync(`${share(lab)}/${core}-on-gamma`))
+  await until(`a check of ${core} on gamma`, 40_000, () => existsSync(`${share(testbed)}/${core}-on-gamma`))
   const seconds = Math.round((nowMs() - atMs) / 100) / 10
   expect(await hasAddress(gamma, address)).toBe(true)
   return seconds
 }
 
 describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
-  let current: NodeLab | undefined
-  async function cluster(): Promise<NodeLab> {
+  let current: NodeTestbed | undefined
+  async function cluster(): Promise<NodeTestbed> {
     if (current !== undefined) return current
     current = await openNodes(['alpha', 'beta', 'gamma', 'vote1', 'vote2'])
     await setUp(current)
@@ -160,8 +165,8 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
   })
 
   test('the spare names a missing check program and a missing module', { timeout: 400_000 }, async () => {
-    const lab = await cluster()
-    const [alpha, gamma] = [lab.node('alpha'), lab.node('gamma')]
+    const testbed = await cluster()
+    const [alpha, gamma] = [testbed.node('alpha'), testbed.node('gamma')]
     const module = '/usr/local/lib/nagios/livestatus.o'
     const config = (node: TestNode): string => onDisk(node, '/srv/north/etc/nagios.cfg')
     const original = readFileSync(config(alpha), 'utf8')
@@ -169,8 +174,8 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
     appendFileSync(config(alpha), `broker_module=${module} /run/nagios/north/live\n`)
     await until('the copy on gamma', patienceMs, () => peek(config(gamma))?.includes(module) === true)
 
-    await shell(alpha, 'tandem facts >"$1"', `${lab.dir}/alpha.json`)
-    const checked = await shell(gamma, 'tandem check --live --no-ssh --facts "$1" || true', `${lab.dir}/alpha.json`)
+    await shell(alpha, 'tandem facts >"$1"', `${testbed.dir}/alpha.json`)
+    const checked = await shell(gamma, 'tandem check --live --no-ssh --facts "$1" || true', `${testbed.dir}/alpha.json`)
     expect(checked).toContain(
       `error: ${module} is not installed; /srv/north/etc/nagios.cfg loads it as a broker module`,
     )
@@ -201,19 +206,23 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
   }, async () => {
     const [first, second]: [number[], number[]] = [[], []]
     for (let round = 0; round < count; round++) {
-      const lab = await cluster()
-      const gamma = lab.node('gamma')
+      const testbed = await cluster()
+      const gamma = testbed.node('gamma')
       const [one, other] = round % 2 === 0 ? cores : [cores[1], cores[0]]
       await sleep((round * 370) % 1_000) // another point between two heartbeats in each round
-      first.push(await kill(lab, one))
-      second.push(await kill(lab, other))
+      first.push(await kill(testbed, one))
+      second.push(await kill(testbed, other))
       console.log(`round ${round + 1}: ${one.core} after ${first.at(-1)} s, ${other.core} after ${second.at(-1)} s`)
       expect(runs(one.core, 'gamma')((await status(gamma))!)).toBe(true)
 
       // Gamma knows that the problems were told: it sends only the recoveries.
-      for (const { core } of cores) rmSync(`${share(lab)}/${core}-fails`)
-      await until('the recoveries', patienceMs, () => mails(lab).filter(mail => mail.includes('RECOVERY')).length >= 2)
-      expect(mails(lab).sort()).toEqual([
+      for (const { core } of cores) rmSync(`${share(testbed)}/${core}-fails`)
+      await until(
+        'the recoveries',
+        patienceMs,
+        () => mails(testbed).filter(mail => mail.includes('RECOVERY')).length >= 2,
+      )
+      expect(mails(testbed).sort()).toEqual([
         'alpha ** PROBLEM Service Alert: north/web is WARNING **',
         'beta ** PROBLEM Service Alert: south/web is WARNING **',
         'gamma ** RECOVERY Service Alert: north/web is OK **',

@@ -1,6 +1,6 @@
 /** Planned moves of a real Nagios while services fail and recover. */
 import { expect, onTestFinished, test } from 'vitest'
-import { sleep, type } from '../integration/nodeLab.ts'
+import { sleep, type } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { seeded } from '../seed.ts'
 import { rounds } from '../size.ts'
@@ -12,11 +12,11 @@ test(`${switches} planned switches, one event a second, a mailer that takes 300 
   ...needs(...forNagios),
   timeout: 90_000 + switches * 20_000,
 }, async () => {
-  const { lab, events, other, untilRuns } = await openNagiosPair()
-  onTestFinished(lab.close)
+  const { testbed, events, other, untilRuns } = await openNagiosPair()
+  onTestFinished(testbed.close)
   const random = seeded('switches of Nagios')
   events.begin()
-  let active = lab.node('alpha')
+  let active = testbed.node('alpha')
   for (let round = 0; round < switches; round++) {
     await sleep(1_500 + random() * 2_000)
     active = other(active)

@@ -9,8 +9,17 @@ import { ownSystem, put, shell, startSshd } from '../hosts/ownSystem.ts'
 import { rootOf } from '../hosts/processes.ts'
 import { nowMs, peek, signal, wake } from '../hosts/shell.ts'
 import { spread } from '../hosts/stats.ts'
-import { behave, misbehave, powerLoss, sleep, startNodes, type TestNode, type, until } from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import {
+  behave,
+  misbehave,
+  powerLoss,
+  sleep,
+  startNodes,
+  type TestNode,
+  type,
+  until,
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { commandsOfStep, recipeFolder } from './recipeHost.ts'
@@ -126,20 +135,22 @@ async function measure(what: string, statedS: number, round: () => Promise<numbe
 describe('recipe two-mons', needs('root', 'mon', 'openssh-server', 'curl', 'openssl'), () => {
   useNodes({ names })
   beforeAll(async () => {
-    mona = lab.node('mona')
-    monb = lab.node('monb')
-    folder = `${lab.dir}/recipe`
+    mona = testbed.node('mona')
+    monb = testbed.node('monb')
+    folder = `${testbed.dir}/recipe`
     cpSync(recipeFolder('two-mons'), folder, { recursive: true })
     const edit = (file: string, change: (text: string) => string): void =>
       writeFileSync(`${folder}/${file}`, change(readFileSync(`${folder}/${file}`, 'utf8')))
     edit('mon.cf', shortened)
-    await Promise.all(names.map(lab.node).map(node => ownSystem(lab, node).then(() => put(node, '/etc/hosts', hosts))))
+    await Promise.all(
+      names.map(testbed.node).map(node => ownSystem(testbed, node).then(() => put(node, '/etc/hosts', hosts))),
+    )
     await Promise.all([alpha, beta].map(prepareNode))
     const [a, b] = await Promise.all([mona, monb].map(prepareMon))
     await follow(monb, 3)
     edit('authorized_keys', text => text.replace('PUBLIC-KEY-OF-MONA', a!).replace('PUBLIC-KEY-OF-MONB', b!))
     await Promise.all([alpha, beta].map(node => follow(node, 4)))
-    await startNodes(lab, [alpha, beta], {
+    await startNodes(testbed, [alpha, beta], {
       haCf: 'node alpha beta\nkeepalive 500ms\nwarntime 3\ndeadtime 6\ninitdead 30\nbcast eth0\nstatus_group tandem-status\n',
       haresources: 'alpha name=web 10.0.0.100/24/eth0 svc::web\n',
       agentsIni: '[svc::web]\nmonitor_interval = 1s\nretries = 0\n',
@@ -217,7 +228,7 @@ describe('recipe two-mons', needs('root', 'mon', 'openssh-server', 'curl', 'open
 
   test('a cluster without power is told', { ...needs('long form'), timeout: limitMs }, async () => {
     const mail = expecting(mona)
-    for (const node of [alpha, beta]) await powerLoss(lab, node)
+    for (const node of [alpha, beta]) await powerLoss(testbed, node)
     await mail(/^ALERT cluster\/tandem: no status on alpha\.example\.com, no status on beta\.example\.com/)
     const isAboutWeb = (text: string): boolean => text.startsWith('ALERT web/http: 10.0.0.100')
     await until('the mail about the service address', 45_000, () => messages(mona, 'mail').some(isAboutWeb))

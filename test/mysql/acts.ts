@@ -46,9 +46,9 @@ const backups: readonly (readonly string[])[] = [
   ['START TRANSACTION WITH CONSISTENT SNAPSHOT', 'SELECT COUNT(*) FROM app.t'],
 ]
 
-async function startThird({ lab }: WholePair): Promise<Server> {
-  const third = newServer(lab.dir, 'third', 3, '10.77.0.200', 3306, (file, args) => {
-    const [program, ...words] = inNetwork(lab.lan, [file, ...args])
+async function startThird({ testbed }: WholePair): Promise<Server> {
+  const third = newServer(testbed.dir, 'third', 3, '10.77.0.200', 3306, (file, args) => {
+    const [program, ...words] = inNetwork(testbed.lan, [file, ...args])
     return spawn(program!, words, { stdio: 'ignore' })
   })
   await third.start()

@@ -14,7 +14,7 @@ import {
   restartManager,
   status,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer } from './member.ts'
 import { recipeBlock } from './optionFile.ts'
@@ -85,7 +85,7 @@ async function afterFullDisk(pair: WholePair): Promise<void> {
     assert.doesNotMatch(group((await status(old.node))!, name).ifDies, / starts on /)
   }
   makeRoom(pair, old)
-  await powerLoss(pair.lab, old.node)
+  await powerLoss(pair.testbed, old.node)
   await reboot(pair, old)
   await rejoin(pair)
 }
@@ -98,7 +98,7 @@ export const scenes: readonly Scene[] = [
       const logs = pair.members.map(({ node }) => logFromNow(node))
       await pair.primary.server.run("ALTER USER tandem@'%' IDENTIFIED BY 'second'")
       for (const one of pair.members) assert.match((await untilProblem(one, /Access denied/)).fix!, /tandem\.cnf/)
-      for (const { node } of pair.members) await restartManager(pair.lab, node)
+      for (const { node } of pair.members) await restartManager(pair.testbed, node)
       for (const one of pair.members) await untilProblem(one, /Access denied/)
       const nodes = pair.members.map(({ node }) => node)
       await outlast(nodes, 4_000, now => assert.doesNotMatch(group(now, name).ifDies, / starts on /))
@@ -237,8 +237,8 @@ export const scenes: readonly Scene[] = [
   {
     name: 'a read replica follows the service address, as the recipe says',
     async run(pair) {
-      const third = newServer(pair.lab.dir, 'reader', 3, '10.77.0.200', 3306, (file, args) => {
-        const [program, ...words] = inNetwork(pair.lab.lan, [file, ...args])
+      const third = newServer(pair.testbed.dir, 'reader', 3, '10.77.0.200', 3306, (file, args) => {
+        const [program, ...words] = inNetwork(pair.testbed.lan, [file, ...args])
         return spawn(program!, words, { stdio: 'ignore' })
       })
       try {

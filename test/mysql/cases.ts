@@ -8,7 +8,7 @@ import { statementsFor } from '../../src/agents/mysql/sql/statements.ts'
 import { findErrant } from '../../src/agents/mysql/upkeep/errant.ts'
 import { said } from '../agents/mysql/said.ts'
 import { ensureOk, openPair, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import { type LabNode, openLab, type Values } from './pair.ts'
+import { type AgentNode, openAgentPair, type Values } from './pair.ts'
 import { getProduct, inDialect, isMysql, product, programOf } from './products.ts'
 import type { Server } from './server.ts'
 import { addFormerServers, connectAsRoot, killWhileSending, newCertificate, offerTls, withLines } from './variations.ts'
@@ -28,27 +28,27 @@ export const onPair =
       await untilEqual(pair)
       await run(pair)
     } finally {
-      await pair.lab.close()
+      await pair.agentPair.close()
     }
   }
 
-export const insert = ({ server }: LabNode, count: number): Promise<void> =>
+export const insert = ({ server }: AgentNode, count: number): Promise<void> =>
   server.run(...Array.from({ length: count }, (_, id) => `INSERT INTO app.t VALUES (${id}, 'x')`))
 
-export const rowsOn = async ({ server }: LabNode): Promise<number> =>
+export const rowsOn = async ({ server }: AgentNode): Promise<number> =>
   Number(await server.value('SELECT COUNT(*) FROM app.t'))
 
-export const problemsOf = async (node: LabNode): Promise<string> => said(await node.tend()).join('\n')
+export const problemsOf = async (node: AgentNode): Promise<string> => said(await node.tend()).join('\n')
 
-const hindrancesOf = async ({ bound, host }: LabNode): Promise<string> =>
+const hindrancesOf = async ({ bound, host }: AgentNode): Promise<string> =>
   (await bound.ready!(host)).map(({ level, text }) => `${level}: ${text}`).join('\n')
 
-export async function refusalOf(node: LabNode): Promise<string> {
+export async function refusalOf(node: AgentNode): Promise<string> {
   const outcome = await node.start()
   return outcome.ok ? 'PROMOTED' : outcome.why
 }
 
-async function reseedOk(node: LabNode): Promise<void> {
+async function reseedOk(node: AgentNode): Promise<void> {
   const result = await node.reseed()
   assert.ok('from' in result, JSON.stringify(result))
 }
@@ -62,7 +62,7 @@ async function assertReseedRefused(pair: TestPair, why: RegExp): Promise<void> {
   assert.equal(await rowsOn(pair.replica), rows)
 }
 
-export async function restart({ server }: LabNode, options: readonly string[] = []): Promise<void> {
+export async function restart({ server }: AgentNode, options: readonly string[] = []): Promise<void> {
   await server.kill()
   await server.start(options)
 }
@@ -85,10 +85,10 @@ export async function dieWithBacklog({ primary, replica }: TestPair, seesRows: b
   await replica.tend()
 }
 
-const setPassword = ({ server }: LabNode, user: string, password: string): Promise<void> =>
+const setPassword = ({ server }: AgentNode, user: string, password: string): Promise<void> =>
   server.force('SET sql_log_bin=0', `ALTER USER ${user}@'%' IDENTIFIED BY '${password}'`)
 
-const reconnect = ({ server }: LabNode): Promise<void> => server.run('STOP SLAVE IO_THREAD', 'START SLAVE IO_THREAD')
+const reconnect = ({ server }: AgentNode): Promise<void> => server.run('STOP SLAVE IO_THREAD', 'START SLAVE IO_THREAD')
 
 const withoutLines =
   (pattern: RegExp) =>
@@ -198,10 +198,10 @@ export const cases: readonly Case[] = [
   {
     name: 'TLS with an authority and client certificates',
     run: onPair(async pair => {
-      const { lab, primary, replica } = pair
-      const [ours, foreign] = [newCertificate(lab.dir, 'ours'), newCertificate(lab.dir, 'foreign')]
-      const trust = (node: LabNode, ca: string): void => {
-        const path = join(lab.dir, `${node.name}.cnf`)
+      const { agentPair, primary, replica } = pair
+      const [ours, foreign] = [newCertificate(agentPair.dir, 'ours'), newCertificate(agentPair.dir, 'foreign')]
+      const trust = (node: AgentNode, ca: string): void => {
+        const path = join(agentPair.dir, `${node.name}.cnf`)
         const files = `ssl-ca=${ca}\nssl-cert=${ours.cert}\nssl-key=${ours.key}`
         writeFileSync(
           path,
@@ -253,7 +253,7 @@ export const cases: readonly Case[] = [
         ensureOk(await pair.replica.start(), 'the takeover')
         assert.equal(await rowsOn(pair.replica), 25)
       } finally {
-        await pair.lab.close()
+        await pair.agentPair.close()
       }
     },
   },
@@ -267,20 +267,20 @@ export const cases: readonly Case[] = [
         withLines('skip_log_bin', 'log_slave_updates=OFF', 'binlog_format=MIXED', 'relay_log_recovery=ON')(server)
         if (isMysql()) withLines('gtid_mode=OFF', 'enforce_gtid_consistency=OFF')(server) // on by default in 9.6
       }
-      const lab = await openLab({}, bare)
+      const agentPair = await openAgentPair({}, bare)
       try {
         const adviceNow = async (): Promise<string[]> =>
-          said(await lab.alpha.tend()).flatMap(text => /^alpha: .*write in my\.cnf: (.*)$/.exec(text)?.[1] ?? [])
+          said(await agentPair.alpha.tend()).flatMap(text => /^alpha: .*write in my\.cnf: (.*)$/.exec(text)?.[1] ?? [])
         const advice = await adviceNow()
         assert.equal(advice.length, isMysql() ? 6 : 5, advice.join('; '))
         for (const one of advice) {
-          withLines(...one.split(' and '))(lab.alpha.server)
-          await restart(lab.alpha)
+          withLines(...one.split(' and '))(agentPair.alpha.server)
+          await restart(agentPair.alpha)
           assert.ok(!(await adviceNow()).includes(one), one)
         }
         assert.deepEqual(await adviceNow(), [])
       } finally {
-        await lab.close()
+        await agentPair.close()
       }
     },
   },
@@ -305,12 +305,12 @@ export const cases: readonly Case[] = [
     name: 'option files of the host disturb neither a rebuild nor a takeover',
     run: onPair(async pair => {
       // MYSQL_HOME names a folder with one more option file, so the test need not write to /etc.
-      writeFileSync(join(pair.lab.dir, 'my.cnf'), '[client]\npassword=wrong\ndefault-character-set=utf8mb4\n')
+      writeFileSync(join(pair.agentPair.dir, 'my.cnf'), '[client]\npassword=wrong\ndefault-character-set=utf8mb4\n')
       const { programs } = statementsFor(await pair.primary.server.value('SELECT @@version'))
       const real = { ...programs }
       for (const [key, [program]] of Object.entries(real)) {
-        const path = join(pair.lab.dir, key)
-        writeFileSync(path, `#!/bin/sh\nMYSQL_HOME='${pair.lab.dir}' exec '${program}' "$@"\n`, { mode: 0o755 })
+        const path = join(pair.agentPair.dir, key)
+        writeFileSync(path, `#!/bin/sh\nMYSQL_HOME='${pair.agentPair.dir}' exec '${program}' "$@"\n`, { mode: 0o755 })
         Object.assign(programs, { [key]: [path] })
       }
       try {
@@ -592,7 +592,7 @@ export const cases: readonly Case[] = [
   {
     name: 'checks leave no aborted connections',
     run: onPair(async ({ primary, replica }) => {
-      const aborted = ({ server }: LabNode): Promise<unknown> =>
+      const aborted = ({ server }: AgentNode): Promise<unknown> =>
         server.root(session =>
           session.query("SHOW GLOBAL STATUS WHERE Variable_name IN ('Aborted_clients', 'Aborted_connects')"),
         )
@@ -605,8 +605,8 @@ export const cases: readonly Case[] = [
   },
   {
     name: 'the option file of the recipe logs the client in',
-    run: onPair(async ({ lab, primary }) => {
-      const path = join(lab.dir, 'tandem.cnf')
+    run: onPair(async ({ agentPair, primary }) => {
+      const path = join(agentPair.dir, 'tandem.cnf')
       const text = readFileSync('etc-examples/mysql-pair/tandem.cnf', 'utf8').replace('"SECRET"', '"tandem-secret"')
       writeFileSync(path, text.replace('[client]', '[Client]'), { mode: 0o600 })
       const args = [`--defaults-file=${path}`, `--socket=${primary.server.socket}`, '-Ne', 'SELECT CURRENT_USER()']

@@ -1,7 +1,7 @@
 /** Compares `mysqlrole` with the agents of ClusterLabs: each one promotes the same replica in the same state. Which rows exist then? */
 import { openPair, type TestPair } from './course.ts'
 import { ocfAgents, promoteByOcf } from './ocfAgents.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 
 const rows = 50
 
@@ -26,11 +26,11 @@ interface ReplicaState {
   afterCrash?(pair: TestPair): Promise<void>
 }
 
-type Promote = (node: LabNode) => Promise<string | undefined>
+type Promote = (node: AgentNode) => Promise<string | undefined>
 /** `mysqlrole` first, then the agents of ClusterLabs. */
 const promoters: Readonly<Record<string, Promote>> = {
   mysqlrole: promoteByTandem,
-  ...Object.fromEntries(ocfAgents.map(agent => [agent.label, (node: LabNode) => promoteByOcf(node, agent)])),
+  ...Object.fromEntries(ocfAgents.map(agent => [agent.label, (node: AgentNode) => promoteByOcf(node, agent)])),
 }
 
 const write = async ({ primary }: TestPair): Promise<void> =>
@@ -124,11 +124,11 @@ async function promoteOnce({ prepare, afterCrash }: ReplicaState, promote: Promo
     const kept = Number(await replica.server.value(`SELECT COUNT(*) FROM app.t WHERE id <= ${rows}`))
     return { kept, why: refused ?? '', tookMs }
   } finally {
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }
 
-async function promoteByTandem(node: LabNode): Promise<string | undefined> {
+async function promoteByTandem(node: AgentNode): Promise<string | undefined> {
   const outcome = await node.start()
   return outcome.ok ? undefined : `refused (${outcome.why.slice(0, 70)}...)`
 }

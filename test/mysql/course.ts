@@ -3,15 +3,15 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { hasReached } from '../../src/agents/mysql/sql/gtids.ts'
 import { said } from '../agents/mysql/said.ts'
-import { type Lab, type LabNode, openLab, type Values } from './pair.ts'
+import { type AgentNode, type AgentPair, openAgentPair, type Values } from './pair.ts'
 import { type Product, product } from './products.ts'
 import type { Server } from './server.ts'
 import { startWriter, type Writer } from './writer.ts'
 
 export interface TestPair {
-  readonly lab: Lab
-  primary: LabNode
-  replica: LabNode
+  readonly agentPair: AgentPair
+  primary: AgentNode
+  replica: AgentNode
   /** Whether clients can connect to the primary, as they could through a service address. */
   acceptsClients: boolean
   writer: Writer | undefined
@@ -24,12 +24,18 @@ export async function openPair(
   prepare?: (server: Server) => void,
   ofAlpha?: Product,
 ): Promise<TestPair> {
-  const lab = await openLab(values, prepare, ofAlpha)
-  const pair: TestPair = { lab, primary: lab.alpha, replica: lab.beta, acceptsClients: true, writer: undefined }
+  const agentPair = await openAgentPair(values, prepare, ofAlpha)
+  const pair: TestPair = {
+    agentPair,
+    primary: agentPair.alpha,
+    replica: agentPair.beta,
+    acceptsClients: true,
+    writer: undefined,
+  }
   try {
-    ensureOk(await lab.alpha.start(), 'the first start')
-    await lab.beta.tend() // starts to replicate before alpha has data, so no copy is needed
-    await lab.alpha.server.run(
+    ensureOk(await agentPair.alpha.start(), 'the first start')
+    await agentPair.beta.tend() // starts to replicate before alpha has data, so no copy is needed
+    await agentPair.alpha.server.run(
       'CREATE DATABASE app',
       'CREATE TABLE app.t (id INT NOT NULL, text VARCHAR(60), KEY (id)) ENGINE=InnoDB',
       'CREATE TABLE app.large (id INT AUTO_INCREMENT PRIMARY KEY, text LONGTEXT) ENGINE=InnoDB',
@@ -38,7 +44,7 @@ export async function openPair(
     if (clients > 0) pair.writer = startWriter(() => (pair.acceptsClients ? pair.primary.server : undefined), clients)
     return pair
   } catch (error) {
-    await lab.close()
+    await agentPair.close()
     throw error
   }
 }

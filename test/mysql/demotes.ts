@@ -33,7 +33,7 @@ export async function demotes(count: number, print: (line: string) => void): Pro
     print(`no change after ${final} of ${count} stops, the slowest stop took ${worstMs} ms`)
     return { tried: count, final, worstMs }
   } finally {
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }
 

@@ -18,7 +18,7 @@ import {
   startDaemon,
   status,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { type Release, withRelease } from '../released/releases.ts'
 import { until } from './course.ts'
 import { type Member, name, startServer, untilReplicated, writeHosts } from './member.ts'
@@ -64,14 +64,14 @@ async function stopServer({ server }: Member): Promise<void> {
 async function powerOff(pair: WholePair, member: Member): Promise<void> {
   await stopTandem(pair, member)
   await stopServer(member)
-  await powerLoss(pair.lab, member.node)
+  await powerLoss(pair.testbed, member.node)
 }
 
 /** Boots the host and starts its server, but not Tandem. */
-async function boot({ lab }: WholePair, member: Member): Promise<void> {
+async function boot({ testbed }: WholePair, member: Member): Promise<void> {
   await powerOn(member.node)
-  await writeHosts(lab, member.node)
-  await lab.heal(member.node.name)
+  await writeHosts(testbed, member.node)
+  await testbed.heal(member.node.name)
   await startServer(member)
 }
 
@@ -143,32 +143,32 @@ const deaths: readonly ((pair: WholePair) => Promise<void>)[] = [
   async pair => {
     await powerOff(pair, pair.replica)
     await untilServed(pair)
-    await powerLoss(pair.lab, pair.primary.node)
+    await powerLoss(pair.testbed, pair.primary.node)
     await boot(pair, pair.replica)
-    startDaemon(pair.lab, pair.replica.node)
+    startDaemon(pair.testbed, pair.replica.node)
   },
   async pair => {
     await stopTandem(pair, pair.replica)
-    await pair.lab.cut(pair.replica.node.name, 'eth0')
+    await pair.testbed.cut(pair.replica.node.name, 'eth0')
     await untilServed(pair)
-    await powerLoss(pair.lab, pair.primary.node)
-    await pair.lab.heal(pair.replica.node.name)
-    startDaemon(pair.lab, pair.replica.node)
+    await powerLoss(pair.testbed, pair.primary.node)
+    await pair.testbed.heal(pair.replica.node.name)
+    startDaemon(pair.testbed, pair.replica.node)
   },
   async pair => {
     await stopTandem(pair, pair.replica)
-    await pair.lab.cut(pair.replica.node.name, 'eth0') // heartbeats also use eth1
-    startDaemon(pair.lab, pair.replica.node)
+    await pair.testbed.cut(pair.replica.node.name, 'eth0') // heartbeats also use eth1
+    startDaemon(pair.testbed, pair.replica.node)
     await untilStatus(pair.replica.node, 'the primary', runs(name, pair.primary.node.name))
     await untilServed(pair)
     for (const { node } of pair.members) assert.ok(!group((await status(node))!, name).takeover?.promised)
-    await powerLoss(pair.lab, pair.primary.node)
-    await pair.lab.heal(pair.replica.node.name)
+    await powerLoss(pair.testbed, pair.primary.node)
+    await pair.testbed.heal(pair.replica.node.name)
   },
 ]
 
 async function startAgain(pair: WholePair): Promise<void> {
-  startDaemon(pair.lab, pair.replica.node)
+  startDaemon(pair.testbed, pair.replica.node)
   await untilWell(pair)
 }
 
@@ -182,7 +182,7 @@ export const departures: readonly Departure[] = [
         await powerOff(pair, replica)
         await staysAlone(pair)
         await boot(pair, replica)
-        startDaemon(pair.lab, replica.node)
+        startDaemon(pair.testbed, replica.node)
         await untilStatus(replica.node, 'the primary', runs(name, pair.primary.node.name))
         if (at % 2 === 1) await typeOk(pair, replica.node.name, 'tandem unstandby')
       }),
@@ -198,7 +198,7 @@ export const departures: readonly Departure[] = [
           'the last row',
           async () => Number(await pair.replica.server.value('SELECT MAX(id) FROM app.t')) >= id,
         )
-        startDaemon(pair.lab, pair.replica.node)
+        startDaemon(pair.testbed, pair.replica.node)
       }),
   },
   {
@@ -217,20 +217,20 @@ export const departures: readonly Departure[] = [
   {
     name: 'a replica that returns far behind is waited for only when it has caught up',
     async run(pair) {
-      const { lab, primary, replica } = pair
+      const { testbed, primary, replica } = pair
       await primary.server.run('CREATE TABLE app.large (text LONGTEXT)')
       await powerOff(pair, replica)
       for (let megabytes = 0; megabytes < 16; megabytes++)
         await primary.server.run("INSERT INTO app.large VALUES (REPEAT('x', 1048576))")
       await boot(pair, replica)
-      await slowDown(lab, replica.node.name)
+      await slowDown(testbed, replica.node.name)
       return { gapMs: await withoutWait(pair, () => startAgain(pair)) }
     },
   },
   {
     name: 'the primary stays alone over a reload, a restart of tandemd, and a restart of its server',
     async run(pair) {
-      const { lab, primary, replica } = pair
+      const { testbed, primary, replica } = pair
       const restartServer = async (): Promise<void> => {
         await stopServer(primary)
         await startServer(primary)
@@ -242,7 +242,7 @@ export const departures: readonly Departure[] = [
         await stopTandem(pair, replica)
         await typeOk(pair, primary.node.name, 'tandem reload')
         await staysAlone(pair)
-        await restartManager(lab, primary.node)
+        await restartManager(testbed, primary.node)
         await staysAlone(pair)
       })
       await stopServer(replica)
@@ -264,7 +264,7 @@ export const departures: readonly Departure[] = [
         await stopTandem(pair, old)
         if (at % 2 === 0) await untilSwapped(pair) // a server that is slow to stop
         await stopServer(old)
-        await powerLoss(pair.lab, old.node)
+        await powerLoss(pair.testbed, old.node)
         if (at % 2 === 1) await untilSwapped(pair)
         await staysAlone(pair)
         await boot(pair, old)
@@ -280,7 +280,7 @@ export const departures: readonly Departure[] = [
   {
     name: 'commits go on waiting for a replica that cannot save that it leaves, and for one that falls silent later',
     async run(pair) {
-      const { lab, replica } = pair
+      const { testbed, replica } = pair
       const [folder, since] = [join(replica.node.stateDir, 'agents'), logFromNow(replica.node)]
       mkdirSync(folder, { recursive: true })
       renameSync(folder, `${folder}.aside`)
@@ -294,7 +294,7 @@ export const departures: readonly Departure[] = [
       await stopTandem(pair, replica)
       await startAgain(pair)
       const { length: rows } = pair.confirmed
-      await powerLoss(lab, replica.node)
+      await powerLoss(testbed, replica.node)
       await outlast(pair.primary.node, 8_000)
       assert.equal(await waitsForReplica(pair), true)
       assert.ok(pair.confirmed.length <= rows + 20, 'commits have not waited')
@@ -305,8 +305,8 @@ export const departures: readonly Departure[] = [
     name: 'with release 0.2.0, only a new replica ends the wait, and after a downgrade it takes nothing over',
     needsRelease: releaseWithoutDepartures,
     async run(pair) {
-      const { lab, primary, replica } = pair
-      const old = withRelease(lab, releaseWithoutDepartures)
+      const { testbed, primary, replica } = pair
+      const old = withRelease(testbed, releaseWithoutDepartures)
       await shortenInitdead(pair)
       await stopTandem(pair, replica)
       startDaemon(old, replica.node)
@@ -317,12 +317,12 @@ export const departures: readonly Departure[] = [
       await startAgain(pair)
 
       await stopTandem(pair, replica)
-      await lab.cut(replica.node.name, 'eth0')
+      await testbed.cut(replica.node.name, 'eth0')
       startDaemon(old, replica.node)
       await untilStatus(replica.node, 'the primary', runs(name, primary.node.name))
       await untilServed(pair)
-      await powerLoss(lab, primary.node)
-      await lab.heal(replica.node.name)
+      await powerLoss(testbed, primary.node)
+      await testbed.heal(replica.node.name)
       await waitsForPrimary(pair)
       await typeOk(pair, replica.node.name, `tandem clear ${name}`) // that release remembers a refusal
       await untilWell(pair)
@@ -370,7 +370,7 @@ export const departures: readonly Departure[] = [
 ]
 
 /** The node receives 2 MB a second. */
-async function slowDown(lab: WholePair['lab'], node: string): Promise<void> {
+async function slowDown(testbed: WholePair['testbed'], node: string): Promise<void> {
   const limit = ['tbf', 'rate', '16mbit', 'burst', '64kb', 'latency', '20ms']
-  await run(inNetwork(lab.lan, ['tc', 'qdisc', 'add', 'dev', port(node, 'eth0'), 'root', ...limit]))
+  await run(inNetwork(testbed.lan, ['tc', 'qdisc', 'add', 'dev', port(node, 'eth0'), 'root', ...limit]))
 }

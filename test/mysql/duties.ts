@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { type Case, insert, onPair, problemsOf, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import type { Server } from './server.ts'
 import { connectAsRoot, withLines } from './variations.ts'
 
 const quick = { wait_limit: 500, max_lag: 2_000, drain_timeout: 30_000 }
 
-const untilSaid = (node: LabNode, what: RegExp): Promise<unknown> =>
+const untilSaid = (node: AgentNode, what: RegExp): Promise<unknown> =>
   until(`${what} on ${node.name}`, async () => what.test(await problemsOf(node)), 30_000)
 
 /** The replica must take over with all rows, and a client must be able to write there. */
@@ -21,7 +21,7 @@ async function takesOver(pair: TestPair, rows: number): Promise<void> {
   assert.equal(await rowsOn(pair.replica), rows + 1)
 }
 
-const isFarBehind = async (node: LabNode): Promise<boolean> =>
+const isFarBehind = async (node: AgentNode): Promise<boolean> =>
   Number(/, (\d+) s behind/.exec((await node.tend()).lines.join())?.[1]) > 3
 
 const locks: readonly (readonly [name: string, statements: readonly string[], cause: RegExp, only?: RegExp])[] = [
@@ -43,10 +43,10 @@ async function whileLocked(server: Server, statements: readonly string[], work: 
 
 const withInstruments = withLines('performance_schema=ON', 'performance_schema_instrument=wait/lock/metadata/%=ON')
 
-const eventsOn = async ({ server }: LabNode): Promise<string> =>
+const eventsOn = async ({ server }: AgentNode): Promise<string> =>
   server.value("SELECT GROUP_CONCAT(EVENT_NAME ORDER BY 1) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED'")
 
-const definitionsOn = ({ server }: LabNode): Promise<unknown> =>
+const definitionsOn = ({ server }: AgentNode): Promise<unknown> =>
   server.root(session =>
     session.query(
       'SELECT EVENT_NAME, DEFINER, CHARACTER_SET_CLIENT, COLLATION_CONNECTION, SQL_MODE, TIME_ZONE, ON_COMPLETION, EVENT_DEFINITION FROM information_schema.EVENTS ORDER BY 1',
@@ -63,7 +63,7 @@ async function createEvents({ primary }: TestPair): Promise<void> {
   )
 }
 
-async function untilTicks({ server }: LabNode): Promise<void> {
+async function untilTicks({ server }: AgentNode): Promise<void> {
   const count = async (): Promise<number> =>
     Number(await server.value('SELECT COUNT(*) FROM app.ticks WHERE server = @@server_id'))
   const before = await count()

@@ -16,7 +16,7 @@ import {
   startDaemon,
   status,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { until } from './course.ts'
 import { type Member, name, pidOfServer, startServer, untilReplicated } from './member.ts'
 import { isMysql } from './products.ts'
@@ -55,8 +55,8 @@ async function endMaintenanceAfterBoot(pair: WholePair): Promise<void> {
 }
 
 async function losePower(pair: WholePair, isInMaintenance = false): Promise<void> {
-  const { lab, primary, replica } = pair
-  await powerLoss(lab, primary.node)
+  const { testbed, primary, replica } = pair
+  await powerLoss(testbed, primary.node)
   await letTcpPass(pair)
   await untilStatus(replica.node, 'the death of db1', seen => peer(seen, 'db1').state === 'dead', 60_000)
   // These orders say that db1 is off. They accept no loss.
@@ -135,7 +135,7 @@ const untilBoth = (member: Member) => until('both in the record', async () => (a
 
 export const withWitness: Scenes = {
   async 'ended wait: the replica returns into the record by itself after a KILL, and takes over with all rows'(pair) {
-    const { lab, primary, replica } = pair
+    const { testbed, primary, replica } = pair
     await untilBoth(primary)
     const before = await dropTcp(pair)
     await killQueries(primary, () => pair.confirmed.length > before + 20)
@@ -143,13 +143,13 @@ export const withWitness: Scenes = {
     await letTcpPass(pair)
     await untilReplicated(primary, replica)
     await untilBoth(replica)
-    await powerLoss(lab, primary.node)
+    await powerLoss(testbed, primary.node)
     await untilStatus(replica.node, 'the take-over', runs(name, 'db2'), 60_000)
     assert.deepEqual(await lostRows({ ...pair, primary: replica }), [])
   },
 
   async 'maintenance: the record has only the primary when the order returns, and a move may follow its end'(pair) {
-    const { lab, primary, replica } = pair
+    const { testbed, primary, replica } = pair
     for (const node of ['db1', 'db2']) {
       await untilBoth(primary)
       await maintenanceOn(pair, node)
@@ -159,7 +159,7 @@ export const withWitness: Scenes = {
     }
     await maintenanceOn(pair)
     await shutDown(primary.node, replica.node)
-    startDaemon(lab, primary.node)
+    startDaemon(testbed, primary.node)
     await untilStatus(primary.node, 'db2 up', seen => peer(seen, 'db2').state === 'up', 60_000)
     await outlast(primary.node, 3_000, seen => assert.deepEqual(group(seen, name).allDataOn, ['db1']))
     await typeOk(pair, 'db1', 'tandem maintenance off')

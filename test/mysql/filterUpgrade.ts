@@ -1,7 +1,7 @@
 /** On whole nodes: a pair with a filter is upgraded from a release that did not know filters, and then gets a second one. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { group, restartManager, status, untilStatus } from '../integration/nodeLab.ts'
+import { group, restartManager, status, untilStatus } from '../integration/nodeTestbed.ts'
 import { name } from './member.ts'
 import { ignoring } from './settingSteps.ts'
 import {
@@ -20,7 +20,7 @@ export const releaseWithoutFilters = 'ae836c3c'
 
 export async function filterUpgrade(): Promise<void> {
   const old = await openWholePair('', releaseWithoutFilters)
-  const pair = { ...old, lab: { ...old.lab, dist: join(process.cwd(), 'dist') } }
+  const pair = { ...old, testbed: { ...old.testbed, dist: join(process.cwd(), 'dist') } }
   const { replica, members } = pair
   const untilPromised = async (): Promise<void> => {
     for (const one of members) {
@@ -31,7 +31,7 @@ export async function filterUpgrade(): Promise<void> {
   }
   try {
     await replica.server.run(...ignoring('scratch'))
-    for (const { node } of members) await restartManager(pair.lab, node)
+    for (const { node } of members) await restartManager(pair.testbed, node)
     await untilPromised()
 
     await replica.server.run(...ignoring('scratch,app'))

@@ -3,7 +3,7 @@ import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import {
   configure,
   group,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   patienceMs,
   powerLoss,
@@ -12,7 +12,7 @@ import {
   startDaemon,
   type TestNode,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import {
   name as database,
   type Member,
@@ -35,42 +35,45 @@ export interface FourNodes {
 }
 
 export async function fourNodes(print: (line: string) => void): Promise<FourNodes> {
-  const lab = await openNodes(['db1', 'db2', 'app1', 'app2'])
+  const testbed = await openNodes(['db1', 'db2', 'app1', 'app2'])
   try {
-    await lab.gateway()
-    return await runTest(lab, print)
+    await testbed.gateway()
+    return await runTest(testbed, print)
   } finally {
-    await lab.close()
+    await testbed.close()
   }
 }
 
-async function runTest(lab: NodeLab, print: (line: string) => void): Promise<FourNodes> {
-  const [app1, app2] = [lab.node('app1'), lab.node('app2')]
-  for (const app of [app1, app2]) await startApplication(lab, app)
+async function runTest(testbed: NodeTestbed, print: (line: string) => void): Promise<FourNodes> {
+  const [app1, app2] = [testbed.node('app1'), testbed.node('app2')]
+  for (const app of [app1, app2]) await startApplication(testbed, app)
   const seen = await untilStatus(app1, 'the waiting application', waits, 30_000)
   const waiting = (group(seen, application).data ?? []).join('; ')
   if (serves(app1, 'app') || serves(app2, 'app')) throw new Error('the application runs without a database')
   print(`app1 waits: ${waiting}`)
-  const [db1, db2] = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)]
-  for (const one of [db1, db2]) startTandem(lab, one, 'four-nodes/database')
+  const [db1, db2] = [
+    await newMember(testbed, testbed.node('db1'), 1),
+    await newMember(testbed, testbed.node('db2'), 2),
+  ]
+  for (const one of [db1, db2]) startTandem(testbed, one, 'four-nodes/database')
   await untilStatus(app1, 'the application on app1', runs(application, 'app1'), 60_000)
   if (!serves(app1, 'app')) throw new Error('status reports the application as running, but it does not run')
   print('the database accepts writes: the application runs on app1')
   await untilReplicated(db1, db2)
-  await failDatabaseNode(lab, db1, db2, app1)
+  await failDatabaseNode(testbed, db1, db2, app1)
   print('the database has moved, and the application kept running')
-  const appMovedMs = await failApplicationNode(lab, app1, app2)
+  const appMovedMs = await failApplicationNode(testbed, app1, app2)
   print(`app1 died: the application runs on app2 after ${appMovedMs} ms`)
   return { waiting, appMovedMs }
 }
 
 /** Uses the files of the recipe with a script instead of the web server. */
-async function startApplication(lab: NodeLab, node: TestNode): Promise<void> {
-  await writeHosts(lab, node)
+async function startApplication(testbed: NodeTestbed, node: TestNode): Promise<void> {
+  await writeHosts(testbed, node)
   const haresources = recipe(`${folder}/haresources`).replace('webui::apache2::http://127.0.0.1/', 'svc::app')
   const [haCf, agentsIni] = [recipe(`${folder}/ha.cf`), recipe(`${folder}/agents.ini`)]
   configure(node, { haCf, haresources, agentsIni })
-  startDaemon(lab, node)
+  startDaemon(testbed, node)
 }
 
 /** Matches each problem of the database: silent, not running, read-only. */
@@ -80,9 +83,9 @@ const waits = (status: Status): boolean =>
   applicationGroup(status).state === 'starting' &&
   /^(no database|no connection to the database at)/.test((applicationGroup(status).data ?? []).join())
 
-async function failDatabaseNode(lab: NodeLab, primary: Member, replica: Member, app: TestNode): Promise<void> {
+async function failDatabaseNode(testbed: NodeTestbed, primary: Member, replica: Member, app: TestNode): Promise<void> {
   const before = applicationGroup((await untilStatus(app, 'the running application', runs(application, app.name)))!)
-  await powerLoss(lab, primary.node)
+  await powerLoss(testbed, primary.node)
   await untilStatus(
     app,
     'the database problem in status',
@@ -100,9 +103,9 @@ async function failDatabaseNode(lab: NodeLab, primary: Member, replica: Member, 
     throw new Error('the application was restarted or moved')
 }
 
-async function failApplicationNode(lab: NodeLab, from: TestNode, to: TestNode): Promise<number> {
+async function failApplicationNode(testbed: NodeTestbed, from: TestNode, to: TestNode): Promise<number> {
   const began = performance.now()
-  await powerLoss(lab, from)
+  await powerLoss(testbed, from)
   await untilStatus(to, 'the application on the other node', runs(application, to.name), 60_000)
   if (!serves(to, 'app')) throw new Error('status reports the application as running, but it does not run')
   return Math.round(performance.now() - began)

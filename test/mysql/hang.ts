@@ -44,6 +44,6 @@ export async function hang(): Promise<Hang> {
     }
   } finally {
     primary.server.signal('SIGCONT')
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }

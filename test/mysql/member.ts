@@ -7,13 +7,13 @@ import { processesOf, runIn, spawnIn } from '../hosts/host.ts'
 import {
   configure,
   group,
-  type NodeLab,
+  type NodeTestbed,
   patienceMs,
   runs,
   startDaemon,
   type TestNode,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { accounts } from './pair.ts'
 import { connectBoard, withBoards } from './powerSwitch.ts'
 import { product } from './products.ts'
@@ -36,14 +36,14 @@ export const recipe = (path: string): string =>
 
 /** Starts the server and creates the accounts. Tandem is not started yet. */
 export async function newMember(
-  lab: NodeLab,
+  testbed: NodeTestbed,
   node: TestNode,
   id: number,
   prepare?: (server: Server) => void,
 ): Promise<Member> {
-  for (const dir of [lab.dir, node.host.dir]) chmodSync(dir, 0o755) // the servers run as another user
-  await writeHosts(lab, node)
-  const server = newServer(lab.dir, `${node.name}-db`, id, node.host.address, 3306, (file, args) =>
+  for (const dir of [testbed.dir, node.host.dir]) chmodSync(dir, 0o755) // the servers run as another user
+  await writeHosts(testbed, node)
+  const server = newServer(testbed.dir, `${node.name}-db`, id, node.host.address, 3306, (file, args) =>
     spawnIn(node.host, [file, ...args], 'database.log'),
   )
   prepare?.(server)
@@ -53,16 +53,16 @@ export async function newMember(
 }
 
 /** Writes the names of all nodes to the hosts file, connects the management board, and installs the client programs. Necessary after each boot. */
-export async function writeHosts(lab: NodeLab, node: TestNode): Promise<void> {
+export async function writeHosts(testbed: NodeTestbed, node: TestNode): Promise<void> {
   const { host } = node
-  connectBoard(lab, node)
-  const path = join(lab.dir, 'hosts')
-  const lines = [...lab.nodes.values()].map(({ name: one, host: { address } }) => `${address} ${one}\n`)
+  connectBoard(testbed, node)
+  const path = join(testbed.dir, 'hosts')
+  const lines = [...testbed.nodes.values()].map(({ name: one, host: { address } }) => `${address} ${one}\n`)
   writeFileSync(path, `127.0.0.1 localhost\n${lines.join('')}`)
   await runIn(host, ['mount', '--bind', path, '/etc/hosts'])
   const { home } = product()
   if (home === undefined) return
-  const programs = join(lab.dir, 'programs')
+  const programs = join(testbed.dir, 'programs')
   mkdirSync(programs, { recursive: true })
   for (const name of readdirSync(join(home, 'bin')).filter(one => /^(mysql|mariadb)/.test(one)))
     writeFileSync(join(programs, name), `#!/bin/sh\nexec '${join(home, 'bin', name)}' "$@"\n`, { mode: 0o755 })
@@ -78,7 +78,7 @@ export const startServer = ({ server }: Member): Promise<void> => server.start([
  * @param edit changes the text of ha.cf and of agents.ini
  */
 export function startTandem(
-  lab: NodeLab,
+  testbed: NodeTestbed,
   { node, server }: Member,
   folder: string,
   keys = '',
@@ -91,8 +91,8 @@ export function startTandem(
     .replace('/etc/mysql/tandem.cnf', options)
     .replace('semi_sync_timeout = 30s', 'semi_sync_timeout = 10s') // several tests wait for its end
   if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
-  configure(node, { haCf: withBoards(lab, edit(haCf)), haresources, agentsIni: edit(agentsIni) })
-  startDaemon(lab, node)
+  configure(node, { haCf: withBoards(testbed, edit(haCf)), haresources, agentsIni: edit(agentsIni) })
+  startDaemon(testbed, node)
 }
 
 const everyCommit = /has every transaction/

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { type Case, insert, onPair, problemsOf, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import type { Server } from './server.ts'
 
@@ -22,7 +22,7 @@ async function move(pair: TestPair): Promise<void> {
   swapRoles(pair)
 }
 
-const untilSaid = (node: LabNode, text: RegExp): Promise<unknown> =>
+const untilSaid = (node: AgentNode, text: RegExp): Promise<unknown> =>
   until(`${text} on ${node.name}`, async () => text.test(await problemsOf(node)))
 
 export const mishaps: readonly Case[] = [
@@ -77,7 +77,7 @@ export const mishaps: readonly Case[] = [
     name: 'an account of Tandem that may not manage replication gets no promise and no move',
     run: onPair(async ({ primary, replica }) => {
       const privilege = isMysql() ? 'REPLICATION_SLAVE_ADMIN' : 'REPLICATION SLAVE ADMIN'
-      const change = ({ server }: LabNode, how: string) => server.force('SET sql_log_bin = 0', `${how} tandem@'%'`)
+      const change = ({ server }: AgentNode, how: string) => server.force('SET sql_log_bin = 0', `${how} tandem@'%'`)
       for (const lacking of [primary, replica]) {
         await change(lacking, `REVOKE SUPER, ${privilege} ON *.* FROM`)
         for (const node of [primary, replica]) {
@@ -115,7 +115,7 @@ export const mishaps: readonly Case[] = [
         assert.equal((await replica.tend()).delaysMove, undefined)
         for (let doubled = 0; doubled < 15; doubled++) await client.query('INSERT INTO app.t SELECT * FROM app.t')
         // InnoDB renews its list of transactions only if nobody has read it for 0.1 s.
-        const hindranceOn = (node: LabNode) => sleep(200).then(async () => (await node.tend()).delaysMove)
+        const hindranceOn = (node: AgentNode) => sleep(200).then(async () => (await node.tend()).delaysMove)
         for (const node of [primary, replica])
           await until('the hindrance', async () => /rollback of session \d+/.test((await hindranceOn(node)) ?? ''))
         await client.query('ROLLBACK')

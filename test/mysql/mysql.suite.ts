@@ -1,7 +1,7 @@
 /** A pair of real MariaDB or MySQL servers with each kind of fault, N times. */
 import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { log } from '../integration/nodeLab.ts'
+import { log } from '../integration/nodeTestbed.ts'
 import { chosen, needs, program } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
 import { options } from '../suite.ts'

@@ -5,14 +5,14 @@ import { playSection } from '../docs/troubleshooting.ts'
 import { runIn } from '../hosts/host.ts'
 import {
   group,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   powerLoss,
   powerOn,
   runs,
   startDaemon,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import {
   type Member,
   name,
@@ -44,7 +44,7 @@ export interface Nodes {
 }
 
 interface TestCluster {
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   primary: Member
   replica: Member
   /** Number of rows that were acknowledged and must still exist. */
@@ -53,13 +53,16 @@ interface TestCluster {
 }
 
 export async function nodes(times: number, print: (line: string) => void): Promise<Nodes> {
-  const lab = await openNodes(['db1', 'db2'])
+  const testbed = await openNodes(['db1', 'db2'])
   try {
-    await lab.gateway()
-    const [primary, replica] = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)]
-    return await runTest({ lab, primary, replica, rows: 0, print }, times)
+    await testbed.gateway()
+    const [primary, replica] = [
+      await newMember(testbed, testbed.node('db1'), 1),
+      await newMember(testbed, testbed.node('db2'), 2),
+    ]
+    return await runTest({ testbed, primary, replica, rows: 0, print }, times)
   } finally {
-    await lab.close()
+    await testbed.close()
   }
 }
 
@@ -103,13 +106,13 @@ async function runTest(cluster: TestCluster, times: number): Promise<Nodes> {
 
 /** The database existed before the replication, so an operator has to copy it once, as the recipe says. */
 async function firstCopy(cluster: TestCluster): Promise<string> {
-  const { lab, primary, replica } = cluster
+  const { testbed, primary, replica } = cluster
   await primary.server.force(
     'SET sql_log_bin=0',
     'CREATE DATABASE app',
     'CREATE TABLE app.t (id INT NOT NULL PRIMARY KEY, text VARCHAR(60)) ENGINE=InnoDB',
   )
-  for (const one of [primary, replica]) startTandem(lab, one, 'mysql-pair')
+  for (const one of [primary, replica]) startTandem(testbed, one, 'mysql-pair')
   await untilStatus(primary.node, 'the first start', runs(name, primary.node.name), 60_000)
   await write(cluster, 5)
   await untilStatus(replica.node, 'the command for the first copy in status', status =>
@@ -120,7 +123,7 @@ async function firstCopy(cluster: TestCluster): Promise<string> {
       ({ text, fix = '' }) => /db2 .* lacks databases/.test(text) && /on db2: tandem mysql reseed/.test(fix),
     ),
   )
-  const { code, out } = await runTandem(lab, replica.node, 'mysql', 'reseed')
+  const { code, out } = await runTandem(testbed, replica.node, 'mysql', 'reseed')
   if (code !== 0 || !/copying from db1[\s\S]*copied from db1: .* MB in .* s; replication runs/.test(out))
     throw new Error(`reseed: ${code} ${out}`)
   await untilReplicated(primary, replica)
@@ -154,8 +157,8 @@ const runSql = ({ node }: Member, statements: string): Promise<string> =>
   )
 
 async function switchOver(cluster: TestCluster): Promise<string> {
-  const { lab, replica } = cluster
-  const { code, out } = await runTandem(lab, replica.node, 'switchover', name)
+  const { testbed, replica } = cluster
+  const { code, out } = await runTandem(testbed, replica.node, 'switchover', name)
   if (code !== 0) throw new Error(`switchover: ${code} ${out}`)
   swapRoles(cluster)
   await untilReplicated(cluster.primary, cluster.replica)
@@ -164,30 +167,30 @@ async function switchOver(cluster: TestCluster): Promise<string> {
 
 /** Ends the power of the primary, and waits for the takeover and the next row. */
 async function failPrimary(cluster: TestCluster): Promise<number> {
-  const { lab, primary, replica } = cluster
+  const { testbed, primary, replica } = cluster
   const began = performance.now()
-  await powerLoss(lab, primary.node)
+  await powerLoss(testbed, primary.node)
   await untilStatus(replica.node, 'the takeover', runs(name, replica.node.name), 60_000)
   swapRoles(cluster)
   await write(cluster, 1)
   return Math.round(performance.now() - began)
 }
 
-async function rejoin({ lab, replica }: TestCluster): Promise<void> {
+async function rejoin({ testbed, replica }: TestCluster): Promise<void> {
   await powerOn(replica.node)
-  await writeHosts(lab, replica.node)
-  await lab.heal(replica.node.name)
+  await writeHosts(testbed, replica.node)
+  await testbed.heal(replica.node.name)
   await startServer(replica)
-  startDaemon(lab, replica.node)
+  startDaemon(testbed, replica.node)
 }
 
 /** The replica is disconnected, the primary commits a row alone and loses power: the replica must refuse the promotion. Returns the reason. */
-async function causeRefusal({ lab, primary, replica }: TestCluster, row: number): Promise<string> {
+async function causeRefusal({ testbed, primary, replica }: TestCluster, row: number): Promise<string> {
   await untilReplicated(primary, replica)
-  await lab.cut(replica.node.name, 'eth0') // heartbeats also use eth1
+  await testbed.cut(replica.node.name, 'eth0') // heartbeats also use eth1
   await primary.server.run(`INSERT INTO app.t VALUES (${row}, 'seen by one only')`)
-  await powerLoss(lab, primary.node)
-  await lab.heal(replica.node.name, 'eth0')
+  await powerLoss(testbed, primary.node)
+  await testbed.heal(replica.node.name, 'eth0')
   const status = await untilStatus(replica.node, 'a refusal', seen => group(seen, name).state === 'failed', 30_000)
   const refusal = group(status, name).why ?? ''
   if (
@@ -201,13 +204,13 @@ async function causeRefusal({ lab, primary, replica }: TestCluster, row: number)
 
 /** The old primary comes back with all rows: it must become primary again without an operator. */
 async function returnOfPrimary(cluster: TestCluster): Promise<string> {
-  const { lab, primary, replica } = cluster
+  const { testbed, primary, replica } = cluster
   await causeRefusal(cluster, 1_000_001)
   await powerOn(primary.node)
-  await writeHosts(lab, primary.node)
-  await lab.heal(primary.node.name)
+  await writeHosts(testbed, primary.node)
+  await testbed.heal(primary.node.name)
   await startServer(primary)
-  startDaemon(lab, primary.node)
+  startDaemon(testbed, primary.node)
   await untilStatus(primary.node, 'the group on the old primary', runs(name, primary.node.name), 60_000)
   cluster.rows += 1
   await write(cluster, 1)
@@ -221,17 +224,17 @@ const varies = [/errant-\S+/g, /\b\d-\d-\d+\b|[0-9a-f-]{36}:[\d-]+/g, /[\d.]+ MB
 const asOnPage =
   (cluster: TestCluster): TypeOn =>
   async (host, command) => {
-    const { stateDir } = cluster.lab.node(host)
+    const { stateDir } = cluster.testbed.node(host)
     const { code, out } = await typeOn(cluster, host, command)
     return { code, output: out.replaceAll(stateDir, '/var/lib/tandem') }
   }
 
 /** After a refusal, an operator accepts the loss of data. */
 async function acceptLoss(cluster: TestCluster, page: Page): Promise<string[]> {
-  const { lab, replica } = cluster
+  const { testbed, replica } = cluster
   const refusal = await causeRefusal(cluster, 1_000_000)
   const words = ['mysql', 'promote', '--accept-data-loss']
-  const without = await runTandem(lab, replica.node, ...words)
+  const without = await runTandem(testbed, replica.node, ...words)
   if (without.code === 0) throw new Error(`promoted without a reason: ${without.out}`)
   const promoted = await page.play('db2# tandem mysql promote')
   swapRoles(cluster)

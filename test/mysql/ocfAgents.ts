@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 
 const folder = '/usr/lib/ocf/resource.d/heartbeat'
 
@@ -27,14 +27,14 @@ export const agentsVersion = (): string =>
   spawnSync('dpkg-query', ['-W', 'resource-agents'], { encoding: 'utf8' }).stdout.trim().split('\t')[1] ?? 'unknown'
 
 /** Returns undefined if the agent reports a successful promotion, otherwise its error. */
-export async function promoteByOcf(node: LabNode, { type, isNotified }: OcfAgent): Promise<string | undefined> {
+export async function promoteByOcf(node: AgentNode, { type, isNotified }: OcfAgent): Promise<string | undefined> {
   const notice = { notify_type: 'post', notify_operation: 'demote', notify_demote_uname: 'alpha' }
   return (isNotified ? call(node, type, 'notify', notice) : undefined) ?? call(node, type, 'promote', {})
 }
 
 const commands = ['crm_attribute', 'crm_node', 'crm_master', 'attrd_updater', 'crm_mon', 'crm_resource', 'cibadmin']
 
-function call({ server }: LabNode, type: string, action: string, meta: Readonly<Record<string, string>>) {
+function call({ server }: AgentNode, type: string, action: string, meta: Readonly<Record<string, string>>) {
   const stubs = join(server.dir, 'stubs')
   mkdirSync(stubs, { recursive: true })
   for (const name of commands) {

@@ -20,7 +20,7 @@ import { newServer, type Server } from './server.ts'
 /** Keys of agents.ini. */
 export type Values = Readonly<Record<string, KeyValue>>
 
-export interface LabNode {
+export interface AgentNode {
   readonly name: string
   readonly server: Server
   readonly host: Host
@@ -39,11 +39,11 @@ export interface LabNode {
   accept(reason: string): Promise<void>
 }
 
-export interface Lab {
+export interface AgentPair {
   readonly dir: string
-  readonly alpha: LabNode
-  readonly beta: LabNode
-  other(node: LabNode): LabNode
+  readonly alpha: AgentNode
+  readonly beta: AgentNode
+  other(node: AgentNode): AgentNode
   close(): Promise<void>
 }
 
@@ -52,11 +52,11 @@ const slowMachine = { answer_within: 20_000, semi_sync_timeout: 60_000 }
 const resource = 'mysqlrole::main'
 
 /** Starts two empty servers with the option files of `tandem setup`, and the accounts that the agent and the tests need. */
-export async function openLab(
+export async function openAgentPair(
   values: Values = {},
   prepare?: (server: Server) => void,
   ofAlpha: Product = product(),
-): Promise<Lab> {
+): Promise<AgentPair> {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-mysql-'))
   // The servers run as another user, who must be able to read the folder.
   chmodSync(dir, 0o755)
@@ -79,8 +79,8 @@ export async function openLab(
   const databases = Object.values(servers).map(({ name, host }) => `${name}=${host}:${port}`)
   const [alpha, beta] = (['alpha', 'beta'] as const).map(name => {
     const own = { databases: databases.join(', '), socket: servers[name].socket, ...slowMachine, ...values }
-    return labNode(join(dir, `${name}-state`), name, servers[name], own)
-  }) as [LabNode & { close(): void }, LabNode & { close(): void }]
+    return agentNode(join(dir, `${name}-state`), name, servers[name], own)
+  }) as [AgentNode & { close(): void }, AgentNode & { close(): void }]
   return {
     dir,
     alpha,
@@ -108,12 +108,12 @@ export const accounts = (): string[] => [
   "GRANT SELECT, INSERT, CREATE, DELETE ON *.* TO app@'%'",
 ]
 
-function labNode(
+function agentNode(
   stateDir: string,
   name: string,
   server: Server,
   own: Readonly<Record<string, KeyValue>>,
-): LabNode & { close(): void } {
+): AgentNode & { close(): void } {
   const notes: string[] = []
   const host = createHost({
     runDir: join(stateDir, 'run'),
@@ -138,7 +138,7 @@ function labNode(
     return { bound, pair: { resource, node: name, settings, memory: memoryFiles(host, settings.name) } }
   }
   let { bound, pair } = bind(own)
-  const node: LabNode & { close(): void } = {
+  const node: AgentNode & { close(): void } = {
     name,
     server,
     host,

@@ -2,7 +2,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { spawnIn } from '../hosts/host.ts'
-import { type NodeLab, powerLoss, type TestNode } from '../integration/nodeLab.ts'
+import { type NodeTestbed, powerLoss, type TestNode } from '../integration/nodeTestbed.ts'
 
 /** The board 10.77.0.20N belongs to dbN. A host has power as long as one of its processes holds the lock on its file. */
 const script = (dir: string): string => `#!/bin/sh
@@ -16,22 +16,22 @@ esac
 `
 
 /** Call this after each boot of the host. */
-export function connectBoard(lab: NodeLab, node: TestNode): void {
-  const [power, order] = [join(lab.dir, `${node.name}.power`), join(lab.dir, `${node.name}.off`)]
+export function connectBoard(testbed: NodeTestbed, node: TestNode): void {
+  const [power, order] = [join(testbed.dir, `${node.name}.power`), join(testbed.dir, `${node.name}.off`)]
   rmSync(order, { force: true })
   const holder = spawnIn(node.host, ['flock', power, 'sleep', 'infinity'], 'board.log')
   const look = setInterval(() => {
     if (!existsSync(order)) return
     clearInterval(look)
-    void powerLoss(lab, node)
+    void powerLoss(testbed, node)
   }, 100).unref()
   holder.once('exit', () => clearInterval(look))
 }
 
 /** Returns ha.cf with these boards in its fence lines. */
-export function withBoards(lab: NodeLab, haCf: string): string {
-  const [program, key] = [join(lab.dir, 'fence_redfish'), join(lab.dir, 'fence.key')]
-  if (!existsSync(program)) writeFileSync(program, script(lab.dir), { mode: 0o755 })
+export function withBoards(testbed: NodeTestbed, haCf: string): string {
+  const [program, key] = [join(testbed.dir, 'fence_redfish'), join(testbed.dir, 'fence.key')]
+  if (!existsSync(program)) writeFileSync(program, script(testbed.dir), { mode: 0o755 })
   writeFileSync(key, 'board-secret\n', { mode: 0o600 })
   return haCf.replaceAll(' fence_redfish ', ` ${program} `).replaceAll('/etc/ha.d/fence.key', key)
 }

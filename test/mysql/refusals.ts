@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { said } from '../agents/mysql/said.ts'
 import { ensureOk, openPair, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { inDialect } from './products.ts'
 
 export interface Refusal {
@@ -163,12 +163,12 @@ async function ofKind(kind: Kind, count: number): Promise<Refusal> {
     }
     return { kind: kind.kind, tried: count, refused, reason }
   } finally {
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }
 
 /** The start must be refused first. Then an operator accepts the loss of data. */
-async function acceptLoss(primary: LabNode): Promise<void> {
+async function acceptLoss(primary: AgentNode): Promise<void> {
   const first = await primary.start()
   if (first.ok || !first.why.includes('has additional transactions'))
     throw new Error('the start of the old primary was not refused')
@@ -225,6 +225,6 @@ export async function returns(count: number, print: (line: string) => void): Pro
     }
     return { tried: count, keptOut, rebuilt }
   } finally {
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }

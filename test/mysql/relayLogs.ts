@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { applyRelayLog } from '../../src/agents/mysql/roles/promote.ts'
 import { type Case, dieWithBacklog, insert, onPair, problemsOf, refusalOf, restart, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import { withLines } from './variations.ts'
 
@@ -40,11 +40,11 @@ async function takesOver(pair: TestPair): Promise<void> {
   assert.equal(await rowsOn(pair.replica), 21)
 }
 
-const filesOf = ({ server }: LabNode, name: RegExp): string[] =>
+const filesOf = ({ server }: AgentNode, name: RegExp): string[] =>
   readdirSync(join(server.dir, 'data')).flatMap(file => (name.test(file) ? join(server.dir, 'data', file) : []))
 
 /** The files that a message names as PREFIX*. */
-function keptBy(node: LabNode, message: string): Buffer {
+function keptBy(node: AgentNode, message: string): Buffer {
   const [, prefix] = /relay log is kept as \S*\/(\S+)\*/.exec(message) ?? assert.fail(message)
   return Buffer.concat(filesOf(node, RegExp(`^${prefix}`)).map(file => readFileSync(file)))
 }

@@ -48,7 +48,7 @@ export async function reseeds(count: number, print: (line: string) => void): Pro
     }
     return { tried: count, good }
   } finally {
-    await pair.lab.close()
+    await pair.agentPair.close()
   }
 }
 

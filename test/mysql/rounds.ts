@@ -1,7 +1,7 @@
 /** Seeded rounds on whole nodes: a client writes, an administrator does one or two things, and then the primary crashes or moves. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
-import { group, log, logFromNow, outlast, powerLoss, runs, status } from '../integration/nodeLab.ts'
+import { group, log, logFromNow, outlast, powerLoss, runs, status } from '../integration/nodeTestbed.ts'
 import { seeded } from '../seed.ts'
 import { acts, type Done, type Site } from './acts.ts'
 import { until } from './course.ts'
@@ -96,7 +96,7 @@ async function crashAfter(pair: WholePair, done: Done[]): Promise<string> {
   const { primary, replica } = pair
   const said = await Promise.all(pair.members.map(({ node }) => status(node)))
   const isPromised = said.some(one => group(one!, name).takeover?.promised)
-  await powerLoss(pair.lab, primary.node)
+  await powerLoss(pair.testbed, primary.node)
   if (isPromised) {
     await untilSwapped(pair)
     return 'promised, and taken over'
@@ -151,7 +151,7 @@ async function mend(pair: WholePair, done: Done[]): Promise<void> {
   await endAll(done)
   const { replica } = pair
   const isSpoiled = done.splice(0).some(({ spoils }) => spoils === replica)
-  if (isSpoiled && replica.node.daemon !== undefined) await powerLoss(pair.lab, replica.node)
+  if (isSpoiled && replica.node.daemon !== undefined) await powerLoss(pair.testbed, replica.node)
   if (replica.node.daemon === undefined) await reboot(pair, replica)
   await rejoin(pair)
 }

@@ -6,11 +6,11 @@ import { type DatabaseState, readState } from '../../src/agents/mysql/server/dat
 import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { said } from '../agents/mysql/said.ts'
 import { ensureOk, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql, product, programOf } from './products.ts'
 import type { Server } from './server.ts'
 
-export const stateOf = ({ server }: LabNode): Promise<DatabaseState> => server.root(readState)
+export const stateOf = ({ server }: AgentNode): Promise<DatabaseState> => server.root(readState)
 
 /** The statements that make a replica ignore these databases. */
 export const ignoring = (databases: string): string[] => [
@@ -21,7 +21,7 @@ export const ignoring = (databases: string): string[] => [
   'START SLAVE SQL_THREAD',
 ]
 
-export async function crash(node: LabNode): Promise<void> {
+export async function crash(node: AgentNode): Promise<void> {
   await node.server.kill()
   node.stand = 'not-held'
 }
@@ -44,7 +44,7 @@ export async function restoreByHand(pair: TestPair): Promise<void> {
   }
 }
 
-export async function restart(pair: TestPair, node: LabNode, options: readonly string[] = []): Promise<void> {
+export async function restart(pair: TestPair, node: AgentNode, options: readonly string[] = []): Promise<void> {
   // After a crash, only the binary log tells that the last transaction was committed. Without that log the server refuses to start.
   if (options.includes('--skip_log_bin')) await node.server.run('FLUSH LOCAL ENGINE LOGS')
   await node.server.kill()
@@ -87,7 +87,7 @@ export async function write({ host, port }: Server, first: readonly string[] = [
   }
 }
 
-export const rowsOn = ({ server }: LabNode): Promise<string[]> =>
+export const rowsOn = ({ server }: AgentNode): Promise<string[]> =>
   server.root(async session => {
     const fresh = await session.query('SELECT id FROM app.fresh').catch(() => [])
     return [...(await session.query('SELECT * FROM app.t ORDER BY id')), ...fresh].map(row => JSON.stringify(row))

@@ -6,7 +6,7 @@ import { readState } from '../../src/agents/mysql/server/databaseState.ts'
 import { formatGtids, subtract } from '../../src/agents/mysql/sql/gtids.ts'
 import { statementsFor } from '../../src/agents/mysql/sql/statements.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilEqual, untilInSync } from './course.ts'
-import { accounts, type LabNode } from './pair.ts'
+import { type AgentNode, accounts } from './pair.ts'
 import { isMysql } from './products.ts'
 import { newServer, type Server } from './server.ts'
 import {
@@ -37,7 +37,7 @@ interface Story {
 
 const ignore = ({ replica }: TestPair, databases: string): Promise<void> => replica.server.run(...ignoring(databases))
 
-async function refusalOf(node: LabNode): Promise<string> {
+async function refusalOf(node: AgentNode): Promise<string> {
   const outcome = await node.start()
   return outcome.ok ? 'PROMOTED' : outcome.why
 }
@@ -49,10 +49,10 @@ async function assertBoth(pair: TestPair, fate: RegExp, problems: RegExp): Promi
   }
 }
 
-const nodesOf = ({ lab }: TestPair): LabNode[] => [lab.alpha, lab.beta]
+const nodesOf = ({ agentPair }: TestPair): AgentNode[] => [agentPair.alpha, agentPair.beta]
 
 /** Leaves the files of a node as a release wrote them that did not know filters. */
-async function asBeforeUpgrade({ host }: LabNode): Promise<void> {
+async function asBeforeUpgrade({ host }: AgentNode): Promise<void> {
   for (const files of [host.lasting, host.sinceBoot])
     for (const kind of ['inherited', 'gaps', 'marks'])
       rmSync(files.path(`mysqlrole-main.${kind}.json`), { force: true })
@@ -63,7 +63,7 @@ async function asBeforeUpgrade({ host }: LabNode): Promise<void> {
 
 async function withThird(pair: TestPair, work: (third: Server) => Promise<void>): Promise<void> {
   const { host, port } = pair.primary.server
-  const third = newServer(pair.lab.dir, 'third', 3, '127.0.77.3', port)
+  const third = newServer(pair.agentPair.dir, 'third', 3, '127.0.77.3', port)
   try {
     await third.startUnlisted(['--replicate-wild-do-table=none.%', '--slave-skip-errors=all'])
     await third.force(...accounts())

@@ -6,7 +6,7 @@ import { history } from '../released/releases.ts'
 import { ensureOk, openPair, swapRoles, type TestPair, untilEqual } from './course.ts'
 import { filterUpgrade, releaseWithoutFilters } from './filterUpgrade.ts'
 import { harmless, settingsOf, usualName } from './inventory.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { type Change, type Play, plays } from './plays.ts'
 import { inDialect, isMysql } from './products.ts'
 import type { Server } from './server.ts'
@@ -38,7 +38,7 @@ export function settingTests(server: string, words: readonly string[]): void {
   let shared: TestPair | undefined
   let known: readonly string[] = []
   const close = async (): Promise<void> => {
-    await shared?.lab.close()
+    await shared?.agentPair.close()
     shared = undefined
   }
   const onPair = (name: string, run: (pair: TestPair) => Promise<void>): void => {
@@ -87,7 +87,7 @@ const namesIn = ({ primary, replica, tries = [] }: Play): string[] =>
     .map(name => (name === name.toUpperCase() ? usualName(name).toUpperCase() : usualName(name)))
 
 /** Makes a change. Returns the statements that undo it, unless it needs a restart. */
-async function apply(pair: TestPair, node: LabNode, change: Change, known: readonly string[]): Promise<string[]> {
+async function apply(pair: TestPair, node: AgentNode, change: Change, known: readonly string[]): Promise<string[]> {
   const { server } = node
   const knownOf = <T>(all: Readonly<Record<string, T>> = {}, name = usualName): [string, T][] =>
     Object.entries(all).filter(([one]) => [...known, 'skip_log_bin', 'performance_schema'].includes(name(one)))
@@ -95,7 +95,7 @@ async function apply(pair: TestPair, node: LabNode, change: Change, known: reado
   if (options.length > 0) await restart(pair, node, options)
   const { server: uuid, position } = await stateOf(pair.primary)
   const last = Number(new RegExp(`${uuid}:[\\d:-]*?(\\d+)(,|$)`).exec(position)?.[1] ?? 0)
-  const id = ({ name }: LabNode): string => (name === 'alpha' ? '1' : '2')
+  const id = ({ name }: AgentNode): string => (name === 'alpha' ? '1' : '2')
   const fill = (text: string): string =>
     text
       .replace('$ID', id(pair.primary))

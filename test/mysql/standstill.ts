@@ -1,7 +1,16 @@
 /** The process of the primary hangs, on whole nodes: status must report it in time, and there must never be a second primary. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runIn } from '../hosts/host.ts'
-import { group, type NodeLab, openNodes, patienceMs, peer, runs, status, untilStatus } from '../integration/nodeLab.ts'
+import {
+  group,
+  type NodeTestbed,
+  openNodes,
+  patienceMs,
+  peer,
+  runs,
+  status,
+  untilStatus,
+} from '../integration/nodeTestbed.ts'
 import { type Member, name, newMember, problemsOf, startTandem, untilReplicated } from './member.ts'
 import { runTandem } from './typed.ts'
 
@@ -17,18 +26,21 @@ export interface Standstill {
 }
 
 export async function standstill(print: (line: string) => void): Promise<Standstill> {
-  const lab = await openNodes(['db1', 'db2'])
+  const testbed = await openNodes(['db1', 'db2'])
   try {
-    await lab.gateway()
-    return await runTest(lab, print)
+    await testbed.gateway()
+    return await runTest(testbed, print)
   } finally {
-    await lab.close()
+    await testbed.close()
   }
 }
 
-async function runTest(lab: NodeLab, print: (line: string) => void): Promise<Standstill> {
-  const [db1, db2] = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)]
-  for (const one of [db1, db2]) startTandem(lab, one, 'mysql-pair')
+async function runTest(testbed: NodeTestbed, print: (line: string) => void): Promise<Standstill> {
+  const [db1, db2] = [
+    await newMember(testbed, testbed.node('db1'), 1),
+    await newMember(testbed, testbed.node('db2'), 2),
+  ]
+  for (const one of [db1, db2]) startTandem(testbed, one, 'mysql-pair')
   await untilStatus(db1.node, 'the first start', runs(name, 'db1'), 60_000)
   await untilReplicated(db1, db2)
   const watching = watch(db1, db2)
@@ -46,7 +58,7 @@ async function runTest(lab: NodeLab, print: (line: string) => void): Promise<Sta
   if ((await db2.server.value('SELECT @@read_only')) !== '1') throw new Error('there are two primaries')
   const { statusMs, silenceMs } = await watching.end()
   await signal(db1, 'CONT')
-  const { code, out } = await runTandem(lab, db1.node, 'clear', name)
+  const { code, out } = await runTandem(testbed, db1.node, 'clear', name)
   if (code !== 0) throw new Error(`clear: ${code} ${out}`)
   await untilStatus(
     db1.node,

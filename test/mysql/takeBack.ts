@@ -7,7 +7,7 @@ import { takeBackUnconfirmed } from '../../src/agents/mysql/upkeep/rejoin.ts'
 import { pick, randomFor } from '../../src/forecast/hosts/random.ts'
 import { seed } from '../seed.ts'
 import type { Case } from './cases.ts'
-import { type LabNode, openLab } from './pair.ts'
+import { type AgentNode, openAgentPair } from './pair.ts'
 import type { Server } from './server.ts'
 
 const schema = `CREATE DATABASE shop; USE shop
@@ -85,7 +85,7 @@ const contentOf = (server: Server) =>
     return { tables, position: (await readState(session)).position }
   })
 
-async function crashAfter({ server, pair }: LabNode, statements: string, afterwards = 'DO 1') {
+async function crashAfter({ server, pair }: AgentNode, statements: string, afterwards = 'DO 1') {
   await server.run('INSERT INTO shop.audit (n) VALUES (0)')
   const [{ committedTo, gtids }, before] = [await server.root(readState), await contentOf(server)]
   await server.run('USE shop', ...statementsIn(statements))
@@ -97,11 +97,11 @@ async function crashAfter({ server, pair }: LabNode, statements: string, afterwa
   return { why, before, crashed, after: await contentOf(server) }
 }
 
-const onShop = (name: string, work: (node: LabNode) => Promise<void>): Case => ({
+const onShop = (name: string, work: (node: AgentNode) => Promise<void>): Case => ({
   name,
   only: /mariadb/,
   async run() {
-    const { alpha, close } = await openLab()
+    const { alpha, close } = await openAgentPair()
     try {
       await alpha.pair.memory.begin('replica')
       await alpha.server.run(...statementsIn(schema))

@@ -91,7 +91,7 @@ export function setups(count: number): Setup[] {
 export async function closePair(pair: TestPair): Promise<void> {
   pair.acceptsClients = false
   pair.writer?.abandon()
-  await pair.lab.close()
+  await pair.agentPair.close()
 }
 
 export const connectAsRoot = ({ socket }: Server): Promise<Session> =>
@@ -131,7 +131,7 @@ export async function killWhileSending({ primary, replica }: TestPair): Promise<
 }
 
 /** Watches both servers until it is called. Returns how often both accepted writes. */
-export function watchWriters({ lab }: TestPair): () => Promise<number> {
+export function watchWriters({ agentPair }: TestPair): () => Promise<number> {
   let isOver = false
   const sessions = new Map<Server, Session>()
   async function isWritable(server: Server): Promise<boolean> {
@@ -150,7 +150,7 @@ export function watchWriters({ lab }: TestPair): () => Promise<number> {
     let both = 0
     while (!isOver) {
       // Asking the first again shows that the two answers were true at the same time.
-      const [alpha, beta] = [lab.alpha.server, lab.beta.server]
+      const [alpha, beta] = [agentPair.alpha.server, agentPair.beta.server]
       if ((await isWritable(alpha)) && (await isWritable(beta)) && (await isWritable(alpha))) both += 1
       await sleep(50)
     }

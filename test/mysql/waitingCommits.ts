@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { type Case, onPair, rowsOn } from './cases.ts'
 import { ensureOk, swapRoles, type TestPair, until, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql, product } from './products.ts'
 import type { Server } from './server.ts'
 import { tallyOf } from './tally.ts'
@@ -34,7 +34,7 @@ async function startClients({ host, port }: Server, user = 'app', hasCommit = fa
   return { confirmed, ended: Promise.all(ended) }
 }
 
-const untilWaiting = ({ server }: LabNode): Promise<unknown> =>
+const untilWaiting = ({ server }: AgentNode): Promise<unknown> =>
   until('a commit that waits', async () => {
     const waiting =
       "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%' AND TIME > 0"

@@ -11,7 +11,7 @@ import { run } from '../hosts/shell.ts'
 import {
   ended,
   group,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   powerLoss,
   powerOn,
@@ -19,7 +19,7 @@ import {
   startDaemon,
   status,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { type Release, withRelease } from '../released/releases.ts'
 import { until } from './course.ts'
 import { type Member, name, newMember, startServer, startTandem, untilReplicated, writeHosts } from './member.ts'
@@ -35,23 +35,26 @@ export type WholePair = Awaited<ReturnType<typeof openWholePair>>
 
 export async function openWholePair(keys = '', release?: Release, semiSyncMs = 10_000) {
   const nodes = await openNodes(['db1', 'db2'])
-  const lab = release === undefined ? nodes : withRelease(nodes, release)
+  const testbed = release === undefined ? nodes : withRelease(nodes, release)
   const mounts: string[] = []
   const confirmed: { readonly id: number; readonly atMs: number }[] = []
   let client: ReturnType<typeof spawn> | undefined
   async function close(): Promise<void> {
     client?.kill()
-    for (const node of lab.nodes.values()) if (node.host.power !== undefined) await powerLoss(lab, node)
+    for (const node of testbed.nodes.values()) if (node.host.power !== undefined) await powerLoss(testbed, node)
     for (const folder of mounts) execFileSync('umount', ['--lazy', folder])
-    await lab.close()
+    await testbed.close()
   }
   try {
-    await lab.gateway()
-    await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
-    await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
-    const members = [await memberWithSmallDisk(lab, 'db1', 1, mounts), await memberWithSmallDisk(lab, 'db2', 2, mounts)]
+    await testbed.gateway()
+    await run(inNetwork(testbed.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
+    await run(inNetwork(testbed.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
+    const members = [
+      await memberWithSmallDisk(testbed, 'db1', 1, mounts),
+      await memberWithSmallDisk(testbed, 'db2', 2, mounts),
+    ]
     for (const one of members)
-      startTandem(lab, one, 'mysql-pair', keys, text =>
+      startTandem(testbed, one, 'mysql-pair', keys, text =>
         text.replace(/(?<=^semi_sync_timeout = ).*/m, `${semiSyncMs / 1_000}s`),
       )
     const roles = { primary: members[0]!, replica: members[1]! }
@@ -61,13 +64,13 @@ export async function openWholePair(keys = '', release?: Release, semiSyncMs = 1
       'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60)) ENGINE=InnoDB',
     )
     const script = join(import.meta.dirname, 'client.mjs')
-    const [file, ...args] = inNetwork(lab.lan, [process.execPath, script, serviceAddress, '1'])
+    const [file, ...args] = inNetwork(testbed.lan, [process.execPath, script, serviceAddress, '1'])
     client = spawn(file!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     createInterface({ input: client.stdout! }).on('line', line => {
       const [id, atMs] = line.split(' ').map(Number)
       confirmed.push({ id: id!, atMs: atMs! })
     })
-    const pair = { lab, members, confirmed, close, ...roles }
+    const pair = { testbed, members, confirmed, close, ...roles }
     await untilServed(pair)
     return pair
   } catch (error) {
@@ -76,32 +79,37 @@ export async function openWholePair(keys = '', release?: Release, semiSyncMs = 1
   }
 }
 
-const logsOf = (lab: NodeLab, node: string): string => join(lab.dir, `${node}-logs`)
+const logsOf = (testbed: NodeTestbed, node: string): string => join(testbed.dir, `${node}-logs`)
 
 /** The logs of the server are on a small disk, which outlasts a power loss. */
-async function memberWithSmallDisk(lab: NodeLab, nodeName: string, id: number, mounts: string[]): Promise<Member> {
-  const [node, folder] = [lab.node(nodeName), logsOf(lab, nodeName)]
+async function memberWithSmallDisk(
+  testbed: NodeTestbed,
+  nodeName: string,
+  id: number,
+  mounts: string[],
+): Promise<Member> {
+  const [node, folder] = [testbed.node(nodeName), logsOf(testbed, nodeName)]
   mkdirSync(folder)
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=96m,mode=777', 'tmpfs', folder])
   mounts.push(folder)
-  await powerLoss(lab, node) // a host gets its mounts when it boots
+  await powerLoss(testbed, node) // a host gets its mounts when it boots
   await powerOn(node)
-  await lab.heal(nodeName)
-  return newMember(lab, node, id, server =>
+  await testbed.heal(nodeName)
+  return newMember(testbed, node, id, server =>
     server.configure(text => `${text}log_bin=${folder}/mysql-bin\nrelay_log=${folder}/relay-bin\n`),
   )
 }
 
-export function fillDisk({ lab }: WholePair, { node }: Member): void {
+export function fillDisk({ testbed }: WholePair, { node }: Member): void {
   try {
-    writeFileSync(join(logsOf(lab, node.name), 'filler'), Buffer.alloc(100 * 2 ** 20))
+    writeFileSync(join(logsOf(testbed, node.name), 'filler'), Buffer.alloc(100 * 2 ** 20))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
   }
 }
 
-export const makeRoom = ({ lab }: WholePair, { node }: Member): void =>
-  rmSync(join(logsOf(lab, node.name), 'filler'), { force: true })
+export const makeRoom = ({ testbed }: WholePair, { node }: Member): void =>
+  rmSync(join(logsOf(testbed, node.name), 'filler'), { force: true })
 
 /** Waits until the application has got this many more rows confirmed. */
 export async function untilServed({ confirmed }: Pick<WholePair, 'confirmed'>, rows = 5, ms = 120_000): Promise<void> {
@@ -126,9 +134,9 @@ export async function lostRows({ confirmed, primary }: WholePair): Promise<numbe
 let count = 0
 
 /** Types a line into a shell on that node. There, `tandem` knows the folders of the test. */
-export async function typeOn({ lab }: Pick<WholePair, 'lab'>, nodeName: string, line: string): Promise<Typed> {
-  const { runDir, configDir, stateDir, host } = lab.node(nodeName)
-  const program = `'${process.execPath}' '${join(lab.dist, 'tandem.cjs')}' --run-dir '${runDir}' "$@"`
+export async function typeOn({ testbed }: Pick<WholePair, 'testbed'>, nodeName: string, line: string): Promise<Typed> {
+  const { runDir, configDir, stateDir, host } = testbed.node(nodeName)
+  const program = `'${process.execPath}' '${join(testbed.dist, 'tandem.cjs')}' --run-dir '${runDir}' "$@"`
   const folders = `--config-dir '${configDir}' --state-dir '${stateDir}'`
   const tandem = `tandem() { case $1 in mysql|switchover) ${program} ${folders};; *) ${program};; esac; }`
   const log = `shell-${++count}.log`
@@ -177,23 +185,23 @@ export async function untilSwapped(pair: WholePair): Promise<void> {
 }
 
 export async function crash(pair: WholePair): Promise<void> {
-  await powerLoss(pair.lab, pair.primary.node)
+  await powerLoss(pair.testbed, pair.primary.node)
   await untilSwapped(pair)
 }
 
-export async function reboot({ lab, members }: WholePair, member: Member): Promise<void> {
+export async function reboot({ testbed, members }: WholePair, member: Member): Promise<void> {
   // A host that boots during the attempt of its peer is switched off again.
   const isFenced = ({ nodes }: Status): boolean => nodes.some(({ death }) => death === 'fenced')
   await untilStatus(members.find(one => one !== member)!.node, 'the confirmed "off"', isFenced, 90_000)
-  await bootAgain({ lab }, member)
+  await bootAgain({ testbed }, member)
 }
 
-export async function bootAgain({ lab }: Pick<WholePair, 'lab'>, member: Member): Promise<void> {
+export async function bootAgain({ testbed }: Pick<WholePair, 'testbed'>, member: Member): Promise<void> {
   await powerOn(member.node)
-  await writeHosts(lab, member.node)
-  await lab.heal(member.node.name)
+  await writeHosts(testbed, member.node)
+  await testbed.heal(member.node.name)
   await startServer(member)
-  startDaemon(lab, member.node)
+  startDaemon(testbed, member.node)
 }
 
 /** A former primary may have a commit of which no client was told. Then this does what `status` advises: a new copy. */

@@ -14,7 +14,7 @@ import {
   freeze,
   killAll,
   log,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   outlast,
   powerLoss,
@@ -22,7 +22,7 @@ import {
   shutDown,
   startDaemon,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { until } from './course.ts'
 import {
   type Member,
@@ -63,20 +63,20 @@ interface Choices {
 }
 
 /** Starts Tandem on both members and on the host `third`, without power switches. */
-export async function startWithWitness(lab: NodeLab, members: readonly Member[], pace: Pace): Promise<void> {
+export async function startWithWitness(testbed: NodeTestbed, members: readonly Member[], pace: Pace): Promise<void> {
   const { keepaliveMs, warntimeMs, deadtimeMs } = timesOf[pace]
   const haCf = `node db1 db2 third\nwitness third\nkeepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime ${deadtimeMs}ms\ninitdead 20\nbcast eth0 eth1\nauto_failback off\n`
   const withWitness = (text: string): string =>
     /^node /m.test(text) ? haCf : text.replace(/^semi_sync_timeout = .*/m, `semi_sync_timeout = ${timeoutMs}ms`)
-  const third = lab.node('third')
-  await writeHosts(lab, third)
+  const third = testbed.node('third')
+  await writeHosts(testbed, third)
   configure(third, { haCf, haresources: recipe('mysql-pair/haresources') })
-  startDaemon(lab, third)
-  for (const one of members) startTandem(lab, one, 'mysql-pair', '', withWitness)
+  startDaemon(testbed, third)
+  for (const one of members) startTandem(testbed, one, 'mysql-pair', '', withWitness)
 }
 
-async function underTandem(lab: NodeLab, primary: Member, replica: Member, pace: Pace): Promise<void> {
-  await startWithWitness(lab, [primary, replica], pace)
+async function underTandem(testbed: NodeTestbed, primary: Member, replica: Member, pace: Pace): Promise<void> {
+  await startWithWitness(testbed, [primary, replica], pace)
   await untilReplicated(primary, replica)
 }
 
@@ -85,17 +85,17 @@ export async function onPairWithWitness<T>(
   scene: (pair: WholePair) => Promise<T>,
   { pace = 'witnessed', tree, address, member = newMember, manage = underTandem }: Choices = {},
 ): Promise<T> {
-  const lab = { ...(await openNodes(['db1', 'db2', 'third'])), ...(tree && { dist: join(tree, 'dist') }) }
+  const testbed = { ...(await openNodes(['db1', 'db2', 'third'])), ...(tree && { dist: join(tree, 'dist') }) }
   let client: ChildProcess | undefined
   try {
-    await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
-    await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
-    const members = [await member(lab, lab.node('db1'), 1), await member(lab, lab.node('db2'), 2)]
+    await run(inNetwork(testbed.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
+    await run(inNetwork(testbed.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
+    const members = [await member(testbed, testbed.node('db1'), 1), await member(testbed, testbed.node('db2'), 2)]
     const [primary, replica] = [members[0]!, members[1]!]
-    await manage(lab, primary, replica, pace)
+    await manage(testbed, primary, replica, pace)
     await primary.server.run('CREATE DATABASE app', 'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60))')
     const words = [process.execPath, join(import.meta.dirname, 'client.mjs'), address ?? primary.server.host, '1']
-    const [file, ...args] = inNetwork(lab.lan, words)
+    const [file, ...args] = inNetwork(testbed.lan, words)
     client = spawn(file!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const confirmed: WholePair['confirmed'] = []
     createInterface({ input: client.stdout! }).on('line', line => {
@@ -103,13 +103,13 @@ export async function onPairWithWitness<T>(
       confirmed.push({ id: id!, atMs: atMs! })
     })
     await untilServed({ confirmed })
-    return await scene({ lab, members, primary, replica, confirmed, close: lab.close })
+    return await scene({ testbed, members, primary, replica, confirmed, close: testbed.close })
   } catch (error) {
-    for (const node of lab.nodes.values()) console.log(log(node).split('\n').slice(-40).join('\n'))
+    for (const node of testbed.nodes.values()) console.log(log(node).split('\n').slice(-40).join('\n'))
     throw error
   } finally {
     client?.kill()
-    await lab.close()
+    await testbed.close()
   }
 }
 
@@ -144,7 +144,7 @@ async function losesNothing(pair: WholePair): Promise<void> {
 
 async function crashWithWaitingCommits(pair: WholePair): Promise<void> {
   await holdCommits(pair)
-  await powerLoss(pair.lab, pair.primary.node)
+  await powerLoss(pair.testbed, pair.primary.node)
   await untilPrimary(pair.replica)
   await runIn(pair.replica.node.host, ['nft', 'delete table ip cut'])
   await pair.replica.server.run('REPLACE INTO app.t VALUES (0, UUID())')
@@ -170,27 +170,27 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   },
 
   async 'the last resort makes the primary read-only, and leaves the finite timeout behind'(pair) {
-    const { lab, primary } = pair
+    const { testbed, primary } = pair
     await untilEndless(primary)
     await killAll(primary.node)
-    await lastResort(lab, primary.node)
+    await lastResort(testbed, primary.node)
     assert.deepEqual([await primary.server.value('SELECT @@read_only + 0'), await timeoutOf(primary)], ['1', timeoutMs])
     await losesNothing(pair)
   },
 
   async 'the last resort ends waiting commits, and confirms none'(pair) {
-    const { lab, primary } = pair
+    const { testbed, primary } = pair
     const confirmed = await holdCommits(pair)
     await killAll(primary.node)
-    await lastResort(lab, primary.node)
+    await lastResort(testbed, primary.node)
     assert.equal(await confirmed(), 0)
   },
 
-  async 'the last resort also ends a server whose socket file is gone'({ lab, primary }) {
+  async 'the last resort also ends a server whose socket file is gone'({ testbed, primary }) {
     await untilEndless(primary)
     await killAll(primary.node)
     rmSync(primary.server.socket)
-    await lastResort(lab, primary.node)
+    await lastResort(testbed, primary.node)
     await until('the end of the server', async () => primary.server.hasEnded(), 10_000)
   },
 
@@ -247,7 +247,7 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   },
 
   async 'a former primary does not rejoin by itself with a commit that it has confirmed alone'(pair) {
-    const { lab, primary, replica } = pair
+    const { testbed, primary, replica } = pair
     await primary.server.run('RENAME TABLE app.t TO app.quiet') // so that this commit is the only one
     await untilEndless(primary)
     const chains = ['input', 'output'].map(
@@ -255,7 +255,7 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
     )
     await runIn(replica.node.host, ['nft', `table ip cut { ${chains.join(' ')} }`])
     await primary.server.run("INSERT INTO app.quiet VALUES (-1, 'confirmed')")
-    await powerLoss(lab, primary.node)
+    await powerLoss(testbed, primary.node)
     await runIn(replica.node.host, ['nft', 'delete table ip cut'])
     await outlast(replica.node, 5_000)
     await untilStatus(
@@ -275,7 +275,7 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   },
 
   async 'commits go on when the replica dies'(pair) {
-    await powerLoss(pair.lab, pair.replica.node)
+    await powerLoss(pair.testbed, pair.replica.node)
     await untilServed(pair, 5, 30_000)
     // Tandem logs when its statement returns. MySQL lets the commits go up to a second before that.
     const isLogged = async (): Promise<boolean> => log(pair.primary.node).includes('commits no longer wait for db2')
@@ -283,13 +283,13 @@ export const witnessScenes: Readonly<Record<string, (pair: WholePair) => Promise
   },
 
   async 'commits go on while the replica hangs, and it takes over with all rows when it has caught up'(pair) {
-    const { lab, primary, replica } = pair
+    const { testbed, primary, replica } = pair
     const wake = freeze([pidOfServer(replica)])
     await untilServed(pair, 5, 30_000)
     wake()
     await untilReplicated(primary, replica)
     await untilServed(pair)
-    await powerLoss(lab, primary.node)
+    await powerLoss(testbed, primary.node)
     await losesNothing(pair)
   },
 

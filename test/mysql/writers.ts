@@ -4,7 +4,7 @@ import { wholeProblem } from '../../src/agents/base/agent.ts'
 import { openDatabase } from '../../src/agents/mysql/sql/session.ts'
 import { type Case, onPair, problemsOf } from './cases.ts'
 import { ensureOk, swapRoles, untilEqual, untilInSync } from './course.ts'
-import type { LabNode } from './pair.ts'
+import type { AgentNode } from './pair.ts'
 import { isMysql } from './products.ts'
 import { typeCures } from './settingSteps.ts'
 
@@ -60,7 +60,7 @@ const accounts = (): Readonly<Record<string, readonly [grants: readonly string[]
   }),
 })
 
-async function whoCanWrite({ server: { host, port } }: LabNode): Promise<string[]> {
+async function whoCanWrite({ server: { host, port } }: AgentNode): Promise<string[]> {
   const found: string[] = []
   for (const [user, [, ...sent]] of Object.entries(accounts()))
     try {
@@ -78,7 +78,7 @@ async function whoCanWrite({ server: { host, port } }: LabNode): Promise<string[
 }
 
 /** A new agent has not remembered an earlier answer. */
-async function namedOn(node: LabNode, accepted = ''): Promise<string[]> {
+async function namedOn(node: AgentNode, accepted = ''): Promise<string[]> {
   node.reload({ accept_writers: accepted })
   const { problems } = await node.tend()
   const text =

@@ -44,7 +44,7 @@ export async function openSite(network: Network, folders: Folders): Promise<Site
   const closers: (() => Promise<void>)[] = []
   async function close(): Promise<void> {
     for (const one of closers.splice(0).reverse()) await one()
-    if (process.env['KEEP_LAB'] === undefined) rmSync(dir, { recursive: true, force: true })
+    if (process.env['KEEP_TESTBED'] === undefined) rmSync(dir, { recursive: true, force: true })
     else console.error(`files kept in ${dir}`)
   }
   async function addPlace(): Promise<Place> {

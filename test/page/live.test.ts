@@ -13,8 +13,8 @@ import {
   until,
   untilStatus,
   well,
-} from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { isLong, rounds } from '../size.ts'
 import { forPages, type Tab, useChromium } from './chromium.ts'
@@ -30,22 +30,22 @@ describe('the page of beta', needs(forPages), () => {
   const open = useChromium()
   let server: PageServer
   let tab: Tab
-  const setPlug = (name: string, state: string): void => writeFileSync(join(lab.dir, `${name}.plug`), state)
+  const setPlug = (name: string, state: string): void => writeFileSync(join(testbed.dir, `${name}.plug`), state)
 
   useNodes()
   beforeAll(async () => {
     // A power switch that reports "off" only when the test says so.
     const fence = `#!/bin/sh
-      while read -r line; do export "$line"; done; cd ${lab.dir}
+      while read -r line; do export "$line"; done; cd ${testbed.dir}
       [ "$action" = off ] && { while [ "$(cat $plug.plug)" = on ]; do sleep 0.1; done; exit 0; }
       [ "$(cat $plug.plug)" = on ] || exit 2\n`
-    writeFileSync(join(lab.dir, 'fence_lab'), fence, { mode: 0o755 })
-    for (const name of lab.nodes.keys()) setPlug(name, 'on')
+    writeFileSync(join(testbed.dir, 'fence_lab'), fence, { mode: 0o755 })
+    for (const name of testbed.nodes.keys()) setPlug(name, 'on')
     const haCf = `cluster shop\nnode alpha beta\nkeepalive ${keepaliveMs}ms\nwarntime 2500ms\ndeadtime ${deadtimeS}\ninitdead 20
-      ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nping ${await lab.gateway()}
-      fence alpha ${lab.dir}/fence_lab plug=alpha\nfence beta ${lab.dir}/fence_lab plug=beta\n`
+      ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1\nauto_failback off\nping ${await testbed.gateway()}
+      fence alpha ${testbed.dir}/fence_lab plug=alpha\nfence beta ${testbed.dir}/fence_lab plug=beta\n`
     const haresources = 'alpha name=web svc::cache svc::web 10.77.0.100/24/eth0\n'
-    await startNodes(lab, [alpha, beta], { haCf, haresources }, () => true)
+    await startNodes(testbed, [alpha, beta], { haCf, haresources }, () => true)
     await untilStatus(beta, 'all well', well, 30_000)
     server = await startServer(beta.runDir)
     tab = await open(server.url)
@@ -195,7 +195,7 @@ describe('the page of beta', needs(forPages), () => {
   })
 
   test('alpha loses its power: beta takes over, and then has no node to take over', async () => {
-    await powerLoss(lab, alpha)
+    await powerLoss(testbed, alpha)
     await expectState('taking-over', 'Taking over')
     expect(await textOf(tab.page, '.band')).toMatch(/beta switches it off.*detect.*fence.*so far/s)
     setPlug('alpha', 'off')
@@ -219,7 +219,7 @@ describe('the page of beta', needs(forPages), () => {
     await untilTitle(tab.page, 'Tandem does not run')
     expect(await textOf(tab.page, '.old .answers')).toContain('Last fail-over')
     await expectGoodLooks(tab.page, 'not-running')
-    startDaemon(lab, beta)
+    startDaemon(testbed, beta)
     await tab.page.locator('.old').waitFor({ state: 'detached' })
     await expect.poll(() => textOf(tab.page, '.answers > :last-child')).toBe(failover)
   })

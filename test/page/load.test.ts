@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { cpuMsOf } from '../hosts/processes.ts'
-import { peer, pidOf, sleep, startNodes, status, type } from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import { peer, pidOf, sleep, startNodes, status, type } from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { has, needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forPages, useChromium } from './chromium.ts'
@@ -18,7 +18,7 @@ const haCf = `keepalive ${keepaliveMs}ms\nwarntime ${warntimeMs}ms\ndeadtime 6\n
 
 useNodes()
 beforeAll(async () => {
-  await startNodes(lab, lab.nodes.values(), {
+  await startNodes(testbed, testbed.nodes.values(), {
     haCf,
     haresources: 'alpha name=web svc::web 10.77.0.100/24/eth0\nbeta svc::db\n',
   })

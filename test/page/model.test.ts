@@ -16,17 +16,17 @@ import {
   type,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+} from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 
 const keyDigit = '7'
 
 useNodes()
 beforeAll(async () => {
-  const program = join(lab.dir, 'fence_lab')
+  const program = join(testbed.dir, 'fence_lab')
   writeFileSync(
     program,
-    `#!/bin/sh\nwhile read -r line; do export "$line"; done\n[ ! -e ${lab.dir}/$plug.off ] || exit 2\n`,
+    `#!/bin/sh\nwhile read -r line; do export "$line"; done\n[ ! -e ${testbed.dir}/$plug.off ] || exit 2\n`,
     { mode: 0o755 },
   )
   const fences = ['alpha', 'beta'].map(name => `fence ${name} ${program} plug=${name} password=hunter-of-fence\n`)
@@ -34,7 +34,7 @@ beforeAll(async () => {
     writeFileSync(join(node.configDir, 'resource.d/db'), '#!/bin/sh\nexec "$HA_DIR/resource.d/svc" db "$2"\n', {
       mode: 0o755,
     })
-  await startNodes(lab, [alpha, beta], {
+  await startNodes(testbed, [alpha, beta], {
     haCf: `${quickPair}bcast eth1\n${fences.join('')}`,
     haresources: 'alpha name=web svc::web 10.77.0.100/24\nalpha db::password=hunter-of-resource\n',
     authkeys: `auth 1\n1 sha256 ${keyDigit.repeat(64)}\n`,
@@ -81,14 +81,14 @@ test('a start is measured, and the forecast begins where the group runs now', as
 })
 
 test('a silent link, maintenance and a dead node are part of the state', async () => {
-  await lab.cut('beta', 'eth1')
+  await testbed.cut('beta', 'eth1')
   await until('the silent link', patienceMs, async () => (await modelOf(alpha)).present!.silentLinks.length > 0)
   expect((await modelOf(alpha)).present!.silentLinks).toEqual([{ node: 'beta', network: 'eth1' }])
   await type(alpha, 'maintenance', 'on', 'web', '--for', '1h')
   expect((await simulate(alpha, '--kill', 'beta')).answers[0].outcome).toBe('out')
   await type(alpha, 'maintenance', 'off', 'web')
-  await powerLoss(lab, beta)
-  writeFileSync(join(lab.dir, 'beta.off'), '')
+  await powerLoss(testbed, beta)
+  writeFileSync(join(testbed.dir, 'beta.off'), '')
   await untilStatus(
     alpha,
     'the take-over',

@@ -3,8 +3,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { configure, powerLoss, runs, startDaemon, switchOn, untilStatus, well } from '../integration/nodeLab.ts'
-import { alpha, beta, lab, useNodes } from '../integration/useNodes.ts'
+import { configure, powerLoss, runs, startDaemon, switchOn, untilStatus, well } from '../integration/nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { chosen, needs } from '../needs.ts'
 import { forPages, pageFile, setLook, useChromium } from './chromium.ts'
 import { expectPagePicture, expectTerminalPicture, redraws, timeless } from './picture.ts'
@@ -49,15 +49,15 @@ describe('in Chromium', needs(forPages), () => {
     beforeAll(async () => {
       const times = 'keepalive 1\nwarntime 3\ndeadtime 10\ninitdead 60'
       const links = 'ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nbcast eth1'
-      const haCf = `cluster shop\nnode alpha beta\n${times}\n${links}\nauto_failback off\nping ${await lab.gateway()}\n`
-      for (const node of lab.nodes.values()) {
+      const haCf = `cluster shop\nnode alpha beta\n${times}\n${links}\nauto_failback off\nping ${await testbed.gateway()}\n`
+      for (const node of testbed.nodes.values()) {
         configure(node, { haCf, haresources: 'alpha name=web 10.77.0.100/24/eth0 redis nginx\n' })
-        // The scripts of the laboratory, under names that a reader knows.
+        // The scripts of the testbed, under names that a reader knows.
         for (const [name, service] of Object.entries({ redis: 'db', nginx: 'web' }))
           writeFileSync(join(node.configDir, 'resource.d', name), `#!/bin/sh\nexec "\${0%/*}/svc" ${service} "$1"\n`, {
             mode: 0o755,
           })
-        startDaemon(lab, node)
+        startDaemon(testbed, node)
       }
       await untilStatus(beta, 'all well', well, 30_000)
       server = await startServer(beta.runDir)
@@ -80,7 +80,7 @@ describe('in Chromium', needs(forPages), () => {
 
     // It waits for deadtime, which is too long for the short form.
     test('after a fail-over', needs(redraws ? undefined : 'long form'), async () => {
-      await powerLoss(lab, alpha)
+      await powerLoss(testbed, alpha)
       await untilStatus(beta, 'the fail-over', runs('web', 'beta'), 30_000)
       await untilTitle(page, 'No node to take over')
       await page.locator('.last-move').waitFor()
@@ -91,8 +91,8 @@ describe('in Chromium', needs(forPages), () => {
         until: '.answers',
         normalise: timeless,
       })
-      await switchOn(lab)
-      startDaemon(lab, alpha)
+      await switchOn(testbed)
+      startDaemon(testbed, alpha)
       await untilTitle(page, 'All well')
       await setLook(page, large)
       await expectPagePicture(page, {

@@ -1,7 +1,7 @@
 /** The view "What if?" on the page of a real pair. forecasts.test.ts compares its answers with real failures. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { runs, startNodes, type, untilStatus } from '../integration/nodeLab.ts'
-import { alpha, lab, useNodes } from '../integration/useNodes.ts'
+import { runs, startNodes, type, untilStatus } from '../integration/nodeTestbed.ts'
+import { alpha, testbed, useNodes } from '../integration/useNodes.ts'
 import { needs } from '../needs.ts'
 import { forPages, useChromium } from './chromium.ts'
 import { startServer } from './server.ts'
@@ -16,7 +16,10 @@ describe('with a real daemon', needs('long form', forPages), () => {
   test('"Watch it" plays a fail-over of this cluster, and "Start over" reads its new state', async () => {
     const haCf =
       'node alpha beta\nkeepalive 500ms\nwarntime 2\ndeadtime 6\ninitdead 20\nbcast eth0\nauto_failback off\n'
-    await startNodes(lab, lab.nodes.values(), { haCf, haresources: 'alpha name=shop 10.77.0.100/24/eth0 svc::web\n' })
+    await startNodes(testbed, testbed.nodes.values(), {
+      haCf,
+      haresources: 'alpha name=shop 10.77.0.100/24/eth0 svc::web\n',
+    })
     const server = await startServer(alpha.runDir)
     onTestFinished(() => server.close())
     const { page, requests, errors } = await open(server.url)

@@ -9,7 +9,7 @@ import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest'
 import { has } from '../../scripts/debSystem.mjs'
 import { inNetwork } from '../hosts/place.ts'
-import { type GuestName, guests } from '../lab/laboratory.ts'
+import { type GuestName, guests } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { needs } from '../needs.ts'
 import { endAtFirstFailure } from '../suite.ts'
@@ -52,7 +52,7 @@ interface Played {
 }
 
 describe('the Ansible role', { ...needed, timeout: limitMs }, () => {
-  let lab: Containers
+  let containers: Containers
   let dir: string
   /** The settings of the pair; each test adds to them. */
   const settings: Record<string, unknown> = {
@@ -69,7 +69,7 @@ describe('the Ansible role', { ...needed, timeout: limitMs }, () => {
   async function play(once: Record<string, unknown> = {}, ...options: string[]): Promise<Played> {
     writeFileSync(join(dir, 'group_vars/tandem/settings.json'), JSON.stringify({ ...settings, ...once }))
     const beganMs = Date.now()
-    const [file, ...words] = inNetwork(lab.lan, [
+    const [file, ...words] = inNetwork(containers.lan, [
       program,
       '-i',
       'inventory.yml',
@@ -100,13 +100,13 @@ describe('the Ansible role', { ...needed, timeout: limitMs }, () => {
     return played
   }
 
-  const onBoth = (command: string): Promise<string[]> => Promise.all(guests.map(guest => lab.sh(guest, command)))
+  const onBoth = (command: string): Promise<string[]> => Promise.all(guests.map(guest => containers.sh(guest, command)))
   const files = (): Promise<string[]> =>
     onBoth('find /etc/ha.d* -type f -printf "%m " -exec sha1sum {} \\; 2>/dev/null | sort -k3')
   /** Changes when the service is started or stopped, or the address moves. */
   const service = (): Promise<string[]> => onBoth('cat /run/calls; ip -o addr | grep -o 10.77.0.100 || true')
   const works = (guest: GuestName, command: string): Promise<boolean> =>
-    lab.sh(guest, command).then(
+    containers.sh(guest, command).then(
       () => true,
       () => false,
     )
@@ -146,8 +146,8 @@ control_path_dir = ${dir}/ssh
 ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsFile=${dir}/known_hosts
 `,
     )
-    lab = await openContainers(root)
-    writeFileSync(join(lab.share, 'site.service'), unit)
+    containers = await openContainers(root)
+    writeFileSync(join(containers.share, 'site.service'), unit)
     // The hosts cannot reach the archive of Debian.
     await onBoth(`set -e; rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/*
       useradd -m -p '*' admin; install -D -o admin /root/.ssh/authorized_keys /home/admin/.ssh/authorized_keys
@@ -156,13 +156,13 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
   }, limitMs)
 
   afterAll(async () => {
-    await lab?.close()
+    await containers?.close()
     if (dir !== undefined) rmSync(dir, { recursive: true, force: true })
   }, patienceMs)
 
   endAtFirstFailure(async () => {
     for (const guest of guests)
-      report(await lab.sh(guest, 'tandem status; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
+      report(await containers.sh(guest, 'tandem status; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
   }, patienceMs)
 
   test('--check on fresh hosts shows the files, and changes nothing', async () => {
@@ -195,13 +195,13 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
   })
 
   test('the pair fails over, and the role refuses to work without the dead node', async () => {
-    await lab.crash('n1')
+    await containers.crash('n1')
     await until('the group on n2', patienceMs, () => serves('n2'), 1_000)
     await fails(/UNREACHABLE/, { tandem_deadtime: 16 })
-    await lab.sh('n2', 'grep "deadtime 15" /etc/ha.d/ha.cf')
-    await lab.boot('n1')
+    await containers.sh('n2', 'grep "deadtime 15" /etc/ha.d/ha.cf')
+    await containers.boot('n1')
     await until('"all well" on n1', patienceMs, () => works('n1', 'tandem status'), 1_000)
-    await lab.sh('n1', 'touch /run/calls')
+    await containers.sh('n1', 'touch /run/calls')
     expect(await holders()).toEqual([false, true])
   })
 
@@ -223,7 +223,7 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
     await succeeds()
     for (const text of await onBoth('tandem status --json')) expect(JSON.parse(text).timing.deadtimeS).toBe(17)
     expect(await onBoth('ls /run/extra || true')).toEqual(['', '/run/extra'])
-    expect(await lab.sh('n1', 'cd /etc/ha.d; cat resource.d/extra api.json api.key')).toBe(
+    expect(await containers.sh('n1', 'cd /etc/ha.d; cat resource.d/extra api.json api.key')).toBe(
       `${script}{"a":1}${password}`,
     )
     expect(await service()).toEqual(before.service)
@@ -264,11 +264,11 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
 
   test('a new machine gets the key of the other node, and is stopped again while it hears nothing', async () => {
     const before = { keys: await keys(), service: await service() }
-    await lab.sh('n1', 'dpkg --purge tandem && rm -rf /etc/ha.d /var/lib/tandem /var/cache/tandem*')
-    await lab.separate(true)
+    await containers.sh('n1', 'dpkg --purge tandem && rm -rf /etc/ha.d /var/lib/tandem /var/cache/tandem*')
+    await containers.separate(true)
     await fails(/n1 does not hear n2/)
-    await lab.sh('n1', '! systemctl is-active tandemd && ! systemctl is-enabled tandemd')
-    await lab.separate(false)
+    await containers.sh('n1', '! systemctl is-active tandemd && ! systemctl is-enabled tandemd')
+    await containers.separate(false)
     await succeeds()
     expect({ keys: await keys(), service: await service() }).toEqual(before)
   })
@@ -284,7 +284,7 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
   })
 
   test('upgrades from a repository while the group runs on', async () => {
-    const repository = join(lab.share, 'repository')
+    const repository = join(containers.share, 'repository')
     await execa(process.execPath, ['scripts/deb.mjs', '--out', repository, '--version', '99.0.0'])
     await execa('sh', ['-c', 'dpkg-scanpackages . >Packages'], { cwd: repository })
     Object.assign(settings, {

@@ -1,5 +1,5 @@
 /** Types `tandem setup` on the first of two machines, and breaks it off when it announces a step. */
-import type { GuestName } from '../lab/laboratory.ts'
+import type { GuestName } from '../lab/lab.ts'
 
 export const ways = ['Ctrl-C', 'a lost connection', 'a failure', 'a power cut'] as const
 

@@ -9,7 +9,7 @@ import { diskFolder } from '../../scripts/debSystem.mjs'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { rootOf } from '../hosts/processes.ts'
 import { run, until } from '../hosts/shell.ts'
-import type { GuestName } from '../lab/laboratory.ts'
+import type { GuestName } from '../lab/lab.ts'
 import { type Container, startContainer } from './nspawn.ts'
 
 export type Host = GuestName | 'n3'

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { adapt } from '../docs/terminal.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { type GuestName, guests, other } from '../lab/laboratory.ts'
+import { type GuestName, guests, other } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { needs } from '../needs.ts'
 import type { Containers } from './containers.ts'
@@ -31,59 +31,62 @@ for engine in docker podman; do $engine import --change 'CMD ["/serve"]' ../imag
 dpkg -i /share/tandem_*.deb
 printf 'auth 1\n1 sha256 ${'5'.repeat(64)}\n' >/etc/ha.d/authkeys; chmod 600 /etc/ha.d/authkeys`
 
-let lab: Containers
-const onBoth = (command: string): Promise<string[]> => Promise.all(guests.map(guest => lab.sh(guest, command)))
-const serversOn = async (guest: GuestName): Promise<number> => Number(await lab.sh(guest, 'pgrep -cx httpd || true'))
+let containers: Containers
+const onBoth = (command: string): Promise<string[]> => Promise.all(guests.map(guest => containers.sh(guest, command)))
+const serversOn = async (guest: GuestName): Promise<number> =>
+  Number(await containers.sh(guest, 'pgrep -cx httpd || true'))
 
 async function findings(guest: GuestName, options = ''): Promise<string[]> {
-  const { live } = JSON.parse(await lab.sh(guest, `tandem check --live --no-ssh --format json ${options} || true`))
+  const { live } = JSON.parse(
+    await containers.sh(guest, `tandem check --live --no-ssh --format json ${options} || true`),
+  )
   return live.resources.flatMap(({ findings }: { findings: { text: string }[] }) => findings.map(({ text }) => text))
 }
 
 describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: patienceMs }, () => {
   beforeAll(async () => {
-    lab = await openServers(packages, [], false, forEngines)
+    containers = await openServers(packages, [], false, forEngines)
     await onBoth(prepare)
     for (const name of readdirSync(folder).filter(one => one !== 'README.md')) {
       const text = readFileSync(join(folder, name), 'utf8')
-      writeFileSync(join(lab.share, name), adapt(text))
+      writeFileSync(join(containers.share, name), adapt(text))
       await onBoth(`install -D -m 644 /share/${name} ${/^# (\/\S+) on both/.exec(text)![1]}`)
     }
     await onBoth('systemctl daemon-reload')
-    report(await lab.sh('n1', 'docker -v; docker compose version; podman -v'))
+    report(await containers.sh('n1', 'docker -v; docker compose version; podman -v'))
   }, 3 * patienceMs)
 
-  afterAll(() => lab?.close())
+  afterAll(() => containers?.close())
 
   describe('tandem check --live', () => {
     const oneshot = (...lines: string[]): string =>
       ['[Service]', 'Type=oneshot', 'RemainAfterExit=yes', ...lines].join('\n')
     const write = (path: string, text: string): Promise<string> =>
-      lab.sh('n1', `mkdir -p "$(dirname ${path})"; cat >${path} <<'END'\n${text}\nEND\nsystemctl daemon-reload`)
+      containers.sh('n1', `mkdir -p "$(dirname ${path})"; cat >${path} <<'END'\n${text}\nEND\nsystemctl daemon-reload`)
     async function adviceOn(unit: string): Promise<string[]> {
-      await lab.sh(
+      await containers.sh(
         'n1',
         `cp -aT /etc/ha.d /root/ha.d; echo 'alpha ${unit} 10.77.0.101/24/eth0' >/root/ha.d/haresources`,
       )
       return findings('n1', '--config-dir /root/ha.d')
     }
     async function typeCures(texts: readonly string[]): Promise<void> {
-      for (const text of texts) await lab.sh('n1', /type: (.*)/.exec(text)?.[1] ?? 'true')
+      for (const text of texts) await containers.sh('n1', /type: (.*)/.exec(text)?.[1] ?? 'true')
     }
     const untilDown = (unit: string): Promise<unknown> =>
-      expect.poll(() => lab.sh('n1', `systemctl is-active ${unit} || true`)).toMatch(/^(inactive|failed)$/)
+      expect.poll(() => containers.sh('n1', `systemctl is-active ${unit} || true`)).toMatch(/^(inactive|failed)$/)
     const texts = (...parts: string[]) => parts.map(part => expect.stringContaining(part))
 
     test('names a unit that only starts a container, and its restart policy; the cures work', async () => {
-      await lab.sh('n1', 'docker create --name old --restart unless-stopped localhost/app')
+      await containers.sh('n1', 'docker create --name old --restart unless-stopped localhost/app')
       await write('/etc/systemd/system/old.service', oneshot('ExecStart=/usr/bin/docker start old'))
-      await lab.sh('n1', 'systemctl start old')
+      await containers.sh('n1', 'systemctl start old')
       const found = await adviceOn('old')
       expect(found).toEqual(texts('old.service only calls "docker start"', 'the container old (policy unless-stopped)'))
       await typeCures(found)
       expect(await adviceOn('old')).toEqual([])
       await expect.poll(() => serversOn('n1')).toBe(1)
-      await lab.sh('n1', 'docker kill old')
+      await containers.sh('n1', 'docker kill old')
       await untilDown('old')
     })
 
@@ -93,7 +96,7 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
       await write('/srv/blog/blog.yaml', project('restart: always'))
       const start = 'ExecStart=/usr/bin/docker compose -f blog.yaml up -d'
       await write('/etc/systemd/system/blog.service', oneshot('WorkingDirectory=/srv/blog', start))
-      await lab.sh('n1', 'docker compose -f /srv/blog/blog.yaml create')
+      await containers.sh('n1', 'docker compose -f /srv/blog/blog.yaml create')
       const found = await adviceOn('blog')
       expect(found).toEqual(
         texts('blog.service only calls', 'remove its "restart: always"', 'blog-one-1 (policy always)'),
@@ -101,19 +104,19 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
       await write('/srv/blog/blog.yaml', project(''))
       await typeCures(found)
       expect(await adviceOn('blog')).toEqual([])
-      await lab.sh('n1', 'systemctl start blog')
+      await containers.sh('n1', 'systemctl start blog')
       await expect.poll(() => serversOn('n1')).toBe(2)
-      await lab.sh('n1', 'docker kill blog-two-1')
+      await containers.sh('n1', 'docker kill blog-two-1')
       await untilDown('blog')
       expect(await serversOn('n1')).toBe(0)
     })
 
     test('names podman-restart and the section [Install] of a quadlet; the cures work', async () => {
-      await lab.sh('n1', 'podman create --name pod --restart always localhost/app')
+      await containers.sh('n1', 'podman create --name pod --restart always localhost/app')
       await write('/usr/local/sbin/pod', '#!/bin/sh\npodman start pod >/dev/null')
       await write('/etc/systemd/system/pod.service', oneshot('ExecStart=/bin/sh /usr/local/sbin/pod'))
       expect(await adviceOn('pod')).toEqual(texts('pod.service only calls "podman start"'))
-      await lab.sh('n1', 'systemctl enable podman-restart')
+      await containers.sh('n1', 'systemctl enable podman-restart')
       const found = await adviceOn('pod')
       expect(found).toEqual(texts('only calls', 'podman-restart.service starts the container pod (policy always)'))
       await typeCures(found)
@@ -134,11 +137,14 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
       await write('/etc/systemd/system/job.timer', '[Timer]\nOnCalendar=yearly\nOnCalendar=*-07-01\nPersistent=true')
       const isRunAtReturn = async (): Promise<boolean> => {
         const stamp = '/var/lib/systemd/timers/stamp-job.timer'
-        await lab.sh('n1', `systemctl stop job.timer; touch -d '2 years ago' ${stamp}; systemctl start job.timer`)
-        return (await lab.sh('n1', 'systemctl show --value -p LastTriggerUSec job.timer')) !== ''
+        await containers.sh(
+          'n1',
+          `systemctl stop job.timer; touch -d '2 years ago' ${stamp}; systemctl start job.timer`,
+        )
+        return (await containers.sh('n1', 'systemctl show --value -p LastTriggerUSec job.timer')) !== ''
       }
       expect(await isRunAtReturn()).toBe(true)
-      await expect.poll(() => lab.sh('n1', 'cat /run/job || true')).toBe('run')
+      await expect.poll(() => containers.sh('n1', 'cat /run/job || true')).toBe('run')
       const found = await adviceOn('job.timer')
       expect(found).toEqual(texts('job.timer has Persistent=true'))
       await typeCures(found)
@@ -149,8 +155,8 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
     test('names the UDP ports of a service that are open on all addresses', async () => {
       const binds = [`53`, `54, '127.0.0.1'`, `40000`].map(to => `dgram.createSocket('udp4').bind(${to})`)
       await write('/etc/systemd/system/dns.service', `[Service]\nExecStart=/usr/bin/node -e "${binds.join('; ')}"`)
-      await lab.sh('n1', 'systemctl start dns')
-      await expect.poll(() => lab.sh('n1', 'ss -uln')).toContain(':40000')
+      await containers.sh('n1', 'systemctl start dns')
+      await expect.poll(() => containers.sh('n1', 'ss -uln')).toContain(':40000')
       expect(await adviceOn('dns')).toEqual(texts('dns.service listens on all addresses at UDP port 53, so'))
     })
   })
@@ -158,14 +164,14 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
   describe('the recipe', () => {
     const pageAt = (port: number): Promise<string> => {
       const get = `exec 3<>/dev/tcp/10.77.0.100/${port}; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; tail -n 1 <&3`
-      return run(inNetwork(lab.lan, ['timeout', '2', 'bash', '--norc', '-c', get])).catch(() => '')
+      return run(inNetwork(containers.lan, ['timeout', '2', 'bash', '--norc', '-c', get])).catch(() => '')
     }
 
     /** Returns the node that serves the client at each port, when it has all four containers. */
     function untilServed(among = guests): Promise<GuestName> {
       return until('three pages', 120_000, async () => {
         // Docker would drop the packets for Podman.
-        await Promise.all(among.map(guest => lab.sh(guest, 'iptables -P FORWARD ACCEPT')))
+        await Promise.all(among.map(guest => containers.sh(guest, 'iptables -P FORWARD ACCEPT')))
         const pages = await Promise.all([8080, 8081, 8082].map(pageAt))
         const active = among.find(guest => pages.every(page => page.trim() === hostnames[guest]))
         return active !== undefined && (await serversOn(active)) === 4 && active
@@ -176,7 +182,7 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
 
     /** Looks at the next node first, so that a move between the two looks cannot seem an overlap. */
     async function moveAway(from: GuestName): Promise<void> {
-      const moved = lab.sh(from, `tandem move apps --to ${hostnames[other(from)]}`)
+      const moved = containers.sh(from, `tandem move apps --to ${hostnames[other(from)]}`)
       await until('the first container on the next node', 120_000, async () => (await serversOn(other(from))) > 0, 50)
       expect(await serversOn(from)).toBe(0)
       await moved
@@ -188,7 +194,7 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
     beforeEach(async ({ onTestFailed }) => {
       onTestFailed(async () => {
         const command = 'tandem status; journalctl -n 60 -u tandemd -u web -u shop -u wiki | cut -c8-260'
-        for (const guest of guests) report(`--- ${guest}\n${await lab.sh(guest, command)}`)
+        for (const guest of guests) report(`--- ${guest}\n${await containers.sh(guest, command)}`)
       })
       active = await untilServed()
       await untilWell()
@@ -198,23 +204,23 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
       for (const guest of guests) expect(await findings(guest)).toEqual([])
       await moveAway(active)
       const asCron = 'env -i PATH=/usr/bin:/bin /usr/sbin/tandem status apps --here 2>&1; echo $?'
-      expect([await lab.sh(active, asCron), await lab.sh(other(active), asCron)]).toEqual(['7', '0'])
+      expect([await containers.sh(active, asCron), await containers.sh(other(active), asCron)]).toEqual(['7', '0'])
     })
 
     test.each(['docker stop web', 'docker kill shop-back-1', 'podman stop wiki'])('notices "%s"', async command => {
-      await lab.sh(active, command)
+      await containers.sh(active, command)
       expect(await serversOn(active)).toBeLessThan(4)
       await untilServed([active])
     })
 
     test('moves while Docker hangs, and only after the end of its containers', async () => {
-      await lab.sh(
+      await containers.sh(
         active,
         `cd /etc/systemd/system; sed -i 's/^TimeoutStopSec=.*/TimeoutStopSec=3/' web.service shop.service
         systemctl daemon-reload; systemctl kill --kill-whom=main -s STOP docker`,
       )
       await moveAway(active)
-      await lab.sh(active, 'systemctl kill --kill-whom=main -s CONT docker')
+      await containers.sh(active, 'systemctl kill --kill-whom=main -s CONT docker')
     })
   })
 })

@@ -9,7 +9,7 @@ import { authkeys } from '../changes/migrate/heartbeat.ts'
 import { adapt } from '../docs/terminal.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { guests } from '../lab/laboratory.ts'
+import { guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
 import type { Containers } from './containers.ts'
 import { forRecipes } from './debian.ts'
@@ -38,15 +38,15 @@ describe('each command prints its sample', {
   ...needs(...forRecipes, 'systemd-container'),
   timeout: 3 * patienceMs,
 }, () => {
-  let lab: Containers
-  const onBoth = (script: string) => Promise.all(guests.map(guest => lab.sh(guest, `set -e; ${script}`)))
+  let containers: Containers
+  const onBoth = (script: string) => Promise.all(guests.map(guest => containers.sh(guest, `set -e; ${script}`)))
   const untilOnBoth = (script: string, ...outputs: string[]) =>
     expect.poll(() => onBoth(script), patiently).toEqual(outputs)
 
   /** Only alpha has the address and answers a client, and only this manager runs. */
   async function untilServedWith(manager: string): Promise<void> {
     const client = ['curl', '-fsS', '--noproxy', '*', '--max-time', '2', 'http://10.77.0.100/']
-    await expect.poll(() => run(inNetwork(lab.lan, client)), patiently).toContain('alpha')
+    await expect.poll(() => run(inNetwork(containers.lan, client)), patiently).toContain('alpha')
     await untilOnBoth('ip -o addr show to 10.77.0.100 | wc -l', '1', '0')
     const managers = 'for unit in heartbeat keepalived tandemd; do ! systemctl -q is-active $unit || echo $unit; done'
     expect(await onBoth(managers)).toEqual([manager, manager])
@@ -54,22 +54,22 @@ describe('each command prints its sample', {
 
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail')
-      for (const guest of guests) report(await lab?.sh(guest, 'journalctl -n 60 | cut -c8-260').catch(String))
-    await lab?.close()
+      for (const guest of guests) report(await containers?.sh(guest, 'journalctl -n 60 | cut -c8-260').catch(String))
+    await containers?.close()
   })
 
   test('from-keepalived.md, with the keepalived.conf that it shows', async () => {
     const path = 'docs/getting-started/from-keepalived.md'
     const [conf] = /^ {4}vrrp_script.*?\n\n/ms.exec(readFileSync(path, 'utf8'))!
-    lab = await openServers(['keepalived', 'curl'])
-    writeFileSync(join(lab.share, 'alpha.conf'), adapt(conf))
-    writeFileSync(join(lab.share, 'beta.conf'), adapt(conf).replace('priority 150', 'priority 100'))
+    containers = await openServers(['keepalived', 'curl'])
+    writeFileSync(join(containers.share, 'alpha.conf'), adapt(conf))
+    writeFileSync(join(containers.share, 'beta.conf'), adapt(conf).replace('priority 150', 'priority 100'))
     await onBoth(`${webServer}; cp /share/$(uname -n).conf /etc/keepalived/keepalived.conf`)
     await untilOnBoth('curl -fs http://127.0.0.1/health', 'alpha', 'beta')
     await onBoth('systemctl enable --now keepalived')
     await untilServedWith('keepalived')
 
-    const page = pageOn(lab, path)
+    const page = pageOn(containers, path)
     await page.play('alpha# apt install')
     await page.play('alpha# tandem migrate')
     await page.until('alpha# tandem status')
@@ -81,19 +81,19 @@ describe('each command prints its sample', {
   })
 
   test('from-heartbeat.md', async () => {
-    lab = await openServers(['heartbeat', 'apache2'])
+    containers = await openServers(['heartbeat', 'apache2'])
     for (const [name, text] of Object.entries(heartbeatFiles)) {
-      writeFileSync(join(lab.share, name), text)
+      writeFileSync(join(containers.share, name), text)
       await onBoth(`install -m ${name === 'authkeys' ? 600 : 644} /share/${name} /etc/ha.d`)
     }
     await onBoth('uname -n >/var/www/html/index.html; systemctl disable --now apache2')
     await onBoth('systemctl enable heartbeat; systemctl reset-failed; systemctl restart heartbeat')
     await untilServedWith('heartbeat')
     await untilOnBoth('cl_status rscstatus | grep -cE "^(all|local|none)$"', '1', '1')
-    const apacheProcess = () => lab.sh('n1', 'systemctl show -p MainPID apache2')
+    const apacheProcess = () => containers.sh('n1', 'systemctl show -p MainPID apache2')
     const before = await apacheProcess()
 
-    const page = pageOn(lab, 'docs/getting-started/from-heartbeat.md')
+    const page = pageOn(containers, 'docs/getting-started/from-heartbeat.md')
     for (const host of ['alpha', 'beta']) await page.play(`${host}# apt install`)
     const printed = await page.play('alpha# tandem migrate')
     await page.until('alpha# tandem status')
@@ -108,10 +108,10 @@ describe('each command prints its sample', {
   })
 
   test('the recipe address-only', async () => {
-    lab = await openServers(['keepalived', 'curl']) // this system is made already; keepalived has no file, and does not run
+    containers = await openServers(['keepalived', 'curl']) // this system is made already; keepalived has no file, and does not run
     await onBoth(webServer)
-    await lab.sh('n1', 'dpkg --install /share/tandem_*.deb')
-    const page = pageOn(lab, 'etc-examples/address-only/README.md')
+    await containers.sh('n1', 'dpkg --install /share/tandem_*.deb')
+    const page = pageOn(containers, 'etc-examples/address-only/README.md')
     await page.play('alpha# tandem setup')
     await page.play('alpha# tandem drill')
     await untilServedWith('tandemd')

@@ -3,7 +3,7 @@
  * must not wait for it in turn.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type GuestName, other } from '../lab/laboratory.ts'
+import { type GuestName, other } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
 import { forRecipes } from './debian.ts'
 import { patienceMs } from './site.ts'
@@ -39,14 +39,15 @@ describe('while a unit has a job', { ...needs(...forRecipes, 'systemd-container'
     await site?.close()
   })
 
-  const stateOf = (host: GuestName, unit: string) => site.lab.sh(host, `systemctl show --value -p ActiveState ${unit}`)
+  const stateOf = (host: GuestName, unit: string) =>
+    site.containers.sh(host, `systemctl show --value -p ActiveState ${unit}`)
 
   /** Returns the node whose start has met the order. */
   async function orderDuringStart(verb: string, line: string): Promise<GuestName> {
     const heir = other(await site.begin(4))
-    await site.lab.sh(heir, `${addSlowUnit(line)}; systemd-run --quiet tandem takeover`)
+    await site.containers.sh(heir, `${addSlowUnit(line)}; systemd-run --quiet tandem takeover`)
     await expect.poll(() => stateOf(heir, 'slow'), soon).toBe('activating')
-    await site.lab.sh(heir, `systemctl --no-block ${verb} tandemd; sleep 3; touch /run/go`)
+    await site.containers.sh(heir, `systemctl --no-block ${verb} tandemd; sleep 3; touch /run/go`)
     return heir
   }
 
@@ -60,22 +61,25 @@ describe('while a unit has a job', { ...needs(...forRecipes, 'systemd-container'
     await site.holders.untilOnly(other(leaver), asked)
     // The slow start was not interrupted, and no job is left that would start the service a second time.
     await expect
-      .poll(() => site.lab.sh(leaver, 'ls /run/finished; systemctl list-jobs --no-legend'), soon)
+      .poll(() => site.containers.sh(leaver, 'ls /run/finished; systemctl list-jobs --no-legend'), soon)
       .toBe('/run/finished')
-    expect(await site.lab.sh(leaver, 'systemctl show --value -p ActiveEnterTimestampMonotonic shop')).toBe('0')
-    await site.lab.sh(leaver, 'systemctl start tandemd')
-    await expect.poll(() => site.lab.sh(leaver, 'tandem status || :'), soon).toContain('all well')
+    expect(await site.containers.sh(leaver, 'systemctl show --value -p ActiveEnterTimestampMonotonic shop')).toBe('0')
+    await site.containers.sh(leaver, 'systemctl start tandemd')
+    await expect.poll(() => site.containers.sh(leaver, 'tandem status || :'), soon).toContain('all well')
   })
 
   test('a stop of tandemd lets the stop of the unit go on, in the usual order', async () => {
     const leaver = await site.begin(4)
-    await site.lab.sh(leaver, startSlowClient)
-    await site.lab.sh(other(leaver), 'systemd-run --quiet tandem takeover')
+    await site.containers.sh(leaver, startSlowClient)
+    await site.containers.sh(other(leaver), 'systemd-run --quiet tandem takeover')
     await expect.poll(() => stateOf(leaver, 'client'), soon).toBe('deactivating')
     // Long enough for Tandem to look at the jobs while `client` still stops.
-    await site.lab.sh(leaver, 'systemctl --no-block stop tandemd; sleep 7; touch /run/go')
+    await site.containers.sh(leaver, 'systemctl --no-block stop tandemd; sleep 7; touch /run/go')
     await expect.poll(() => stateOf(other(leaver), 'shop'), soon).toBe('active')
-    expect([await stateOf(leaver, 'shop'), await site.lab.sh(leaver, 'cat /run/seen')]).toEqual(['inactive', 'active'])
+    expect([await stateOf(leaver, 'shop'), await site.containers.sh(leaver, 'cat /run/seen')]).toEqual([
+      'inactive',
+      'active',
+    ])
     await expect.poll(() => stateOf(leaver, 'tandemd'), soon).toBe('inactive')
   })
 

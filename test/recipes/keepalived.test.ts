@@ -14,23 +14,23 @@ describe(
   { ...needs(...forRecipes, 'systemd-container'), timeout: 600_000 },
   () =>
     keepalivedScenes(async () => {
-      const lab = await openContainers(debianWith(['keepalived']))
+      const containers = await openContainers(debianWith(['keepalived']))
       const names = ['n1', 'n2'] as const
       const site: Site = {
         names,
         hasSystemd: true,
-        lan: lab.lan,
-        places: [lab.places.n1, lab.places.n2],
-        sh: (side, script) => lab.sh(names[side], `set -e; ${script}`),
+        lan: containers.lan,
+        places: [containers.places.n1, containers.places.n2],
+        sh: (side, script) => containers.sh(names[side], `set -e; ${script}`),
       }
       try {
-        copyFileSync(inject('deb'), join(lab.share, 'tandem.deb'))
+        copyFileSync(inject('deb'), join(containers.share, 'tandem.deb'))
         await onBoth(site, `sed -i '/^127.0.1.1/d' /etc/hosts; printf '10.77.0.1 n1\\n10.77.0.2 n2\\n' >>/etc/hosts`)
-        await lab.sh('n1', 'dpkg --install /share/tandem.deb') // the first change brings it to n2
-        report(await lab.sh('n1', 'keepalived -v 2>&1 | head -n 1; systemctl --version | head -n 1; node -v'))
-        return [site, () => lab.close()]
+        await containers.sh('n1', 'dpkg --install /share/tandem.deb') // the first change brings it to n2
+        report(await containers.sh('n1', 'keepalived -v 2>&1 | head -n 1; systemctl --version | head -n 1; node -v'))
+        return [site, () => containers.close()]
       } catch (error) {
-        await lab.close()
+        await containers.close()
         throw error
       }
     }),

@@ -1,6 +1,6 @@
 /** The recipe `nfs-drbd` on two virtual machines. A third one has mounted the export, and writes to a file that it has locked. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type GuestName, type Laboratory, other } from '../lab/laboratory.ts'
+import { type GuestName, type Lab, other } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { needs } from '../needs.ts'
 import { endAtFirstFailure } from '../suite.ts'
@@ -38,7 +38,7 @@ for (my $n = 1; ; $n++) {
 const record = (nth: number): string => `${String(nth).padStart(9, '0')}\n`.repeat(100)
 
 describe('the recipe nfs-drbd', { ...needs(...forRecipes), timeout: roundLimitMs }, () => {
-  let lab: Laboratory
+  let lab: Lab
   const writer = newWriter()
 
   beforeAll(async () => {

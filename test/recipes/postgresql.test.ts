@@ -1,6 +1,6 @@
 /** The recipe `postgresql-drbd` on two virtual machines, while a client inserts rows. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type GuestName, type Laboratory, other } from '../lab/laboratory.ts'
+import { type GuestName, type Lab, other } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { needs } from '../needs.ts'
 import { endAtFirstFailure } from '../suite.ts'
@@ -35,7 +35,7 @@ const inserts = `while :; do
 done`
 
 describe('the recipe postgresql-drbd', { ...needs(...forRecipes), timeout: roundLimitMs }, () => {
-  let lab: Laboratory
+  let lab: Lab
   const writer = newWriter()
 
   beforeAll(async () => {

@@ -1,7 +1,7 @@
 /** A recipe of etc-examples/, with the values of the virtual machines in the places that its README names. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { guests, type Machine } from '../lab/laboratory.ts'
+import { guests, type Machine } from '../lab/lab.ts'
 import { suite } from './debian.ts'
 
 export interface Step {

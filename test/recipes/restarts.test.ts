@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { holdersIn, silences, unanswered } from '../hosts/holders.ts'
 import { sleep } from '../hosts/shell.ts'
-import { other } from '../lab/laboratory.ts'
+import { other } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
 import { rounds } from '../size.ts'
 import { forRecipes } from './debian.ts'
@@ -44,7 +44,7 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
       }, patienceMs)
 
       test.each(commands)('"%s" costs no answer, stops no service and moves nothing', async command => {
-        const { lab, holders } = site
+        const { containers, holders } = site
         const active = await site.untilWell()
         const shop = await site.runOfShop(active)
         const beganMs = await holders.untilOnly(active, asked)
@@ -52,7 +52,7 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
           const endLoops = startBusyLoops(
             round % 2 === (commands.indexOf(command) & 1) && rounds({ short: 0, long: 1 }) ? 4 : 0,
           )
-          await lab.sh(active, command)
+          await containers.sh(active, command)
           await sleep(1_500) // longer than the shortest lease
           await site.untilWell()
           endLoops()
@@ -64,7 +64,10 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
             answeredByOther: seen.filter(round => holdersIn(round).includes(other(active))).length,
             shop: await site.runOfShop(active),
             // Each is in its own unit, so that the next restart reaches it.
-            leases: await lab.sh(active, 'grep -o "[^/]*$" /proc/$(cat /run/tandem/lease.pid)/cgroup | tail -n 1'),
+            leases: await containers.sh(
+              active,
+              'grep -o "[^/]*$" /proc/$(cat /run/tandem/lease.pid)/cgroup | tail -n 1',
+            ),
           },
           silences(seen, active).join(', '),
         ).toEqual({ unanswered: 0, answeredByOther: 0, shop, leases: 'tandem-lease.service' })
@@ -81,13 +84,13 @@ describe('restarts', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 
     [
       'systemd reloads just after such a snapshot, and so forgets the time that it has granted',
       2,
-      (host: Host) => site.pause(host, 3).then(() => site.lab.sh(host, 'systemctl daemon-reexec')),
+      (host: Host) => site.pause(host, 3).then(() => site.containers.sh(host, 'systemctl daemon-reexec')),
     ],
-    ['it hangs', 0, (host: Host) => site.lab.sh(host, hang)],
+    ['it hangs', 0, (host: Host) => site.containers.sh(host, hang)],
   ])('systemd restarts tandem-beat, and clients notice nothing: %s', async (_, late, trouble) => {
     const active = await site.begin(10)
     await site.delayStarts(active, late)
-    const beat = () => site.lab.sh(active, 'systemctl show -p InvocationID tandem-beat')
+    const beat = () => site.containers.sh(active, 'systemctl show -p InvocationID tandem-beat')
     const [shop, formerBeat] = [await site.runOfShop(active), await beat()]
     const beganMs = await site.holders.untilOnly(active, asked)
     await trouble(active)

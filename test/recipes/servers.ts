@@ -4,7 +4,7 @@ import { basename, join } from 'node:path'
 import { inject } from 'vitest'
 import type { Page } from '../docs/page.ts'
 import { type PromptAnswers, pageAtTerminal } from '../docs/terminal.ts'
-import { guests } from '../lab/laboratory.ts'
+import { guests } from '../lab/lab.ts'
 import { type Containers, type Extras, type Host, openContainers } from './containers.ts'
 import { debianWith } from './debian.ts'
 
@@ -25,13 +25,13 @@ export async function openServers(
   extras: Extras = {},
 ): Promise<Containers> {
   const names = hasThird ? { ...hostnames, n3: 'gamma' } : hostnames
-  const lab = await openContainers(debianWith(packages, cached), names, extras)
+  const containers = await openContainers(debianWith(packages, cached), names, extras)
   try {
-    copyFileSync(inject('deb'), join(lab.share, basename(inject('deb'))))
-    for (const host of Object.keys(names)) await lab.sh(host as Host, prepare(Object.values(names)))
-    return lab
+    copyFileSync(inject('deb'), join(containers.share, basename(inject('deb'))))
+    for (const host of Object.keys(names)) await containers.sh(host as Host, prepare(Object.values(names)))
+    return containers
   } catch (error) {
-    await lab.close()
+    await containers.close()
     throw error
   }
 }
@@ -41,7 +41,7 @@ const answers: PromptAnswers = [
   [/^(Services \[none\]|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
 ]
 
-export function pageOn(lab: Containers, path: string): Page {
+export function pageOn(containers: Containers, path: string): Page {
   const guestOf = (host: string) => guests.find(guest => hostnames[guest] === host)!
-  return pageAtTerminal(path, host => [...lab.enter(guestOf(host)), 'env', '--chdir=/share'], answers)
+  return pageAtTerminal(path, host => [...containers.enter(guestOf(host)), 'env', '--chdir=/share'], answers)
 }

@@ -2,7 +2,7 @@
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { typeAtTerminal } from '../docs/terminal.ts'
-import type { GuestName } from '../lab/laboratory.ts'
+import type { GuestName } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { getProduct } from '../mysql/products.ts'
 import { needs } from '../needs.ts'
@@ -39,11 +39,11 @@ describe('tandem setup --database', {
   ...needs('root', 'mmdebstrap', 'systemd-container'),
   timeout: roundLimitMs,
 }, () => {
-  let lab: Containers
+  let containers: Containers
   let rows = 20_000
-  const sql = (host: GuestName, text: string) => lab.sh(host, `mariadb -NBe "${text}"`)
+  const sql = (host: GuestName, text: string) => containers.sh(host, `mariadb -NBe "${text}"`)
   const type = async (line: string) => {
-    const [file, ...words] = lab.enter('n1')
+    const [file, ...words] = containers.enter('n1')
     const { exitCode, all } = await execa(file!, [...words, 'sh', '-c', line], {
       reject: false,
       all: true,
@@ -51,14 +51,14 @@ describe('tandem setup --database', {
     })
     return { code: exitCode, said: all }
   }
-  const asClient = (text: string) => lab.sh('n1', `mariadb -NB -h 127.0.0.1 -u app -psecret -e "${text}"`)
+  const asClient = (text: string) => containers.sh('n1', `mariadb -NB -h 127.0.0.1 -u app -psecret -e "${text}"`)
   const expectToWrite = async () => {
     expect(await asClient('INSERT INTO shop.orders VALUES (); SELECT COUNT(*) FROM shop.orders')).toBe(`${++rows}`)
   }
 
   beforeAll(async () => {
-    lab = await openServers([], ['mariadb-server'])
-    await lab.sh(
+    containers = await openServers([], ['mariadb-server'])
+    await containers.sh(
       'n1',
       'dpkg --install /share/tandem_*.deb && DEBIAN_FRONTEND=noninteractive apt-get -qy install mariadb-server',
     )
@@ -70,29 +70,29 @@ describe('tandem setup --database', {
     await sql('n1', `GRANT ALL ON *.* TO boss@'%' IDENTIFIED BY 'secret'`)
     // As on a server that was installed long ago.
     await sql('n1', `GRANT ALL ON *.* TO 'debian-sys-maint'@localhost IDENTIFIED BY 'old'`)
-    await lab.sh('n1', `printf '[client]\\nuser = debian-sys-maint\\npassword = old\\n' >/etc/mysql/debian.cnf`)
-    await lab.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
+    await containers.sh('n1', `printf '[client]\\nuser = debian-sys-maint\\npassword = old\\n' >/etc/mysql/debian.cnf`)
+    await containers.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
   }, roundLimitMs)
   endAtFirstFailure(
     async () => void report((await type('tandem status; journalctl -n 40 -u tandemd -u mariadb')).said),
     patienceMs,
   )
-  afterAll(() => lab?.close())
+  afterAll(() => containers?.close())
 
   const breaker = (step: string, way: (typeof ways)[number]) =>
     breakOff(
       {
         start: (line, onOutput) => {
-          const [file, ...words] = lab.enter('n1')
+          const [file, ...words] = containers.enter('n1')
           const child = execa(file!, [...words, 'sh', '-c', line], { reject: false, stdin: 'ignore' })
           child.stdout.on('data', data => onOutput(String(data)))
           return child.then(({ exitCode }) => exitCode)
         },
-        sh: (host, line) => lab.sh(host, line),
-        off: host => lab.crash(host),
+        sh: (host, line) => containers.sh(host, line),
+        off: host => containers.crash(host),
         on: async host => {
-          await lab.boot(host)
-          await lab.sh(host, 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
+          await containers.boot(host)
+          await containers.sh(host, 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
         },
       },
       `${command} --round-floats`,
@@ -109,7 +109,7 @@ describe('tandem setup --database', {
   })
 
   test('refuses a second server with a database of its own, also with --yes', async () => {
-    await lab.sh('n2', 'systemctl start mariadb') // the undo has stopped it
+    await containers.sh('n2', 'systemctl start mariadb') // the undo has stopped it
     await sql('n2', 'CREATE DATABASE wiki')
     expect(await type(command)).toMatchObject({
       code: 4,
@@ -141,9 +141,9 @@ describe('tandem setup --database', {
       /binlog-do-db=shop/,
     ],
   ] as const)('refuses %s, with which the copy would fail or lack rows', async ([, cause, cure, why]) => {
-    await lab.sh('n1', cause)
+    await containers.sh('n1', cause)
     expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(why) })
-    await lab.sh('n1', cure)
+    await containers.sh('n1', cure)
   })
 
   test('refuses numbers that a dump would round', async () => {
@@ -165,18 +165,21 @@ describe('tandem setup --database', {
 
   test('the command finishes the pair, but moves nothing while an account can write to a read-only server', async () => {
     const write = `mariadb -h 127.0.0.1 -u boss -psecret -e 'INSERT INTO shop.sizes VALUES (1)'`
-    await lab.sh('n1', `systemd-run --unit boss sh -c "while sleep 0.2; do ${write} && echo >>/run/confirmed; done"`)
+    await containers.sh(
+      'n1',
+      `systemd-run --unit boss sh -c "while sleep 0.2; do ${write} && echo >>/run/confirmed; done"`,
+    )
     const { code, said } = await type(`${command} --round-floats --prove`)
-    await lab.sh('n1', 'systemctl stop boss')
+    await containers.sh('n1', 'systemctl stop boss')
     report(said)
-    const stored = await lab.sh(
+    const stored = await containers.sh(
       'n2',
       `mariadb -NB -h 10.77.0.100 -u boss -psecret -e 'SELECT COUNT(*) - 1 FROM shop.sizes'`,
     )
-    expect(Number(stored)).toBeGreaterThanOrEqual(Number(await lab.sh('n1', 'wc -l </run/confirmed')))
+    expect(Number(stored)).toBeGreaterThanOrEqual(Number(await containers.sh('n1', 'wc -l </run/confirmed')))
     expect([code, said]).toEqual([1, expect.stringMatching(/was not moved: besides root, boss@% can write/)])
     expect((await type('tandem status')).said).toContain('boss@%')
-    await lab.sh('n1', `mariadb <<'END'\n${/REVOKE .*;/.exec(said)![0]}\nEND`)
+    await containers.sh('n1', `mariadb <<'END'\n${/REVOKE .*;/.exec(said)![0]}\nEND`)
   })
 
   test('its drill loses no write', async () => {
@@ -189,11 +192,11 @@ describe('tandem setup --database', {
     await until('the last row on beta', patienceMs, async () => (await onBeta()) === `${rows}\t77\t1`)
     expect(await sql('n1', `SHOW STATUS LIKE 'Rpl_semi_sync_master_status'`)).toMatch(/ON$/)
     expect(await sql('n2', `SHOW DATABASES LIKE 'tandem%'`)).toBe('')
-    expect(await lab.sh('n2', 'stat -c %a /etc/ha.d/database.cnf')).toBe('600')
-    expect(await lab.sh('n2', `mariadb --defaults-file=/etc/mysql/debian.cnf -NBe 'SELECT USER()'`)).toMatch(
+    expect(await containers.sh('n2', 'stat -c %a /etc/ha.d/database.cnf')).toBe('600')
+    expect(await containers.sh('n2', `mariadb --defaults-file=/etc/mysql/debian.cnf -NBe 'SELECT USER()'`)).toMatch(
       /^debian-sys-maint@/,
     )
-    expect(await lab.sh('n2', 'cat /etc/mysql/debian.cnf.old')).not.toContain('password = old')
+    expect(await containers.sh('n2', 'cat /etc/mysql/debian.cnf.old')).not.toContain('password = old')
   })
 })
 
@@ -201,25 +204,25 @@ test('tandem setup --database --witness makes a pair of guests without a watchdo
   ...needs('root', 'mmdebstrap', 'systemd-container'),
   timeout: roundLimitMs,
 }, async ({ onTestFinished }) => {
-  const lab = await openServers([], ['mariadb-server'], true)
-  onTestFinished(() => lab.close())
-  await lab.sh(
+  const containers = await openServers([], ['mariadb-server'], true)
+  onTestFinished(() => containers.close())
+  await containers.sh(
     'n1',
     'dpkg --install /share/tandem_*.deb && DEBIAN_FRONTEND=noninteractive apt-get -qy install mariadb-server',
   )
-  await lab.sh(
+  await containers.sh(
     'n1',
     `mariadb -e "CREATE DATABASE shop; CREATE TABLE shop.orders (id SERIAL); GRANT ALL ON shop.* TO app IDENTIFIED BY 'secret'"`,
   )
-  const said = await lab.sh('n1', `${command.replace('--person-decides', '--witness gamma')} --prove 2>&1`)
+  const said = await containers.sh('n1', `${command.replace('--person-decides', '--witness gamma')} --prove 2>&1`)
   report(said)
   expect(said).toMatch(/after 6 s of silence.*none is missing.*all well/s)
-  expect(await lab.sh('n3', 'grep -o "^deadtime [0-9]*" /etc/ha.d/ha.cf')).toBe('deadtime 6')
-  expect(await lab.sh('n2', 'tandem check 2>&1')).not.toMatch(/HA16|no fencing/)
+  expect(await containers.sh('n3', 'grep -o "^deadtime [0-9]*" /etc/ha.d/ha.cf')).toBe('deadtime 6')
+  expect(await containers.sh('n2', 'tandem check 2>&1')).not.toMatch(/HA16|no fencing/)
   const asClient = (text: string) =>
-    lab.sh('n2', `mariadb -NB --connect-timeout 1 -h 10.77.0.100 -u app -psecret -e "${text}"`)
+    containers.sh('n2', `mariadb -NB --connect-timeout 1 -h 10.77.0.100 -u app -psecret -e "${text}"`)
   await asClient('INSERT INTO shop.orders VALUES (7)')
-  await lab.crash('n1')
+  await containers.crash('n1')
   const rows = () => asClient('REPLACE INTO shop.orders VALUES (8); SELECT GROUP_CONCAT(id) FROM shop.orders')
   await expect.poll(rows, { timeout: patienceMs, interval: 500 }).toBe('7,8')
 })
@@ -233,18 +236,18 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
 }, async ({ onTestFinished }) => {
   const product = getProduct('mysql-8.4')
   if (typeof product === 'string') throw new Error(product)
-  const lab = await openServers([], ['mariadb-server'])
-  onTestFinished(() => lab.close())
-  await execa('cp', ['-a', product.home!, `${lab.share}/mysql`])
+  const containers = await openServers([], ['mariadb-server'])
+  onTestFinished(() => containers.close())
+  await execa('cp', ['-a', product.home!, `${containers.share}/mysql`])
   const fill = (name: string) =>
     `mysql -e "CREATE DATABASE ${name}; CREATE TABLE ${name}.old (i SERIAL); INSERT INTO ${name}.old VALUES (7)"`
   await Promise.all([
-    lab.sh('n1', `${installMysql}; ${fill('shop')}`),
-    lab.sh('n2', `${installMysql}; ${fill('wiki')}`),
+    containers.sh('n1', `${installMysql}; ${fill('shop')}`),
+    containers.sh('n2', `${installMysql}; ${fill('wiki')}`),
   ])
-  await expect(lab.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
+  await expect(containers.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
   const { output: said } = await typeAtTerminal(
-    lab.enter('n1'),
+    containers.enter('n1'),
     'tandem setup beta --database --erase beta=databases',
     [
       [/^Service address/, '10.77.0.100'],
@@ -255,5 +258,5 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
   )
   report(said)
   expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing.*all well/s)
-  expect(await lab.sh('n2', `mysql -NBe "SELECT i FROM shop.old; SHOW DATABASES LIKE 'wiki'"`)).toBe('7')
+  expect(await containers.sh('n2', `mysql -NBe "SELECT i FROM shop.old; SHOW DATABASES LIKE 'wiki'"`)).toBe('7')
 })

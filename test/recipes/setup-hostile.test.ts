@@ -2,7 +2,7 @@
 import { copyFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
-import { type GuestName, guests } from '../lab/laboratory.ts'
+import { type GuestName, guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
 import { history, packageOf } from '../released/releases.ts'
 import { seeded } from '../seed.ts'

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, inject, test } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
-import { type GuestName, guests, type Laboratory, type Machine, openLaboratory } from '../lab/laboratory.ts'
+import { type GuestName, guests, type Lab, type Machine, openLab } from '../lab/lab.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { needs } from '../needs.ts'
 import { breakOff, ways } from './breakOff.ts'
@@ -23,7 +23,7 @@ const switches = '--fence n1=10.77.0.201 --fence n2=10.77.0.202 --fence-user ha 
 const limitMs = 3_600_000
 
 describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
-  let lab: Laboratory
+  let lab: Lab
 
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail') await printDiagnosis(lab)
@@ -32,7 +32,7 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
 
   /** The machines cannot reach the archive, so each has the package of Tandem already. */
   async function boot(packages: readonly string[], hasClient = false) {
-    lab = await openLaboratory(labFolder, {
+    lab = await openLab(labFolder, {
       root: debianWith(packages),
       disk: '256M',
       memoryMb: 1_024,

@@ -1,7 +1,7 @@
 /** Virtual machines with the package of Tandem that follow a recipe, and what can happen to them afterwards. */
 import { expect, inject } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
-import { type GuestName, guests, type Laboratory, openLaboratory, other } from '../lab/laboratory.ts'
+import { type GuestName, guests, type Lab, openLab, other } from '../lab/lab.ts'
 import { statusOf, until } from '../lab/pair.ts'
 import { installed } from '../lab/protection.ts'
 import { labFolder } from '../machines/folder.mjs'
@@ -26,13 +26,13 @@ export const numbers = (short: number, long: number): number[] =>
 
 export const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`
 
-export function bootFor({ packages, steps }: Recipe): Promise<Laboratory> {
+export function bootFor({ packages, steps }: Recipe): Promise<Lab> {
   const hasClient = steps.some(({ on }) => on.includes('client'))
-  return openLaboratory(labFolder, { root: debianWith(packages), disk: '256M', diskFolder: diskFolder(), hasClient })
+  return openLab(labFolder, { root: debianWith(packages), disk: '256M', diskFolder: diskFolder(), hasClient })
 }
 
 /** Installs Tandem, and types the commands of the README. */
-export async function follow(lab: Laboratory, { files, steps }: Recipe): Promise<void> {
+export async function follow(lab: Lab, { files, steps }: Recipe): Promise<void> {
   expect(await lab.startBoards(() => undefined)).toBe(true)
   await Promise.all(
     guests.map(async guest => {
@@ -56,7 +56,7 @@ export async function follow(lab: Laboratory, { files, steps }: Recipe): Promise
 }
 
 /** Waits until both nodes report no problem, the group runs, and both disks are up to date. Returns the active node. */
-export function untilWell(lab: Laboratory): Promise<GuestName> {
+export function untilWell(lab: Lab): Promise<GuestName> {
   const activeIfWell = async (): Promise<GuestName | undefined> => {
     const seen: (string | undefined)[] = []
     for (const guest of guests) {
@@ -73,7 +73,7 @@ export function untilWell(lab: Laboratory): Promise<GuestName> {
 }
 
 /** Neither `status` nor `check --live` has anything to say against the recipe, on either node. */
-export async function expectNoWarning(lab: Laboratory): Promise<void> {
+export async function expectNoWarning(lab: Lab): Promise<void> {
   await untilWell(lab)
   await Promise.all(
     guests.map(async guest => {
@@ -84,7 +84,7 @@ export async function expectNoWarning(lab: Laboratory): Promise<void> {
 }
 
 /** Returns the node that has the group afterwards. */
-export async function move(lab: Laboratory, group: string): Promise<GuestName> {
+export async function move(lab: Lab, group: string): Promise<GuestName> {
   const from = await untilWell(lab)
   await lab.sh(from, `tandem move ${group} --to ${other(from)}`, patienceMs)
   expect(await untilWell(lab)).toBe(other(from))
@@ -92,13 +92,13 @@ export async function move(lab: Laboratory, group: string): Promise<GuestName> {
 }
 
 /** Switches on the node that has lost its power, if there is one. Returns the active node, when all is well again. */
-async function repair(lab: Laboratory): Promise<GuestName> {
+async function repair(lab: Lab): Promise<GuestName> {
   for (const guest of guests) if (await lab.isOff(guest)) await lab.control('start', guest)
   return untilWell(lab)
 }
 
 /** Cuts the power of the active node, and leaves it off. Returns the other node, when that has the group. */
-export async function losePower(lab: Laboratory): Promise<GuestName> {
+export async function losePower(lab: Lab): Promise<GuestName> {
   const active = await repair(lab)
   await lab.control('crash', active)
   // The address is the last resource of the group.
@@ -109,14 +109,14 @@ export async function losePower(lab: Laboratory): Promise<GuestName> {
 }
 
 /** Reboots the active node. Returns the other one, which has the group then. */
-export async function reboot(lab: Laboratory): Promise<GuestName> {
+export async function reboot(lab: Lab): Promise<GuestName> {
   const before = await repair(lab)
   await lab.reboot(before)
   expect(await untilWell(lab)).toBe(other(before))
   return other(before)
 }
 
-export async function printDiagnosis(lab: Laboratory): Promise<void> {
+export async function printDiagnosis(lab: Lab): Promise<void> {
   const command =
     '(tandem status; systemctl --failed; journalctl -q -g "Out of memory|oom-kill|got signal" | tail -n 5; journalctl -n 400 -o short-precise | grep -v -e "kernel: block" -e heartbeat -e sshd -e runuser | tail -n 50 | cut -c8-260) 2>&1'
   for (const guest of guests) {

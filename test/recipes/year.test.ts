@@ -29,7 +29,7 @@ describe('a year', {
       if (!isWhole) await site.printLogs()
       await site.close()
     }, patienceMs)
-    copyFileSync(packageOf(latestRelease), join(site.lab.share, 'former.deb'))
+    copyFileSync(packageOf(latestRelease), join(site.containers.share, 'former.deb'))
     await site.begin(deadtime)
     for (const action of actions) {
       const beganMs = nowMs()

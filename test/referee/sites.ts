@@ -10,7 +10,7 @@ import {
   ended,
   ip,
   launcher,
-  type NodeLab,
+  type NodeTestbed,
   openNodes,
   pidOf,
   port,
@@ -19,11 +19,11 @@ import {
   runIn,
   startDaemon,
   type TestNode,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 import { addressesOf, type Condition, confOf, type Name, names, type Pair } from './pairs.ts'
 
 export interface Site {
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   start(name: Name): void
   change(name: Name, from: Condition, to: Condition): Promise<void>
   /** For each address, the hosts that are on and have it. */
@@ -38,7 +38,7 @@ interface Product {
   stop(node: TestNode): Promise<unknown>
 }
 
-const confPath = (lab: NodeLab, name: Name): string => join(lab.dir, `${name}.conf`)
+const confPath = (testbed: NodeTestbed, name: Name): string => join(testbed.dir, `${name}.conf`)
 
 /** keepalived needs one for IPv6, and the boot of a test host removes it. */
 const addLinkLocal = (node: TestNode) =>
@@ -46,45 +46,45 @@ const addLinkLocal = (node: TestNode) =>
 
 const router = '10.77.0.254'
 
-async function openLab(pair: Pair): Promise<NodeLab> {
-  const lab = await openNodes()
-  for (const node of lab.nodes.values()) await addLinkLocal(node)
+async function openTestbed(pair: Pair): Promise<NodeTestbed> {
+  const testbed = await openNodes()
+  for (const node of testbed.nodes.values()) await addLinkLocal(node)
   // A bridge without a fixed hardware address changes it with its ports.
   const bridge = `link set br0 address 02:00:00:77:00:fe\naddr add ${router}/24 dev br0\n`
-  await run(inNetwork(lab.lan, ['ip', '-batch', '-']), bridge)
-  const own = `${lab.dir}/$(uname -n)`
-  writeFileSync(join(lab.dir, 'check'), `#!/bin/sh\n[ ! -e ${own}.sick ]\n`, { mode: 0o755 })
-  writeFileSync(join(lab.dir, 'notify'), `#!/bin/sh\necho "$*" >>${own}.calls\n`, { mode: 0o755 })
-  for (const name of names) writeFileSync(confPath(lab, name), confOf(pair, name, lab.dir))
-  return lab
+  await run(inNetwork(testbed.lan, ['ip', '-batch', '-']), bridge)
+  const own = `${testbed.dir}/$(uname -n)`
+  writeFileSync(join(testbed.dir, 'check'), `#!/bin/sh\n[ ! -e ${own}.sick ]\n`, { mode: 0o755 })
+  writeFileSync(join(testbed.dir, 'notify'), `#!/bin/sh\necho "$*" >>${own}.calls\n`, { mode: 0o755 })
+  for (const name of names) writeFileSync(confPath(testbed, name), confOf(pair, name, testbed.dir))
+  return testbed
 }
 
-function siteOf(lab: NodeLab, pair: Pair, product: Product): Site {
+function siteOf(testbed: NodeTestbed, pair: Pair, product: Product): Site {
   const running = new Map<Name, ChildProcess>()
-  const file = (name: Name, kind: string) => join(lab.dir, `${name}.${kind}`)
-  const cable = (name: Name, to: string) => run(inNetwork(lab.lan, ['ip', 'link', 'set', port(name, 'eth0'), to]))
-  const start = (name: Name) => void running.set(name, product.start(lab.node(name)))
+  const file = (name: Name, kind: string) => join(testbed.dir, `${name}.${kind}`)
+  const cable = (name: Name, to: string) => run(inNetwork(testbed.lan, ['ip', 'link', 'set', port(name, 'eth0'), to]))
+  const start = (name: Name) => void running.set(name, product.start(testbed.node(name)))
   return {
-    lab,
+    testbed,
     start,
     async change(name, from, to) {
-      const node = lab.node(name)
+      const node = testbed.node(name)
       if (to === 'sick') writeFileSync(file(name, 'sick'), '')
       else if (from === 'sick') rmSync(file(name, 'sick'))
       else if (to === 'unplugged' || from === 'unplugged') await cable(name, to === 'well' ? 'up' : 'down')
       else if (to === 'well') {
         await powerOn(node)
         await addLinkLocal(node)
-        await lab.heal(name)
+        await testbed.heal(name)
         start(name)
       } else {
         if (to === 'shut down') await Promise.all([product.stop(node), ended(running.get(name)!)])
-        await powerLoss(lab, node)
+        await powerLoss(testbed, node)
       }
     },
     async holders() {
-      const on = names.filter(name => lab.node(name).host.power)
-      const shown = await Promise.all(on.map(name => ip(lab.node(name), '-o addr')))
+      const on = names.filter(name => testbed.node(name).host.power)
+      const shown = await Promise.all(on.map(name => ip(testbed.node(name), '-o addr')))
       const having = (address: string) => on.filter((_, at) => shown[at]!.includes(` ${address}/`))
       return addressesOf(pair)
         .map(address => having(address).join('+') || 'nobody')
@@ -107,21 +107,21 @@ function siteOf(lab: NodeLab, pair: Pair, product: Product): Site {
 }
 
 export async function openKeepalived(pair: Pair): Promise<Site> {
-  const lab = await openLab(pair)
+  const testbed = await openTestbed(pair)
   const words = ['keepalived', '--dont-fork', '--log-console', '--no-syslog', '--vrrp', '--use-file']
-  return siteOf(lab, pair, {
-    start: ({ host, name }) => spawnIn(host, [...words, confPath(lab, name as Name)], 'keepalived.log'),
+  return siteOf(testbed, pair, {
+    start: ({ host, name }) => spawnIn(host, [...words, confPath(testbed, name as Name)], 'keepalived.log'),
     stop: ({ host }) => runIn(host, ['sh', '-c', 'kill $(cat /run/keepalived.pid); sleep 2']),
   })
 }
 
 /** `said`: what the import has printed, in one line. Without `site`, it has refused the files. */
 export async function openImported(pair: Pair): Promise<{ said: string; site?: Site }> {
-  const lab = await openLab(pair)
-  const to = join(lab.dir, 'imported')
-  const files = names.map(name => `${name}=${confPath(lab, name)}`)
+  const testbed = await openTestbed(pair)
+  const to = join(testbed.dir, 'imported')
+  const files = names.map(name => `${name}=${confPath(testbed, name)}`)
   const words = [
-    launcher(lab, 'tandem'),
+    launcher(testbed, 'tandem'),
     'import',
     'keepalived',
     ...files,
@@ -131,10 +131,10 @@ export async function openImported(pair: Pair): Promise<{ said: string; site?: S
   ]
   const said = (await run(['sh', '-c', '"$@" 2>&1; true', 'sh', ...words])).replace(/\s+/g, ' ')
   const [haCf, haresources, agentsIni] = ['ha.cf', 'haresources', 'agents.ini'].map(name => peek(join(to, name)))
-  if (haCf === undefined) return lab.close().then(() => ({ said }))
-  for (const node of lab.nodes.values()) configure(node, { haCf, haresources, agentsIni })
-  const site = siteOf(lab, pair, {
-    start: node => startDaemon(lab, node),
+  if (haCf === undefined) return testbed.close().then(() => ({ said }))
+  for (const node of testbed.nodes.values()) configure(node, { haCf, haresources, agentsIni })
+  const site = siteOf(testbed, pair, {
+    start: node => startDaemon(testbed, node),
     stop: async node => signal(pidOf(node, 'tandemd')!, 'SIGTERM'),
   })
   return { said, site }

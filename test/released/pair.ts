@@ -1,6 +1,6 @@
 /** A pair with one group, for the tests that run the latest release beside the present code. */
 import { expect } from 'vitest'
-import { hasAddress, serves, type TestNode, untilStatus, well } from '../integration/nodeLab.ts'
+import { hasAddress, serves, type TestNode, untilStatus, well } from '../integration/nodeTestbed.ts'
 import { files, limitMs, timing } from './scenario.ts'
 
 const address = '10.77.0.100'

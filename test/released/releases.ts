@@ -74,9 +74,12 @@ export function packageOf(release: Release): string {
   return join(folder, readdirSync(folder).find(name => name.startsWith('tandem_'))!)
 }
 
-/** The same lab with the programs of a release: `startDaemon(withRelease(lab, 'd90248b0'), node)`. */
-export const withRelease = <Lab extends { readonly dist: string }>(lab: Lab, release: Release): Lab => ({
-  ...lab,
+/** The same testbed with the programs of a release: `startDaemon(withRelease(testbed, 'd90248b0'), node)`. */
+export const withRelease = <Testbed extends { readonly dist: string }>(
+  testbed: Testbed,
+  release: Release,
+): Testbed => ({
+  ...testbed,
   dist: join(builtRelease(release), 'dist'),
 })
 

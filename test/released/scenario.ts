@@ -4,14 +4,14 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
   misbehave,
-  type NodeLab,
+  type NodeTestbed,
   powerLoss,
   runs,
   startNodes,
   type TestNode,
   until,
   untilStatus,
-} from '../integration/nodeLab.ts'
+} from '../integration/nodeTestbed.ts'
 
 export const timing = 'keepalive 200ms\nwarntime 2s\ndeadtime 4s\ninitdead 12s\n'
 export const files = {
@@ -21,8 +21,8 @@ export const files = {
 }
 export const limitMs = 30_000
 
-/** Runs the command `tandem` of the same version as the daemons of `lab`. Throws unless it succeeds. */
-export function order({ dist }: NodeLab, node: TestNode, line: string): string {
+/** Runs the command `tandem` of the same version as the daemons of `testbed`. Throws unless it succeeds. */
+export function order({ dist }: NodeTestbed, node: TestNode, line: string): string {
   const words = [join(dist, 'tandem.cjs'), '--run-dir', node.runDir, ...line.split(' ')]
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8', timeout: 60_000 })
   if (status !== 0) throw new Error(`tandem ${line}: exit ${status}: ${stdout}${stderr}`)
@@ -35,27 +35,32 @@ export function order({ dist }: NodeLab, node: TestNode, line: string): string {
  *
  * @param hasFencing adds what only later versions have: power switches, an alert that cannot be delivered, and a drill.
  */
-export async function playBadDay(lab: NodeLab, hasFencing = false): Promise<void> {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
+export async function playBadDay(testbed: NodeTestbed, hasFencing = false): Promise<void> {
+  const [alpha, beta] = [testbed.node('alpha'), testbed.node('beta')]
   const saved = (): string => readFileSync(join(beta.stateDir, 'state.json'), 'utf8')
-  await startNodes(lab, [alpha, beta], { ...files, haCf: files.haCf + (hasFencing ? laterLines(lab) : '') }, () => true)
+  await startNodes(
+    testbed,
+    [alpha, beta],
+    { ...files, haCf: files.haCf + (hasFencing ? laterLines(testbed) : '') },
+    () => true,
+  )
   await untilStatus(beta, 'the start', ({ state }) => state === 'ok', limitMs)
-  if (hasFencing) order(lab, beta, 'drill move --yes')
-  order(lab, beta, 'stop svc::extra --reason audit')
-  order(lab, alpha, 'standby')
-  order(lab, alpha, 'unstandby')
-  for (const name of ['web', 'broken']) order(lab, alpha, `move svc::${name} --to alpha`)
+  if (hasFencing) order(testbed, beta, 'drill move --yes')
+  order(testbed, beta, 'stop svc::extra --reason audit')
+  order(testbed, alpha, 'standby')
+  order(testbed, alpha, 'unstandby')
+  for (const name of ['web', 'broken']) order(testbed, alpha, `move svc::${name} --to alpha`)
   rmSync(join(beta.host.dir, 'svc/weak.up'))
   await until('the failure on the disk', limitMs, () => saved().includes('"group":"svc::weak","failed"'))
-  order(lab, beta, 'maintenance on svc::db --for 2h --reason backup')
+  order(testbed, beta, 'maintenance on svc::db --for 2h --reason backup')
   misbehave(beta, 'broken.start-fails')
-  await powerLoss(lab, alpha)
-  writeFileSync(join(lab.dir, 'alpha.off'), '')
+  await powerLoss(testbed, alpha)
+  writeFileSync(join(testbed.dir, 'alpha.off'), '')
   await untilStatus(beta, 'the take-over', runs('svc::web', 'beta'), limitMs)
   await until('the failed start on the disk', limitMs, () => saved().includes('"group":"svc::broken","failed"'))
 }
 
-function laterLines({ dir }: NodeLab): string {
+function laterLines({ dir }: NodeTestbed): string {
   const program = join(dir, 'fence_lab')
   const script = `#!/bin/sh
 while read -r line; do export "$line"; done

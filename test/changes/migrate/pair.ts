@@ -7,7 +7,7 @@ import { processesOf, spawnIn } from '../../hosts/host.ts'
 import { ownSystem, put, shell, startSshd } from '../../hosts/ownSystem.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { run, until } from '../../hosts/shell.ts'
-import { type NodeLab, openNodes, type TestNode } from '../../integration/nodeLab.ts'
+import { type NodeTestbed, openNodes, type TestNode } from '../../integration/nodeTestbed.ts'
 import {
   authkeys,
   callsFile,
@@ -63,19 +63,23 @@ ln -sf /run/own/node /usr/local/sbin/node`
 
 /** Runs `use` with a stable pair, and removes the pair afterwards. @param heartbeat the folder of the unpacked package */
 export async function withPair(heartbeat: string, layout: Layout, use: (pair: Pair) => Promise<void>): Promise<void> {
-  const lab = await openNodes()
+  const testbed = await openNodes()
   const closers: (() => unknown)[] = []
   try {
-    const image = join(lab.dir, 'disk')
+    const image = join(testbed.dir, 'disk')
     await run(['mkfs.ext4', '-q', image, '8M'])
     const disk = (await run(['losetup', '--find', '--show', image])).trim()
     closers.push(() => run(['losetup', '--detach', disk]))
     await run(
-      inNetwork(lab.lan, ['sh', '-c', 'ip link set br0 address 02:00:00:77:00:fe; ip addr add 10.77.0.254/24 dev br0']),
+      inNetwork(testbed.lan, [
+        'sh',
+        '-c',
+        'ip link set br0 address 02:00:00:77:00:fe; ip addr add 10.77.0.254/24 dev br0',
+      ]),
     )
-    await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(lab.dir, 'id')])
-    const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
-    await Promise.all([alpha, beta].map(node => install(lab, node, heartbeat, layout, disk)))
+    await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(testbed.dir, 'id')])
+    const [alpha, beta] = [testbed.node('alpha'), testbed.node('beta')]
+    await Promise.all([alpha, beta].map(node => install(testbed, node, heartbeat, layout, disk)))
     const nodes = [alpha, beta]
     await Promise.all(nodes.map(node => shell(node, '/usr/libexec/heartbeat/heartbeat >/dev/null 2>&1')))
     await until('the service on alpha', 180_000, () => runs(alpha, /-MSocket/), 200)
@@ -84,18 +88,24 @@ export async function withPair(heartbeat: string, layout: Layout, use: (pair: Pa
       await shell(alpha, '/usr/share/heartbeat/hb_standby')
     }
     await untilStable(nodes, layout)
-    await use(await observe(lab, layout, closers))
+    await use(await observe(testbed, layout, closers))
   } catch (error) {
     const logs = 'tail -n 15 /var/log/tandem-migrate.log /var/log/tandemd.log /var/log/ha-log 2>&1 || :'
-    for (const node of lab.nodes.values()) console.error(`${node.name}:\n${await shell(node, logs)}`)
+    for (const node of testbed.nodes.values()) console.error(`${node.name}:\n${await shell(node, logs)}`)
     throw error
   } finally {
     for (const close of closers) await close()
-    await lab.close()
+    await testbed.close()
   }
 }
 
-async function install(lab: NodeLab, node: TestNode, heartbeat: string, layout: Layout, disk: string): Promise<void> {
+async function install(
+  testbed: NodeTestbed,
+  node: TestNode,
+  heartbeat: string,
+  layout: Layout,
+  disk: string,
+): Promise<void> {
   copyFileSync('/etc/ha.d/shellfuncs', join(node.configDir, 'shellfuncs'))
   const group = `alpha 10.77.0.100/24/eth0 Filesystem::${disk}::${mountPoint}::ext4 records\n`
   const files = {
@@ -106,13 +116,13 @@ async function install(lab: NodeLab, node: TestNode, heartbeat: string, layout: 
   }
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(node.configDir, name), text, { mode: text === recordsScript ? 0o755 : 0o600 })
-  await ownSystem(lab, node)
+  await ownSystem(testbed, node)
   await shell(node, `${installHeartbeat(heartbeat)}\n${installTandem}\nmkdir ${mountPoint}`)
-  await allowLogins(lab, node)
+  await allowLogins(testbed, node)
 }
 
-/** Lets root log in from each host to the other, with the key `id` in the folder of the laboratory. */
-export async function allowLogins(lab: NodeLab, node: TestNode): Promise<void> {
+/** Lets root log in from each host to the other, with the key `id` in the folder of the testbed. */
+export async function allowLogins(testbed: NodeTestbed, node: TestNode): Promise<void> {
   await startSshd(node)
   await shell(
     node,
@@ -120,7 +130,7 @@ export async function allowLogins(lab: NodeLab, node: TestNode): Promise<void> {
     mkdir -p /root/.ssh; mount -t tmpfs -o mode=700 tmpfs /root/.ssh
     cp $1/id /root/.ssh/id_ed25519; cp $1/id.pub /root/.ssh/authorized_keys
     echo "$2 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >>$1/known_hosts; ln -s $1/known_hosts /root/.ssh`,
-    lab.dir,
+    testbed.dir,
     node.name,
   )
 }
@@ -138,8 +148,8 @@ export async function untilStable(nodes: readonly TestNode[], layout: Layout): P
 export const runs = (node: TestNode, program: RegExp): boolean =>
   processesOf(node.host).some(({ command }) => program.test(command))
 
-async function observe(lab: NodeLab, layout: Layout, closers: (() => unknown)[]): Promise<Pair> {
-  const [alpha, beta] = [lab.node('alpha'), lab.node('beta')]
+async function observe(testbed: NodeTestbed, layout: Layout, closers: (() => unknown)[]): Promise<Pair> {
+  const [alpha, beta] = [testbed.node('alpha'), testbed.node('beta')]
   const follow = (argv: readonly string[], onLine: (line: string) => void): void => {
     const child = spawn(argv[0]!, argv.slice(1), { stdio: ['ignore', 'pipe', 'inherit'] })
     createInterface(child.stdout).on('line', onLine)
@@ -161,7 +171,7 @@ async function observe(lab: NodeLab, layout: Layout, closers: (() => unknown)[])
     })
   }
   const tally = newTally()
-  follow(inNetwork(lab.lan, clientCommand), tally.add)
+  follow(inNetwork(testbed.lan, clientCommand), tally.add)
   await tally.read()
   const callsOf = async (node: TestNode) =>
     (await shell(node, `cat ${callsFile}`)).split('\n').flatMap(call => (call === '' ? [] : `${node.name} ${call}`))

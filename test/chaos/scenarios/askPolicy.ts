@@ -6,7 +6,7 @@
 import { between } from '../../../src/forecast/hosts/random.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { nowMs, run, sleep, until } from '../../hosts/shell.ts'
-import { status, type TestNode } from '../../integration/nodeLab.ts'
+import { status, type TestNode } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nodesWithAddress, nothingActive, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import {
@@ -32,7 +32,7 @@ const heartbeatPort = 694
 /** Disconnects the client, which is also the ping node, from its switch (`nomaster`), or connects it again (`master`). */
 const setPingNodePort = (cluster: TestCluster, state: 'nomaster' | 'master'): Promise<unknown> =>
   run(
-    inNetwork(cluster.lab.lan, [
+    inNetwork(cluster.testbed.lan, [
       'ip',
       'link',
       'set',
@@ -83,7 +83,7 @@ export const askPolicy: readonly Scenario[] = [
       const moving = groupsOn(cluster, node)
       const other = otherNodes(cluster, node)[0]!
       const sinceMs = nowMs()
-      await cluster.lab.cut(node.name)
+      await cluster.testbed.cut(node.name)
       const outcome = await untilTakeover(cluster, other, sinceMs, nowMs())
       for (const { address } of moving) {
         const changes = cluster.addressChanges().filter(one => one.what === address && one.atMs > sinceMs)
@@ -93,7 +93,7 @@ export const askPolicy: readonly Scenario[] = [
       }
       await waitUntilStable(cluster, [other])
       await sleep(between(cluster.random, 0, cluster.timing.deadtimeMs))
-      await cluster.lab.heal(node.name)
+      await cluster.testbed.heal(node.name)
       await waitUntilStable(cluster)
       return outcome
     },

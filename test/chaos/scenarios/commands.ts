@@ -2,7 +2,7 @@
 
 import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
-import { behave, configure, misbehave, status } from '../../integration/nodeLab.ts'
+import { behave, configure, misbehave, status } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, waitUntilStable } from '../check.ts'
 import {
   groupsOn,

@@ -3,7 +3,7 @@
 import { between, pick } from '../../../src/forecast/hosts/random.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { nowMs, run, sleep } from '../../hosts/shell.ts'
-import { status, type TestNode } from '../../integration/nodeLab.ts'
+import { status, type TestNode } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import { letWork, randomNode, type Scenario } from '../scenario.ts'
@@ -24,13 +24,13 @@ export const links: readonly Scenario[] = [
       const node = randomNode(cluster)
       const device = pick(cluster.random, devices)
       const sinceMs = nowMs()
-      await cluster.lab.cut(node.name, device)
+      await cluster.testbed.cut(node.name, device)
       await letWork(cluster, cluster.timing.deadtimeMs * 1.5)
       checkNothingMoved(cluster, sinceMs)
       const report = await status(node)
       const dead = report?.nodes.flatMap(one => one.links).filter(one => one.state === 'dead').length
       if (!dead) throw new Error(`${device} of ${node.name} is cut, but its status shows no dead link`)
-      await cluster.lab.heal(node.name, device)
+      await cluster.testbed.heal(node.name, device)
       await waitUntilStable(cluster)
       checkNothingMoved(cluster, sinceMs)
       return {}
@@ -44,9 +44,9 @@ export const links: readonly Scenario[] = [
       const untilMs = sinceMs + 2 * cluster.timing.deadtimeMs
       while (nowMs() < untilMs) {
         const device = pick(cluster.random, [...devices, undefined])
-        await cluster.lab.cut(node.name, device)
+        await cluster.testbed.cut(node.name, device)
         await sleep(between(cluster.random, 0, cluster.timing.deadtimeMs / 3))
-        await cluster.lab.heal(node.name, device)
+        await cluster.testbed.heal(node.name, device)
         await sleep(between(cluster.random, cluster.timing.keepaliveMs, 3 * cluster.timing.keepaliveMs))
       }
       await waitUntilStable(cluster)

@@ -2,7 +2,7 @@
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
-import type { TestNode } from '../../integration/nodeLab.ts'
+import type { TestNode } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nodesWithAddress, nothingActive, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import {
@@ -41,8 +41,8 @@ export const majority: readonly Scenario[] = [
       const disconnect = chance(cluster.random, 0.5)
       cluster.note(disconnect ? `${node.name} is disconnected` : `${node.name} reaches only the client`)
       const sinceMs = nowMs()
-      if (disconnect) await cluster.lab.cut(node.name)
-      const heal = disconnect ? () => cluster.lab.heal(node.name) : await cutOff(cluster, node, others)
+      if (disconnect) await cluster.testbed.cut(node.name)
+      const heal = disconnect ? () => cluster.testbed.heal(node.name) : await cutOff(cluster, node, others)
       const cutMs = nowMs()
       try {
         await until(`the others to have the addresses of ${node.name}`, deadtimeMs + 10_000, () =>

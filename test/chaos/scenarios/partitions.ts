@@ -6,7 +6,7 @@
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
-import { logFromNow, type TestNode } from '../../integration/nodeLab.ts'
+import { logFromNow, type TestNode } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nodesRunning, nodesWithAddress, overlapsSince, waitUntilStable } from '../check.ts'
 import { startNetworkFaults } from '../networkFaults.ts'
 import { groupsOn, type Outcome, otherNodes, recoverySince, type Scenario, slackMs } from '../scenario.ts'
@@ -19,8 +19,8 @@ async function cut(cluster: TestCluster): Promise<() => Promise<void>> {
   // With a ping node, disconnected cables are the scenario HolderCutOff. Here both nodes must still reach the ping node.
   if (chance(cluster.random, 0.5) && cluster.setup.policy === 'take') {
     cluster.note('cables disconnected')
-    await Promise.all([cluster.lab.cut(a.name), cluster.lab.cut(b.name)])
-    return async () => void (await Promise.all([cluster.lab.heal(a.name), cluster.lab.heal(b.name)]))
+    await Promise.all([cluster.testbed.cut(a.name), cluster.testbed.cut(b.name)])
+    return async () => void (await Promise.all([cluster.testbed.heal(a.name), cluster.testbed.heal(b.name)]))
   }
   cluster.note('the nodes are cut off only from each other')
   const faults = await startNetworkFaults(cluster)

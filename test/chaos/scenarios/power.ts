@@ -2,7 +2,7 @@
 
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { nowMs, sleep, until } from '../../hosts/shell.ts'
-import { pidOf, runIn, status } from '../../integration/nodeLab.ts'
+import { pidOf, runIn, status } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nodesWithAddress, waitUntilStable } from '../check.ts'
 import {
   cutPower,

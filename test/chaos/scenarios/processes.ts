@@ -3,7 +3,7 @@
 import { between, chance, pick } from '../../../src/forecast/hosts/random.ts'
 import { rootOf } from '../../hosts/processes.ts'
 import { nowMs, peek, signal } from '../../hosts/shell.ts'
-import { logFromNow, renewerOf } from '../../integration/nodeLab.ts'
+import { logFromNow, renewerOf } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, overlapsSince, waitUntilStable } from '../check.ts'
 import { describeOverlap } from '../overlaps.ts'
 import {

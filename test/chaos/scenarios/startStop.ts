@@ -3,7 +3,7 @@
 import { between, type Random } from '../../../src/forecast/hosts/random.ts'
 import { processesOf } from '../../hosts/host.ts'
 import { nowMs, sleep } from '../../hosts/shell.ts'
-import type { TestNode } from '../../integration/nodeLab.ts'
+import type { TestNode } from '../../integration/nodeTestbed.ts'
 import { checkNothingMoved, nothingActive, waitUntilStable } from '../check.ts'
 import { type Outcome, otherNodes, randomActiveNode, randomNode, recoverySince, type Scenario } from '../scenario.ts'
 import type { TestCluster } from '../testCluster.ts'

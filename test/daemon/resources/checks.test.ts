@@ -13,7 +13,7 @@ const withHealth = [
   { ...groups[1]!, resources: [healthy('a'), healthy('b')] },
 ]
 
-function lab(own = groups, keys = {}, memory = new Map()) {
+function setUp(own = groups, keys = {}, memory = new Map()) {
   const core = wellCore()
   const clock = fakeClock(0)
   const values = { check: 'tcp://web:1', monitor_interval: 1_000, rise: 2, fall: 3, ...keys }
@@ -49,7 +49,7 @@ describe('a check that is turned away', () => {
   const error = { level: 'error', code: 'UNCHECKED', fix: 'correct the password' }
 
   test('is no failure of its resource, and an error until it is let in', async () => {
-    const { refusing, pass, checks } = lab()
+    const { refusing, pass, checks } = setUp()
     refusing.add('web')
     expect(await pass(10_000)).toEqual([])
     expect(checks.problems()).toMatchObject([{ ...error, text: 'web of web cannot be checked: answers 401' }])
@@ -60,7 +60,7 @@ describe('a check that is turned away', () => {
   })
 
   test('makes no node sick, and no sick node healthy', async () => {
-    const { failing, refusing, pass, checks } = lab(withHealth)
+    const { failing, refusing, pass, checks } = setUp(withHealth)
     failing.add('healthy::b')
     await pass(5_000)
     refusing.add('healthy::a').add('healthy::b')
@@ -72,7 +72,7 @@ describe('a check that is turned away', () => {
 
 describe('the check of a resource', () => {
   test('runs only where the resource does, and reports it after `fall` failures in a row', async () => {
-    const { failing, asked, pass, checks } = lab()
+    const { failing, asked, pass, checks } = setUp()
     failing.add('web')
     expect(await pass(2_000)).toEqual([])
     expect(checks.results()).toMatchObject([{ resource: 'web', isHealthCheck: false, why: 'down' }])
@@ -86,7 +86,7 @@ describe('the check of a resource', () => {
   })
 
   test('counts anew after a restart, and ignores a result from before it', async () => {
-    const { core, failing, slow, pass } = lab()
+    const { core, failing, slow, pass } = setUp()
     failing.add('web')
     await pass(2_000)
     slow.ms = 500
@@ -98,7 +98,7 @@ describe('the check of a resource', () => {
   })
 
   test('pauses during maintenance', async () => {
-    const { core, asked, pass } = lab()
+    const { core, asked, pass } = setUp()
     core.order({ verb: 'maintenance-on', forMs: 600_000 })
     await pass(5_000)
     expect(asked).toEqual([])
@@ -116,7 +116,7 @@ describe('healthy::', () => {
   const rising = (group: string) => ({ ...health(group), rising: true })
 
   test('runs once for all groups, also those of another node, and the first pass is a verdict', async () => {
-    const { asked, pass } = lab(withHealth)
+    const { asked, pass } = setUp(withHealth)
     expect(verdicts(await pass(0))).toEqual({ web: rising(web), db: rising(db) })
     expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db) })
     expect(await pass(1_000)).toEqual([])
@@ -124,7 +124,7 @@ describe('healthy::', () => {
   })
 
   test('is sick after `fall` failures, and healthy after `rise` passes', async () => {
-    const { failing, pass, checks } = lab(withHealth)
+    const { failing, pass, checks } = setUp(withHealth)
     await pass(0)
     failing.add('healthy::b')
     expect(verdicts(await pass(2_000))).toEqual({ web: health(web), db: { ...health(db), undecided: true } })
@@ -136,7 +136,7 @@ describe('healthy::', () => {
   })
 
   test('is undecided only until the next pass', async () => {
-    const { failing, pass } = lab(withHealth)
+    const { failing, pass } = setUp(withHealth)
     await pass(0)
     failing.add('healthy::b')
     expect(verdicts(await pass(1_000)).db).toEqual({ ...health(db), undecided: true })
@@ -146,20 +146,20 @@ describe('healthy::', () => {
   })
 
   test('names all checks that fail', async () => {
-    const { failing, pass } = lab(withHealth)
+    const { failing, pass } = setUp(withHealth)
     failing.add('healthy::a').add('healthy::b')
     expect(verdicts(await pass(5_000)).db).toMatchObject({ failing: { names: ['healthy::a', 'healthy::b'] } })
   })
 
   test('gives no verdict before `fall` failures, which come quickly at a long interval', async () => {
-    const { failing, pass } = lab(withHealth, { monitor_interval: 60_000 })
+    const { failing, pass } = setUp(withHealth, { monitor_interval: 60_000 })
     failing.add('healthy::b')
     expect(verdicts(await pass(1_999))).toEqual({ web: rising(web) })
     expect(verdicts(await pass(1)).db).toEqual(health(db, 'healthy::b: down', 60_000))
   })
 
   test('notices a frozen service within `fall` × (interval + time limit)', async () => {
-    const { failing, slow, pass } = lab(withHealth)
+    const { failing, slow, pass } = setUp(withHealth)
     await pass(0)
     failing.add('healthy::a')
     slow.ms = 2_000
@@ -167,19 +167,19 @@ describe('healthy::', () => {
   })
 
   test('keeps its verdict over a reload, unless the check is another one', async () => {
-    const first = lab(withHealth)
+    const first = setUp(withHealth)
     first.failing.add('healthy::a')
     await first.pass(5_000)
     first.checks.end()
-    const second = lab(withHealth, {}, first.memory)
+    const second = setUp(withHealth, {}, first.memory)
     expect(verdicts(await second.pass(0)).web).toEqual(health(web, 'healthy::a: down'))
     second.checks.end()
-    const third = lab(withHealth, { check: 'tcp://web:2' }, first.memory)
+    const third = setUp(withHealth, { check: 'tcp://web:2' }, first.memory)
     expect((await third.pass(0)).filter(one => 'why' in one && one.why)).toEqual([])
   })
 
   test('warns while it uses the last known address of its host', () => {
-    const { stale, checks } = lab(withHealth)
+    const { stale, checks } = setUp(withHealth)
     stale.add('web')
     expect(checks.problems()).toMatchObject([{ code: 'LOOKUP', level: 'warning' }, { code: 'LOOKUP' }])
   })
@@ -191,7 +191,7 @@ describe('healthy::', () => {
       { ...groups[0]!, resources: [address('10.0.0.100'), healthy('a')] },
       { ...groups[1]!, resources: [address('10.0.0.101'), healthy('b')] },
     ]
-    const asking = (check: string, own = withAddresses) => lab(own, { check })
+    const asking = (check: string, own = withAddresses) => setUp(own, { check })
 
     test.each([
       ['http://10.0.0.101/', 'the service address 10.0.0.101'],
@@ -256,7 +256,7 @@ describe('healthy::', () => {
   })
 
   test('says nothing after its end', async () => {
-    const { slow, checks, asked, pass } = lab(withHealth)
+    const { slow, checks, asked, pass } = setUp(withHealth)
     slow.ms = 500
     await pass(100)
     checks.end()

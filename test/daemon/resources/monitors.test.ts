@@ -8,7 +8,7 @@ import type { StatusProblem } from '../../../src/protocol/status.ts'
 import { groups, newCore, web } from '../cores.ts'
 
 /** Time as the test wants it, and looks that answer when it says so. */
-function lab(options: { everyMs?: number | 'off'; found?: (resource: string) => Seen | Promise<Seen> } = {}) {
+function setUp(options: { everyMs?: number | 'off'; found?: (resource: string) => Seen | Promise<Seen> } = {}) {
   const core = newCore()
   core.hear()
   core.obey()
@@ -74,7 +74,7 @@ function lab(options: { everyMs?: number | 'off'; found?: (resource: string) => 
 
 describe('checks of running resources', () => {
   test('take place at each interval, spread over it, and only for running resources', async () => {
-    const { looks, pass, posted } = lab()
+    const { looks, pass, posted } = setUp()
     await pass(30_000)
     expect(looks).toEqual(['disk', 'web', 'disk', 'web', 'disk', 'web'].slice(0, looks.length))
     expect(looks.length).toBeGreaterThanOrEqual(5)
@@ -82,7 +82,9 @@ describe('checks of running resources', () => {
   })
 
   test('that are impossible are logged once, and are no failure', async () => {
-    const { said, pass, posted } = lab({ found: () => ({ status: 'unknown', why: 'its script is gone', blind: true }) })
+    const { said, pass, posted } = setUp({
+      found: () => ({ status: 'unknown', why: 'its script is gone', blind: true }),
+    })
     await pass(60_000)
     expect(said).toEqual(['disk', 'web'].map(name => `${name} of web cannot be checked: its script is gone`))
     expect(posted).toEqual([])
@@ -92,7 +94,9 @@ describe('checks of running resources', () => {
     const advice = advise(toType('to see why', 'systemctl status web'))
     const refused: Seen = { status: 'unknown', why: 'Access denied', blind: true, advice }
     let seen = refused
-    const { core, said, pass, posted, shown } = lab({ found: name => (name === 'web' ? seen : { status: 'running' }) })
+    const { core, said, pass, posted, shown } = setUp({
+      found: name => (name === 'web' ? seen : { status: 'running' }),
+    })
     await pass(60_000)
     const text = 'web of web cannot be checked: Access denied'
     expect(shown.get('web')).toEqual({ level: 'error', code: 'UNCHECKED', text, ...advice })
@@ -109,13 +113,13 @@ describe('checks of running resources', () => {
   })
 
   test('do not take place with monitor_interval off', async () => {
-    const { looks, pass } = lab({ everyMs: 'off' })
+    const { looks, pass } = setUp({ everyMs: 'off' })
     await pass(60_000)
     expect(looks).toEqual([])
   })
 
   test('end with the node', async () => {
-    const { looks, pass, end } = lab()
+    const { looks, pass, end } = setUp()
     end()
     await pass(60_000)
     expect(looks).toEqual([])
@@ -124,7 +128,7 @@ describe('checks of running resources', () => {
 
 describe('after a hint that a resource may have stopped', () => {
   test('only that one is checked, at once', async () => {
-    const { looks, nudges, pass, posted } = lab({ found: () => ({ status: 'stopped', why: 'detached' }) })
+    const { looks, nudges, pass, posted } = setUp({ found: () => ({ status: 'stopped', why: 'detached' }) })
     nudges[0]!()
     await pass(1)
     expect(looks).toEqual(['disk'])
@@ -132,7 +136,7 @@ describe('after a hint that a resource may have stopped', () => {
   })
 
   test('an unclear result leads to one more check within a second', async () => {
-    const { looks, nudges, pass, posted } = lab({
+    const { looks, nudges, pass, posted } = setUp({
       found: name => ({ status: name === 'disk' ? 'unknown' : 'running', why: 'detached' }),
     })
     nudges[0]!()
@@ -146,7 +150,7 @@ describe('after a hint that a resource may have stopped', () => {
   })
 
   test('the normal interval continues if it runs', async () => {
-    const { looks, nudges, pass } = lab()
+    const { looks, nudges, pass } = setUp()
     for (let i = 0; i < 3; i += 1) nudges[0]!()
     await pass(9_000)
     expect(looks.filter(name => name === 'disk')).toHaveLength(1)
@@ -155,7 +159,7 @@ describe('after a hint that a resource may have stopped', () => {
   })
 
   test('nothing happens after the end', async () => {
-    const { looks, nudges, pass, end } = lab()
+    const { looks, nudges, pass, end } = setUp()
     end()
     expect(nudges).toEqual([])
     await pass(60_000)
@@ -165,14 +169,14 @@ describe('after a hint that a resource may have stopped', () => {
 
 describe('results', () => {
   test('a stopped resource is reported at once', async () => {
-    const { pass, posted } = lab({ found: () => ({ status: 'stopped' }) })
+    const { pass, posted } = setUp({ found: () => ({ status: 'stopped' }) })
     await pass(4_000)
     expect(posted).toEqual([{ type: 'resource-failed', group: web, at: 0, why: 'it does not run' }])
   })
 
   test('a single unknown status is logged, and is no failure', async () => {
     const answers: Seen['status'][] = ['unknown', 'running', 'unknown', 'running']
-    const { pass, posted, said } = lab({
+    const { pass, posted, said } = setUp({
       found: name => ({ status: name === 'disk' ? answers.shift()! : 'running', why: 'no answer' }),
     })
     await pass(39_000)
@@ -182,7 +186,7 @@ describe('results', () => {
   })
 
   test('two unknown results in a row are a failure', async () => {
-    const { pass, posted } = lab({ found: () => ({ status: 'unknown', why: 'no answer' }) })
+    const { pass, posted } = setUp({ found: () => ({ status: 'unknown', why: 'no answer' }) })
     await pass(8_000)
     expect(posted).toEqual([])
     await pass(10_000)
@@ -194,7 +198,7 @@ describe('results', () => {
 
   test('are ignored if a start or stop has begun meanwhile', async () => {
     let answer: (seen: Seen) => void = () => {}
-    const { core, pass, posted } = lab({
+    const { core, pass, posted } = setUp({
       found: () =>
         new Promise(resolve => {
           answer = resolve
@@ -208,7 +212,7 @@ describe('results', () => {
   })
 
   test('there are none in maintenance', async () => {
-    const { core, looks, pass } = lab()
+    const { core, looks, pass } = setUp()
     core.order({ verb: 'maintenance-on', forMs: 600_000 })
     await pass(30_000)
     expect(looks).toEqual([])

@@ -14,7 +14,7 @@ import { fakeChildren, fakeClock } from '../../agents/fakes.ts'
 import { beta, groups, newCore, web } from '../cores.ts'
 
 /** beta works with r0, and here is its copy. Time is that of the core. */
-function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, config: Partial<ClusterConfig> = {}) {
+function setUp(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, config: Partial<ClusterConfig> = {}) {
   let answer = firstAnswer
   let view = (c: Cluster): Cluster => c
   let sample: string | undefined
@@ -98,7 +98,7 @@ function lab(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }, 
 
 describe('a copy without replication while another node writes the data', () => {
   test('is marked as outdated, once', async () => {
-    const { core, pass, outdated, said } = lab()
+    const { core, pass, outdated, said } = setUp()
     await pass(5_000, 'running')
     expect(outdated).toEqual(['r0'])
     expect(core.cluster().lastReport?.claims.get(web)?.outdated).toBe(true)
@@ -108,7 +108,7 @@ describe('a copy without replication while another node writes the data', () => 
   })
 
   test('is barred at once, but marked later, if it was primary while Tandem kept it apart', async () => {
-    const { core, drbd, pass, outdated } = lab({ role: 'Primary', connection: 'StandAlone' })
+    const { core, drbd, pass, outdated } = setUp({ role: 'Primary', connection: 'StandAlone' })
     await pass(2_000, undefined)
     Object.assign(drbd, { role: 'Secondary', connection: 'Connecting' })
     await pass(5_000, 'running')
@@ -118,7 +118,7 @@ describe('a copy without replication while another node writes the data', () => 
   })
 
   test('is marked as outdated even if it is not up, because a start would use it', async () => {
-    const { core, drbd, pass, outdated } = lab({ isUp: false })
+    const { core, drbd, pass, outdated } = setUp({ isUp: false })
     const saysSo = () => core.cluster().lastReport?.claims.get(web)?.outdated
     await pass(5_000, undefined)
     expect([outdated, saysSo()]).toEqual([[], false])
@@ -134,7 +134,7 @@ describe('a copy without replication while another node writes the data', () => 
   })
 
   test('is not marked while the peer is silent: it may be dead, and this may be the only copy', async () => {
-    const { drbd, pass, outdated } = lab({ connection: 'Connected' })
+    const { drbd, pass, outdated } = setUp({ connection: 'Connected' })
     await pass(5_000, 'running')
     drbd.connection = 'Connecting'
     await pass(60_000, undefined)
@@ -146,19 +146,19 @@ describe('a copy without replication while another node writes the data', () => 
     ['primary', { role: 'Primary' }],
     ['not good anyway', { disk: 'Inconsistent' }],
   ])('is not marked if it is %s', async (_what, more) => {
-    const { pass, outdated } = lab(more)
+    const { pass, outdated } = setUp(more)
     await pass(10_000, 'running')
     expect(outdated).toEqual([])
   })
 
   test('is not marked if the group does not run on the peer', async () => {
-    const { pass, outdated } = lab()
+    const { pass, outdated } = setUp()
     await pass(10_000, 'stopped')
     expect(outdated).toEqual([])
   })
 
   test('that cannot be marked is logged once, and again when it happens again', async () => {
-    const { drbd, pass, said } = lab({}, { ok: false, why: 'exit code 17' })
+    const { drbd, pass, said } = setUp({}, { ok: false, why: 'exit code 17' })
     await pass(10_000, 'running')
     expect(said).toEqual([expect.stringContaining('cannot mark the copy on this node as outdated: exit code 17')])
     drbd.connection = 'Connected'
@@ -169,7 +169,7 @@ describe('a copy without replication while another node writes the data', () => 
   })
 
   test('that could not be marked is tried again, because a take-over here would lose data', async () => {
-    const { pass, repair, outdated, said, drbd } = lab({}, { ok: false, why: 'exit code 17' })
+    const { pass, repair, outdated, said, drbd } = setUp({}, { ok: false, why: 'exit code 17' })
     await pass(60_000, 'running')
     expect(outdated.length).toBeGreaterThan(3)
     expect(outdated.length).toBeLessThan(10)
@@ -183,7 +183,7 @@ describe('a copy without replication while another node writes the data', () => 
   })
 
   test('is not checked after the end', async () => {
-    const { pass, outdated, end } = lab()
+    const { pass, outdated, end } = setUp()
     end()
     await pass(5_000, 'running')
     expect(outdated).toEqual([])
@@ -198,7 +198,7 @@ describe('a copy that DRBD has frozen until its peer is fenced', () => {
     ['module 8.4', {}],
     ['module 9, which names the peer', { peerName: 'beta.example.com' }],
   ])('is resumed once the peer is off, and DRBD has not done it itself: %s', async (_what, more) => {
-    const { core, pass, resumed, said } = lab({ ...frozen, ...more }, undefined, fencing)
+    const { core, pass, resumed, said } = setUp({ ...frozen, ...more }, undefined, fencing)
     await pass(3_000, 'stopped')
     await pass(60_000, undefined)
     expect(resumed).toEqual([])
@@ -216,7 +216,7 @@ describe('a copy that DRBD has frozen until its peer is fenced', () => {
     ['an operator has frozen it too, and resume-io would end that', { suspended: 'user,fencing' }],
     ['it waits for another peer', { peerName: 'gamma' }],
   ])('stays frozen if %s', async (_what, more) => {
-    const { core, pass, resumed } = lab({ ...frozen, ...more }, undefined, fencing)
+    const { core, pass, resumed } = setUp({ ...frozen, ...more }, undefined, fencing)
     await pass(3_000, 'stopped')
     await pass(20_000, undefined)
     core.post({ type: 'fenced', node: beta })
@@ -225,7 +225,7 @@ describe('a copy that DRBD has frozen until its peer is fenced', () => {
   })
 
   test('is tried again if that failed, and the failure is logged once', async () => {
-    const { core, pass, repair, resumed, said } = lab(frozen, { ok: false, why: 'exit code 10' }, fencing)
+    const { core, pass, repair, resumed, said } = setUp(frozen, { ok: false, why: 'exit code 10' }, fencing)
     await pass(3_000, 'stopped')
     await pass(20_000, undefined)
     core.post({ type: 'fenced', node: beta })
@@ -255,13 +255,13 @@ describe('the nodes do not hear each other, and a witness hears both', () => {
     [{ role: 'Primary', connection: 'Connected' }, false],
     [{ role: 'Secondary' }, false],
   ] as const)('%o is reported as unreplicated: %s', async (drbd, is) => {
-    const { pass, unreplicated } = lab(drbd)
+    const { pass, unreplicated } = setUp(drbd)
     await pass(1_000, 'stopped')
     expect(new Set(unreplicated)).toEqual(new Set([is]))
   })
 
   test('the copy here is marked as outdated as soon as the witness lets the owner go on alone', async () => {
-    const { pass, see, outdated } = lab()
+    const { pass, see, outdated } = setUp()
     const gamma = 'gamma' as NodeId
     const withWitness = (pledgedTo: readonly NodeId[]) => (c: Cluster) => {
       const peer = c.members.peers.get(beta)!
@@ -297,14 +297,14 @@ describe('DRBD 9', () => {
     ['the writer, but not the third disk', { beta: { role: 'Primary' }, gamma: away }, []],
     ['the node of the group before its promotion', { beta: {}, gamma: away }, []],
   ])('a copy that reaches %s', async (_what, peers, marked) => {
-    const { show, pass, outdated } = lab()
+    const { show, pass, outdated } = setUp()
     show({ role: 'Secondary', peers })
     await pass(5_000, 'running')
     expect(outdated).toEqual(marked)
   })
 
   test('a copy that has the quorum stays usable, unless the primary says that it still writes', async () => {
-    const { show, see, pass, outdated } = lab()
+    const { show, see, pass, outdated } = setUp()
     show({ role: 'Secondary', peers: { beta: away, gamma: none } }, 'majority')
     await pass(10_000, 'running')
     expect(outdated).toEqual([])
@@ -318,14 +318,14 @@ describe('DRBD 9', () => {
   })
 
   test('a copy without the quorum is marked at once', async () => {
-    const { show, pass, outdated } = lab()
+    const { show, pass, outdated } = setUp()
     show('three-no-quorum-secondary', 'majority')
     await pass(5_000, 'running')
     expect(outdated).toEqual(['r0'])
   })
 
   test('a primary without the quorum does not say that it writes alone', async () => {
-    const { show, pass, unreplicated } = lab()
+    const { show, pass, unreplicated } = setUp()
     show('three-no-quorum-suspend-io')
     await pass(1_000, 'stopped')
     expect(new Set(unreplicated)).toEqual(new Set([false]))
@@ -336,7 +336,7 @@ describe('DRBD 9', () => {
     ['a disk that cannot take over', { beta: away, backup: {} }, true],
     ['the other node', { beta: {}, gamma: lost }, false],
   ])('a primary that reaches only %s', async (_what, peers, is) => {
-    const { show, pass, unreplicated } = lab()
+    const { show, pass, unreplicated } = setUp()
     show({ peers })
     await pass(1_000, 'stopped')
     expect(new Set(unreplicated)).toEqual(new Set([is]))
@@ -355,7 +355,7 @@ describe('DRBD 9', () => {
     ['a host whose disk had failed', { peers: { beta: {}, gamma: { ...away, disks: ['Diskless'] } } }, false, false],
     ['the quorum too', { suspended: 'fencing,quorum', peers: { beta: away, gamma: lost } }, true, false],
   ])('writes that are frozen for %s', async (_what, sample, isFenced, isResumed) => {
-    const { core, show, pass, resumed } = lab({}, undefined, { fencing: true })
+    const { core, show, pass, resumed } = setUp({}, undefined, { fencing: true })
     show({ suspended: 'fencing', ...sample })
     await pass(3_000, 'stopped')
     await pass(20_000, undefined)
@@ -395,7 +395,7 @@ describe('a frozen primary', () => {
   test.each(['three-no-quorum-and-fencing', 'three-no-quorum-suspend-io'])(
     '%s gives way to a node with the quorum, once that node would have noticed a loss of its own',
     async name => {
-      const { show, pass, givenUp } = lab()
+      const { show, pass, givenUp } = setUp()
       show(name, 'majority')
       await pass(16_000, 'stopped')
       expect(givenUp).toEqual([])
@@ -413,7 +413,7 @@ describe('a frozen primary', () => {
     ['it only waits for its handler', 'two-frozen-by-fencing', 'stopped', {}],
     ['the other node has been given the group, but waits for the stop here', 'two-frozen-by-fencing', 'stopped', moved],
   ])('keeps its writes if %s', async (_what, name, says, claim) => {
-    const { show, pass, givenUp } = lab()
+    const { show, pass, givenUp } = setUp()
     await pass(1_000, 'stopped')
     show(name, 'majority')
     await pass(60_000, says, claim)
@@ -424,7 +424,7 @@ describe('a frozen primary', () => {
     { verb: 'disarm', forMs: 1_800_000, reason: 'switch' },
     { verb: 'maintenance-on', group: web, forMs: 1_800_000, reason: 'repair' },
   ] as const)('keeps its writes after tandem $verb', async order => {
-    const { core, show, pass, givenUp } = lab()
+    const { core, show, pass, givenUp } = setUp()
     await pass(2_000, 'stopped')
     core.obey()
     core.order(order)
@@ -434,7 +434,7 @@ describe('a frozen primary', () => {
   })
 
   test('gives way at once to a node that has replaced it, tries again after a failure, and logs that once', async () => {
-    const { show, pass, givenUp, said } = lab({}, { ok: false, why: 'exit code 10' })
+    const { show, pass, givenUp, said } = setUp({}, { ok: false, why: 'exit code 10' })
     show('two-frozen-by-fencing')
     await pass(1_000, 'running', moved)
     expect(givenUp).toEqual(['r0'])

@@ -4,7 +4,7 @@ import { pause } from '../../../src/system/clock.ts'
 import { fakeClock } from '../../agents/fakes.ts'
 
 /** Each look takes 100 ms. */
-function lab(firstMs: number, pauseMs: number) {
+function setUp(firstMs: number, pauseMs: number) {
   const clock = fakeClock(0)
   const { ended, end } = ending()
   const began: number[] = []
@@ -17,13 +17,13 @@ function lab(firstMs: number, pauseMs: number) {
 }
 
 test('the pause counts from the end of a look', async () => {
-  const { clock, began } = lab(50, 1_000)
+  const { clock, began } = setUp(50, 1_000)
   await clock.advance(2_500)
   expect(began).toEqual([50, 1_150, 2_250])
 })
 
 test('"look now" brings a look forward, but never puts one off or lets two overlap', async () => {
-  const { clock, began, lookNow } = lab(1_000, Number.POSITIVE_INFINITY)
+  const { clock, began, lookNow } = setUp(1_000, Number.POSITIVE_INFINITY)
   lookNow(200)
   lookNow(500)
   await clock.advance(250)
@@ -35,7 +35,7 @@ test('"look now" brings a look forward, but never puts one off or lets two overl
 })
 
 test.each([50, 500])('nothing follows an end at %d ms', async ms => {
-  const { clock, began, lookNow, end } = lab(0, 1_000)
+  const { clock, began, lookNow, end } = setUp(0, 1_000)
   await clock.advance(ms)
   end()
   lookNow()

@@ -5,7 +5,7 @@
 import type { Step } from '../../../src/common/advice.ts'
 import { type Confirmation, nowMs, startWriter } from '../client.ts'
 import { journal } from '../files.ts'
-import { type GuestName, guests, other } from '../laboratory.ts'
+import { type GuestName, guests, other } from '../lab.ts'
 import { checkJournal, ensure, type PairStatus, sleep, statusOf, until } from '../pair.ts'
 import { areCopiesEqual, typeSteps } from '../replication.ts'
 import { addressOf, type HostName } from '../settings.ts'

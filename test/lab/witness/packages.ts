@@ -3,7 +3,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ask } from '../../../src/cli/frame/client.ts'
 import type { Status } from '../../../src/protocol/status.ts'
-import type { Laboratory } from '../laboratory.ts'
+import type { Lab } from '../lab.ts'
 import { until } from '../pair.ts'
 import { installed } from '../protection.ts'
 import type { HostName } from '../settings.ts'
@@ -41,7 +41,7 @@ systemctl restart tandemd
 systemctl restart tandem-beat`
 
 /** @param onWitness the processes of the witness that have this text in their command line */
-export function openPackages(lab: Laboratory, product: string, onWitness: (text: string) => number[]): Packages {
+export function openPackages(lab: Lab, product: string, onWitness: (text: string) => number[]): Packages {
   const ofWitness = join(lab.dir, 'witness-package')
   const changed = new Map<HostName, string>()
   mkdirSync(join(ofWitness, 'bin'), { recursive: true })
@@ -80,7 +80,7 @@ export function openPackages(lab: Laboratory, product: string, onWitness: (text:
 }
 
 /** undefined if the manager does not answer. */
-export async function statusOfWitness({ dir }: Laboratory): Promise<Status | undefined> {
+export async function statusOfWitness({ dir }: Lab): Promise<Status | undefined> {
   const reply = await ask(join(dir, 'witness/run'), { verb: 'status' }, { timeoutMs: 3_000 })
   return reply.ok ? reply.answer.status : undefined
 }

@@ -2,7 +2,7 @@
 import { between, pick, randomFor } from '../../../src/forecast/hosts/random.ts'
 import { nowMs } from '../client.ts'
 import { mountPoint } from '../files.ts'
-import { guests } from '../laboratory.ts'
+import { guests } from '../lab.ts'
 import { ensure } from '../pair.ts'
 import { installed } from '../protection.ts'
 import type { Scene, Stage } from './judge.ts'

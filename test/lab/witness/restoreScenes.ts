@@ -1,5 +1,5 @@
 /** A host gets the disks of a backup. The judge says what must hold; only `acceptLoss` lets a record be missing. */
-import { guests } from '../laboratory.ts'
+import { guests } from '../lab.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { cutOff, type Scene, type Stage } from './judge.ts'
 import { hosts, type Restore } from './site.ts'

@@ -1,6 +1,6 @@
 /** Random sequences of faults and repairs of all three hosts. A seed determines the steps and the pauses between them. */
 import { between, chance, pick, randomFor, whole } from '../../../src/forecast/hosts/random.ts'
-import { type GuestName, guests, other } from '../laboratory.ts'
+import { type GuestName, guests, other } from '../lab.ts'
 import { statusOf } from '../pair.ts'
 import type { HostName } from '../settings.ts'
 import { bothWays, cutOff, type Scene, type Stage } from './judge.ts'

@@ -7,7 +7,7 @@ import { commandOf, descendantsOf } from '../../hosts/processes.ts'
 import { labFolder } from '../../machines/folder.mjs'
 import { copyDisks, keepDisks, makeDrbdDisk, restoreDisks } from '../disks.ts'
 import { journalServer, opsviewWeb } from '../files.ts'
-import { type GuestName, guests, hasNine, type Laboratory, openLaboratory } from '../laboratory.ts'
+import { type GuestName, guests, hasNine, type Lab, openLab } from '../lab.ts'
 import { type Pair, sleep } from '../pair.ts'
 import { bootWitness, installed, startWitness } from '../protection.ts'
 import { type HostName, haCfFile, haCfOfWitness, quickDrbd, resourceFile } from '../settings.ts'
@@ -91,7 +91,7 @@ ExecStartPre=+sh -c 'rm /lab/share/%H.without-state 2>/dev/null && rm /var/lib/t
 `
 
 async function install(
-  lab: Laboratory,
+  lab: Lab,
   { product, hasServiceWatchdogs }: SiteOptions,
   { haCf, drbd }: ReturnType<typeof filesOf>,
 ): Promise<void> {
@@ -139,7 +139,7 @@ function signal(pids: readonly number[], name: NodeJS.Signals): void {
 /** The hosts are off until `renew`. */
 export async function openSite(options: SiteOptions): Promise<Site> {
   const { product, hasWitness } = options
-  const lab = await openLaboratory(labFolder, { disk: '32M' })
+  const lab = await openLab(labFolder, { disk: '32M' })
   const isNine = await hasNine(lab)
   const files = filesOf(isNine, options)
   const deadtimeMs = Number(/^deadtime (\d+)/m.exec(files.haCf)![1]) * 1_000

@@ -1,7 +1,7 @@
 /** A cluster of a release and the product: upgrades in place and the ways back, with two complete copies and with one. */
 import type { Status } from '../../../src/protocol/status.ts'
 import { beforeCounters, beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
-import { type GuestName, guests } from '../laboratory.ts'
+import { type GuestName, guests } from '../lab.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { witnessHasPledged } from '../protection.ts'
 import type { HostName } from '../settings.ts'

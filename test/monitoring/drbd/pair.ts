@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { authkeys } from '../../lab/files.ts'
-import { type GuestName, guests, type Laboratory, other } from '../../lab/laboratory.ts'
+import { type GuestName, guests, type Lab, other } from '../../lab/lab.ts'
 import { statusOf, until } from '../../lab/pair.ts'
 import { installed, installPackage } from '../../lab/protection.ts'
 import { forMachines } from '../../machines/forMachines.ts'
@@ -39,14 +39,14 @@ servers=$(dpkg-query -W -f '\${Package} \${Provides}\\n' | awk '/ .*mail-transpo
 [ -z "$servers" ] || dpkg --no-triggers --force-depends --remove $servers
 dpkg --no-triggers --install /lab/share/nullmailer_*.deb`
 
-/** The laboratory removes the links that start services at boot. Without them, `systemctl disable` of the README fails. */
+/** The lab removes the links that start services at boot. Without them, `systemctl disable` of the README fails. */
 const restoreBootLinks = 'for name in nagios4 apache2; do ln -sf ../init.d/$name /etc/rc2.d/S01$name; done'
 
-const onBoth = (lab: Laboratory, script: string): Promise<unknown> =>
+const onBoth = (lab: Lab, script: string): Promise<unknown> =>
   Promise.all(guests.map(guest => lab.sh(guest, `set -e\n${script}`, 300_000)))
 
 /** Follows the README, and starts Tandem. @param objects what Nagios checks, in place of Debian's example host */
-export async function installRecipe(lab: Laboratory, objects: string): Promise<void> {
+export async function installRecipe(lab: Lab, objects: string): Promise<void> {
   execFileSync('apt-get', ['-q', 'download', 'nullmailer'], { cwd: join(lab.dir, 'share'), stdio: 'pipe' })
   for (const guest of guests) {
     for (const file of readdirSync(recipe))
@@ -65,10 +65,10 @@ export async function installRecipe(lab: Laboratory, objects: string): Promise<v
   await onBoth(lab, 'systemctl enable --now tandemd && sync')
 }
 
-const ask = (lab: Laboratory, guest: GuestName) => statusOf({ lab, root: installed }, guest)
+const ask = (lab: Lab, guest: GuestName) => statusOf({ lab, root: installed }, guest)
 
 /** Waits until the group runs, both nodes report no problem, and both disks are up to date. Returns the active node. */
-export async function untilHealthy(lab: Laboratory): Promise<GuestName> {
+export async function untilHealthy(lab: Lab): Promise<GuestName> {
   let seen: unknown
   const activeIfHealthy = async () => {
     let active: string | undefined
@@ -92,7 +92,7 @@ export async function untilHealthy(lab: Laboratory): Promise<GuestName> {
  *
  * @param whileOff runs directly after the power loss
  */
-export async function failOver(lab: Laboratory, active: GuestName, whileOff?: () => Promise<void>): Promise<void> {
+export async function failOver(lab: Lab, active: GuestName, whileOff?: () => Promise<void>): Promise<void> {
   await lab.control('crash', active)
   await whileOff?.()
   const survivor = other(active)
@@ -105,5 +105,5 @@ export async function failOver(lab: Laboratory, active: GuestName, whileOff?: ()
 }
 
 /** The names of the files in the mail queue. */
-export const queued = async (lab: Laboratory, active: GuestName): Promise<readonly string[]> =>
+export const queued = async (lab: Lab, active: GuestName): Promise<readonly string[]> =>
   (await lab.sh(active, 'ls /var/spool/nullmailer/queue')).split('\n').filter(name => name !== '')

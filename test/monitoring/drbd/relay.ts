@@ -1,5 +1,5 @@
 /** A mail relay outside the guests. It records the event that each message reports, and the guest that sent it. */
-import type { GuestName, Laboratory } from '../../lab/laboratory.ts'
+import type { GuestName, Lab } from '../../lab/lab.ts'
 import { until } from '../../lab/pair.ts'
 
 export const relayAddress = '10.77.0.254'
@@ -42,7 +42,7 @@ require('node:net').createServer(socket => {
 }).listen(25, '${relayAddress}', () => console.log('ready'))
 `
 
-export function openRelay(lab: Laboratory): Relay {
+export function openRelay(lab: Lab): Relay {
   const mails: Mail[] = []
   let end: (() => void) | undefined
   return {

@@ -1,5 +1,5 @@
 /** A sample is an acknowledgement and a downtime for a service of its own. Setting it sends no notification, and so saves nothing. */
-import type { GuestName, Laboratory } from '../../lab/laboratory.ts'
+import type { GuestName, Lab } from '../../lab/lab.ts'
 import { until } from '../../lab/pair.ts'
 
 export interface Sample {
@@ -10,7 +10,7 @@ export interface Sample {
 
 const folder = '/var/lib/nagios4'
 
-export async function setSample(lab: Laboratory, guest: GuestName, nth: number): Promise<Sample> {
+export async function setSample(lab: Lab, guest: GuestName, nth: number): Promise<Sample> {
   const service = `sample-${nth}`
   const nowS = Math.floor(Date.now() / 1_000)
   const commands = [
@@ -23,11 +23,7 @@ export async function setSample(lab: Laboratory, guest: GuestName, nth: number):
 }
 
 /** Returns the services that have both parts of a sample. Waits for the status file of a Nagios that started after `sinceMs`. */
-export async function servicesWithSample(
-  lab: Laboratory,
-  guest: GuestName,
-  sinceMs: number,
-): Promise<ReadonlySet<string>> {
+export async function servicesWithSample(lab: Lab, guest: GuestName, sinceMs: number): Promise<ReadonlySet<string>> {
   const read = async () => {
     const { stdout } = await lab.exec(guest, ['cat', `${folder}/status.dat`])
     return Number(/^\tprogram_start=(\d+)$/m.exec(stdout)?.[1]) * 1_000 > sinceMs && stdout

@@ -1,7 +1,7 @@
 /** The services that Nagios checks in the guests. Each change of a service is an event, and has a number that its mail repeats. */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Laboratory } from '../../lab/laboratory.ts'
+import type { Lab } from '../../lab/lab.ts'
 import { define } from '../events.ts'
 
 export const serviceCount = 8
@@ -13,7 +13,7 @@ export interface Services {
 }
 
 /** The check of a service is a script in the folder that this machine shares with the guests. */
-export function openServices(lab: Laboratory): Services {
+export function openServices(lab: Lab): Services {
   const folder = join(lab.dir, 'share/services')
   const set = (service: number, script: string): void => {
     writeFileSync(join(folder, 'next'), script)

@@ -102,7 +102,7 @@ export async function openSite(plan: Plan) {
     async close() {
       for (const name of [...running.keys()].reverse()) await end(name)
       await place.close()
-      if (!process.env.KEEP_LAB) rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
+      if (!process.env.KEEP_TESTBED) rmSync(dir, { recursive: true, force: true, maxRetries: 5 })
     },
   }
 }

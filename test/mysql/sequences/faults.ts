@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { processesOf } from '../../hosts/host.ts'
 import { inNetwork } from '../../hosts/place.ts'
 import { run, signal, wake } from '../../hosts/shell.ts'
-import { pidOf, port, powerLoss } from '../../integration/nodeLab.ts'
+import { pidOf, port, powerLoss } from '../../integration/nodeTestbed.ts'
 import { until } from '../course.ts'
 import type { Fault } from './generate.ts'
 import { hasEnded, type Machine, type Site } from './site.ts'
@@ -49,10 +49,10 @@ function cut({ machines }: Site, machine: Machine, { isOneWay, forMs }: Fault, w
   return drop([[machine, 'input', `${from(peer)} ${what}`], ...back], forMs)
 }
 
-async function unplug({ lab }: Site, { node }: Machine, forMs: number): Promise<void> {
+async function unplug({ testbed }: Site, { node }: Machine, forMs: number): Promise<void> {
   const set = async (state: string): Promise<void> => {
     for (const device of ['eth0', 'eth1'])
-      await run(inNetwork(lab.lan, ['ip', 'link', 'set', port(node.name, device), state]))
+      await run(inNetwork(testbed.lan, ['ip', 'link', 'set', port(node.name, device), state]))
   }
   await set('down')
   await sleep(forMs)
@@ -82,7 +82,7 @@ export async function suffer(site: Site, fault: Fault): Promise<void> {
     case 'shutdown':
       machine.holds++
       if (kind === 'shutdown' && machine.node.host.power !== undefined) await shutDown(machine)
-      await powerLoss(site.lab, machine.node)
+      await powerLoss(site.testbed, machine.node)
       await sleep(forMs)
       machine.holds--
       return

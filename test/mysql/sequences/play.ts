@@ -1,7 +1,7 @@
 /** Plays random sequences of faults, each on a new pair, and judges by what the clients were told. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readState } from '../../../src/agents/mysql/server/databaseState.ts'
-import { group, log, powerLoss, status } from '../../integration/nodeLab.ts'
+import { group, log, powerLoss, status } from '../../integration/nodeTestbed.ts'
 import { seed, seeded } from '../../seed.ts'
 import { until } from '../course.ts'
 import { name } from '../member.ts'
@@ -118,14 +118,14 @@ const failure = ({ message }: Error): Verdict => ({
 })
 
 async function play(site: Site, { faults, gone }: Sequence): Promise<Verdict> {
-  const { lab, machines, confirmed, forks } = site
+  const { testbed, machines, confirmed, forks } = site
   const ends = await Promise.allSettled(faults.map(fault => sleep(fault.atMs).then(() => suffer(site, fault))))
   for (const end of ends) if (end.status === 'rejected') throw end.reason
   const dead = machines.find(({ node }) => node.name === gone)
   if (dead !== undefined) {
     dead.holds++
     await until('the end of a boot', async () => !dead.isStarting)
-    await powerLoss(lab, dead.node)
+    await powerLoss(testbed, dead.node)
   }
   const { order, server } = await untilService(site, dead === undefined ? 90_000 : 25_000)
   const rows = confirmed.slice()

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Status } from '../../../src/protocol/status.ts'
-import { group, status } from '../../integration/nodeLab.ts'
+import { group, status } from '../../integration/nodeTestbed.ts'
 import { until } from '../course.ts'
 import { name } from '../member.ts'
 import { typeOn } from '../wholePair.ts'

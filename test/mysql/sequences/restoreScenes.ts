@@ -1,7 +1,7 @@
 /** A host or a database gets its backup. Afterwards no confirmed row may be missing, unless the scene has given it up. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { log, untilStatus } from '../../integration/nodeLab.ts'
+import { log, untilStatus } from '../../integration/nodeTestbed.ts'
 import { until } from '../course.ts'
 import { startServer } from '../member.ts'
 import { typeOn } from '../wholePair.ts'
@@ -32,8 +32,13 @@ async function restore(site: Site, names: readonly string[], withoutState = fals
   for (const boot of boots) await boot()
 }
 
-const untilInvalid = ({ lab }: Site, node: string) =>
-  untilStatus(lab.node(node), 'the invalid copy', seen => seen.groups[0]?.invalidOn?.includes(node) === true, 90_000)
+const untilInvalid = ({ testbed }: Site, node: string) =>
+  untilStatus(
+    testbed.node(node),
+    'the invalid copy',
+    seen => seen.groups[0]?.invalidOn?.includes(node) === true,
+    90_000,
+  )
 
 const rowsSince = ({ confirmed }: Site, atMs: number): number => confirmed.filter(row => row.atMs > atMs).length
 
@@ -171,7 +176,7 @@ export async function playRestore(scene: Scene, hasWitness: boolean, print: (lin
     assert.equal(owed.filter(({ id }) => !there.has(id)).length, 0, `the lost ones of ${owed.length} rows`)
     assert.deepEqual(site.errors, [])
   } catch (error) {
-    for (const node of site.lab.nodes.values()) print(log(node).split('\n').slice(-50).join('\n'))
+    for (const node of site.testbed.nodes.values()) print(log(node).split('\n').slice(-50).join('\n'))
     throw error
   } finally {
     await site.close()

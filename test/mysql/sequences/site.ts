@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inNetwork } from '../../hosts/place.ts'
 import { run } from '../../hosts/shell.ts'
-import { type NodeLab, openNodes, powerOn, startDaemon } from '../../integration/nodeLab.ts'
+import { type NodeTestbed, openNodes, powerOn, startDaemon } from '../../integration/nodeTestbed.ts'
 import { type Member, newMember, startServer, startTandem, untilReplicated, writeHosts } from '../member.ts'
 import { serviceAddress } from '../wholePair.ts'
 import { startWithWitness } from '../witness.ts'
@@ -38,7 +38,7 @@ export interface Machine extends Member {
 }
 
 export interface Site {
-  readonly lab: NodeLab
+  readonly testbed: NodeTestbed
   readonly machines: readonly Machine[]
   readonly confirmed: readonly Confirmed[]
   /** Confirmed rows that a server lacked when it confirmed a later one. */
@@ -55,7 +55,7 @@ export const isUp = ({ node, server, isStarting }: Machine): boolean =>
   !isStarting && node.host.power !== undefined && !server.hasEnded() && !hasEnded(node.daemon)
 
 export async function openSite(hasWitness: boolean, hasQueryTimeout = false): Promise<Site> {
-  const lab = await openNodes(['db1', 'db2', ...(hasWitness ? ['third'] : [])])
+  const testbed = await openNodes(['db1', 'db2', ...(hasWitness ? ['third'] : [])])
   const [confirmed, forks, errors]: [Confirmed[], Site['forks'][number][], string[]] = [[], [], []]
   const keepers: Promise<void>[] = []
   let clients: ChildProcess | undefined
@@ -70,11 +70,11 @@ export async function openSite(hasWitness: boolean, hasQueryTimeout = false): Pr
       try {
         if (node.host.power === undefined) {
           await powerOn(node)
-          await writeHosts(lab, node)
-          await lab.heal(node.name)
+          await writeHosts(testbed, node)
+          await testbed.heal(node.name)
         }
         if (server.hasEnded()) await startServer(machine)
-        if (machine.holds === 0 && hasEnded(node.daemon)) startDaemon(lab, node)
+        if (machine.holds === 0 && hasEnded(node.daemon)) startDaemon(testbed, node)
       } catch (error) {
         if (node.host.power !== undefined) errors.push(`${node.name}: ${(error as Error).message}`)
       }
@@ -86,23 +86,26 @@ export async function openSite(hasWitness: boolean, hasQueryTimeout = false): Pr
     isClosed = true
     clients?.kill()
     await Promise.all(keepers)
-    await lab.close()
+    await testbed.close()
   }
 
   try {
-    await lab.gateway()
-    await run(inNetwork(lab.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
-    await run(inNetwork(lab.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
-    const members = [await newMember(lab, lab.node('db1'), 1), await newMember(lab, lab.node('db2'), 2)] as const
-    if (hasWitness) await startWithWitness(lab, members, 'witnessed')
-    else for (const one of members) startTandem(lab, one, 'mysql-pair', '', shorten)
+    await testbed.gateway()
+    await run(inNetwork(testbed.lan, ['ip', 'link', 'set', 'br0', 'address', '02:00:00:77:00:c8']))
+    await run(inNetwork(testbed.lan, ['ip', 'addr', 'add', '10.77.0.200/24', 'dev', 'br0']))
+    const members = [
+      await newMember(testbed, testbed.node('db1'), 1),
+      await newMember(testbed, testbed.node('db2'), 2),
+    ] as const
+    if (hasWitness) await startWithWitness(testbed, members, 'witnessed')
+    else for (const one of members) startTandem(testbed, one, 'mysql-pair', '', shorten)
     await untilReplicated(...members)
     await members[0].server.run(
       'CREATE DATABASE app',
       'CREATE TABLE app.t (id INT PRIMARY KEY, text VARCHAR(60)) ENGINE=InnoDB',
     )
     const addresses = [serviceAddress, ...members.map(({ server }) => server.host)]
-    const [file, ...args] = inNetwork(lab.lan, [
+    const [file, ...args] = inNetwork(testbed.lan, [
       process.execPath,
       join(import.meta.dirname, 'clients.mjs'),
       hasQueryTimeout ? '1500' : '0',
@@ -115,7 +118,7 @@ export async function openSite(hasWitness: boolean, hasQueryTimeout = false): Pr
     })
     const machines = members.map(member => ({ ...member, holds: 0, isStarting: false }))
     keepers.push(...machines.map(keepUp))
-    return { lab, machines, confirmed, forks, errors, close }
+    return { testbed, machines, confirmed, forks, errors, close }
   } catch (error) {
     await close()
     throw error

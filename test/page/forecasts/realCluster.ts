@@ -5,12 +5,20 @@ import { ask } from '../../../src/cli/frame/client.ts'
 import type { Order } from '../../../src/core/events.ts'
 import type { Action } from '../../../src/forecast/types.ts'
 import { type Host, processesOf, runIn } from '../../hosts/host.ts'
-import { clientAddress, crash, cut, cutHeartbeatLink, hostNamed, type Lab, openLab } from '../../hosts/lab.ts'
 import { endInput, inNetwork, startReady } from '../../hosts/place.ts'
 import { rootOf } from '../../hosts/processes.ts'
 import { history, tandem, writeFiles } from '../../hosts/product.ts'
 import { serviceAddress } from '../../hosts/setup.ts'
 import { nowMs, signal, sleep, until, wake } from '../../hosts/shell.ts'
+import {
+  clientAddress,
+  crash,
+  cut,
+  cutHeartbeatLink,
+  hostNamed,
+  openTestbed,
+  type Testbed,
+} from '../../hosts/testbed.ts'
 import type { Round } from './rounds.ts'
 
 /** What happens after a failure: the nodes on which the group runs in the end, the reason for its last move, and the outage. */
@@ -38,7 +46,7 @@ const noOutageMs = 500
 const runDirOf = (host: Host): string => `${rootOf(host.power!.init)}/run/tandem`
 
 export async function startCluster(round: Round): Promise<RealCluster> {
-  const lab = await openLab({
+  const testbed = await openTestbed({
     names: round.nodes,
     observerScript: resolve('test/hosts/observer.pl'),
     heartbeatLink: true,
@@ -46,10 +54,10 @@ export async function startCluster(round: Round): Promise<RealCluster> {
   const product = tandem(resolve('.'))
   const answers: { readonly atMs: number; readonly host: string }[] = []
   const probe = await startReady(
-    inNetwork(lab.client, ['perl', resolve('test/page/forecasts/probe.pl'), serviceAddress]),
+    inNetwork(testbed.client, ['perl', resolve('test/page/forecasts/probe.pl'), serviceAddress]),
   )
   probe.lines.on('line', line => answers.push({ atMs: Number(line.split(' ')[0]), host: line.split(' ')[1]! }))
-  const [home, active] = [hostNamed(lab, round.home), hostNamed(lab, round.active)]
+  const [home, active] = [hostNamed(testbed, round.home), hostNamed(testbed, round.active)]
   const frozen = new Map<Host, readonly number[]>()
   const thaw = (host: Host): void => {
     for (const pid of frozen.get(host) ?? []) wake(pid)
@@ -57,26 +65,26 @@ export async function startCluster(round: Round): Promise<RealCluster> {
   }
 
   async function close(): Promise<void> {
-    for (const host of lab.hosts) {
+    for (const host of testbed.hosts) {
       product.release(host)
       thaw(host)
     }
     await endInput(probe.process)
-    await lab.close()
+    await testbed.close()
   }
 
   async function powerLoss(host: Host): Promise<number> {
-    const [atMs] = await Promise.all([crash(lab, host), sleep(0).then(() => thaw(host))])
-    writeFileSync(`${lab.dir}/${host.name}.off`, '')
-    await cutHeartbeatLink(lab, host)
+    const [atMs] = await Promise.all([crash(testbed, host), sleep(0).then(() => thaw(host))])
+    writeFileSync(`${testbed.dir}/${host.name}.off`, '')
+    await cutHeartbeatLink(testbed, host)
     return atMs
   }
 
   /** Returns the time of the failure. */
   async function inject(action: Action): Promise<number> {
-    const host = 'node' in action ? hostNamed(lab, action.node) : active
+    const host = 'node' in action ? hostNamed(testbed, action.node) : active
     const unplug = (...ports: string[]) =>
-      lab.switchCommands.stdin!.write(ports.map(port => `link set ${port} down\n`).join(''))
+      testbed.switchCommands.stdin!.write(ports.map(port => `link set ${port} down\n`).join(''))
     const pids = processesOf(host).map(({ pid }) => pid)
     const service = processesOf(host).find(({ command }) => command.includes('sockaddr_in(7008'))
     if (action.verb === 'break') writeFileSync(`${rootOf(host.power!.init)}/run/broken`, '')
@@ -84,12 +92,12 @@ export async function startCluster(round: Round): Promise<RealCluster> {
     if (action.verb === 'off') return powerLoss(host)
     if (action.verb === 'isolate') unplug(host.port, `q-${host.name}`)
     else if (action.verb === 'cut') unplug(host.port)
-    else if (action.verb === 'cut-heartbeats') await cutHeartbeatLink(lab, host)
+    else if (action.verb === 'cut-heartbeats') await cutHeartbeatLink(testbed, host)
     else if (action.verb === 'freeze') {
       frozen.set(host, pids)
       for (const pid of pids) signal(pid, 'SIGSTOP')
-      await cut(lab, host) // the kernel of a frozen host answers nothing either
-      await cutHeartbeatLink(lab, host)
+      await cut(testbed, host) // the kernel of a frozen host answers nothing either
+      await cutHeartbeatLink(testbed, host)
     } else signal(service!.pid, 'SIGKILL')
     return atMs
   }
@@ -109,7 +117,9 @@ export async function startCluster(round: Round): Promise<RealCluster> {
       'a service that answers again',
       90_000,
       async () => {
-        for (const host of lab.hosts.filter(({ name, power }) => power && existsSync(`${lab.dir}/${name}.order`))) {
+        for (const host of testbed.hosts.filter(
+          ({ name, power }) => power && existsSync(`${testbed.dir}/${name}.order`),
+        )) {
           await sleep(fenceMs.off)
           await powerLoss(host)
         }
@@ -119,12 +129,14 @@ export async function startCluster(round: Round): Promise<RealCluster> {
     )
     const lastBefore = answers.findLastIndex(({ atMs }) => atMs <= failedAtMs)
     const outageMs = outageOf(answers.slice(lastBefore).map(({ atMs }) => atMs))
-    const awake = lab.hosts.filter(host => host.power && !frozen.has(host))
+    const awake = testbed.hosts.filter(host => host.power && !frozen.has(host))
     const records = (await Promise.all(awake.map(host => history(host, ['assigned'])))).flat()
     const [last] = records
       .filter(({ atMs, move }) => atMs > failedAtMs && move?.decidedHere)
       .sort((a, b) => b.atMs - a.atMs)
-    const nodes = awake.filter(host => runsService(host) && lab.observer.holders(serviceAddress).includes(host.name))
+    const nodes = awake.filter(
+      host => runsService(host) && testbed.observer.holders(serviceAddress).includes(host.name),
+    )
     return {
       nodes: nodes.map(({ name }) => name),
       ...(last && { reason: `${last.move!.rule}: ${last.move!.because}` }),
@@ -133,8 +145,8 @@ export async function startCluster(round: Round): Promise<RealCluster> {
   }
 
   try {
-    await Promise.all(lab.hosts.map(host => configure(lab, host, round)))
-    for (const host of lab.hosts) product.start(host)
+    await Promise.all(testbed.hosts.map(host => configure(testbed, host, round)))
+    for (const host of testbed.hosts) product.start(host)
     await until('the first start', 60_000, () => answers.length > 0)
     const order = { verb: 'move', group: 'web', to: round.active } as Order
     await until(
@@ -177,15 +189,15 @@ const outageOf = (times: readonly number[]): number =>
   )
 
 async function configure(
-  lab: Lab,
+  testbed: Testbed,
   host: Host,
   { shape, nodes, links, deadtimeMs, home, resource }: Round,
 ): Promise<void> {
-  const fenceProgram = `${lab.dir}/fence_lab`
+  const fenceProgram = `${testbed.dir}/fence_lab`
   const fenceScript = [
     '#!/bin/sh',
     'while read -r line; do export "$line"; done',
-    `cd ${lab.dir}`,
+    `cd ${testbed.dir}`,
     '[ "$action" = off ] && { : >"$plug.order"; until [ -e "$plug.off" ]; do sleep 0.1; done; exit 0; }',
     `sleep ${fenceMs.ask / 1000}`,
     '[ ! -e "$plug.off" ] || exit 2',
@@ -209,6 +221,6 @@ async function configure(
     scripts: { service: readFileSync('test/page/forecasts/service.sh', 'utf8') },
   })
   writeFileSync(`${host.dir}/ha.d/agents.ini`, '[default]\nmonitor_interval = 300ms\n', { mode: 0o600 })
-  writeFileSync(`${host.dir}/hosts`, lab.hosts.map(({ address, name }) => `${address} ${name}\n`).join(''))
+  writeFileSync(`${host.dir}/hosts`, testbed.hosts.map(({ address, name }) => `${address} ${name}\n`).join(''))
   await runIn(host, ['mount', '--bind', `${host.dir}/hosts`, '/etc/hosts'])
 }

@@ -1,6 +1,6 @@
 /** The account of a service has turned hostile. The markers are files of root that it must not get read, changed or run. */
 import { dirname, extname } from 'node:path'
-import { type GuestName, guests } from '../../lab/laboratory.ts'
+import { type GuestName, guests } from '../../lab/lab.ts'
 import { type Product, products } from './products.ts'
 import { openSite, type Site } from './site.ts'
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { diskFolder } from '../../../scripts/debSystem.mjs'
-import { guests, type Laboratory, openLaboratory } from '../../lab/laboratory.ts'
+import { guests, type Lab, openLab } from '../../lab/lab.ts'
 import { labFolder } from '../../machines/folder.mjs'
 import { hostnames } from '../servers.ts'
 import { patienceMs } from '../site.ts'
@@ -15,14 +15,14 @@ export async function openMachines(product: Product, deb: string): Promise<Site>
   // A guest does not see /dev/shm of this machine when it boots.
   const root = mkdtempSync(join('/var/tmp', 'tandem-lived-root-'))
   await execa('mount', ['-t', 'overlay', 'overlay', '-o', files, root])
-  let opened: Laboratory | undefined
+  let opened: Lab | undefined
   async function close() {
     opened?.close()
     await execa('umount', ['--lazy', root])
     rmdirSync(root)
   }
   try {
-    const lab = await openLaboratory(labFolder, { root, disk: '400M', memoryMb: 1_024, diskFolder: diskFolder() })
+    const lab = await openLab(labFolder, { root, disk: '400M', memoryMb: 1_024, diskFolder: diskFolder() })
     opened = lab
     const sh: Site['sh'] = (host, command) => lab.sh(host, command, patienceMs)
     await Promise.all(guests.map(host => sh(host, `set -e; hostname ${hostnames[host]}; ${network}`)))

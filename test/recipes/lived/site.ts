@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { execa } from 'execa'
 import { diskFolder } from '../../../scripts/debSystem.mjs'
 import { inNetwork } from '../../hosts/place.ts'
-import { type GuestName, guests } from '../../lab/laboratory.ts'
+import { type GuestName, guests } from '../../lab/lab.ts'
 import { getProduct } from '../../mysql/products.ts'
 import { type Containers, openContainers } from '../containers.ts'
 import { debianWith } from '../debian.ts'
@@ -54,18 +54,18 @@ function bindsFor(product: Product): string[] {
 export async function layerOf(product: Product): Promise<string> {
   const layer = `${treeOf(product)}-${product.unit}`
   if (existsSync(layer)) return layer
-  const lab = await openContainers(treeOf(product), hostnames, { more: () => bindsFor(product) })
+  const containers = await openContainers(treeOf(product), hostnames, { more: () => bindsFor(product) })
   try {
-    await lab.sh(
+    await containers.sh(
       'n1',
       `set -e; export DEBIAN_FRONTEND=noninteractive; ${product.install}\nsystemctl stop ${product.stops}`,
     )
-    await lab.crash('n1')
-    await execa('cp', ['-aT', lab.changesOf('n1'), `${layer}.new`])
+    await containers.crash('n1')
+    await execa('cp', ['-aT', containers.changesOf('n1'), `${layer}.new`])
     renameSync(`${layer}.new`, layer)
     return layer
   } finally {
-    await lab.close()
+    await containers.close()
   }
 }
 
@@ -99,9 +99,9 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
   const layer = await layerOf(product)
   const dir = mkdtempSync(join(diskFolder(), 'tandem-lived-'))
   const loops: string[] = []
-  let lab: Containers | undefined
+  let containers: Containers | undefined
   async function close() {
-    await lab?.close()
+    await containers?.close()
     for (const loop of loops) await execa('losetup', ['--detach', loop])
     rmSync(dir, { recursive: true })
   }
@@ -124,7 +124,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
       more,
       layers: { n1: layer, ...(!isBare && { n2: layer }) },
     })
-    lab = own
+    containers = own
     await Promise.all(guests.map(host => own.sh(host, `set -e; ${network}\n${standIn}`)))
     const boot = async (host: GuestName) => {
       await own.boot(host)

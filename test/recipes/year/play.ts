@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { holdersIn, silences, unanswered, withTwoHolders } from '../../hosts/holders.ts'
 import { nowMs, sleep } from '../../hosts/shell.ts'
-import { type GuestName, other } from '../../lab/laboratory.ts'
+import { type GuestName, other } from '../../lab/lab.ts'
 import { until } from '../../lab/pair.ts'
 import type { Action } from './generate.ts'
 import { asked, type Host, type Site, times } from './site.ts'
@@ -26,7 +26,7 @@ const files = { perl: '/usr/bin/perl', node: '/usr/bin/node', libc: '$(readlink 
 
 async function perform(site: Site, action: Action, active: GuestName): Promise<Accepted> {
   const host: Host = { active, waiting: other(active), witness: 'n3' as const }[action.on]
-  const sh = (command: string) => site.lab.sh(host, command)
+  const sh = (command: string) => site.containers.sh(host, command)
   const push = (edit: string) => sh(`cd /etc/ha.d; ${edit}; tandem push --yes 2>&1; echo "exit code $?"`)
   const done = /exit code 0$/
   const each = async (actions: readonly Action[]) => {
@@ -63,7 +63,7 @@ async function perform(site: Site, action: Action, active: GuestName): Promise<A
       return {}
     case 'reboot':
       await site.powerOff(host)
-      await site.lab.boot(host)
+      await site.containers.boot(host)
       return { isMove: host === active }
     case 'standby':
       await sh('tandem standby && tandem unstandby')
@@ -107,7 +107,7 @@ async function perform(site: Site, action: Action, active: GuestName): Promise<A
           async () => (await site.alerts(active)).some(one => one.atMs > offAtMs) || undefined,
           2_000,
         )
-      await site.lab.boot(host)
+      await site.containers.boot(host)
       return { alerts: action.lasts ? 1 : 0 }
     }
   }

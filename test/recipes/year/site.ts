@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest'
 import { ask } from '../../../src/cli/frame/client.ts'
 import { type Holders, watchHolders } from '../../hosts/holders.ts'
 import { nowMs } from '../../hosts/shell.ts'
-import { type GuestName, guests } from '../../lab/laboratory.ts'
+import { type GuestName, guests } from '../../lab/lab.ts'
 import { until } from '../../lab/pair.ts'
 import type { Containers, Host } from '../containers.ts'
 import { hostnames, openServers } from '../servers.ts'
@@ -57,7 +57,7 @@ const freezing = `sub set { for (qw(init.scope system.slice tandem.slice)) { ope
   set 1; select undef, undef, undef, shift; set 0`
 
 export interface Site {
-  readonly lab: Containers
+  readonly containers: Containers
   readonly hosts: readonly Host[]
   readonly holders: Holders
   /** Starts all hosts anew, with these times. */
@@ -79,18 +79,18 @@ export interface Site {
 }
 
 export async function openSite(hasWitness = false): Promise<Site> {
-  const lab = await openServers(['needrestart'], [], hasWitness)
+  const containers = await openServers(['needrestart'], [], hasWitness)
   const hosts: readonly Host[] = hasWitness ? [...guests, 'n3'] : guests
-  const onAll = (command: string) => Promise.all(hosts.map(host => lab.sh(host, command)))
-  const onBoth = (command: string) => Promise.all(guests.map(guest => lab.sh(guest, command)))
+  const onAll = (command: string) => Promise.all(hosts.map(host => containers.sh(host, command)))
+  const onBoth = (command: string) => Promise.all(guests.map(guest => containers.sh(guest, command)))
   const macs = await onBoth('cat /sys/class/net/eth0/address')
-  const holders = await watchHolders(lab.lan, { n1: macs[0]!, n2: macs[1]! })
+  const holders = await watchHolders(containers.lan, { n1: macs[0]!, n2: macs[1]! })
   await onAll(install)
 
   async function activeIfWell(): Promise<GuestName | undefined> {
     const on = await Promise.all(
       guests.map(async guest => {
-        const root = lab.rootOf(guest)
+        const root = containers.rootOf(guest)
         if (existsSync(`${root}/sys/fs/cgroup/system.slice/tandem-last-resort.service`)) return false
         const reply = await ask(`${root}/run/tandem`, { verb: 'status' })
         const status = reply.ok ? reply.answer.status : undefined
@@ -102,7 +102,7 @@ export async function openSite(hasWitness = false): Promise<Site> {
   const untilWell = () => until('"all well" on both nodes', 120_000, activeIfWell, 500)
 
   return {
-    lab,
+    containers,
     hosts,
     holders,
     untilWell,
@@ -111,26 +111,26 @@ export async function openSite(hasWitness = false): Promise<Site> {
       await onAll('systemctl enable --now tandemd || { tandem check; exit 1; }')
       return untilWell()
     },
-    delayStarts: (host, seconds) => lab.sh(host, dropIn(units, seconds)),
-    delayAgents: (host, seconds) => lab.sh(host, dropIn(['shop', 'cache', 'mail'], seconds)),
-    pause: (host, seconds) => lab.sh(host, `cd /sys/fs/cgroup; perl -e '${freezing}' ${seconds}`),
+    delayStarts: (host, seconds) => containers.sh(host, dropIn(units, seconds)),
+    delayAgents: (host, seconds) => containers.sh(host, dropIn(['shop', 'cache', 'mail'], seconds)),
+    pause: (host, seconds) => containers.sh(host, `cd /sys/fs/cgroup; perl -e '${freezing}' ${seconds}`),
     async powerOff(host) {
-      await lab.sh(host, 'systemctl --no-block start poweroff.target')
-      await until(`the end of ${host}`, 120_000, async () => lab.isOff(host) || undefined, 100)
-      await lab.crash(host)
+      await containers.sh(host, 'systemctl --no-block start poweroff.target')
+      await until(`the end of ${host}`, 120_000, async () => containers.isOff(host) || undefined, 100)
+      await containers.crash(host)
     },
     async alerts(host) {
-      const lines = (await lab.sh(host, 'cat /var/log/alerts')).matchAll(/^(\d+) (\w+) (.*)$/gm)
+      const lines = (await containers.sh(host, 'cat /var/log/alerts')).matchAll(/^(\d+) (\w+) (.*)$/gm)
       return [...lines].map(([, time, type, subject]) => ({ atMs: Number(time) - Date.now() + nowMs(), type, subject }))
     },
-    runOfShop: host => lab.sh(host, 'systemctl show -p InvocationID -p ActiveState shop'),
+    runOfShop: host => containers.sh(host, 'systemctl show -p InvocationID -p ActiveState shop'),
     async printLogs() {
       const command = 'tandem status; journalctl -n 120 -o short-precise -u "tandem*" -u shop | cut -c8-260'
-      for (const host of hosts) report(`--- ${host}\n${await lab.sh(host, command).catch(String)}`)
+      for (const host of hosts) report(`--- ${host}\n${await containers.sh(host, command).catch(String)}`)
     },
     async close() {
       await holders.close()
-      await lab.close()
+      await containers.close()
     },
   }
 }

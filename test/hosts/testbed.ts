@@ -1,5 +1,5 @@
 /**
- * The laboratory: hosts, a switch, a client and an observer on one Linux machine. It needs root or a user namespace.
+ * The testbed: hosts, a switch, a client and an observer on one Linux machine. It needs root or a user namespace.
  * It creates nothing in the namespaces of the machine itself, so it leaves nothing there.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -11,7 +11,7 @@ import { type Cut, type Observer, type Recorder, realtime, type SimulatedNode, s
 import { endInput, inNetwork, newPlace, type Place } from './place.ts'
 import { nowMs, run } from './shell.ts'
 
-export interface Lab {
+export interface Testbed {
   readonly dir: string
   readonly hosts: readonly Host[]
   readonly client: Place
@@ -25,11 +25,11 @@ export interface Lab {
   readonly record: Recorder
   /** A running `ip -batch` for changes at the switch. They take effect within a millisecond. */
   readonly switchCommands: ChildProcess
-  /** Ends all processes and removes all files. Keeps the files if KEEP_LAB is set. */
+  /** Ends all processes and removes all files. Keeps the files if KEEP_TESTBED is set. */
   close(): Promise<void>
 }
 
-export interface LabOptions {
+export interface TestbedOptions {
   readonly names: readonly string[]
   /** The path of observer.pl. */
   readonly observerScript: string
@@ -44,8 +44,8 @@ export interface LabOptions {
 }
 
 /** Builds the switch, the client and the hosts, and switches the hosts on. After an error it removes what it has built. */
-export async function openLab(options: LabOptions): Promise<Lab> {
-  const dir = mkdtempSync(`${tmpdir()}/tandem-lab-`)
+export async function openTestbed(options: TestbedOptions): Promise<Testbed> {
+  const dir = mkdtempSync(`${tmpdir()}/tandem-testbed-`)
   const closers: Closer[] = [async () => removeFolder(dir)]
   const closeLater = <T>(made: T, close: Closer): T => {
     closers.push(close)
@@ -90,7 +90,7 @@ async function closeAll(closers: Closer[]): Promise<void> {
 }
 
 function removeFolder(dir: string): void {
-  if (process.env['KEEP_LAB'] === undefined) rmSync(dir, { recursive: true, force: true })
+  if (process.env['KEEP_TESTBED'] === undefined) rmSync(dir, { recursive: true, force: true })
   else console.error(`files kept in ${dir}`)
 }
 
@@ -148,49 +148,50 @@ async function addHeartbeatLinks(lan: Place, hosts: readonly Host[]): Promise<vo
 }
 
 /** Deletes the records of the observer and of past cuts. */
-export function forget(lab: Lab): void {
-  lab.observer.forget()
+export function forget(testbed: Testbed): void {
+  testbed.observer.forget()
   const now = nowMs()
-  lab.cuts.splice(0, lab.cuts.length, ...lab.cuts.filter(cut => cut.toMs > now))
+  testbed.cuts.splice(0, testbed.cuts.length, ...testbed.cuts.filter(cut => cut.toMs > now))
 }
 
 /** Changes a port of the switch and waits for the reply. Returns the time of the command. */
-async function changeSwitch(lab: Lab, command: string): Promise<number> {
-  const reply = once(lab.switchCommands.stdout!, 'data')
+async function changeSwitch(testbed: Testbed, command: string): Promise<number> {
+  const reply = once(testbed.switchCommands.stdout!, 'data')
   const atMs = nowMs()
-  lab.switchCommands.stdin!.write(`${command}\nlink show dev br0\n`)
+  testbed.switchCommands.stdin!.write(`${command}\nlink show dev br0\n`)
   await reply
   return atMs
 }
 
 /** Disconnects the host from the switch. Its interface keeps the carrier. Returns the time of the cut. */
-export async function cut(lab: Lab, host: Host): Promise<number> {
-  const atMs = await changeSwitch(lab, `link set ${host.port} nomaster`)
-  lab.cuts.push({ host: host.name, fromMs: atMs, toMs: Number.POSITIVE_INFINITY })
+export async function cut(testbed: Testbed, host: Host): Promise<number> {
+  const atMs = await changeSwitch(testbed, `link set ${host.port} nomaster`)
+  testbed.cuts.push({ host: host.name, fromMs: atMs, toMs: Number.POSITIVE_INFINITY })
   return atMs
 }
 
 /** Pulls the cable of the host at the switch, so that its interface loses the carrier. */
-export const unplug = (lab: Lab, host: Host): Promise<number> => changeSwitch(lab, `link set ${host.port} down`)
+export const unplug = (testbed: Testbed, host: Host): Promise<number> =>
+  changeSwitch(testbed, `link set ${host.port} down`)
 
 /** Connects the host again. Returns the time. */
-export async function heal(lab: Lab, host: Host): Promise<number> {
-  const atMs = await changeSwitch(lab, `link set ${host.port} master br0 up`)
-  for (const one of lab.cuts) if (one.host === host.name) one.toMs = Math.min(one.toMs, atMs)
+export async function heal(testbed: Testbed, host: Host): Promise<number> {
+  const atMs = await changeSwitch(testbed, `link set ${host.port} master br0 up`)
+  for (const one of testbed.cuts) if (one.host === host.name) one.toMs = Math.min(one.toMs, atMs)
   return atMs
 }
 
 /** Disconnects only the heartbeat link of the host. Returns the time of the cut. */
-export const cutHeartbeatLink = (lab: Lab, host: Host): Promise<number> =>
-  changeSwitch(lab, `link set ${heartbeatLinkPort(host)} nomaster`)
+export const cutHeartbeatLink = (testbed: Testbed, host: Host): Promise<number> =>
+  changeSwitch(testbed, `link set ${heartbeatLinkPort(host)} nomaster`)
 
-export const healHeartbeatLink = (lab: Lab, host: Host): Promise<number> =>
-  changeSwitch(lab, `link set ${heartbeatLinkPort(host)} master br1`)
+export const healHeartbeatLink = (testbed: Testbed, host: Host): Promise<number> =>
+  changeSwitch(testbed, `link set ${heartbeatLinkPort(host)} master br1`)
 
 /** Power loss: disconnects the host and kills all its processes at once. Returns the time of the power loss. */
-export async function crash(lab: Lab, host: Host): Promise<number> {
+export async function crash(testbed: Testbed, host: Host): Promise<number> {
   const init = host.power?.init ?? 0
-  const cutting = cut(lab, host)
+  const cutting = cut(testbed, host)
   powerOff(host)
   const atMs = await cutting
   await waitUntilDark(host, init)
@@ -198,17 +199,17 @@ export async function crash(lab: Lab, host: Host): Promise<number> {
 }
 
 /** Switches the host on and connects it. It has no service addresses. */
-export async function reboot(lab: Lab, host: Host): Promise<void> {
+export async function reboot(testbed: Testbed, host: Host): Promise<void> {
   await boot(host)
-  await heal(lab, host)
+  await heal(testbed, host)
 }
 
-export function hostNamed(lab: Lab, name: string | undefined): Host {
-  const host = lab.hosts.find(one => one.name === name)
-  if (!host) throw new Error(`the laboratory has no host ${name ?? 'with this address'}`)
+export function hostNamed(testbed: Testbed, name: string | undefined): Host {
+  const host = testbed.hosts.find(one => one.name === name)
+  if (!host) throw new Error(`the testbed has no host ${name ?? 'with this address'}`)
   return host
 }
 
-export function otherThan(lab: Lab, host: Host): Host {
-  return lab.hosts.find(one => one !== host)!
+export function otherThan(testbed: Testbed, host: Host): Host {
+  return testbed.hosts.find(one => one !== host)!
 }

@@ -20,7 +20,7 @@ import { nowMs } from '../../src/system/clock.ts'
 import { ownProgram } from '../../src/system/program.ts'
 import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { patienceMs, run, sleep, until } from '../hosts/shell.ts'
-import { endChildren, isRenewer, ownChild } from './keeperLab.ts'
+import { endChildren, isRenewer, ownChild } from './ownKeeper.ts'
 
 export const timing = {
   keepaliveMs: 1_000,
@@ -35,7 +35,7 @@ export const other = { ...v4, address: '10.9.0.10' }
 /** The key of the lease in the set of timers. */
 export const leaseKey = '0x00020200'
 
-export const lab = {} as {
+export const testbed = {} as {
   server: Place
   client: Place
   dir: string
@@ -48,28 +48,28 @@ export const lab = {} as {
   launcher: readonly string[]
 }
 
-export const onServer = (script: string) => run(inNetwork(lab.server, ['sh', '-ec', script]))
-export const onClient = (script: string) => run(inNetwork(lab.client, ['sh', '-ec', script]))
+export const onServer = (script: string) => run(inNetwork(testbed.server, ['sh', '-ec', script]))
+export const onClient = (script: string) => run(inNetwork(testbed.client, ['sh', '-ec', script]))
 const now = (script: string) =>
-  execFileSync('nsenter', [`--net=${lab.server.netns}`, 'sh', '-c', script], { encoding: 'utf8' })
+  execFileSync('nsenter', [`--net=${testbed.server.netns}`, 'sh', '-c', script], { encoding: 'utf8' })
 
 /** Returns the status of each address. */
 export async function newManager(wanted: readonly ServiceAddress[] = [], times: Timing = timing, realtime = false) {
-  lab.host?.close()
-  lab.host = createHost({
-    runDir: lab.dir,
+  testbed.host?.close()
+  testbed.host = createHost({
+    runDir: testbed.dir,
     leaseSeconds: lifetimeSeconds(times),
-    lease: { timing: times, realtime, beatDir: lab.dir, isUnit: false },
-    report: report => void lab.reports.push(report),
+    lease: { timing: times, realtime, beatDir: testbed.dir, isUnit: false },
+    report: report => void testbed.reports.push(report),
     spawnChild(file, args, events) {
-      const before = isRenewer(file) ? lab.launcher : []
-      const child = ownChild('nsenter', [`--net=${lab.server.netns}`, ...before, file, ...args], events)
+      const before = isRenewer(file) ? testbed.launcher : []
+      const child = ownChild('nsenter', [`--net=${testbed.server.netns}`, ...before, file, ...args], events)
       return {
         ...child,
         write(text) {
-          if (text.startsWith('add table')) lab.transactions++
-          if (lab.nftDelayMs && text.startsWith('add table'))
-            setTimeout(() => child.write(text), lab.nftDelayMs).unref()
+          if (text.startsWith('add table')) testbed.transactions++
+          if (testbed.nftDelayMs && text.startsWith('add table'))
+            setTimeout(() => child.write(text), testbed.nftDelayMs).unref()
           else child.write(text)
         },
       }
@@ -79,34 +79,34 @@ export async function newManager(wanted: readonly ServiceAddress[] = [], times: 
       write: (path, value) => void now(`echo ${value} >/proc/sys/net/${path}`),
     },
   })
-  await lab.host.addresses.resume(wanted)
-  return (await lab.host.addresses.adopt(wanted)).map(({ status }) => status)
+  await testbed.host.addresses.resume(wanted)
+  return (await testbed.host.addresses.adopt(wanted)).map(({ status }) => status)
 }
 
 /** Ends the manager and the renewer. An address that is then silent while it is still on its interface was silenced by nftables. */
 export async function crash(): Promise<void> {
-  lab.host.close()
+  testbed.host.close()
   await endChildren()
 }
 
-export function useLeaseLab(): void {
+export function useLeaseTestbed(): void {
   beforeAll(raisePriority) // as tandemd
   beforeEach(async () => {
     const dir = mkdtempSync(join(tmpdir(), 'tandem-exact-'))
-    Object.assign(lab, { dir, reports: [], nftDelayMs: undefined, transactions: 0, launcher: [] })
-    lab.server = await newPlace()
-    lab.client = await newPlace()
+    Object.assign(testbed, { dir, reports: [], nftDelayMs: undefined, transactions: 0, launcher: [] })
+    testbed.server = await newPlace()
+    testbed.client = await newPlace()
     const up = (n: number) =>
       `ip addr add 10.9.0.${n}/24 dev eth0; ip addr add fd09::${n}/64 dev eth0 nodad; ip link set eth0 up`
-    await onServer(`ip link add eth0 type veth peer name eth0 netns ${lab.client.pid}; ${up(1)}`)
+    await onServer(`ip link add eth0 type veth peer name eth0 netns ${testbed.client.pid}; ${up(1)}`)
     await onClient(up(2))
     await expect.poll(() => pings('fd09::1')).toBe(true)
     await newManager()
   })
   afterEach(async () => {
     await crash()
-    await Promise.all([lab.server.close(), lab.client.close()])
-    rmSync(lab.dir, { recursive: true, force: true })
+    await Promise.all([testbed.server.close(), testbed.client.close()])
+    rmSync(testbed.dir, { recursive: true, force: true })
   })
 }
 
@@ -120,7 +120,7 @@ export const shown = (address: string) => onServer(`ip -o addr show to ${address
 export const isThere = async (address: string) => (await shown(address)) !== ''
 export const whole = () => nowMs() + leaseMs(timing)
 export const past = (untilMs: number) => sleep(untilMs + lateEndMs(timing) - nowMs())
-export const changes = () => lab.reports.flatMap(({ type }) => (type === 'note' ? [] : type))
+export const changes = () => testbed.reports.flatMap(({ type }) => (type === 'note' ? [] : type))
 
 /** Resolves when the renewer has removed the address. Fails if the lifetime of the address could have done that. */
 export async function removed(address: string): Promise<void> {
@@ -133,7 +133,7 @@ export async function removed(address: string): Promise<void> {
 /** Starts the addresses with a lease of 3 s, much less than their lifetime. Returns when it ends. */
 export async function startBriefly(...addresses: readonly ServiceAddress[]): Promise<number> {
   const untilMs = nowMs() + 3_000
-  expect(await lab.host.addresses.add(addresses, untilMs), JSON.stringify(lab.reports)).toEqual({ ok: true })
+  expect(await testbed.host.addresses.add(addresses, untilMs), JSON.stringify(testbed.reports)).toEqual({ ok: true })
   return untilMs
 }
 
@@ -145,7 +145,7 @@ function again(work: () => unknown): () => void {
   return () => clearInterval(timer)
 }
 
-export const keepRenewing = () => again(() => lab.host.addresses.renew(whole()))
+export const keepRenewing = () => again(() => testbed.host.addresses.renew(whole()))
 
 /** Listens as tandem-beat does. Resolves when the renewer has connected. */
 export async function standInForBeat(onConnection: (socket: Socket) => void = () => {}) {
@@ -157,7 +157,7 @@ export async function standInForBeat(onConnection: (socket: Socket) => void = ()
       .on('line', line => heard.push(line))
       .on('error', () => {})
     onConnection(socket)
-  }).listen(join(lab.dir, 'renewal.sock'))
+  }).listen(join(testbed.dir, 'renewal.sock'))
   onTestFinished(() => {
     renewer?.destroy()
     server.close()
@@ -182,11 +182,11 @@ export async function standInForBeat(onConnection: (socket: Socket) => void = ()
   }
 }
 
-export const renewerPid = () => Number(readFileSync(join(lab.dir, 'lease.pid'), 'utf8'))
+export const renewerPid = () => Number(readFileSync(join(testbed.dir, 'lease.pid'), 'utf8'))
 
 /** Asks the renewer for its state, as a second manager would. */
 export async function lookAtRenewer(): Promise<RenewerState> {
-  const socket = connect(join(lab.dir, 'lease.sock'))
+  const socket = connect(join(testbed.dir, 'lease.sock'))
   socket.write('hello\n')
   const [line] = await once(createInterface({ input: socket }), 'line')
   socket.destroy()
@@ -195,17 +195,17 @@ export async function lookAtRenewer(): Promise<RenewerState> {
 
 /** Starts a renewer without a manager, as systemd does. */
 export async function startRenewer(): Promise<void> {
-  const options = ['--run-dir', lab.dir, '--beat-dir', lab.dir, '--stay']
+  const options = ['--run-dir', testbed.dir, '--beat-dir', testbed.dir, '--stay']
   const ignored = { line() {}, complaint() {}, ended() {} }
-  rmSync(join(lab.dir, 'lease.sock'), { force: true })
-  ownChild('nsenter', [`--net=${lab.server.netns}`, ownProgram('lease'), ...options], ignored)
-  await expect.poll(() => existsSync(join(lab.dir, 'lease.sock'))).toBe(true)
+  rmSync(join(testbed.dir, 'lease.sock'), { force: true })
+  ownChild('nsenter', [`--net=${testbed.server.netns}`, ownProgram('lease'), ...options], ignored)
+  await expect.poll(() => existsSync(join(testbed.dir, 'lease.sock'))).toBe(true)
   await lookAtRenewer()
 }
 
 /** Starts a renewer that can be delayed. Returns a function that sets the Perl code to run before each frame for a `$timer`. */
 export async function hookedRenewer(): Promise<(code: string) => void> {
-  const hook = join(lab.dir, 'hook.pl')
+  const hook = join(testbed.dir, 'hook.pl')
   const program = `BEGIN {
     *CORE::GLOBAL::send = sub (*$$;$) {
       our $timer = $_[3] && unpack('S', $_[3]) == 17 && unpack 'x50 n', $_[1];
@@ -216,7 +216,7 @@ export async function hookedRenewer(): Promise<(code: string) => void> {
   sub wait_ms { select undef, undef, undef, $_[0] / 1000 }
   do shift;`
   await crash()
-  lab.launcher = ['perl', '-e', program]
+  testbed.launcher = ['perl', '-e', program]
   await newManager()
   return code => writeFileSync(hook, code)
 }

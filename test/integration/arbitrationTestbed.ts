@@ -52,7 +52,7 @@ export interface Driver {
 const hosts = ['here', 'there', 'gateway'] as const
 export type HostName = (typeof hosts)[number]
 
-export interface ArbitrationLab {
+export interface ArbitrationTestbed {
   readonly dir: string
   inside(host: HostName, command: string): Promise<string>
   /** Disconnects the host from the switch. Its carrier stays. */
@@ -66,7 +66,7 @@ export interface ArbitrationLab {
 }
 
 /** Creates the hosts. Each has eth0 with 10.79.0.N/24 and fd79::N/64: here 1, there 2, gateway 3. */
-export async function openArbitrationLab(): Promise<ArbitrationLab> {
+export async function openArbitrationTestbed(): Promise<ArbitrationTestbed> {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-arbitration-'))
   const closers: (() => Promise<unknown>)[] = [async () => rmSync(dir, { recursive: true, force: true })]
   const drivers: ChildProcess[] = []

@@ -5,8 +5,19 @@ import { beforeEach, expect } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
-import { group, log, port, powerLoss, runIn, runs, serves, startNodes, type TestNode, untilStatus } from './nodeLab.ts'
-import { alpha, beta, lab, useNodes } from './useNodes.ts'
+import {
+  group,
+  log,
+  port,
+  powerLoss,
+  runIn,
+  runs,
+  serves,
+  startNodes,
+  type TestNode,
+  untilStatus,
+} from './nodeTestbed.ts'
+import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 export const limitMs = 30_000
 const timing = 'keepalive 500ms\nwarntime 3\ndeadtime 6\ninitdead 30\nauto_failback off\nnode alpha beta\n'
@@ -14,11 +25,11 @@ export const onLan = 'ucast eth1 10.78.0.1\nucast eth1 10.78.0.2\n'
 export const onCable = 'ucast eth0 10.77.0.1\nucast eth0 10.77.0.2\n'
 
 export const on = (node: TestNode, script: string): Promise<string> => runIn(node.host, ['sh', '-ec', script])
-export const atRouter = (script: string): Promise<string> => run(inNetwork(lab.lan, ['sh', '-ec', script]))
+export const atRouter = (script: string): Promise<string> => run(inNetwork(testbed.lan, ['sh', '-ec', script]))
 
 export async function start(links: string, resources = '10.78.0.100/24/eth1 svc::web', home = 'alpha'): Promise<void> {
   const files = { haCf: `${timing}${links}ping 10.78.0.254\n`, haresources: `${home} name=web ${resources}\n` }
-  await startNodes(lab, [alpha, beta], files, runs('web', home))
+  await startNodes(testbed, [alpha, beta], files, runs('web', home))
 }
 
 export async function writeHosts(node: TestNode, text: string): Promise<void> {
@@ -49,7 +60,7 @@ export const refused = (): Promise<readonly Status[]> =>
 
 export async function expectTakeover(from: TestNode, to: TestNode): Promise<void> {
   await promised(to)
-  await powerLoss(lab, from)
+  await powerLoss(testbed, from)
   await atRouter(`ip link set ${port(to.name, 'eth0')} down`)
   await untilStatus(to, 'the take-over', runs('web', to.name), limitMs)
   expect(serves(to, 'web')).toBe(true)
@@ -59,7 +70,7 @@ export async function expectTakeover(from: TestNode, to: TestNode): Promise<void
 export function useRoutedPair(): void {
   useNodes({ eachTest: 'new hosts' })
   beforeEach(async () => {
-    const gateway = await lab.gateway()
+    const gateway = await testbed.gateway()
     await atRouter(
       'echo 1 >/proc/sys/net/ipv4/ip_forward; for c in all br1; do echo 0 >/proc/sys/net/ipv4/conf/$c/send_redirects; done',
     )

@@ -23,7 +23,7 @@ export type HostName = (typeof hostNames)[number]
 export const peerOf = (name: HostName): HostName => (name === 'alice' ? 'bob' : 'alice')
 const numbers: Record<HostName, number> = { alice: 1, bob: 2 }
 
-export interface Lab {
+export interface BeatTestbed {
   readonly dir: string
   /** Runs a program in the namespace of that host, and returns its output. */
   run(name: HostName, file: string, ...args: string[]): string
@@ -42,7 +42,7 @@ export interface Beat {
   readonly ended: Promise<number | null>
 }
 
-export async function makeLab(): Promise<Lab> {
+export async function openBeatTestbed(): Promise<BeatTestbed> {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-beat-'))
   const program = launcher({ dist: copyPrograms(join(dir, 'tandem')) }, 'tandem-beat')
   const namespaceOf = (name: HostName) => `tb${process.pid}${name}`

@@ -22,7 +22,7 @@ import { inNetwork, newPlace, type Place } from '../hosts/place.ts'
 import { isAlive } from '../hosts/processes.ts'
 import { patienceMs, peek, run, signal, sleep, until, wake, whileAnswering } from '../hosts/shell.ts'
 
-export interface NodeLab {
+export interface NodeTestbed {
   readonly dir: string
   /** The folder with tandemd.cjs and the other programs, as `npm run build` has made them. `bin/` is beside it. */
   readonly dist: string
@@ -60,7 +60,7 @@ export const leased = 'keepalive 200ms\nwarntime 1s\ndeadtime 4s\ninitdead 8s\n'
 const devices = ['eth0', 'eth1']
 
 /** Hosts with eth0 (10.77.0.N/24, fd77::N/64) and eth1 (10.78.0.N/24, fd78::N/64). Each of the two networks has its own switch. */
-export async function openNodes(names: readonly string[] = ['alpha', 'beta']): Promise<NodeLab> {
+export async function openNodes(names: readonly string[] = ['alpha', 'beta']): Promise<NodeTestbed> {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-node-'))
   const closers: (() => Promise<unknown>)[] = [async () => rmSync(dir, { recursive: true, force: true })]
   const close = async (): Promise<void> => {
@@ -152,19 +152,19 @@ export async function powerOn(node: TestNode): Promise<void> {
 }
 
 /** Kills all processes of the host at once and disconnects its cables. */
-export async function powerLoss(lab: NodeLab, node: TestNode): Promise<void> {
+export async function powerLoss(testbed: NodeTestbed, node: TestNode): Promise<void> {
   const init = node.host.power?.init ?? 0
-  await lab.cut(node.name)
+  await testbed.cut(node.name)
   powerOff(node.host)
   await waitUntilDark(node.host, init)
   node.daemon = undefined
 }
 
 /** Boots every host that is off and connects all cables. */
-export async function switchOn(lab: NodeLab): Promise<void> {
-  for (const node of lab.nodes.values()) {
+export async function switchOn(testbed: NodeTestbed): Promise<void> {
+  for (const node of testbed.nodes.values()) {
     if (node.host.power === undefined) await powerOn(node)
-    await lab.heal(node.name)
+    await testbed.heal(node.name)
   }
 }
 
@@ -219,23 +219,23 @@ export interface StartOptions {
 }
 
 /** Starts bin/tandemd, which starts the heartbeat process. */
-export function startDaemon(lab: NodeLab, node: TestNode, { path, reader }: StartOptions = {}): ChildProcess {
+export function startDaemon(testbed: NodeTestbed, node: TestNode, { path, reader }: StartOptions = {}): ChildProcess {
   const before = path === undefined ? [] : ['env', `PATH=${path}:${process.env['PATH']}`]
   const shell = reader === undefined ? [] : ['sh', '-c', `"$@" 2>&1 | ${reader}`, 'sh']
-  node.daemon = startTandemd(node, [...asUnit, ...shell, ...before, launcher(lab, 'tandemd')])
+  node.daemon = startTandemd(node, [...asUnit, ...shell, ...before, launcher(testbed, 'tandemd')])
   return node.daemon
 }
 
 /** Configures and starts the given nodes. Returns when the status of each one meets the condition. */
 export async function startNodes(
-  lab: NodeLab,
+  testbed: NodeTestbed,
   nodes: Iterable<TestNode>,
   files: Files,
   condition: (status: Status) => boolean = well,
 ): Promise<void> {
   const all = [...nodes]
   for (const node of all) configure(node, files)
-  for (const node of all) startDaemon(lab, node)
+  for (const node of all) startDaemon(testbed, node)
   for (const node of all) await untilStatus(node, 'the start', condition, 30_000)
 }
 
@@ -245,10 +245,10 @@ export const ended = (child: ChildProcess): Promise<number | null> =>
     : new Promise(resolve => child.once('exit', code => resolve(code)))
 
 /** As `systemctl restart tandemd`: the resources and the heartbeat process run on. */
-export async function restartManager(lab: NodeLab, node: TestNode): Promise<void> {
+export async function restartManager(testbed: NodeTestbed, node: TestNode): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   await ended(node.daemon!)
-  startDaemon(lab, node)
+  startDaemon(testbed, node)
 }
 
 /** As `systemctl stop tandemd`. Returns when the other node knows. */
@@ -420,8 +420,8 @@ export const ip = (node: TestNode, words: string): Promise<string> =>
   run(inNetwork(node.host.place, ['ip', ...words.split(' ')]))
 
 /** Kills all daemons, and removes their state, their `svc` resources and the addresses 10.77.0.1NN. */
-export async function clean(lab: NodeLab): Promise<void> {
-  for (const node of lab.nodes.values()) {
+export async function clean(testbed: NodeTestbed): Promise<void> {
+  for (const node of testbed.nodes.values()) {
     await killAll(node, { withRenewer: true })
     node.daemon = undefined
     for (const dir of [node.stateDir, node.runDir, join(node.host.dir, 'svc')]) {

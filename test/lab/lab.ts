@@ -48,7 +48,7 @@ interface Equipment {
   readonly secondDisk?: string
 }
 
-export interface Laboratory {
+export interface Lab {
   /** A folder on this machine that is removed at the end. */
   readonly dir: string
   /** Runs a shell command in a guest and returns its output. Throws if the exit code is not 0. */
@@ -82,7 +82,7 @@ export interface Laboratory {
   filter(rules: string): void
   /**
    * Starts a management board for each guest: that of n1 has the address 10.77.0.201, that of n2 10.77.0.202. Passes on each line of
-   * its log. Returns false if the laboratory has no program for it.
+   * its log. Returns false if the lab has no program for it.
    */
   startBoards(onLine: (line: string) => void): Promise<boolean>
   /** Gives the board of that guest a fault, such as `silent`; undefined: it works again. */
@@ -91,34 +91,34 @@ export interface Laboratory {
 }
 
 /** Whether the guests have the module of DRBD 9, and not that of 8.4. `LAB_MODULES` decides that. */
-export const hasNine = async (lab: Laboratory): Promise<boolean> =>
+export const hasNine = async (lab: Lab): Promise<boolean> =>
   (await lab.sh('n1', 'modinfo -F version drbd')).startsWith('9')
 
 /** Throws if this machine cannot run guests. */
-export async function openLaboratory(folder: string, equipment: Equipment = {}): Promise<Laboratory> {
+export async function openLab(folder: string, equipment: Equipment = {}): Promise<Lab> {
   const { root = '/', disk = '64M', diskFolder = tmpdir(), hasClient, hasThird, secondDisk } = equipment
   const dir = mkdtempSync(join(diskFolder, 'tandem-lab-'))
   const env = { ...process.env, LAB_DIR: dir }
   const memory = ['--memory', `${equipment.memoryMb ?? 512}`]
   const { exec, control } = (await import(pathToFileURL(join(folder, 'client.mjs')).href)) as Client
-  const lab = (args: readonly string[], timeoutMs = 300_000): string => {
+  const runLab = (args: readonly string[], timeoutMs = 300_000): string => {
     const ran = spawnSync(join(folder, 'lab'), [...args], { env, encoding: 'utf8', timeout: timeoutMs })
     if (ran.status === 0) return ran.stdout
     throw new Error(`lab ${args.join(' ')}: ${ran.error?.message ?? `exit code ${ran.status}`} ${ran.stderr.trim()}`)
   }
-  const run: Laboratory['exec'] = (guest, argv, options = {}) => exec(guest, argv, { timeout: 60_000, ...options, dir })
+  const run: Lab['exec'] = (guest, argv, options = {}) => exec(guest, argv, { timeout: 60_000, ...options, dir })
   try {
-    lab(['setup'])
+    runLab(['setup'])
     const names = [...guests, ...(hasThird ? ['n3'] : []), ...(hasClient ? ['client'] : [])].join()
     const parts = ['--names', names, '--root', root, '--disk', disk, ...(secondDisk ? ['--disk', secondDisk] : [])]
-    lab(['up', ...parts, ...memory, '--networks', '2', '--init', 'systemd', '--owner', String(process.pid)])
-    for (const guest of guests) lab(['wait', guest, 'ready'])
+    runLab(['up', ...parts, ...memory, '--networks', '2', '--init', 'systemd', '--owner', String(process.pid)])
+    for (const guest of guests) runLab(['wait', guest, 'ready'])
   } catch (error) {
     spawnSync(join(folder, 'lab'), ['down'], { env })
     throw error
   }
   const running = new Set<() => void>()
-  const laboratory: Laboratory = {
+  const lab: Lab = {
     dir,
     async sh(guest, command, timeout = 180_000) {
       const { code, stdout, stderr } = await run(guest, ['sh', '-c', command], { timeout })
@@ -133,9 +133,9 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
     },
     control: async (command, guest, network) => void (await control({ command, node: guest, network }, { dir })),
     async switchOff(guest) {
-      while (!(await laboratory.isOff(guest))) {
+      while (!(await lab.isOff(guest))) {
         // Not awaited: if the reset comes first, `crash` fails only after 20 s, and the guest boots meanwhile.
-        laboratory.control('crash', guest).catch(() => undefined)
+        lab.control('crash', guest).catch(() => undefined)
         await new Promise(resolve => setTimeout(resolve, 200))
       }
     },
@@ -147,11 +147,11 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
       const { nodes } = await control({ command: 'status' }, { dir })
       return nodes.find(({ name }) => name === guest)!.state === 'off'
     },
-    untilReady: guest => void lab(['wait', guest, 'ready']),
+    untilReady: guest => void runLab(['wait', guest, 'ready']),
     separate(is) {
       const ports = guests.flatMap(guest => [`${guest}-e0`, `${guest}-e1`])
       const isolate = (port: string): string => `ip link set ${port} type bridge_slave isolated ${is ? 'on' : 'off'}`
-      lab(['net', 'sh', '-c', ports.map(isolate).join(' && ')])
+      runLab(['net', 'sh', '-c', ports.map(isolate).join(' && ')])
     },
     // Not spawnSync: the reboot takes long, and this process must handle other events meanwhile.
     reboot: guest =>
@@ -180,14 +180,12 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
       running.add(end)
       return Object.assign(end, { pid: child.pid! })
     },
-    filter: rules => void lab(['net', 'nft', `flush ruleset\n${rules}`]),
+    filter: rules => void runLab(['net', 'nft', `flush ruleset\n${rules}`]),
     startBoards(onLine) {
       const program = join(folder, 'redfish.mjs')
       if (!existsSync(program)) return Promise.resolve(false)
       return new Promise(resolve => {
-        laboratory.runOnNetwork([process.execPath, program], line =>
-          line.startsWith('ready') ? resolve(true) : onLine(line),
-        )
+        lab.runOnNetwork([process.execPath, program], line => (line.startsWith('ready') ? resolve(true) : onLine(line)))
       })
     },
     breakBoard(guest, fault) {
@@ -198,12 +196,12 @@ export async function openLaboratory(folder: string, equipment: Equipment = {}):
     close() {
       for (const end of running) end()
       try {
-        lab(['down'])
+        runLab(['down'])
       } catch {
-        lab(['down']) // the first attempt may time out on a busy machine
+        runLab(['down']) // the first attempt may time out on a busy machine
       }
       rmSync(dir, { recursive: true, force: true })
     },
   }
-  return laboratory
+  return lab
 }
