@@ -20,7 +20,7 @@ export type Row =
 
 /** The stages of a fail-over, and who measures each. "peers" are the simulated nodes. */
 export const stages = {
-  vote: 'peers: enough votes for a majority, together with that of the real node',
+  vote: 'peers: enough votes for a quorum, together with that of the real node',
   lastVote: 'peers: the last vote',
   dead: 'real node: calls the failed node dead',
   assigned: 'real node: the first group is assigned',

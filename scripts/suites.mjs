@@ -152,7 +152,7 @@ export const suites = {
       '--from N': 'the first iteration of the seed (1)',
       '--only NAME,...': 'only these scenarios',
       '--timing quick|leased': 'replaces the choice of the seed',
-      '--policy take|ask|majority': 'likewise; take and ask need 2 nodes, majority needs 3',
+      '--policy take|ask|quorum': 'likewise; take and ask need 2 nodes, quorum needs 3',
       '--nodes 2|3': 'likewise',
     },
   },

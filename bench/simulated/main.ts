@@ -199,7 +199,7 @@ async function main({ configDir, broadcast, peers }: PeersOptions): Promise<void
   createInterface({ input: process.stdin })
     .on('line', line => console.log(JSON.stringify(handle(JSON.parse(line) as PeersRequest))))
     .on('close', () => process.exit(0))
-  // Spreads the heartbeats over the interval. A late start must not delay the others: the first nodes would find no majority.
+  // Spreads the heartbeats over the interval. A late start must not delay the others: the first nodes would find no quorum.
   for (const { name } of peers) setTimeout(() => start(name), random() * common.timing.keepaliveMs)
 }
 

@@ -161,7 +161,7 @@ export function startPeer(
   const names = links.map(({ name }) => name)
   const beatConfig = { self, nodes, timing, links: names, gen, genGuessed: false, realtime: true }
   toBeat({ type: 'settings', config: beatConfig, boot: bootId })
-  // At once, as in tandemd: the node has a warntime to find a majority, and sends no heartbeat before its first report.
+  // At once, as in tandemd: the node has a warntime to find a quorum, and sends no heartbeat before its first report.
   inbox.push({ type: 'tick' })
   round()
 

@@ -201,7 +201,7 @@ export const bindContext = (
   directives,
   operations: operations.get(name),
   isUnfenced: isUnfenced({ nodes, ...rest }),
-  hasMajority: nodes.length > 2,
+  hasClusterQuorum: nodes.length > 2,
   hasWitness: rest.witness !== undefined,
   personDecides: rest.unfencedTakeover === false && rest.fences.size === 0,
   servesUnheardMs:

@@ -211,7 +211,7 @@ export interface HoldLimit {
   /** The deadline, in milliseconds of the monotonic clock. */
   readonly takenAtMs?: number | undefined
   /**
-   * Only with a witness or at least three nodes. When a majority has acknowledged a heartbeat of this node, the deadline moves to
+   * Only with a witness or at least three nodes. When a quorum has acknowledged a heartbeat of this node, the deadline moves to
    * the send time of that heartbeat plus `supportMs`. The heartbeat process computes that itself, so that the deadline still moves
    * while the manager hangs or is restarted.
    */

@@ -27,7 +27,7 @@ export function takenInMs(signs: LastSigns, timing: Timing, sentMs: number): num
 }
 
 /**
- * The earliest time at which a majority of the nodes could declare this node dead. Like `supportedAtMs` in `src/core/votes.ts`.
+ * The earliest time at which a quorum of the nodes could declare this node dead. Like `supportedAtMs` in `src/core/votes.ts`.
  */
 function supportEndMs({ peers = [], supportMs }: LastSigns): number {
   const newestFirst = peers.flatMap(({ lastHeard }) => lastHeard?.echoedSentAtMs ?? []).sort((a, b) => b - a)

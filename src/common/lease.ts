@@ -175,10 +175,11 @@ export const holdWhileAwake = (timing: Timing, beatAtMs: number): number =>
   beatAtMs + timing.deadtimeMs - timing.keepaliveMs - lateEndMs(timing)
 
 /** How many nodes must call another one dead. */
-export const majorityOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: majority-is-more-than-half
+/** A quorum is more than half of the nodes. */
+export const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1 // rule: quorum-is-more-than-half
 
 /**
- * When this node sent the newest heartbeat that enough peers have acknowledged: the others are too few for a majority.
+ * When this node sent the newest heartbeat that enough peers have acknowledged: the others are too few for a quorum.
  * @param countedMs for each peer, when this node sent the newest heartbeat that the peer has acknowledged.
  */
 export function supportOf(countedMs: readonly number[]): number {
@@ -189,11 +190,11 @@ export function supportOf(countedMs: readonly number[]): number {
     for (; at > 0 && sorted[at - 1]! > atMs; at--) sorted[at] = sorted[at - 1]!
     sorted[at] = atMs
   }
-  return sorted[majorityOf(countedMs.length + 1) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-majority
+  return sorted[quorumOf(countedMs.length + 1) - 1] ?? Number.POSITIVE_INFINITY // rule: support-needs-quorum
 }
 
 /**
- * Until when this node may keep its service addresses in a cluster of three nodes or more. No node takes them until a majority has
+ * Until when this node may keep its service addresses in a cluster of three nodes or more. No node takes them until a quorum has
  * missed the heartbeats of this node for a deadtime. `supportedAtMs`: when this node sent the newest heartbeat that enough peers
  * have acknowledged.
  */

@@ -507,7 +507,7 @@ export const wasKilled = (why: string): boolean =>
   /still running after [\d.]+ s, killed/.test(why) || why.includes(killedText)
 
 /**
- * What a node does about a silent peer if no majority can decide, as with two nodes. take: take over, as Heartbeat does. ask:
+ * What a node does about a silent peer if no quorum can decide, as with two nodes. take: take over, as Heartbeat does. ask:
  * first check on the service network whether the peer is alive. wait: leave it to an operator.
  */
 export const splitPolicies = ['take', 'ask', 'wait'] as const

@@ -289,7 +289,7 @@ const table = {
   pacemaker: refused('no', noCrm, 'write "pacemaker no", or stay with Pacemaker if your cluster needs it', switchedOff),
   autojoin: refused(
     'none',
-    'new nodes cannot join by themselves, because Tandem needs a fixed list of nodes to find the majority',
+    'new nodes cannot join by themselves, because Tandem needs a fixed list of nodes to count the quorum',
     'write "autojoin none", and list every node in a node line',
     switchedOff,
   ),

@@ -27,7 +27,7 @@ export function readFenceTurn(
   const hasFences = entries.some(({ directive }) => directive === 'fence')
   if (!hasFences || nodes.length !== 2) {
     const why = hasFences
-      ? 'only a cluster of two nodes takes turns; a majority switches a dead node off at once'
+      ? 'only a cluster of two nodes takes turns; a quorum switches a dead node off at once'
       : 'ha.cf has no fence lines, so no node is switched off'
     diagnostics.warning('HA187', at, { text: 'fence_turn has no effect', why, fix: 'remove this line' })
     return undefined

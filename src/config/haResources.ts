@@ -97,7 +97,7 @@ function readTakeoverNodes(
   diagnostics.warning('HA220', confined.node, {
     text: `all other nodes can take over the groups of ${confined.home}; the first choice is ${others[0]}`,
     why: 'ha.cf names no spare, and no other node is the home of a group',
-    fix: `write spare ${others[0]} in ha.cf; then only ${confined.home} and ${others[0]} run groups, and the other nodes only count for the majority`,
+    fix: `write spare ${others[0]} in ha.cf; then only ${confined.home} and ${others[0]} run groups, and the other nodes only count for the quorum`,
   })
   return [...preferred, ...others]
 }

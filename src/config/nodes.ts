@@ -139,7 +139,7 @@ function checkNodeCount(words: readonly Word[], diagnostics: Diagnostics): void 
 
 function reportNoPair(witness: Word, others: number, diagnostics: Diagnostics): void {
   const text = `a witness in a cluster with ${others} other ${others === 1 ? 'node' : 'nodes'}`
-  const why = 'a witness is for a pair of nodes; three or more nodes decide by majority without it'
+  const why = 'a witness is for a pair of nodes; three or more nodes decide by quorum without it'
   const fix = `write exactly two other nodes in the node line; or, if ${witness.text} should run groups too, replace this line by: node ${witness.text}`
   diagnostics.error('HA139', witness, { text, why, fix })
 }

@@ -107,7 +107,7 @@ export interface Settings {
   /** Whether a node that reaches fewer ping nodes than another node hands over its groups to that node. */
   readonly ipfail: boolean
   /**
-   * What one of two nodes does when it no longer hears the other. Not used with three or more nodes: there the majority decides.
+   * What one of two nodes does when it no longer hears the other. Not used with three or more nodes: there the quorum decides.
    */
   readonly splitPolicy: SplitPolicy
   /**

@@ -24,7 +24,7 @@ export function readSplitPolicy(
 }
 
 function reportNoEffect(at: TextRange, count: number, diagnostics: Diagnostics): void {
-  const why = `the majority of the ${count} nodes decides`
+  const why = `a quorum of the ${count} nodes decides`
   diagnostics.warning('HA162', at, {
     text: 'split_policy has no effect with three or more nodes',
     why,

@@ -34,7 +34,7 @@ import {
 import { type Cluster, neverAsked, noEffects, type Silence, type Standing } from './state.ts'
 import { isDisarmed, keepPeerPledges, maintainedNow, mayHoldOnUntilMs, suspensionNotes } from './suspension.ts'
 import { announceEnds } from './suspensionMerge.ts'
-import { byMajority, majorityOf, pingedAtMs, safeUntilMs, supportedAtMs, voteAgeMs, votesAgainst } from './votes.ts'
+import { byQuorum, pingedAtMs, quorumOf, safeUntilMs, supportedAtMs, voteAgeMs, votesAgainst } from './votes.ts'
 
 export function assess(before: Cluster, c: Cluster, nowMs: number): Next<Cluster, Effect> {
   const told = announceEnds(keepPeerPledges(before, keepLost(before, c)))
@@ -54,7 +54,7 @@ function judgeStanding(before: Cluster, c: Cluster, nowMs: number): Next<Cluster
     c.outside === before.outside &&
     c.lost === before.lost &&
     !isSuspensionChanged(before, c)
-  const mayExpire = byMajority(c) && c.standing.silences.size > 0 // reports that a node is dead expire without an event
+  const mayExpire = byQuorum(c) && c.standing.silences.size > 0 // reports that a node is dead expire without an event
   if (isSame && !mayExpire) return [c, noEffects]
   const standing = judge(c, nowMs)
   if (standing === c.standing) return [c, suspensionNotes(before, c)]
@@ -166,7 +166,7 @@ function forbidsStarts(c: Cluster, peer: Peer): boolean {
 
 /** True if all groups that this node could take from that peer have data, and "unfenced_takeover no" forbids taking those. */
 function hasOnlyDataToTake(c: Cluster, { node }: Peer): boolean {
-  if (c.config.unfencedTakeover !== false || byMajority(c)) return false
+  if (c.config.unfencedTakeover !== false || byQuorum(c)) return false
   const groups = c.config.groups.filter(group => mightStart(c, group, node))
   return groups.length > 0 && groups.every(hasData)
 }
@@ -188,7 +188,7 @@ function isHeardByMost(c: Cluster, peer: Peer): boolean {
   const newPeers = [...members.peers.values()].filter(isNew).length
   // Count reports that the peer is dead for a whole deadtime, longer than usual: their senders may send heartbeats less often.
   const votes = votesAgainst(c, peer.node, readMarkAtMs, config.timing.deadtimeMs)
-  return votes + newPeers < majorityOf(config.nodes.length)
+  return votes + newPeers < quorumOf(config.nodes.length)
 }
 
 /**
@@ -196,7 +196,7 @@ function isHeardByMost(c: Cluster, peer: Peer): boolean {
  * the peer is alive, provided that none of the addresses answers.
  */
 const hasAddressOnlyGroup = (c: Cluster, { node }: Peer): boolean =>
-  !byMajority(c) && c.config.groups.some(group => safetyClass(group) === 'at-least-one' && mightStart(c, group, node))
+  !byQuorum(c) && c.config.groups.some(group => safetyClass(group) === 'at-least-one' && mightStart(c, group, node))
 
 function isolationOf(c: Cluster): Isolation | false {
   const { members, config } = c
@@ -217,7 +217,7 @@ function cutOff(c: Cluster): Isolation | false {
   }
   if (wokeReplaced(c)) return 'outvoted' // rule: replaced-node-stops
   // A peer acknowledges our heartbeat only in its own next one, so allow one keepalive more before the contact counts as lost.
-  if (byMajority(c)) return lost(supportedAtMs(c) + config.timing.keepaliveMs) && 'outvoted' // rule: minority-is-isolated
+  if (byQuorum(c)) return lost(supportedAtMs(c) + config.timing.keepaliveMs) && 'outvoted' // rule: minority-is-isolated
   const [peer] = members.peers.values()
   if (peer === undefined) return false
   if (!lost(members.traces.get(peer.node)!.heardAtMs)) return isPeerTakingOver(c, peer, listeningMs) && 'unheard' // rule: heard-peer-prevents-isolation
@@ -229,7 +229,7 @@ function cutOff(c: Cluster): Isolation | false {
 function isolationMs(c: Cluster): number {
   const timing = holdingTimes(c)
   const each = [...c.members.peers.values()].map(peer => warntimeOf({ timing }, peer)).sort((a, b) => a - b)
-  const takers = byMajority(c) ? majorityOf(c.config.nodes.length) : 1
+  const takers = byQuorum(c) ? quorumOf(c.config.nodes.length) : 1
   return each[takers - 1] ?? timing.warntimeMs // rule: isolation-waits-for-slow-heartbeats
 }
 

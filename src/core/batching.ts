@@ -4,7 +4,7 @@ import type { Timing } from '../common/types.ts'
 import { laggingAfterMs } from '../membership/membership.ts'
 import { holdsAddress, renewingReadMarkFromMs } from './heldAddresses.ts'
 import type { Cluster } from './state.ts'
-import { byMajority } from './votes.ts'
+import { byQuorum } from './votes.ts'
 
 /** Addresses with a lifetime are renewed up to a keepalive later with batching, so their leases must last this many. */
 const shortestLease = 5
@@ -19,7 +19,7 @@ export function mayBatch(c: Cluster): boolean {
   const isLeaseShort = timing.exactLease
     ? c.isLeaseShort && holdsAddress(c)
     : leaseMs > 0 && leaseMs < shortestLease * timing.keepaliveMs
-  if (isLeaseShort || !(byMajority(c) || timing.exactLease)) return false
+  if (isLeaseShort || !(byQuorum(c) || timing.exactLease)) return false
   if (c.leaving !== undefined || c.lagging || c.awaitsHeartbeat || c.standing.isolated) return false
   if (c.connectivity.differences.size > 0) return false
   for (const { health, isReportOld, unresponsive, hearsUs } of c.members.peers.values())
@@ -38,7 +38,7 @@ const longestSkipMs = (timing: Timing): number =>
  */
 export function skipUntilMs(c: Cluster): number {
   const { timing, pings, deadpingMs } = c.config
-  if (byMajority(c) || !timing.exactLease) return 0
+  if (byQuorum(c) || !timing.exactLease) return 0
   let untilMs = Math.min(
     c.members.readMarkAtMs + longestSkipMs(timing) - 0.75 * timing.keepaliveMs,
     renewingReadMarkFromMs(c),

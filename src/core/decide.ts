@@ -119,7 +119,7 @@ function mustStopPartialGroup(c: Cluster, group: Group): boolean {
   return c.lapsed.has(group.name) || (run.up < group.resources.length && mayPassOn(c, group)) // rule: part-stops-only-for-successor
 }
 
-/** Can another node take the group? A node that this one does not hear counts too, unless a majority calls it dead. */
+/** Can another node take the group? A node that this one does not hear counts too, unless a quorum calls it dead. */
 const mayPassOn = (c: Cluster, group: Group): boolean =>
   successors(c, group).length > 0 || group.homes.some(node => c.standing.silences.get(node) === 'outvoted') // rule: part-stops-for-node-heard-by-others
 

@@ -10,7 +10,7 @@ import { whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
 import { type Cluster, groupOf } from './state.ts'
-import { byMajority, pingedAtMs, votesAgainst } from './votes.ts'
+import { byQuorum, pingedAtMs, votesAgainst } from './votes.ts'
 import { isRival } from './yielding.ts'
 
 /**
@@ -95,7 +95,7 @@ function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string
     node,
     health,
     silentMs,
-    ...(health === 'dead' && byMajority(c) ? { votes: votesAgainst(c, node, c.decidedAtMs) } : {}),
+    ...(health === 'dead' && byQuorum(c) ? { votes: votesAgainst(c, node, c.decidedAtMs) } : {}),
     ...(report === undefined || c.config.pings.length === 0 ? {} : { pings: report.pings }),
     ...(claim === undefined ? {} : { claim: claim.state }),
     ...(remarks.length === 0 ? {} : { remarks }),

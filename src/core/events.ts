@@ -407,7 +407,7 @@ export interface ClusterConfig {
   readonly reversed?: true
   /** Only for two nodes with fencing: the short turn that ha.cf states. */
   readonly fenceTurnMs?: number | undefined
-  /** Only for a cluster of two nodes. Three nodes and more decide by majority. */
+  /** Only for a cluster of two nodes. Three nodes and more decide by quorum. */
   readonly splitPolicy: SplitPolicy
   /** False: a group with data is never taken over from a silent node that has not been fenced. */
   readonly unfencedTakeover?: boolean

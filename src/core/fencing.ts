@@ -15,7 +15,7 @@ import { refuse, type Verdict } from './refusals.ts'
 import { otherNodes } from './rightNode.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
 import { type Cluster, note, type Silence } from './state.ts'
-import { byMajority, majorityOf, votesAgainst } from './votes.ts'
+import { byQuorum, quorumOf, votesAgainst } from './votes.ts'
 
 /** Tells the daemon to switch off each dead node that must be fenced, and repeats that until it is confirmed. */
 export function fence(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
@@ -55,7 +55,7 @@ const mayTakeOnceOff = (c: Cluster, peer: Peer, silent: Silence): boolean =>
   !c.standing.isolated &&
   silent === 'not-fenced' &&
   !mayRunMaintained(c, peer) && // rule: no-fencing-in-maintenance
-  isAgreedDead(c, peer) // rule: fence-only-with-majority
+  isAgreedDead(c, peer) // rule: fence-only-with-quorum
 
 /** May that node run a group in maintenance? Fencing would stop the group. */
 const mayRunMaintained = (c: Cluster, { node, report }: Peer): boolean =>
@@ -66,7 +66,7 @@ const mayRunMaintained = (c: Cluster, { node, report }: Peer): boolean =>
   })
 
 const isAgreedDead = (c: Cluster, { node }: Peer): boolean =>
-  !byMajority(c) || votesAgainst(c, node, c.decidedAtMs) >= majorityOf(c.config.nodes.length)
+  !byQuorum(c) || votesAgainst(c, node, c.decidedAtMs) >= quorumOf(c.config.nodes.length)
 
 interface Turn {
   readonly holdOffMs: number
@@ -85,7 +85,7 @@ interface Turn {
  */
 function nextTurn(c: Cluster, peer: Peer, firstAskedAtMs: number, nowMs: number): Turn {
   const zeroMs =
-    byMajority(c) || !wasHeardLately(c, peer) ? firstAskedAtMs : contactMs(c, peer) + deadtimeOf(c.members, peer) // rule: nodes-count-turns-alike
+    byQuorum(c) || !wasHeardLately(c, peer) ? firstAskedAtMs : contactMs(c, peer) + deadtimeOf(c.members, peer) // rule: nodes-count-turns-alike
   const turns = (nowMs - zeroMs) / usualTurnMs
   const first = firstTurn(c, peer)
   const againAtMs = zeroMs + (Math.floor(turns) + 1) * usualTurnMs
@@ -117,8 +117,8 @@ function contactMs({ members }: Cluster, { node }: Peer): number {
 export function firstTurn(c: Cluster, peer: Peer): number {
   const { node, report } = peer
   const { groups, nodes, self } = c.config
-  if (!wasHeardLately(c, peer)) return byMajority(c) ? turnsToBoot : Number.POSITIVE_INFINITY // rule: no-fencing-before-peer-was-heard
-  if (byMajority(c)) return 0
+  if (!wasHeardLately(c, peer)) return byQuorum(c) ? turnsToBoot : Number.POSITIVE_INFINITY // rule: no-fencing-before-peer-was-heard
+  if (byQuorum(c)) return 0
   const moves = groups.map(({ name }) => c.groups.get(name)!.assignment)
   const isKnownThere = groups.every(({ name }, at) => {
     const told = report?.claims.get(name)?.assignment

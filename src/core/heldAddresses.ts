@@ -32,7 +32,7 @@ import type { Effect, Event } from './events.ts'
 import { lostVoters } from './lostNodes.ts'
 import { acceptanceOf, type Cluster, note } from './state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './suspension.ts'
-import { byMajority, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
+import { byQuorum, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
 
 /**
  * Until when this node may keep its addresses. That is always less than a deadtime from now, even while `tandem disarm` forbids
@@ -54,7 +54,7 @@ export function takenAtMs(c: Cluster): number | undefined {
   const atMs = Math.max(
     heldUntilMs(c) + lateEndMs(timing),
     mayHoldOnUntilMs(c) + releaseMs(timing),
-    ...(byMajority(c) ? [] : [...c.members.peers.values()].map(peer => safeUntilMs(c, peer))),
+    ...(byQuorum(c) ? [] : [...c.members.peers.values()].map(peer => safeUntilMs(c, peer))),
   )
   return Number.isFinite(atMs) ? atMs : undefined
 }
@@ -96,7 +96,7 @@ export function heldLonger(c: Cluster): { untilMs: number; groups: readonly Grou
 function byContact(c: Cluster): number {
   const timing = holdingTimes(c)
   const { beatAtMs } = c.members
-  if (byMajority(c)) return holdWhileSupported(supportedAtMs(c), timing, beatAtMs) // rule: lease-needs-majority
+  if (byQuorum(c)) return holdWhileSupported(supportedAtMs(c), timing, beatAtMs) // rule: lease-needs-quorum
   const contacts: Contact[] = []
   for (const peer of c.members.peers.values()) {
     const { heartbeatAtMs } = c.members.traces.get(peer.node)!

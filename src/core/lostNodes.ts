@@ -1,6 +1,6 @@
 /**
  * `tandem takeover all --accept-lost-nodes`: an operator declares that the silent nodes are gone, so that this node goes on without
- * them. A lost node counts as fenced, its newer data are given up, and it stands in for a vote until a real majority is back.
+ * them. A lost node counts as fenced, its newer data are given up, and it stands in for a vote until a real quorum is back.
  *
  * The order ends for a node at its first heartbeat. It is saved, but a shutdown or a reboot of this node ends it too: the others may
  * come back meanwhile.
@@ -15,7 +15,7 @@ import type { Lost, Saved } from './events.ts'
 import { mayHaveData } from './newestData.ts'
 import { isUnproven } from './silence.ts'
 import { acceptanceOf, type Cluster } from './state.ts'
-import { byMajority, majorityOf } from './votes.ts'
+import { byQuorum, quorumOf } from './votes.ts'
 
 /** The peers from which no heartbeats of any kind arrive. */
 export function silentNodes(c: Cluster): readonly NodeId[] {
@@ -40,8 +40,8 @@ export function keepLost(before: Cluster, c: Cluster): Cluster {
   for (const [node, lost] of c.lost) {
     if (isBack(before.members, c.members, node, lost))
       next = found(next, node) // rule: heard-node-is-not-lost
-    else if (lost.votes && byMajority(c) && supportedMs > lost.sinceMs)
-      next = { ...next, lost: new Map(next.lost).set(node, { ...lost, votes: false }) } // rule: real-majority-ends-lost-votes
+    else if (lost.votes && byQuorum(c) && supportedMs > lost.sinceMs)
+      next = { ...next, lost: new Map(next.lost).set(node, { ...lost, votes: false }) } // rule: real-quorum-ends-lost-votes
   }
   return applied(next)
 }
@@ -72,7 +72,7 @@ function applied(c: Cluster): Cluster {
   let { members, accepted } = c
   for (const [node, lost] of c.lost) {
     const peer = members.peers.get(node)!
-    members = withTrace(members, peer, lost.votes && byMajority(c))
+    members = withTrace(members, peer, lost.votes && byQuorum(c))
     // A node that is only late is marked when its deadtime is over. Until then its heartbeat may still end the order.
     if (peer.health === 'dead' && peer.fenced === undefined)
       members = markFenced(members, node, { by: 'operator', reason: lost.reason }) // rule: lost-node-counts-as-off
@@ -114,9 +114,9 @@ export function lostToSave({ lost, leaving, disk: { saved } }: Cluster): Saved['
   return isSame ? saved.lost : lost
 }
 
-/** Whether so many nodes are silent that the others are no majority. */
-export const lacksMajority = (c: Cluster): boolean =>
-  byMajority(c) && c.config.nodes.length - silentNodes(c).length < majorityOf(c.config.nodes.length)
+/** Whether so many nodes are silent that the others are no quorum. */
+export const lacksQuorum = (c: Cluster): boolean =>
+  byQuorum(c) && c.config.nodes.length - silentNodes(c).length < quorumOf(c.config.nodes.length)
 
 /** Do the replicated data on this node refuse a start without their peer? Only the order for lost nodes overrides that. */
 export const refusesAlone = ({ outdated, noQuorum }: Cluster, { name }: Group): boolean =>
@@ -145,9 +145,7 @@ export function lostAdvice(c: Cluster): Advised | undefined {
 
 /** `lostAdvice`, if that order would end the isolation of this node. */
 export const isolationAdvice = (c: Cluster): Advised | undefined =>
-  c.standing.isolated === 'alone' || (c.standing.isolated === 'outvoted' && lacksMajority(c))
-    ? lostAdvice(c)
-    : undefined
+  c.standing.isolated === 'alone' || (c.standing.isolated === 'outvoted' && lacksQuorum(c)) ? lostAdvice(c) : undefined
 
 /** Why this node is isolated, and what to do; undefined: it is not. */
 export function isolationText(c: Cluster): string | undefined {
@@ -158,6 +156,6 @@ export function isolationText(c: Cluster): string | undefined {
   if (isolated !== 'outvoted') return `${isolatedText(isolated)}; ${advice.fix}`
   const silent = silentNodes(c)
   const { length } = c.config.nodes
-  const missing = `this node lacks a majority (${majorityOf(length)} of ${length} nodes), because ${isOrAre(silent)} silent`
+  const missing = `this node lacks a majority (${quorumOf(length)} of ${length} nodes), because ${isOrAre(silent)} silent`
   return `${missing}; start the silent nodes, or ${isolations.outvoted.fix}; ${advice.fix}`
 }

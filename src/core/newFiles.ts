@@ -62,7 +62,7 @@ export function whyRefused(c: Cluster, next: NewFiles, atMs: number, gone: reado
 
 /**
  * True if that peer is the witness, or is in standby and neither runs nor owns a group. It may be dropped from ha.cf while it runs, or
- * become the witness: it starts nothing, and the nodes that still list it need it for their majority.
+ * become the witness: it starts nothing, and the nodes that still list it need it for their quorum.
  */
 const isBystander = ({ groups, config }: Cluster, { node, health, isReportOld, report }: Peer): boolean =>
   node === config.witness ||

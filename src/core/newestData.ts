@@ -3,7 +3,7 @@
  *
  * A node that kept running after the other one died or was shut down saves that fact, and reports it when both are back. A group
  * with data starts on that node first. If both nodes report it, neither has priority. A larger cluster needs none of this: it
- * decides by majority, so no single node can have kept running alone. A witness has no data and does not count here. A group that
+ * decides by quorum, so no single node can have kept running alone. A witness has no data and does not count here. A group that
  * has a record (`records.ts`) is left to that.
  *
  * The word `data=none` takes a group out of these rules, if the other node has it too. A node that boots alone cannot ask, so it

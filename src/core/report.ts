@@ -79,7 +79,7 @@ function withFormerGroups(c: Cluster, claims: Report['claims']): Report['claims'
 
 /**
  * The peers that this node reports as dead, including those that were shut down cleanly. A node that started after such a shutdown
- * has missed the notice, so it can take over only if a majority reports the peer as dead.
+ * has missed the notice, so it can take over only if a quorum reports the peer as dead.
  */
 function deadOf(c: Cluster): ReadonlySet<NodeId> {
   const dead = new Set<NodeId>()

@@ -1,8 +1,8 @@
 /**
  * May groups be taken from a node that is silent?
  *
- * With three nodes or more, a group is taken from a silent node only when a majority calls that node dead. Two nodes have no
- * majority, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
+ * With three nodes or more, a group is taken from a silent node only when a quorum calls that node dead. Two nodes have no
+ * quorum, so a ping node shows which of them is cut off. If both still reach a ping node, each might take over from the other. So
  * with `split_policy ask`, a node first checks on the service network whether the silent node is alive.
  */
 
@@ -19,7 +19,7 @@ import { hasPledge } from './pledges.ts'
 import { type Cluster, type Inquiry, neverAsked, type Silence } from './state.ts'
 import { isProtected, mayRun } from './suspension.ts'
 import { disarmedText } from './suspensionOrders.ts'
-import { byMajority, isPair, majorityOf, pingedAtMs, votesAgainst } from './votes.ts'
+import { byQuorum, isPair, pingedAtMs, quorumOf, votesAgainst } from './votes.ts'
 
 /** Why groups must not be taken from that dead peer; `free` if they may, or if the peer is not dead. */
 export const silence = (c: Cluster, peer: Peer): Silence => c.standing.silences.get(peer.node) ?? 'free'
@@ -35,7 +35,7 @@ export function silenceFor(c: Cluster, group: Group, peer: Peer): Silence {
   const told = silence(c, peer)
   const why = told === 'disarmed' && !mayRun(c, group.name, peer) ? verdictOn(c, peer, c.decidedAtMs) : told
   const mine = group.homes[0] === c.config.self
-  const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byMajority(c) && !hasPledgedNoStart(c, peer) // rule: only-home-takes-beside-live-host
+  const unheld = (why === 'deserted' || (why === 'alive' && mine)) && !byQuorum(c) && !hasPledgedNoStart(c, peer) // rule: only-home-takes-beside-live-host
   if (unheld && safetyClass(group) === 'at-least-one') return 'free' // rule: no-data-taken-from-live-host
   return seemsOff(why) && waitsUnfenced(c, group, peer) ? 'waits' : why // rule: no-data-taken-without-fencing
 }
@@ -76,7 +76,7 @@ export const isGone = ({ config }: Cluster, { left, fenced, report }: Peer): boo
 export interface Evidence {
   readonly isGone: boolean
   readonly fencing: boolean
-  readonly byMajority: boolean
+  readonly byQuorum: boolean
   /** See `decidesAlone`. */
   readonly isAlone: boolean
   readonly lacksPing: boolean
@@ -91,12 +91,12 @@ export interface Evidence {
 /** Whether groups may be taken from a silent node (`free`), or why not. The first line that applies counts. */
 export function verdictBy(x: Evidence): Silence {
   if (x.isGone) return 'free'
-  if (x.fencing && !x.byMajority && x.lacksPing) return 'no-ping' // rule: fencing-needs-ping-node
+  if (x.fencing && !x.byQuorum && x.lacksPing) return 'no-ping' // rule: fencing-needs-ping-node
   if (x.fencing) return 'not-fenced' // rule: fence-before-takeover
   if (x.hasPledge) return 'has-pledge' // rule: node-with-pledge-keeps-its-groups
-  const why = x.isAlone ? verdictAlone(x) : 'free' // rule: two-node-rules-not-for-majority
+  const why = x.isAlone ? verdictAlone(x) : 'free' // rule: two-node-rules-not-for-quorum
   if (why !== 'free') return why
-  if (x.isOutvoted) return 'outvoted' // rule: majority-confirms-death
+  if (x.isOutvoted) return 'outvoted' // rule: quorum-confirms-death
   return x.hasPledgedNoStart ? 'pledged-no-start' : 'free'
 }
 
@@ -113,14 +113,14 @@ const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
   verdictBy({
     isGone: isGone(c, peer), // rule: node-that-left-holds-nothing
     fencing: c.config.fencing,
-    byMajority: byMajority(c),
+    byQuorum: byQuorum(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: reachesNoPing(c),
     hasPledge: hasPledge(c, peer.node),
     isUnproven: isUnproven(c, peer),
     policy: policyTowards(c, peer),
     probes: () => answerOf(c, peer),
-    isOutvoted: byMajority(c) && votesAgainst(c, peer.node, nowMs) < majorityOf(c.config.nodes.length),
+    isOutvoted: byQuorum(c) && votesAgainst(c, peer.node, nowMs) < quorumOf(c.config.nodes.length),
     hasPledgedNoStart: hasPledgedNoStart(c, peer),
   })
 
@@ -166,15 +166,15 @@ export function admitted({ config, lastReport }: Cluster, { from, report }: Hear
 export function listsOtherNodes(c: Cluster, peer: Peer): boolean {
   const { unprovenAtMs, unprovenNodes, heardAtMs } = c.members.traces.get(peer.node)!
   const nodes = unprovenAtMs > heardAtMs ? unprovenNodes : peer.report?.nodes // rule: unheard-peer-may-have-other-nodes
-  if (nodes === undefined) return byMajority(c) && peer.node === c.known.partner // rule: former-partner-may-list-a-pair
+  if (nodes === undefined) return byQuorum(c) && peer.node === c.known.partner // rule: former-partner-may-list-a-pair
   return isOtherList(c, nodes)
 }
 
 /**
- * True if this node must judge that silent peer by the rules for two nodes, without a majority vote. That also applies in a larger
+ * True if this node must judge that silent peer by the rules for two nodes, without the votes of a quorum. That also applies in a larger
  * cluster if the ha.cf of the peer lists other nodes, because the peer may believe that it is one of a pair.
  */
-export const decidesAlone = (c: Cluster, peer: Peer): boolean => !byMajority(c) || listsOtherNodes(c, peer)
+export const decidesAlone = (c: Cluster, peer: Peer): boolean => !byQuorum(c) || listsOtherNodes(c, peer)
 
 /**
  * The `split_policy` of this node or of that peer, whichever is more careful. A peer that this manager has not heard may still
@@ -365,7 +365,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   },
   outvoted: {
     says: (c, node) =>
-      `${node} is silent, but only ${votesAgainst(c, node, c.decidedAtMs)} of ${c.config.nodes.length} nodes call it dead; a take-over needs ${majorityOf(c.config.nodes.length)}`,
+      `${node} is silent, but only ${votesAgainst(c, node, c.decidedAtMs)} of ${c.config.nodes.length} nodes call it dead; a take-over needs ${quorumOf(c.config.nodes.length)}`,
     override: 'two-holders',
     isNotOffered: true,
   },

@@ -20,7 +20,7 @@ import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
-import { declareLost, lacksMajority, lostAdvice, refusesAlone } from './lostNodes.ts'
+import { declareLost, lacksQuorum, lostAdvice, refusesAlone } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import {
   isBehind,
@@ -34,7 +34,7 @@ import {
 import { sharersOf, withSharers } from './sharedDevices.ts'
 import { isGone, notFencedText, silenceFor, silences, type Text } from './silence.ts'
 import { acceptanceOf, type Cluster, keyOnBoot, type Silence } from './state.ts'
-import { byMajority, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
+import { byQuorum, isPair, knowsWeStart, safeUntilMs, supportedAtMs } from './votes.ts'
 import { isReleased, letsPeerGoFirst } from './yielding.ts'
 
 /** The facts for deciding whether one peer prevents this node from starting one group. */
@@ -358,7 +358,7 @@ function isToRestart(c: Cluster, { name }: Group): boolean {
 }
 
 /** True if this node cannot write its state folder, and so reports that it takes nothing over. The silent peer may rely on that. */
-const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byMajority(c) && gen > 0
+const reliesOnFullDisk = (c: Cluster, { gen }: Peer): boolean => !c.disk.writable && !byQuorum(c) && gen > 0
 
 /** Does the report of a peer (`claim`) show the same owner and the same last move of the group as this node knows? */
 function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolean {
@@ -427,7 +427,7 @@ function mayTakeOurs(c: Cluster, peer: Peer): boolean {
  */
 function isSafeFromTakeover({ c, peer, supportedMs }: Case): boolean {
   const { keepaliveMs, deadtimeMs } = c.config.timing
-  const untilMs = byMajority(c) ? supportedMs + deadtimeMs : safeUntilMs(c, peer)
+  const untilMs = byQuorum(c) ? supportedMs + deadtimeMs : safeUntilMs(c, peer)
   return untilMs > c.members.beatAtMs + keepaliveMs
 }
 
@@ -460,7 +460,7 @@ function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll =
   const isClear = (tried: Cluster): boolean =>
     obstacles(tried, group).every(one => one.passes || one.code === 'pledged-no-start')
   if (passes || !isClear(declareLost(c, ''))) return false
-  if (code === 'outvoted') return lacksMajority(c)
+  if (code === 'outvoted') return lacksQuorum(c)
   if (isNotOffered || (override === undefined && code !== 'not-fenced')) return false
   if (code === 'old-copy' || code === 'invalid-copy' || code === 'no-record') return true
   // A replicated disk or database has its own objections to an outdated copy, and to a peer that may go on alone.

@@ -240,7 +240,7 @@ export type Silence =
   | 'not-fenced'
   /** The heartbeats of the peer arrive, but show that it does not hear this node. */
   | 'unproven'
-  /** No majority calls the peer dead. */
+  /** No quorum calls the peer dead. */
   | 'outvoted'
   /** A host has pledged not to call the peer dead; see `pledges.ts`. */
   | 'has-pledge'

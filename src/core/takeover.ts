@@ -17,7 +17,7 @@ import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
 import { isHeldBack } from './suspension.ts'
-import { byMajority, isPair, majorityOf } from './votes.ts'
+import { byQuorum, isPair, quorumOf } from './votes.ts'
 
 /** The time until the take-over, or why none would come. */
 export interface Outlook {
@@ -76,8 +76,8 @@ const refusals: readonly Refusal[] = [
     isChosen: true,
   },
   {
-    when: (_, __, evidence) => evidence.isOutvoted, // rule: no-promise-without-majority
-    says: ({ c }) => `a take-over needs ${majorityOf(c.config.nodes.length)} living nodes`,
+    when: (_, __, evidence) => evidence.isOutvoted, // rule: no-promise-without-quorum
+    says: ({ c }) => `a take-over needs ${quorumOf(c.config.nodes.length)} living nodes`,
     isChosen: true,
   },
   {
@@ -144,11 +144,11 @@ function deadAfterMs({ c, from }: Case, voter: NodeId): number {
   return Math.max(ownMs(from), ownMs(voter))
 }
 
-/** The silence after which `to`, and a majority if one decides, call `from` dead. */
+/** The silence after which `to`, and a quorum if one decides, call `from` dead. */
 function decidedAfterMs(x: Case): number {
   const { c, from, to } = x
-  const votes = byMajority(c) ? votersOn(c, from).map(voter => deadAfterMs(x, voter)) : [] // rule: promise-waits-for-last-vote
-  return Math.max(deadAfterMs(x, to), votes.toSorted((a, b) => a - b)[majorityOf(c.config.nodes.length) - 1] ?? 0)
+  const votes = byQuorum(c) ? votersOn(c, from).map(voter => deadAfterMs(x, voter)) : [] // rule: promise-waits-for-last-vote
+  return Math.max(deadAfterMs(x, to), votes.toSorted((a, b) => a - b)[quorumOf(c.config.nodes.length) - 1] ?? 0)
 }
 
 function hasOtherSettings({ c, to }: Case): boolean {
@@ -162,14 +162,14 @@ function expected({ c, from, to, peer, flags }: Case): Evidence {
   return {
     isGone: false,
     fencing,
-    byMajority: byMajority(c),
+    byQuorum: byQuorum(c),
     isAlone: decidesAlone(c, peer),
     lacksPing: pings.length > 0 && pingsReachedBy(c, to) === 0,
     hasPledge: hasPledge(c, from) || voters.some(voter => flagsOf(c, voter).hiddenPledge), // rule: no-promise-while-pledge-may-return
     isUnproven: false,
     policy: policyTowards(c, peer),
     probes: () => (flags.noTakeover ? 'unable-to-ask' : flags.takesOnlyAddresses ? 'alive' : 'free'),
-    isOutvoted: byMajority(c) && voters.length < majorityOf(nodes.length),
+    isOutvoted: byQuorum(c) && voters.length < quorumOf(nodes.length),
     hasPledgedNoStart: false,
   }
 }
@@ -204,14 +204,14 @@ function withFencing(x: Case): Outlook {
   const { self, timing } = c.config
   const askMs = fences.tookMs(from, 'ask') ?? fences.tookMs(to, 'ask') ?? usualCallMs
   const offMs = fences.tookMs(from, 'off') ?? fences.tookMs(to, 'off') ?? 2 * askMs
-  const ours = byMajority(c) ? 0 : Math.min(3, firstTurn(c, peer))
+  const ours = byQuorum(c) ? 0 : Math.min(3, firstTurn(c, peer))
   // The two nodes have the turns 0 and 1, or else 2 and 3.
-  const turn = byMajority(c) || to === self ? ours : ours ^ 1
+  const turn = byQuorum(c) || to === self ? ours : ours ^ 1
   const deadtimeMs = decidedAfterMs(x)
   const afterS = Math.round((deadtimeMs + turnBeginsMs(c, peer, turn) + askMs + offMs) / 1000)
-  // The answer of a board counts as soon as the node is late, unless a majority must call it dead first: see `foundOff`.
+  // The answer of a board counts as soon as the node is late, unless a quorum must call it dead first: see `foundOff`.
   const earlyMs = Math.max(warntimeOf(c.members, peer), askAfterMs(timing) + askMs)
-  const offS = Math.ceil((fences.isBoard?.(from) && !byMajority(c) ? earlyMs : deadtimeMs + askMs) / 1000)
+  const offS = Math.ceil((fences.isBoard?.(from) && !byQuorum(c) ? earlyMs : deadtimeMs + askMs) / 1000)
   const sooner = offS < afterS ? `; ${offS} s or less if the power switch finds it off` : ''
   return { afterS, remark: ` (with fencing${sooner})` }
 }

@@ -1,14 +1,14 @@
-/** Votes: each node reports which silent nodes it calls dead. Three nodes and more, or a pair with a witness, decide by majority. */
-import { majorityOf, supportOf } from '../common/lease.ts'
+/** Votes: each node reports which silent nodes it calls dead. Three nodes and more, or a pair with a witness, decide by quorum. */
+import { quorumOf, supportOf } from '../common/lease.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { ClusterConfig } from './events.ts'
 import type { Cluster } from './state.ts'
 
-export const byMajority = (c: Cluster): boolean => c.config.nodes.length > 2
+export const byQuorum = (c: Cluster): boolean => c.config.nodes.length > 2
 
-export { majorityOf }
+export { quorumOf }
 
 /**
  * A vote (a peer's report that a node is dead) counts for 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
@@ -31,7 +31,7 @@ export function votesAgainst(c: Cluster, node: NodeId, nowMs: number, mostMs = v
 
 /**
  * When this node sent the newest heartbeat that enough peers have acknowledged. Enough means that the remaining peers are too few
- * to form a majority. So for a deadtime after that time, no majority can declare this node dead.
+ * to form a quorum. So for a deadtime after that time, no quorum can declare this node dead.
  */
 export function supportedAtMs({ config, members, pledgedBy }: Cluster): number {
   const { self, witness } = config

@@ -14,14 +14,14 @@ import type { Effect } from './events.ts'
 import { answerAgeMs, isSilent, longestRoundMs, policyTowards, silence } from './silence.ts'
 import { acceptanceOf, type Cluster, groupOf, note, type Yield } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
-import { byMajority, voteAgeMs } from './votes.ts'
+import { byQuorum, voteAgeMs } from './votes.ts'
 
 const never = Number.NEGATIVE_INFINITY
 
-/** The peer, if probes decide about its silence. Otherwise a majority, a power switch or ha.cf does. */
+/** The peer, if probes decide about its silence. Otherwise a quorum, a power switch or ha.cf does. */
 function probedPeer(c: Cluster): Peer | undefined {
   const [peer] = c.members.peers.values()
-  if (peer === undefined || byMajority(c) || c.config.fencing || peer.left) return undefined
+  if (peer === undefined || byQuorum(c) || c.config.fencing || peer.left) return undefined
   return policyTowards(c, peer) === 'ask' ? peer : undefined
 }
 

@@ -6,7 +6,7 @@ import type { Host } from './hosts/types.ts'
 import type { Decision, Frame, Heartbeat } from './types.ts'
 import type { ForecastWorld, Watcher } from './world.ts'
 
-/** A majority must be this late before "too few nodes call it dead" is worth a line: the votes of the others are on their way. */
+/** A quorum must be this late before "too few nodes call it dead" is worth a line: the votes of the others are on their way. */
 const votesMs = 100
 
 export class Recording implements Watcher {

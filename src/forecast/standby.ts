@@ -4,7 +4,7 @@ import type { NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
 import { successors, whyUnable } from '../core/hosting.ts'
 import { outlookOf } from '../core/takeover.ts'
-import { byMajority, isPair, majorityOf } from '../core/votes.ts'
+import { byQuorum, isPair, quorumOf } from '../core/votes.ts'
 import { failingCheck } from './hosts/checks.ts'
 import type { ForecastWorld } from './world.ts'
 
@@ -41,10 +41,10 @@ function whyNot(world: ForecastWorld, group: ModelGroup, active: NodeId, node: N
   if (!wiring.reachesClients(node, group)) return `clients cannot reach ${node}`
   if (c.config.fencing && !wiring.reachesFence(node, active)) return `${node} could not switch ${active} off`
   const voters = world.working.filter(one => one.node !== active && wiring.connects(node, one.node))
-  if (byMajority(c) && voters.length < majorityOf(model.nodes.length))
+  if (byQuorum(c) && voters.length < quorumOf(model.nodes.length))
     return isPair(c.config)
       ? `${node} needs the vote of the witness to take over`
-      : 'after one more loss, too few nodes would be left for a majority'
+      : 'after one more loss, too few nodes would be left for a quorum'
   const rehearsed = (['noTakeover', 'takesOnlyAddresses'] as const).filter(flag =>
     model.present?.rehearsed?.[flag].includes(node),
   )

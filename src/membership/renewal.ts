@@ -67,7 +67,7 @@ function byContact(step: Step, terms: LeaseTerms, timing: Timing): number {
     const counted = state.peers.map(peer =>
       hasPledged(peer) || isLost(peer) ? Number.POSITIVE_INFINITY : countedAtMs(peer),
     )
-    return holdWhileSupported(supportOf(counted), timing, nowMs) // rule: renewal-needs-majority
+    return holdWhileSupported(supportOf(counted), timing, nowMs) // rule: renewal-needs-quorum
   }
   const contacts = state.peers.map(peer => ({
     heardAtMs: isAway(step, peer) ? never : nowMs,

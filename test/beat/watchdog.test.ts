@@ -37,7 +37,7 @@ test.each([
   ['the witness still answers', [30, 1], 9],
   ['no peer answers any more', [30, 7], 3],
   ['no peer has answered this heartbeat process yet', [undefined, undefined], 2],
-  ['one of three peers answers, so the others are no majority', [1, 30, 30], 9],
+  ['one of three peers answers, so the others are no quorum', [1, 30, 30], 9],
   ['only one of four peers answers', [1, 6, 30, undefined], 4],
 ])('while the manager is away, answers extend its last limit: %s', (_what, agesS, seconds) => {
   const nowMs = 1_000_000

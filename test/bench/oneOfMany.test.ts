@@ -66,7 +66,7 @@ const loss = (lastAddress: number, moved = 6, nth = 2): Loss => ({
 describe('the stages of a fail-over', () => {
   test('are measured from the end of deadtime', () => {
     expect(stepsOf(seen)).toEqual({
-      vote: 6, // four of six are a majority: three beside the real node
+      vote: 6, // four of six are a quorum: three beside the real node
       lastVote: 9,
       dead: 3,
       assigned: 6,

@@ -196,7 +196,7 @@ describe('tandem drill', needs('root', 'nftables'), () => {
       expect(await drill()).toMatchObject({ code: 0, out: expect.stringContaining('port 8080 of 10.77.0.100') })
     }, 120_000)
 
-    test('with a witness, the majority finds the node dead', async () => {
+    test('with a witness, the quorum finds the node dead', async () => {
       await clean(testbed)
       const three = await openNodes(['alpha', 'beta', 'judge'])
       try {

@@ -23,7 +23,7 @@ const { seed = usualSeed, from = 1, iterations = 10, only = [], timing, policy, 
 
 const names = scenarios.map(({ name }) => name)
 for (const name of only) if (!names.includes(name)) throw new Error(`--only ${name}: write one of ${names.join(', ')}`)
-const nodesOf = (one: Policy): string => (one === 'majority' ? '3' : '2')
+const nodesOf = (one: Policy): string => (one === 'quorum' ? '3' : '2')
 const allowed = policies.filter(one => one === (policy ?? one) && nodesOf(one) === (nodes ?? nodesOf(one)))
 const isChosen = (name: string): boolean => only.length === 0 || only.includes(name)
 const selected = scenarios.filter(one => one.lacks === undefined && isChosen(one.name))
@@ -79,7 +79,7 @@ function printFailure({ iteration, scenario }: PlannedIteration): void {
 const policyTexts: Readonly<Record<Policy, string>> = {
   take: '2 nodes, split_policy take',
   ask: '2 nodes, split_policy ask, a ping node',
-  majority: '3 nodes',
+  quorum: '3 nodes',
 }
 
 async function buildCluster(setup: ClusterSetup): Promise<void> {

@@ -7,9 +7,9 @@ export type TimingName = 'quick' | 'leased' | 'quickPauses' | 'leasedPauses'
  * How a cluster reacts when a node is silent.
  * - take: two nodes with `split_policy take`. The other node takes over in any case.
  * - ask: two nodes with a ping node and `split_policy ask`. A node that reaches neither its peer nor the ping node stops its groups.
- * - majority: three nodes. More than half of them must agree that a node is dead.
+ * - quorum: three nodes. More than half of them must agree that a node is dead.
  */
-export const policies = ['take', 'ask', 'majority'] as const
+export const policies = ['take', 'ask', 'quorum'] as const
 export type Policy = (typeof policies)[number]
 
 /** The configuration of a cluster. It stays the same for `iterationsPerCluster` iterations. */
@@ -74,8 +74,8 @@ export function plan(
   return planned
 }
 
-/** The share of each policy: 40 % take, 40 % ask, 20 % majority. */
-const policyShares: readonly Policy[] = ['take', 'take', 'ask', 'ask', 'majority']
+/** The share of each policy: 40 % take, 40 % ask, 20 % quorum. */
+const policyShares: readonly Policy[] = ['take', 'take', 'ask', 'ask', 'quorum']
 
 function randomSetup(
   seed: number,

@@ -4,10 +4,10 @@ import { askPolicy } from './scenarios/askPolicy.ts'
 import { commands } from './scenarios/commands.ts'
 import { configFiles } from './scenarios/configFiles.ts'
 import { links } from './scenarios/links.ts'
-import { majority } from './scenarios/majority.ts'
 import { partitions } from './scenarios/partitions.ts'
 import { power } from './scenarios/power.ts'
 import { processes } from './scenarios/processes.ts'
+import { quorum } from './scenarios/quorum.ts'
 import { startStop } from './scenarios/startStop.ts'
 
 const skipped: readonly Scenario[] = [
@@ -28,6 +28,6 @@ export const scenarios: readonly Scenario[] = [
   ...links,
   ...partitions,
   ...askPolicy,
-  ...majority,
+  ...quorum,
   ...skipped,
 ]

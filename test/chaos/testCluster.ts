@@ -80,7 +80,7 @@ export async function openTestCluster(
   setup: ClusterSetup,
   note: (text: string) => void,
 ): Promise<TestCluster> {
-  const testbed = await openNodes(['alpha', 'beta', ...(setup.policy === 'majority' ? ['gamma'] : [])])
+  const testbed = await openNodes(['alpha', 'beta', ...(setup.policy === 'quorum' ? ['gamma'] : [])])
   const closers: (() => Promise<unknown>)[] = [testbed.close]
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) await closer().catch(error => note(String(error)))
@@ -150,7 +150,7 @@ export const authkeys = (send: number): string =>
 const policyLines: Readonly<Record<Policy, readonly string[]>> = {
   take: ['split_policy take'],
   ask: [`ping ${clientAddress}`, 'split_policy ask'],
-  majority: [],
+  quorum: [],
 }
 
 function writeFiles(root: string, { dir, nodes }: NodeTestbed, { timing, policy, failback }: ClusterSetup): Activity {

@@ -33,7 +33,7 @@ describe('with two nodes', () => {
   })
 })
 
-describe('with three nodes the majority decides', () => {
+describe('with three nodes the quorum decides', () => {
   test.each([
     ['', 'take'],
     [ping, 'ask'],

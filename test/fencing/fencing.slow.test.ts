@@ -35,7 +35,7 @@ test.each([
   [8_976, 'a repaired device is trusted again, although an older wrong answer is judged during its test'],
   [115_642, 'the same, if the node fails before the test of the repaired device is judged'],
   [22_396, 'the late result of an earlier test does not hide a lying device'],
-  [5_968, 'of three nodes one is deaf and one is fenced, so the last one has no majority'],
+  [5_968, 'of three nodes one is deaf and one is fenced, so the last one has no quorum'],
 ])('seed %i: %s', async seed => {
   const sum = nothing()
   await playSeed(seed, sum)

@@ -90,7 +90,7 @@ export class Round {
     const turns = mustEnd ? (twist === undefined ? 2 : 6) : pick(random, [1, 2, 2, 2, 2, 2, 2, 5])
     const limitMs = 2 * setting.timing.deadtimeMs + turns * turnMs + 10_000
     const hasEnded = await world.until(limitMs, isOver)
-    // If the failed node has won the race, the devices of the loser count. Of three nodes, two that are out leave no majority.
+    // If the failed node has won the race, the devices of the loser count. Of three nodes, two that are out leave no quorum.
     const canEnd = others.every(host => host.powered || (hosts.length === 2 && devices.works(victim, host)))
     if (!hasEnded && mustEnd && canEnd)
       world.rules.violated('no service', `not back after ${limitMs / 1000} s, although a fence line works`)

@@ -79,7 +79,7 @@ test('the order ends for the nodes that return, and the group runs on', async ()
   expect(calls(gamma)).toEqual(before)
 })
 
-test('the next loss of the majority needs a new order, also after a restart', async () => {
+test('the next loss of the quorum needs a new order, also after a restart', async () => {
   for (const node of [alpha, beta]) await powerLoss(testbed, node)
   await until('the release of the address', patienceMs, async () => !(await hasAddress(gamma, address)))
   await killAll(gamma)

@@ -157,13 +157,13 @@ test('if the active node crashes, exactly one of the other nodes takes over all 
   expect(await held(alpha)).toEqual(none)
 })
 
-test('the last of three nodes stops its groups, as it has no majority, and they start again when another node is back', async () => {
+test('the last of three nodes stops its groups, as it has no quorum, and they start again when another node is back', async () => {
   const holder = testbed.node((await status(alpha))!.groups[0]!.on[0]!)
   const [first, second] = nodes.filter(one => one !== holder)
   await powerLoss(testbed, first!)
   await untilStatus(holder, 'one node dead', seen => seen.nodes.some(({ state }) => state === 'dead'))
   await outlast(holder, 1_000)
-  expect(await held(holder)).toEqual(all) // two of three nodes are a majority
+  expect(await held(holder)).toEqual(all) // two of three nodes are a quorum
   await powerLoss(testbed, second!)
   await until('the release of all addresses', patienceMs, async () => !(await held(holder)).includes(true))
   expect(log(holder)).toContain('isolated: most of the other nodes do not hear this node')

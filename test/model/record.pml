@@ -9,7 +9,7 @@
  * - Freezes: there is no clock, and no host has to take a step. Either node may ask to write alone at any time.
  * - Restarts: a manager loses all that it has not saved, at any time. One host may also lose its state folder, once.
  * - A restore: instead, that host gets an old state back, and a node also an old copy that its replication takes for complete. Both
- *   other hosts know better, so it finds that out from the first one that it hears; counters.pml shows how. Until then it has no majority.
+ *   other hosts know better, so it finds that out from the first one that it hears; counters.pml shows how. Until then it has no quorum.
  *
  * The law: a node that is allowed to write alone has every confirmed write. A write that both copies get cannot break it.
  *

@@ -40,8 +40,8 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'return state.nextSendMs - signMs >= 0.3 * config.timing.deadtimeMs',
   },
   {
-    name: 'the heartbeat process renews without a majority',
-    rule: 'renewal-needs-majority',
+    name: 'the heartbeat process renews without a quorum',
+    rule: 'renewal-needs-quorum',
     part: 'supportOf(counted)',
     becomes: 'nowMs',
   },

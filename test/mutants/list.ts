@@ -192,8 +192,8 @@ export const mutants: readonly Mutant[] = [
     becomes: 'false',
   },
   {
-    name: 'a node that hears no other keeps a majority from starting',
-    rule: 'two-node-rules-not-for-majority',
+    name: 'a node that hears no other keeps a quorum from starting',
+    rule: 'two-node-rules-not-for-quorum',
     part: 'const',
     becomes: "if (x.isUnproven) return 'unproven'; const",
   },
@@ -806,8 +806,8 @@ export const mutants: readonly Mutant[] = [
     part: "policy === 'take'",
     becomes: "policy !== 'ask'",
   },
-  { name: 'a majority need not agree on a death', rule: 'majority-confirms-death', becomes: '' },
-  { name: 'half of the nodes are a majority', rule: 'majority-is-more-than-half', part: ' + 1', becomes: '' },
+  { name: 'a quorum need not agree on a death', rule: 'quorum-confirms-death', becomes: '' },
+  { name: 'half of the nodes are a quorum', rule: 'quorum-is-more-than-half', part: ' + 1', becomes: '' },
   {
     name: 'every live peer votes for a death',
     rule: 'vote-is-recent-and-explicit',
@@ -820,7 +820,7 @@ export const mutants: readonly Mutant[] = [
     part: 'saidAtMs',
     becomes: 'heartbeatAtMs',
   },
-  { name: 'a minority keeps its groups', rule: 'minority-is-isolated', becomes: 'if (byMajority(c)) return false' },
+  { name: 'a minority keeps its groups', rule: 'minority-is-isolated', becomes: 'if (byQuorum(c)) return false' },
   {
     name: 'a node that reaches neither peer nor ping node keeps its groups',
     rule: 'no-peer-and-no-ping-is-isolated',
@@ -838,10 +838,10 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'one supporter is enough for a lease',
-    rule: 'support-needs-majority',
+    rule: 'support-needs-quorum',
     becomes: 'return sorted.at(-1) ?? Number.POSITIVE_INFINITY',
   },
-  { name: 'leases need no majority', rule: 'lease-needs-majority', becomes: '' },
+  { name: 'leases need no quorum', rule: 'lease-needs-quorum', becomes: '' },
   { name: 'leases need no ping node', rule: 'silent-peer-requires-ping-node', becomes: 'if (silent) return untilMs' },
   {
     name: 'leases need no ping node if the peer was never heard',
@@ -971,7 +971,7 @@ export const mutants: readonly Mutant[] = [
     becomes: 'false',
   },
 
-  { name: 'fence without a majority', rule: 'fence-only-with-majority', becomes: 'true' },
+  { name: 'fence without a quorum', rule: 'fence-only-with-quorum', becomes: 'true' },
   { name: 'both nodes fence at once', rule: 'nodes-take-turns-to-fence', part: 'first + 4', becomes: '4' },
   {
     name: 'a repeated fence request need not wait for its turn',

@@ -15,7 +15,7 @@ export const lostNodeMutants: readonly Mutant[] = [
   },
   { name: 'lost nodes: one stays lost when it is heard', rule: 'heard-node-is-not-lost', becomes: 'next = c' },
   { name: 'lost nodes: a deaf one stays lost', rule: 'deaf-node-is-not-lost', becomes: 'return hasSent' },
-  { name: 'lost nodes: they vote for ever', rule: 'real-majority-ends-lost-votes', part: 'false', becomes: 'true' },
+  { name: 'lost nodes: they vote for ever', rule: 'real-quorum-ends-lost-votes', part: 'false', becomes: 'true' },
   {
     name: 'lost nodes: an old heartbeat ends the order',
     rule: 'old-heartbeat-ends-no-order',

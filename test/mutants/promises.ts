@@ -45,8 +45,8 @@ export const promiseMutants: readonly Mutant[] = [
     becomes: 'when: () => false,',
   },
   {
-    name: 'a take-over is promised without a majority',
-    rule: 'no-promise-without-majority',
+    name: 'a take-over is promised without a quorum',
+    rule: 'no-promise-without-quorum',
     becomes: 'when: () => false,',
   },
   {

@@ -7,7 +7,7 @@ import { holdingTimes } from '../../src/core/changedFiles.ts'
 import { carrierWaitOf } from '../../src/core/connectivity.ts'
 import type { AskOutcome } from '../../src/core/events.ts'
 import type { Note } from '../../src/core/note.ts'
-import { majorityOf } from '../../src/core/votes.ts'
+import { quorumOf } from '../../src/core/votes.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import type { Files } from '../../src/forecast/hosts/setting.ts'
 import type { Host } from '../../src/forecast/hosts/types.ts'
@@ -24,7 +24,7 @@ function isTakingOver({ manager }: Host, node: NodeId): boolean {
   return standing.silences.get(node) === 'free' && starts && askedMs <= 2 * config.timing.keepaliveMs
 }
 
-/** Checks the rules for majorities, ping nodes, probes of silent peers, and moves of groups to a node with better connectivity. */
+/** Checks the rules for quorums, ping nodes, probes of silent peers, and moves of groups to a node with better connectivity. */
 export class ArbitrationRules extends HeartbeatRules {
   /** How often each consequence of a fault (such as `isolated`) occurred. The summary of a run lists these with the faults. */
   readonly observed = new Map<string, number>()
@@ -269,8 +269,8 @@ export class ArbitrationRules extends HeartbeatRules {
     if (nodes.length > 2) {
       const votes = nodes.filter(voter => voter !== node && this.hasReportedDead(world.host(voter), node)).length
       this.check(
-        accepted || votes >= majorityOf(nodes.length),
-        'S2 majority',
+        accepted || votes >= quorumOf(nodes.length),
+        'S2 quorum',
         () => `${doing()}: only ${votes} nodes regard ${node} as dead`,
       )
       return
@@ -305,7 +305,7 @@ export class ArbitrationRules extends HeartbeatRules {
     const enoughMs = timing.warntimeMs - timing.keepaliveMs
     const longAgo = (ms: number | undefined): boolean => nowMs - (ms ?? Number.NEGATIVE_INFINITY) >= enoughMs
     if (nodes.length > 2)
-      return others.filter(node => longAgo(mine.countedMs.get(node))).length >= majorityOf(nodes.length)
+      return others.filter(node => longAgo(mine.countedMs.get(node))).length >= quorumOf(nodes.length)
     // A host whose heartbeats do not reach its peer must stop its groups before the peer takes over. It may begin 3.5 heartbeat
     // intervals after it sent the last heartbeat that the peer acknowledged, or earlier if deadtime is short.
     const uncountedMs = Math.min(timing.deadtimeMs / 2 - timing.keepaliveMs, 3.5 * timing.keepaliveMs)

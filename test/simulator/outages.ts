@@ -11,7 +11,7 @@ import type { Group, GroupName } from '../../src/common/types.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
 import type { Cluster } from '../../src/core/state.ts'
-import { majorityOf } from '../../src/core/votes.ts'
+import { quorumOf } from '../../src/core/votes.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { failureLimitsOf, type Run } from '../../src/resources/run.ts'
@@ -180,8 +180,8 @@ const allowed: readonly Outage[] = [
   },
   {
     endedBy: 'fault',
-    reason: 'This node is not part of a majority of nodes that all work and hear each other.',
-    when: x => isLarge(x) && !isInMajority(x),
+    reason: 'This node is not part of a quorum of nodes that all work and hear each other.',
+    when: x => isLarge(x) && !isInQuorum(x),
   },
   {
     endedBy: 'fault',
@@ -359,12 +359,12 @@ function waits(x: Case, other: SimulatedHost): boolean {
   return keepsData(x) || seemsAlive || policies.includes('wait')
 }
 
-function isInMajority({ host, others }: Case): boolean {
+function isInQuorum({ host, others }: Case): boolean {
   const connected = others.filter(other => works(other) && hears(host, other) && hears(other, host))
   const isBroken = others.some(other => other.powered && !works(other))
   return (
     !isBroken &&
-    connected.length + 1 >= majorityOf(host.files.nodes.length) &&
+    connected.length + 1 >= quorumOf(host.files.nodes.length) &&
     connected.every(a => connected.every(b => a === b || hears(a, b)))
   )
 }

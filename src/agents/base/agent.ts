@@ -63,8 +63,8 @@ export interface BindContext {
   readonly operations?: Operations | undefined
   /** True if both nodes could write to the data after a network split: ha.cf has no setting that prevents this or accepts it. */
   readonly isUnfenced?: boolean
-  /** The cluster has a witness or a third node. So after a network split, at most one side has the majority and takes over. */
-  readonly hasMajority?: boolean
+  /** The cluster has a witness or a third node. So after a network split, at most one side has the quorum and takes over. */
+  readonly hasClusterQuorum?: boolean
   /** The third host is a witness. */
   readonly hasWitness?: boolean
   /** No node takes over a group with data without an order. */

@@ -41,7 +41,7 @@ export const isApartFromPartner = (state: DrbdState, homes: readonly string[] = 
 export const partnerOf = (name: string, state: DrbdState, homes: readonly string[] = []): string =>
   state.connections.size > 1 ? `${name}:${partnerConnection(state, homes)?.peer}` : name
 
-/** The steps of `drbdadm up` before the connect. DRBD 9 needs its peers all the same, for fencing and the quorum. */
+/** The steps of `drbdadm up` before the connect. DRBD 9 needs its peers all the same, for fencing and the disk quorum. */
 const stepsOfEight = ['new-resource', 'new-minor', 'attach'] as const
 const stepsOfNine = ['new-resource', 'new-minor', 'new-peer', 'new-path', 'peer-device-options', 'attach'] as const
 

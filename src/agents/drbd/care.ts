@@ -18,7 +18,7 @@ import {
   isGood,
   isLinked,
   isNine,
-  lacksQuorum,
+  lacksDiskQuorum,
   lostOf,
   primaryPeer,
   reachesAllCopies,
@@ -111,7 +111,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const down = new Set<string>()
   /** For frozen copies with a fenced peer: when to resume them, and why the last attempt failed. */
   const frozen = new Map<string, { readonly atMs: number; readonly why: string }>()
-  /** Since when each copy has been a frozen primary without the quorum. */
+  /** Since when each copy has been a frozen primary without the disk quorum. */
   const outvoted = new Map<string, number>()
   /** When to try again to give up a frozen primary, and why the last attempt failed. */
   const kept = new Map<string, { readonly atMs: number; readonly why: string }>()
@@ -129,7 +129,9 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const writesAlone = ({ name, homes }: Group): boolean =>
       options
         .copies(name)
-        .some(([, state]) => state?.role === 'Primary' && !lacksQuorum(state) && !copiesOn(state, homes).some(isLinked))
+        .some(
+          ([, state]) => state?.role === 'Primary' && !lacksDiskQuorum(state) && !copiesOn(state, homes).some(isLinked),
+        )
     options.unreplicated(options.groups.some(writesAlone))
     for (const one of options.groups) {
       const { name: group } = one
@@ -137,7 +139,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
       cluster.report(group, 'noHeir', options.hasNoHeir(group))
       const states = copies.flatMap(([, state]) => state ?? [])
       cluster.report(group, 'frozen', states.some(isFrozen))
-      cluster.report(group, 'noQuorum', states.some(lacksQuorum))
+      cluster.report(group, 'noQuorum', states.some(lacksDiskQuorum))
       await tellFinding(one, copies)
       for (const [name, state] of copies) {
         await judge(group, name, state)
@@ -162,7 +164,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     if (records === undefined || copies.length === 0) return
     const finding = records.finding(group)
     const isAlone = (state: DrbdState | undefined): boolean =>
-      state?.role === 'Primary' && !lacksQuorum(state) && !copiesOn(state, homes).some(isGood)
+      state?.role === 'Primary' && !lacksDiskQuorum(state) && !copiesOn(state, homes).some(isGood)
     const hasAll = (state: DrbdState | undefined): boolean =>
       state !== undefined && copiesOn(state, homes).length > 0 && copiesOn(state, homes).every(isInStep)
     if (copies.some(([, state]) => isAlone(state)) && finding !== 'alone') records.goAlone(group)
@@ -212,18 +214,18 @@ export function watchCopies(options: CopyCareOptions): () => void {
   }
 
   /**
-   * If this node has the quorum, the holder has probably lost it and writes nothing, and this copy is needed for the take-over. It
+   * If this node has the disk quorum, the holder has probably lost it and writes nothing, and this copy is needed for the take-over. It
    * stays usable unless the holder reports that it writes alone. If the holder writes to a third disk, DRBD itself outdates it.
    */
   function mayBeHeir(name: string, state: DrbdState, holder: NodeId): boolean {
-    if (!isNine(state) || lacksQuorum(state) || !connectionsOf(state).some(isLinked)) return false
+    if (!isNine(state) || lacksDiskQuorum(state) || !connectionsOf(state).some(isLinked)) return false
     const disks = 1 + connectionsOf(state).filter(one => !isDisklessPeer(one)).length
     const isExclusive = votesNeeded(options.optionsOf(name)?.get('options.quorum') ?? 'off', disks) > disks / 2
     return isExclusive && !cluster.writesAlone(holder)
   }
 
   async function resume(group: Group, name: string, state: DrbdState | undefined): Promise<void> {
-    // Only if fencing is the sole reason: `resume-io` also ends a freeze for lack of quorum.
+    // Only if fencing is the sole reason: `resume-io` also ends a freeze for lack of disk quorum.
     if (state?.suspended !== 'fencing' || !mayGoOn(cluster, group, state)) {
       frozen.delete(name)
       return
@@ -247,10 +249,10 @@ export function watchCopies(options: CopyCareOptions): () => void {
   }
 
   async function giveWay(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
-    if (!isFrozen(state) || !lacksQuorum(state)) outvoted.delete(name)
+    if (!isFrozen(state) || !lacksDiskQuorum(state)) outvoted.delete(name)
     else if (!outvoted.has(name)) outvoted.set(name, clock.nowMs())
     if (!isFrozen(state)) return void kept.delete(name)
-    const heir = cluster.replacedBy(group) ?? heirWithQuorum(group, name)
+    const heir = cluster.replacedBy(group) ?? successorWithDiskQuorum(group, name)
     const last = kept.get(name)
     if (heir === undefined || (last && clock.nowMs() < last.atMs)) return
     const outcome = await options.giveUp(name, state)
@@ -303,8 +305,8 @@ export function watchCopies(options: CopyCareOptions): () => void {
     await options.outdateNow(name)
   }
 
-  /** The other node may lose the quorum too, and notice that later. Then the freeze is better: it ends without an error. */
-  function heirWithQuorum(group: GroupName, name: string): NodeId | undefined {
+  /** The other node may lose the disk quorum too, and notice that later. Then the freeze is better: it ends without an error. */
+  function successorWithDiskQuorum(group: GroupName, name: string): NodeId | undefined {
     const sinceMs = outvoted.get(name)
     if (sinceMs === undefined) return undefined
     const noticeMs = peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`))

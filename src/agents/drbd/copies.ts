@@ -18,7 +18,16 @@ import { watchOwnCopies } from './ownCopy.ts'
 import { readConfig } from './readiness.ts'
 import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
 import { outdate } from './start.ts'
-import { type DrbdNames, type DrbdState, describe, hasLostDisk, isFrozen, isNine, isUp, lacksQuorum } from './state.ts'
+import {
+  type DrbdNames,
+  type DrbdState,
+  describe,
+  hasLostDisk,
+  isFrozen,
+  isNine,
+  isUp,
+  lacksDiskQuorum,
+} from './state.ts'
 import { awaitsVerify, noteVerify } from './verify.ts'
 
 /** A resource of the agent `drbddisk`. */
@@ -76,7 +85,7 @@ export function drbdCopies(
   function apartProblem(name: string, state: DrbdState): DrbdProblem | undefined {
     const pair = pairOf(name)
     const isHeld = pair !== undefined && isApartFromPartner(state, pair.homes) && willReconnect(host, name)
-    if (!isHeld || isFrozen(state) || hasLostDisk(state) || lacksQuorum(state)) return undefined
+    if (!isHeld || isFrozen(state) || hasLostDisk(state) || lacksDiskQuorum(state)) return undefined
     const text = `${name} is not connected: Tandem connects it when it hears the other node, which might return from a backup`
     return { level: 'warning', code: 'DRBD', text }
   }

@@ -35,7 +35,16 @@ import { adviceFor, drbdReadiness } from './readiness.ts'
 import { newCopyCommand } from './refusals.ts'
 import type { DrbdProblem } from './report.ts'
 import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
-import { type DrbdNames, type DrbdState, diskOf, hasGoodPeer, isClient, isLost, isUp, lacksQuorum } from './state.ts'
+import {
+  type DrbdNames,
+  type DrbdState,
+  diskOf,
+  hasGoodPeer,
+  isClient,
+  isLost,
+  isUp,
+  lacksDiskQuorum,
+} from './state.ts'
 import { stopOne } from './stop.ts'
 
 const usage = 'drbddisk[::RESOURCE[::RESOURCE...]]'
@@ -184,7 +193,7 @@ export const drbd: Agent = {
           isNine: module ? /^version: 9/m.test(module) : /^\s*node-id\s/m.test(ran.output),
           homes: context.homes,
           isUnfenced: context.isUnfenced === true,
-          hasMajority: context.hasMajority === true,
+          hasClusterQuorum: context.hasClusterQuorum === true,
           personDecides: context.personDecides === true,
           hasSwitches: context.servesUnheardMs !== undefined,
         }
@@ -250,14 +259,14 @@ function parseNames(args: readonly string[]): DrbdNames | ResourceProblem {
  * If the primary has lost its disk and a peer has all data, the status is `unknown`, so that the group moves to that peer. (Not
  * `stopped`: the resource is still primary here.) Without such a peer it stays `running`, because a move would lose data.
  *
- * Without the quorum, each write fails, so the status is `unknown` too. But if DRBD freezes the writes instead, the resource stays
- * `running`: it could not be stopped, and it goes on without an error when the quorum is back. If another node has the
+ * Without the disk quorum, each write fails, so the status is `unknown` too. But if DRBD freezes the writes instead, the resource stays
+ * `running`: it could not be stopped, and it goes on without an error when the disk quorum is back. If another node has the
  * quorum, care.ts makes it secondary.
  */
 export function judgeState(name: string, state: DrbdState | undefined): Seen {
   if (state === undefined) return { status: 'stopped', why: `${name} is down` }
   if (state.role !== 'Primary') return { status: 'stopped', why: `${name} is ${state.role} on this node` }
-  if (lacksQuorum(state))
+  if (lacksDiskQuorum(state))
     return state.suspended === undefined
       ? { status: 'unknown', why: `${name} has no quorum on this node, so DRBD refuses to read and write` }
       : { status: 'running', why: `${name} has no quorum on this node, and DRBD has frozen its I/O` }

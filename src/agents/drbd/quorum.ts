@@ -1,4 +1,4 @@
-/** The rule by which DRBD 9 gives a node the quorum (`calc_quorum` in its drbd_state.c). */
+/** The rule by which DRBD 9 gives a node the disk quorum (`calc_quorum` in its drbd_state.c). */
 
 interface Voters {
   readonly disks: number
@@ -17,8 +17,8 @@ export function votesNeeded(quorum: string, disks: number): number {
   return quorum === 'all' ? disks : Number(quorum) || 0
 }
 
-/** Whether the hosts that are `left` of `all` keep the quorum. */
-export function keepsQuorum(quorum: string, all: Voters, left: Voters): boolean {
+/** Whether the hosts that are `left` of `all` keep the disk quorum. */
+export function keepsDiskQuorum(quorum: string, all: Voters, left: Voters): boolean {
   const needed = votesNeeded(quorum, all.disks)
   const isTie = all.disks % 2 === 0 && left.disks === needed - 1
   return left.disks >= needed || (isTie && left.diskless > all.diskless / 2)

@@ -10,9 +10,9 @@ import { whyBehind } from './behind.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
 import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
-import { keepsQuorum, votersOf, votesNeeded } from './quorum.ts'
+import { keepsDiskQuorum, votersOf, votesNeeded } from './quorum.ts'
 import { conflictIn, standingRefusal } from './refusals.ts'
-import { progressOf, quorumAdvice, sayProgress } from './report.ts'
+import { diskQuorumAdvice, progressOf, sayProgress } from './report.ts'
 import {
   type Connection,
   copiesOf,
@@ -25,7 +25,7 @@ import {
   isStandAlone,
   isSyncTarget,
   isUp,
-  lacksQuorum,
+  lacksDiskQuorum,
   lostVolumes,
   peerDiskOf,
   primaryPeer,
@@ -151,7 +151,7 @@ function readinessIn({ host }: DrbdOperation, name: string, state: DrbdState): r
     return [{ ...cannot(promotable.why), ...(promotable.commands && { commands: promotable.commands }) }]
   const behind = whyBehind(host, name, state)
   if (behind !== undefined) return [cannotWith(behind.text, behind)]
-  if (lacksQuorum(state)) return [cannotWith(`${name} has no quorum on this node`, quorumAdvice(name, state))]
+  if (lacksDiskQuorum(state)) return [cannotWith(`${name} has no quorum on this node`, diskQuorumAdvice(name, state))]
   if (promotable.is === 'wait') return [might(promotable.why)]
   if (isConnected(state)) return []
   const words = copiesOf(state).map(one => one.state)
@@ -170,7 +170,7 @@ export interface Circumstances {
   readonly isNine: boolean
   /** True if nothing in ha.cf prevents two writers after a network split; see `BindContext`. */
   readonly isUnfenced: boolean
-  readonly hasMajority: boolean
+  readonly hasClusterQuorum: boolean
   /** The pair has power switches. */
   readonly hasSwitches?: boolean
   readonly personDecides?: boolean
@@ -237,9 +237,9 @@ const linkRules: readonly LinkRule[] = [
 ]
 
 /** See `checkCopy` in start.ts. */
-function freezeWithoutQuorum(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
-  const hasQuorum = isNine && (options.get('options.quorum') ?? 'off') !== 'off'
-  if (!hasQuorum || options.get('options.on-no-quorum') === 'io-error') return []
+function freezeWithoutDiskQuorum(name: string, options: Options, { isNine }: Circumstances): readonly Hindrance[] {
+  const hasDiskQuorum = isNine && (options.get('options.quorum') ?? 'off') !== 'off'
+  if (!hasDiskQuorum || options.get('options.on-no-quorum') === 'io-error') return []
   return [
     might(
       `${name} freezes without the quorum, and DRBD 9.3.3 can fail to copy the writes that waited, so that the other copy needs a full resync; write "on-no-quorum io-error;" in the options section of ${name}`,
@@ -325,8 +325,8 @@ function protection(
   const hosts = Number(options.get('hosts') ?? 2)
   const { diskless } = votersOf(known)
   const all = { disks: hosts - diskless, diskless }
-  const hasQuorum = around.isNine && votesNeeded(quorum, all.disks) > all.disks / 2
-  if (hasQuorum && !keepsQuorum(quorum, all, { ...all, disks: all.disks - 1 }))
+  const hasDiskQuorum = around.isNine && votesNeeded(quorum, all.disks) > all.disks / 2
+  if (hasDiskQuorum && !keepsDiskQuorum(quorum, all, { ...all, disks: all.disks - 1 }))
     return might(
       `${name} has quorum ${quorum} with ${hosts} nodes, so it stops writing when one node dies; give it at least three nodes, two of them with a disk, and write "quorum majority;" in the options section of ${name}`,
     )
@@ -335,18 +335,18 @@ function protection(
     callsTandem(options) &&
     betweenWriters.length > 0 &&
     betweenWriters.every(link => policyOf(link.options) === 'resource-and-stonith')
-  const guesses = callsTandem(options) && !around.hasMajority && !around.hasSwitches
-  if (hasQuorum && guesses && betweenWriters.some(link => policyOf(link.options) !== 'dont-care'))
+  const guesses = callsTandem(options) && !around.hasClusterQuorum && !around.hasSwitches
+  if (hasDiskQuorum && guesses && betweenWriters.some(link => policyOf(link.options) !== 'dont-care'))
     return might(
       `${name} has a quorum and the handler tandem-drbd-fence, but ha.cf has no witness and no "fence" lines: the handler may call a silent node dead, and DRBD then needs no quorum, so both nodes might write; remove "fencing" from ${name}, or add a witness to ha.cf`,
     )
-  if (hasQuorum || (asksTandem && around.hasMajority)) {
-    const how = hasQuorum ? `a quorum of its ${hosts} nodes` : 'resource-and-stonith with tandem-drbd-fence'
+  if (hasDiskQuorum || (asksTandem && around.hasClusterQuorum)) {
+    const how = hasDiskQuorum ? `a quorum of its ${hosts} nodes` : 'resource-and-stonith with tandem-drbd-fence'
     return { level: 'note', text: `DRBD protects the data on ${name} against two writers, by ${how}` }
   }
   if (!around.isUnfenced) return undefined
   const missing = [
-    ...(around.hasMajority ? [] : ['a witness to ha.cf']),
+    ...(around.hasClusterQuorum ? [] : ['a witness to ha.cf']),
     ...(asksTandem ? [] : [`"fencing resource-and-stonith" with the handler tandem-drbd-fence to ${name}`]),
   ]
   return might(
@@ -410,7 +410,7 @@ export function adviceFor(
       ),
     ),
     ...[protection(name, options, around, layout, links) ?? []].flat(),
-    ...freezeWithoutQuorum(name, options, around),
+    ...freezeWithoutDiskQuorum(name, options, around),
     ...ownPromotion(name, options, around),
   ]
   // An option of the resource applies to each connection, and is told once.

@@ -2,7 +2,7 @@
 import { type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
 import type { DrbdReport, ResyncProgress, StatusProblem } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
-import { keepsQuorum, votersOf } from './quorum.ts'
+import { keepsDiskQuorum, votersOf } from './quorum.ts'
 import {
   type Connection,
   connectionsOf,
@@ -19,7 +19,7 @@ import {
   isLinked,
   isLost,
   isNine,
-  lacksQuorum,
+  lacksDiskQuorum,
   lostOf,
   lostVolumes,
   peerDiskOf,
@@ -32,7 +32,7 @@ export function reportOf(resource: string, state: DrbdState, procDrbd: string | 
     role: state.role,
     disk: diskOf(state),
     splitBrain: state.splitBrain,
-    ...(isNine(state) && { quorum: !lacksQuorum(state) }),
+    ...(isNine(state) && { quorum: !lacksDiskQuorum(state) }),
     ...(state.suspended === undefined ? {} : { suspended: state.suspended }),
     ...(resync && { resync }),
     peers: connectionsOf(state).map(one => ({
@@ -53,7 +53,7 @@ export interface DrbdProblem extends StatusProblem {
 export function problemOf(name: string, state: DrbdState, procDrbd: string | undefined): DrbdProblem | undefined {
   const isPrimary = state.role === 'Primary'
   const disk = diskOf(state)
-  if (lacksQuorum(state) || state.suspended?.includes('quorum')) return quorumProblem(name, state, isPrimary)
+  if (lacksDiskQuorum(state) || state.suspended?.includes('quorum')) return diskQuorumProblem(name, state, isPrimary)
   if (isFrozen(state))
     return {
       level: 'error',
@@ -84,21 +84,21 @@ export const stuckProblem = (name: string, why: string): DrbdProblem => ({
 const namesOf = (peers: readonly Connection[]): string => peers.map(({ peer }) => peer).join(' and ')
 
 /** Never advises `drbdadm resume-io`, which would turn frozen writes into errors. */
-function quorumProblem(name: string, state: DrbdState, isPrimary: boolean): DrbdProblem {
+function diskQuorumProblem(name: string, state: DrbdState, isPrimary: boolean): DrbdProblem {
   const onPrimary =
     state.suspended === undefined ? 'programs that use it get I/O errors' : 'its I/O is frozen until the quorum is back'
   const text = `${name} has no quorum on this node: ${isPrimary ? onPrimary : 'this node cannot take over'}`
-  return { level: isPrimary ? 'error' : 'warning', code: 'DRBD', text, ...quorumAdvice(name, state) }
+  return { level: isPrimary ? 'error' : 'warning', code: 'DRBD', text, ...diskQuorumAdvice(name, state) }
 }
 
-/** What to do to get the quorum back. */
-export function quorumAdvice(name: string, state: DrbdState): Advised {
+/** What to do to get the disk quorum back. */
+export function diskQuorumAdvice(name: string, state: DrbdState): Advised {
   const lost = lostOf(state)
   if (lost.length === 0) return advise({ text: 'see which disks are not UpToDate', command: `drbdadm status ${name}` })
   const copies = lost.filter(one => !isDisklessPeer(one))
   if (state.role === 'Primary' || copies.length === 0 || !/^(UpToDate|Consistent)$/.test(diskOf(state)))
     return reconnect(name, lost)
-  // A host without a disk keeps a quorum, but gives none back.
+  // A host without a disk keeps a disk quorum, but gives none back.
   return adviseIn`${reconnect(name, lost)}. Only if ${namesOf(copies)} is lost for good, and you accept the loss of any newer data there, type on this node: ${typed(`drbdadm primary --force ${name}`)}`
 }
 
@@ -214,7 +214,7 @@ export function whyNoMove(name: string, state: DrbdState, nodes: readonly string
   if (state.splitBrain) return `${name} has a split brain`
   if (state.role !== 'Primary') {
     if (diskOf(state) !== 'UpToDate') return `${name} is ${diskOf(state)} on this node`
-    return lacksQuorum(state) ? `${name} has no quorum on this node` : undefined
+    return lacksDiskQuorum(state) ? `${name} has no quorum on this node` : undefined
   }
   const copies = copiesOn(state, nodes)
   if (copies.some(isGood)) return undefined
@@ -225,7 +225,7 @@ export function whyNoMove(name: string, state: DrbdState, nodes: readonly string
 
 /**
  * Why no node could take over the resource if its primary died now; undefined if one could.
- * @param quorum the value of that option. If it is not known, a resource with a third node is taken to need a majority.
+ * @param quorum the value of that option. If it is not known, a resource with a third node is taken to have `majority`.
  */
 export function whyNoTakeOver(
   name: string,
@@ -245,7 +245,7 @@ export function whyNoTakeOver(
       stays: isLinked(one) && one.role !== 'Primary',
     })),
   ]
-  if (keepsQuorum(quorum, votersOf(hosts), votersOf(hosts.filter(({ stays }) => stays)))) return undefined
+  if (keepsDiskQuorum(quorum, votersOf(hosts), votersOf(hosts.filter(({ stays }) => stays)))) return undefined
   const lost = lostOf(state)
   const cause = lost.length > 0 ? `it is not connected to ${namesOf(lost)}` : 'it has too few nodes'
   return `${name} would lose its quorum, because ${cause}`

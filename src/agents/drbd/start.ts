@@ -31,7 +31,7 @@ import { freezes } from './deadPeer.ts'
 import { currentState, drbdEvents } from './events.ts'
 import { mayPromote, peerTimeoutMs } from './readiness.ts'
 import { conflictIn, refusalsInLog } from './refusals.ts'
-import { progressOf, quorumAdvice, sayProgress } from './report.ts'
+import { diskQuorumAdvice, progressOf, sayProgress } from './report.ts'
 import {
   connectionsOf,
   type DrbdState,
@@ -43,7 +43,7 @@ import {
   isLinked,
   isNine,
   isStandAlone,
-  lacksQuorum,
+  lacksDiskQuorum,
   lostVolumes,
   peerDiskOf,
   primaryPeer,
@@ -53,7 +53,7 @@ import {
 import { awaitsVerify, judgeVerify } from './verify.ts'
 
 export interface StartWaits {
-  /** How long a start waits for the connection to the peers, and for the quorum. */
+  /** How long a start waits for the connection to the peers, and for the disk quorum. */
   readonly connectWaitMs: number
   /** How long to wait for a resync that is running. */
   readonly syncWaitMs: number
@@ -137,16 +137,17 @@ function mayPass(host: Host, name: string, before: DrbdState, refusal: Ran): boo
 function whyForced(host: Host, name: string, state: DrbdState | undefined, waits: StartWaits): string | undefined {
   if (waits.arePeersLost()) return `an operator has declared the peers of ${name} lost`
   if (waits.pair?.copy.isChosen()) return `an operator has chosen this copy of ${name}`
-  const isProven = state !== undefined && hasProofForQuorum(state, waits) && whyBehind(host, name, state) === undefined
+  const isProven =
+    state !== undefined && hasProofForDiskQuorum(state, waits) && whyBehind(host, name, state) === undefined
   return isProven ? `the record shows that this copy of ${name} has all data, and the other one is invalid` : undefined
 }
 
-/** Beside an invalid copy the quorum never comes, because a host without a disk gives none back. The record takes its place. */
-const hasProofForQuorum = (state: DrbdState, { pair, mayGoAlone }: StartWaits): boolean =>
-  lacksQuorum(state) && pair?.copy.isPartnersInvalid() === true && mayGoAlone?.() === true
+/** Beside an invalid copy the disk quorum never comes, because a host without a disk gives none back. The record takes its place. */
+const hasProofForDiskQuorum = (state: DrbdState, { pair, mayGoAlone }: StartWaits): boolean =>
+  lacksDiskQuorum(state) && pair?.copy.isPartnersInvalid() === true && mayGoAlone?.() === true
 
 /**
- * Makes the last copy primary, which is refused if a peer may have newer data, or without the quorum. DRBD would force even an
+ * Makes the last copy primary, which is refused if a peer may have newer data, or without the disk quorum. DRBD would force even an
  * Inconsistent copy, so this function must not. Undefined: the usual rules apply.
  */
 async function forceLastCopy(
@@ -160,7 +161,7 @@ async function forceLastCopy(
   if (state === undefined || isConnected(state)) return undefined
   const disks = [...state.volumes.values()].map(({ disk }) => disk)
   if (!disks.every(disk => /^(UpToDate|Consistent|Outdated)$/.test(disk))) return undefined
-  const isBarred = isRefused || lacksQuorum(state) || whyBehind(operation.host, name, state) !== undefined
+  const isBarred = isRefused || lacksDiskQuorum(state) || whyBehind(operation.host, name, state) !== undefined
   if (disks.every(disk => disk === 'UpToDate') && !isBarred) return undefined
   const ran = await runCommand(operation, 'drbdadm', ['primary', '--force', name], Number.POSITIVE_INFINITY)
   if (!ran.ok) return failed(reasonOf(ran, name))
@@ -199,9 +200,9 @@ async function waitUntilPromotable(
         arePeersAlive() &&
         !(await isPeerFrozen(operation, name, waits))
     const mustPart = waits.pair?.copy.isPartnersInvalid() === true && isConnected(state)
-    const awaitsQuorum = lacksQuorum(state) && !hasProofForQuorum(state, waits)
+    const awaitsDiskQuorum = lacksDiskQuorum(state) && !hasProofForDiskQuorum(state, waits)
     const awaitsPeer =
-      ((mayConnect && !isHeldApart) || mustPart || awaitsQuorum) &&
+      ((mayConnect && !isHeldApart) || mustPart || awaitsDiskQuorum) &&
       !conflictIn(name, refused) &&
       waitedMs < connectWaitMs
     const awaitsSync = promotable.is === 'wait' && waitedMs < syncWaitMs
@@ -299,7 +300,8 @@ async function whyRefused(operation: DrbdOperation, name: string, ran: Ran): Pro
   const seen = await readState(operation, name)
   const state = 'state' in seen ? seen.state : undefined
   if (state === undefined) return failed(why)
-  if (error === stateErrors.noQuorum) return failedWith(why, adviseIn`to get the quorum, ${quorumAdvice(name, state)}`)
+  if (error === stateErrors.noQuorum)
+    return failedWith(why, adviseIn`to get the quorum, ${diskQuorumAdvice(name, state)}`)
   // Exit code 17 means "Need access to UpToDate data".
   const promotable = mayPromote(name, state)
   if (promotable.is !== 'yes') return failedBy({ ...promotable, text: promotable.why })

@@ -1,6 +1,6 @@
 /**
  * The state of DRBD resources, parsed from the lines of `drbdsetup events2`; does no I/O. DRBD 8.4 and 9 print the same format.
- * DRBD 9 can have several peers, prints their names, and shows the quorum and the progress of a resync.
+ * DRBD 9 can have several peers, prints their names, and shows the disk quorum and the progress of a resync.
  */
 
 /** Disk states, the worst first; an unknown one counts as the worst. */
@@ -24,7 +24,7 @@ export interface Volume {
   /** The volume has `disk none` on this node. */
   readonly isClient?: true
   /** Missing with DRBD 8.4. DRBD 9 says yes also if its option `quorum` is off. */
-  readonly hasQuorum?: boolean
+  readonly hasDiskQuorum?: boolean
 }
 
 export interface PeerVolume {
@@ -147,12 +147,12 @@ function withResource(state: DrbdState, fields: Fields): DrbdState {
 const volume =
   (fields: Fields) =>
   (before: Volume | undefined): Volume => {
-    const hasQuorum = flagOf(fields.get('quorum')) ?? before?.hasQuorum
+    const hasDiskQuorum = flagOf(fields.get('quorum')) ?? before?.hasDiskQuorum
     return {
       minor: numberOf(fields.get('minor')) ?? before?.minor,
       disk: fields.get('disk') ?? before?.disk ?? 'Diskless',
       ...((flagOf(fields.get('client')) ?? before?.isClient) && { isClient: true }),
-      ...(hasQuorum !== undefined && { hasQuorum }),
+      ...(hasDiskQuorum !== undefined && { hasDiskQuorum }),
     }
   }
 
@@ -251,12 +251,12 @@ export const peerDiskOf = ({ volumes }: Connection): string =>
 
 export const connectionsOf = ({ connections }: DrbdState): readonly Connection[] => [...connections.values()]
 
-/** Only DRBD 9 reports a quorum. */
+/** Only DRBD 9 reports a disk quorum. */
 export const isNine = ({ volumes }: DrbdState): boolean =>
-  [...volumes.values()].some(({ hasQuorum }) => hasQuorum !== undefined)
+  [...volumes.values()].some(({ hasDiskQuorum }) => hasDiskQuorum !== undefined)
 
-export const lacksQuorum = ({ volumes }: DrbdState): boolean =>
-  [...volumes.values()].some(({ hasQuorum }) => hasQuorum === false)
+export const lacksDiskQuorum = ({ volumes }: DrbdState): boolean =>
+  [...volumes.values()].some(({ hasDiskQuorum }) => hasDiskQuorum === false)
 
 /** True if programs that use the device hang. */
 export const isFrozen = (state: DrbdState | undefined): state is DrbdState & { readonly suspended: string } =>
@@ -326,5 +326,5 @@ export function describe(state: DrbdState): string {
       ? `${one.peer} ${one.role}, ${isDisklessPeer(one) ? 'disk none' : peerDiskOf(one)}`
       : `${one.peer} ${one.state}`,
   )
-  return [`${state.role}, ${diskOf(state)}${lacksQuorum(state) ? ', no quorum' : ''}`, ...peers].join('; ')
+  return [`${state.role}, ${diskOf(state)}${lacksDiskQuorum(state) ? ', no quorum' : ''}`, ...peers].join('; ')
 }

@@ -177,7 +177,7 @@ export const twoHoldersText =
   'let Tandem start groups that might still run on a node that has no contact with this one. Tandem cannot check that node: before you use this option, make sure that it is switched off or has stopped these groups'
 
 const lostNodesText =
-  'declare that all silent nodes are gone, and start the groups here: without a majority, without fencing, and without the writes that only those nodes have. Tandem cannot check that: before you use this option, make sure that they are switched off'
+  'declare that all silent nodes are gone, and start the groups here: without a quorum, without fencing, and without the writes that only those nodes have. Tandem cannot check that: before you use this option, make sure that they are switched off'
 
 function lostNodesIn(flags: OverrideFlags, command: Command): { accept?: 'lost-nodes' } {
   if (!flags.acceptLostNodes) return {}

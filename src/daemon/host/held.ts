@@ -15,7 +15,7 @@ import { holdingTimes } from '../../core/changedFiles.ts'
 import { takenAtMs } from '../../core/heldAddresses.ts'
 import { type Cluster, peerReports } from '../../core/state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspension.ts'
-import { byMajority, majorityOf, supportedAtMs } from '../../core/votes.ts'
+import { byQuorum, quorumOf, supportedAtMs } from '../../core/votes.ts'
 import { ownGraceMs } from '../../membership/grace.ts'
 import { holds } from '../../resources/run.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
@@ -55,11 +55,11 @@ const againMs = 500
  */
 function restartLimitMs(c: Cluster, isBeatOlder: boolean): number {
   const { fencing, splitPolicy, timing } = c.config
-  const takesFromLivingHost = !fencing && (byMajority(c) || splitPolicy === 'take')
+  const takesFromLivingHost = !fencing && (byQuorum(c) || splitPolicy === 'take')
   if (!takesFromLivingHost) return slowRestartMs
   if (isBeatOlder) return 0
   // A peer that boots meanwhile has not heard the announcement.
-  const mayBoot = !byMajority(c) && [...c.members.peers.values()].some(({ health }) => health === 'dead')
+  const mayBoot = !byQuorum(c) && [...c.members.peers.values()].some(({ health }) => health === 'dead')
   return mayBoot ? Math.max(0, Math.min(slowRestartMs, timing.initdeadMs - lastStopsMs)) : slowRestartMs
 }
 
@@ -103,11 +103,11 @@ export function watchHeldGroups(
  * always a deadline, even while all is well, because the manager might hang just when this node is cut off.
  */
 export function holdLimit(c: Cluster): HoldLimit {
-  if (!byMajority(c)) return { takenAtMs: takenAtMs(c) }
+  if (!byQuorum(c)) return { takenAtMs: takenAtMs(c) }
   const { nodes, timing } = c.config
-  // If so many nodes were shut down or are lost that no majority is left, no node can take over. So there is no deadline for stopping groups.
+  // If so many nodes were shut down or are lost that no quorum is left, no node can take over. So there is no deadline for stopping groups.
   const shutDown = [...c.members.peers.values()].filter(({ node, left }) => left || c.lost.get(node)?.votes).length
-  if (nodes.length - shutDown < majorityOf(nodes.length)) return {}
+  if (nodes.length - shutDown < quorumOf(nodes.length)) return {}
   const supportMs = holdingTimes(c).deadtimeMs
   const atMs = Math.max(0, supportedAtMs(c) + supportMs, mayHoldOnUntilMs(c) + releaseMs(timing))
   return Number.isFinite(atMs) ? { takenAtMs: atMs, supportMs } : {}

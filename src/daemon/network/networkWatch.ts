@@ -302,7 +302,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
 
 /**
  * Whether ARP or neighbour discovery may stand in for the echoes of that ping node. They do not show that IP packets pass, so a node
- * whose firewall drops those goes on for a few seconds. Then its peer must not start: it needs a power switch, a majority or an
+ * whose firewall drops those goes on for a few seconds. Then its peer must not start: it needs a power switch, a quorum or an
  * operator, or its probes find this node by ARP too.
  */
 export function mayCountLink(

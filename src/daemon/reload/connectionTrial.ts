@@ -11,7 +11,7 @@ import { addressReleaseMs } from '../../core/assess.ts'
 import { holdingTimes, obeysPings } from '../../core/changedFiles.ts'
 import { nextHoldAtMs } from '../../core/heldAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
-import { byMajority, pingedAtMs } from '../../core/votes.ts'
+import { byQuorum, pingedAtMs } from '../../core/votes.ts'
 import { nowMs } from '../../system/clock.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 
@@ -37,7 +37,7 @@ const safeMs = (timing: Timing): number => timing.deadtimeMs - addressReleaseMs(
 export function mustPause(c: Cluster): boolean {
   const timing = holdingTimes(c)
   const lacksPing = obeysPings(c) && c.members.readMarkAtMs - pingedAtMs(c) >= timing.warntimeMs
-  return byMajority(c) || lacksPing || trialMs(timing) > safeMs(timing)
+  return byQuorum(c) || lacksPing || trialMs(timing) > safeMs(timing)
 }
 
 /**

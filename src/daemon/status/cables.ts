@@ -2,7 +2,7 @@
  * Names a single cable whose loss would leave the clients of a group unserved. Pure.
  *
  * That takes a pair whose heartbeats all use one interface: with a second link the node tells its peer, and with a third node a
- * majority decides.
+ * quorum decides.
  */
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'

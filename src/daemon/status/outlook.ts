@@ -4,7 +4,7 @@ import type { Group, NodeFlag, NodeId, SplitPolicy } from '../../common/types.ts
 import { needsFencing, policyTowards } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
 import { type FenceFacts, flagsOf } from '../../core/takeover.ts'
-import { byMajority, isPair } from '../../core/votes.ts'
+import { byQuorum, isPair } from '../../core/votes.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
 import type { Verdict } from '../network/rehearse.ts'
@@ -23,10 +23,10 @@ export function rehearsalFlags(c: Cluster, verdict: Verdict | undefined, fences:
   return works ? (Object.keys(verdict) as (keyof Verdict)[]) : ['noTakeover']
 }
 
-/** Undefined if a power switch or a majority decides. */
+/** Undefined if a power switch or a quorum decides. */
 function policyOf(c: Cluster): SplitPolicy | undefined {
   const [peer] = c.members.peers.values()
-  return peer === undefined || byMajority(c) || c.config.fencing ? undefined : policyTowards(c, peer)
+  return peer === undefined || byQuorum(c) || c.config.fencing ? undefined : policyTowards(c, peer)
 }
 
 /** Why the group could run on both nodes if only the heartbeats between them failed; undefined: it could not. */

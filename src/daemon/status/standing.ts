@@ -52,7 +52,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
   }))
   const silences = [...c.standing.silences].flatMap(([node, silence]) => {
     if (unreadable.some(peer => peer.node === node)) return []
-    // Without a majority, `tandem fence confirm` starts nothing.
+    // Without a quorum, `tandem fence confirm` starts nothing.
     if (silence === 'not-fenced' && isolationAdvice(c) !== undefined) return []
     // Show no problem if the groups of the silent peer may be taken over (`free`), or if no group waits for the check whether that
     // peer is alive. In the second case the state is `asking`, but no check runs.

@@ -18,7 +18,7 @@ import { hasPledge } from '../../core/pledges.ts'
 import type { Cluster } from '../../core/state.ts'
 import { disarmText } from '../../core/suspensionOrders.ts'
 import { isLongSilent } from '../../core/takeover.ts'
-import { byMajority } from '../../core/votes.ts'
+import { byQuorum } from '../../core/votes.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type {
@@ -137,7 +137,7 @@ export function statusOf(c: Cluster, around: Surroundings): Status {
       initdeadS: s(initdeadMs),
     },
     autoFailback: c.config.autoFailback,
-    ...(c.config.fencing && !byMajority(c) && { fenceTurn: fenceTurnOf(c) }),
+    ...(c.config.fencing && !byQuorum(c) && { fenceTurn: fenceTurnOf(c) }),
     nodes,
     groups,
     ...(suspended && { suspended }),

@@ -13,7 +13,7 @@ export const drbdFeature = ({ node }: Pick<Daemon, 'node'>, clock: Clock = monot
     async 'fence-peer'({ env }) {
       const [peer, resource, status] = [peerIn(env), env['DRBD_RESOURCE'], node().quickStatus()]
       const peers = status.drbd?.find(one => one.resource === resource)?.peers
-      // Only DRBD itself can say that a peer has no disk, or that there is a quorum now.
+      // Only DRBD itself can say that a peer has no disk, or that there is a disk quorum now.
       if (!peer || !resource || peers === undefined || peers.length > 1 || peers[0]?.diskless) return {}
       const untilMs = clock.nowMs() + patienceMs
       let alone = needsRecord(status, peer, resource) ? node().goAlone(resource) : undefined

@@ -2,7 +2,7 @@
 import type { AloneAnswer } from '../../common/types.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
 
-/** True if the peer is the partner in a pair with a witness. A node without the quorum of DRBD must not take the record from it. */
+/** True if the peer is the partner in a pair with a witness. A node without the disk quorum must not take the record from it. */
 export function needsRecord(status: Status, peer: string, resource: string): boolean {
   const node = nodeNamed(status, peer)
   if (node === undefined || node.here || node.witness || !status.nodes.some(({ witness }) => witness)) return false
@@ -78,7 +78,7 @@ export function fenceAnswer(
   if (alone?.is === 'pending') return { later: fenceCodes.unknown, why: alone.why, untilOff: isPrimary }
   if (status.problems.some(({ code }) => code === 'ISOLATED'))
     return { later: fenceCodes.unknown, why: 'this node is isolated and has to stop its groups' }
-  // DRBD leaves a peer that it takes for dead out of its count, and so would have the quorum again. But the peer may have it too.
+  // DRBD leaves a peer that it takes for dead out of its count, and so would have the disk quorum again. But the peer may have it too.
   if (here?.quorum === false && node.death !== undefined && node.death !== 'fenced') {
     const why = `${node.name} sends no heartbeats, but may have the quorum that this node lacks`
     return isPrimary ? { later: fenceCodes.unknown, why, untilOff: true } : { code: fenceCodes.unknown, why }
@@ -95,7 +95,7 @@ export function fenceAnswer(
       if (isPrimary && node.death === 'barred')
         return {
           code: fenceCodes.dead,
-          why: `${node.name} sends no heartbeats, and cannot take over: it lacks a majority of the nodes`,
+          why: `${node.name} sends no heartbeats, and cannot take over: it lacks the quorum of the cluster`,
         }
       // Extend the timeout (`untilOff`) only if this node is already the DRBD primary. Otherwise DRBD is trying to make it primary,
       // and all other commands for this DRBD resource are blocked while we wait.

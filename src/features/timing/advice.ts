@@ -90,7 +90,7 @@ export function timingReport(
   const [slowest] = stops.toSorted((a, b) => (b.ms ?? 0) - (a.ms ?? 0))
   const unmeasuredGroups = stops.flatMap(({ group, ms }) => (ms === undefined ? group : []))
 
-  // With more nodes, a majority takes the place of the ping node.
+  // With more nodes, a quorum takes the place of the ping node.
   const pingGapMs = nodes.length === 2 ? ping.gapMs : 0
   const isPingTooPoor = pingGapMs > 0 && ping.isTooPoor
 

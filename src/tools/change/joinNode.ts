@@ -2,7 +2,7 @@
  * `tandem node add` and `tandem node replace`: both bring a new machine into the cluster.
  *
  * An added node runs before any other node lists it. Otherwise a pair would count as two of three nodes for a while, and the death
- * of one would leave the other without a majority.
+ * of one would leave the other without a quorum.
  */
 import { exit } from '../../common/exitCodes.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -187,7 +187,7 @@ const startStep = (node: Member): Step => ({
   on: node,
   text: `start ${unitOf(node.instance)}`,
   run: () => node.ask('start', {}),
-  // If tandemd ran before this command, other nodes may count on it for their majority.
+  // If tandemd ran before this command, other nodes may count on it for their quorum.
   undo: async () => (node.status === undefined ? node.ask('stop', {}) : undefined),
 })
 

@@ -87,7 +87,7 @@ function tried(step: ReturnType<typeof installStep>, { terminal }: Session): Ste
   }
 }
 
-/** Adding and removing a node change the majority, so they need steps in another order. */
+/** Adding and removing a node change the size of the quorum, so they need steps in another order. */
 function refuseOtherNodes(former: readonly string[], { settings }: Session): void {
   const added = settings.nodes.find(node => !former.includes(node))
   const removed = former.find(node => !settings.nodes.some(one => one === node))

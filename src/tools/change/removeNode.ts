@@ -1,6 +1,6 @@
 /**
  * `tandem node remove`. The node goes into standby, but runs until no other node lists it. If it stopped first, the others would
- * be two of three nodes for a while, and the death of one would leave the other without a majority.
+ * be two of three nodes for a while, and the death of one would leave the other without a quorum.
  */
 import { exit } from '../../common/exitCodes.ts'
 import type { NodeId } from '../../common/types.ts'

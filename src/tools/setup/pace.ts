@@ -25,7 +25,7 @@ export interface Known extends Pick<SetupAnswers, 'services' | 'ping' | 'pingGap
   readonly hostGapMs?: number | undefined
 }
 
-/** With a witness, a majority takes the place of the ping node. */
+/** With a witness, a quorum takes the place of the ping node. */
 const suits = ({ pingGapMs = 0, data }: Known, pace: Pace): boolean =>
   data?.witness !== undefined || suitsPingGap(timingOf(pace), pingGapMs)
 

@@ -31,7 +31,12 @@ async function advice(
     if (path !== '/proc/drbd') return readFileSync(path, 'utf8')
     return isLoaded ? host.read(path) : undefined
   }
-  const bound = bindDrbd(['r0'], { isUnfenced: true, hasMajority: true, homes: ['alpha', 'beta'] as NodeId[], ...more })
+  const bound = bindDrbd(['r0'], {
+    isUnfenced: true,
+    hasClusterQuorum: true,
+    homes: ['alpha', 'beta'] as NodeId[],
+    ...more,
+  })
   return (await finish(bound.advice!({ ...host, read }))).map(({ level, text }) => `${level}: ${text}`)
 }
 
@@ -107,7 +112,7 @@ describe('the configuration of DRBD 9', needsDrbdadm(), () => {
     ['the handler and power switches is one', stonith + handler, { servesUnheardMs: 1 }, protects],
     ['a handler that is never called is one', handler, {}, protects],
   ])('without a witness, a quorum with %s', async (_what, lines, more, text) =>
-    expect(await advice(threeHosts() + mesh + lines, careful, true, { hasMajority: false, ...more })).toEqual(
+    expect(await advice(threeHosts() + mesh + lines, careful, true, { hasClusterQuorum: false, ...more })).toEqual(
       matching(text),
     ),
   )

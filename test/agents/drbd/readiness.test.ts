@@ -76,13 +76,13 @@ test('options of a resource take precedence over those of common', () => {
 const quick = { 'net.ping-int': '2', 'net.timeout': '20' }
 const advice = (
   options: Readonly<Record<string, string>>,
-  { isNine = false, deadtimeMs = 10_000, isUnfenced = false, hasMajority = false } = {},
+  { isNine = false, deadtimeMs = 10_000, isUnfenced = false, hasClusterQuorum = false } = {},
 ) =>
   adviceFor('r0', new Map(Object.entries({ ...quick, ...options })), {
     deadtimeMs,
     isNine,
     isUnfenced,
-    hasMajority,
+    hasClusterQuorum,
   }).map(({ level, text }) => `${level}: ${text}`)
 
 describe('advice', () => {
@@ -145,11 +145,11 @@ describe('advice', () => {
     [handler, false, 'Or add a witness to ha.cf.'],
     [{ ...handler, 'net.fencing': 'resource-only' }, true, 'warning: nothing protects r0'],
     [{ ...handler, 'handlers.fence-peer': 'tandem-drbd-fence -t 5; exit 7' }, true, 'warning: nothing protects r0'],
-  ])('without fence lines: %j, witness: %s', (options, hasMajority, text) =>
+  ])('without fence lines: %j, witness: %s', (options, hasClusterQuorum, text) =>
     expect(
       advice(
         { ...options, 'options.auto-promote': 'no', 'options.on-no-quorum': 'io-error' },
-        { isNine: true, isUnfenced: true, hasMajority },
+        { isNine: true, isUnfenced: true, hasClusterQuorum },
       ),
     ).toEqual([expect.stringContaining(text)]),
   )

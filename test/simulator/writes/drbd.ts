@@ -25,7 +25,7 @@ interface Marks {
   calledAtMs: number | undefined
   /** Since when the agent has seen a secondary without a link. */
   apartSinceMs: number | undefined
-  hasQuorum: boolean
+  hasDiskQuorum: boolean
   /** A forced promotion needs no quorum. */
   isForced?: boolean
   /** For how long the third host has not answered. */
@@ -36,7 +36,7 @@ abstract class Drbd extends Replication {
   private readonly marks = new Map<Copy, Marks>()
 
   protected marksOf(copy: Copy): Marks {
-    const none = { isOutdated: false, isPeerOutdated: false, isUnsure: true, hasQuorum: false, thirdSilentMs: 0 }
+    const none = { isOutdated: false, isPeerOutdated: false, isUnsure: true, hasDiskQuorum: false, thirdSilentMs: 0 }
     if (!this.marks.has(copy)) this.marks.set(copy, { ...none, calledAtMs: undefined, apartSinceMs: undefined })
     return this.marks.get(copy)!
   }
@@ -68,7 +68,7 @@ abstract class Drbd extends Replication {
   protected override booted(copy: Copy): void {
     const marks = this.marksOf(copy)
     const isUnsure = !marks.isPeerOutdated
-    Object.assign(marks, { isUnsure, calledAtMs: undefined, apartSinceMs: undefined, hasQuorum: false })
+    Object.assign(marks, { isUnsure, calledAtMs: undefined, apartSinceMs: undefined, hasDiskQuorum: false })
   }
 
   /** From the connect on, writes go to both copies, and a copy that lacks some is Inconsistent. */
@@ -81,7 +81,12 @@ abstract class Drbd extends Replication {
 
   protected override linked(): void {
     for (const copy of this.copies)
-      Object.assign(this.marksOf(copy), { isUnsure: false, calledAtMs: undefined, hasQuorum: true, isForced: false })
+      Object.assign(this.marksOf(copy), {
+        isUnsure: false,
+        calledAtMs: undefined,
+        hasDiskQuorum: true,
+        isForced: false,
+      })
   }
 
   protected override synced(): void {
@@ -117,7 +122,7 @@ abstract class Drbd extends Replication {
 
   protected force(copy: Copy): true {
     this.goAlone(copy)
-    Object.assign(this.marksOf(copy), { isOutdated: false, hasQuorum: true, isForced: true })
+    Object.assign(this.marksOf(copy), { isOutdated: false, hasDiskQuorum: true, isForced: true })
     return true
   }
 
@@ -131,7 +136,7 @@ abstract class Drbd extends Replication {
     if (holder !== undefined && !copy.isPartial && !this.mayBeHeir(copy)) marks.isOutdated = true
     cluster.report(name, 'outdated', marks.isOutdated && !copy.isPartial)
     cluster.report(name, 'noHeir', !this.isInStep(copy) || copy.isPartial || !this.hasThird(copy))
-    cluster.report(name, 'noQuorum', this.lacksQuorum(copy))
+    cluster.report(name, 'noQuorum', this.lacksDiskQuorum(copy))
     reportCopy(this, copy, copy.isPrimary && this.mayWrite(copy))
   }
 
@@ -144,7 +149,7 @@ abstract class Drbd extends Replication {
     return false
   }
 
-  protected lacksQuorum(_copy: Copy): boolean {
+  protected lacksDiskQuorum(_copy: Copy): boolean {
     return false
   }
 
@@ -192,10 +197,10 @@ export class DrbdWithQuorum extends Drbd {
       const marks = this.marksOf(copy)
       const third = this.world.host(this.world.files.witness!)
       marks.thirdSilentMs = this.passes(copy.host, third) ? 0 : marks.thirdSilentMs + tickMs
-      if (copy.link !== undefined && copy.link === this.other(copy).link) marks.hasQuorum = true
-      else if (copy.link === undefined && !this.hasThird(copy)) marks.hasQuorum = false
+      if (copy.link !== undefined && copy.link === this.other(copy).link) marks.hasDiskQuorum = true
+      else if (copy.link === undefined && !this.hasThird(copy)) marks.hasDiskQuorum = false
       // With `on-no-quorum io-error`, the agent reports a primary without the quorum as broken.
-      if (copy.isPrimary && !marks.hasQuorum && !marks.isForced)
+      if (copy.isPrimary && !marks.hasDiskQuorum && !marks.isForced)
         failResource(copy.host, this.group.name, this.group.resources.indexOf(this.resource), false)
     }
     super.tick()
@@ -206,16 +211,16 @@ export class DrbdWithQuorum extends Drbd {
   }
 
   protected override mayWrite(copy: Copy): boolean {
-    const { hasQuorum, thirdSilentMs } = this.marksOf(copy)
-    return copy.link !== undefined || this.marksOf(copy).isForced === true || (hasQuorum && thirdSilentMs === 0)
+    const { hasDiskQuorum, thirdSilentMs } = this.marksOf(copy)
+    return copy.link !== undefined || this.marksOf(copy).isForced === true || (hasDiskQuorum && thirdSilentMs === 0)
   }
 
-  protected override lacksQuorum(copy: Copy): boolean {
-    return !this.marksOf(copy).hasQuorum && !this.marksOf(copy).isForced
+  protected override lacksDiskQuorum(copy: Copy): boolean {
+    return !this.marksOf(copy).hasDiskQuorum && !this.marksOf(copy).isForced
   }
 
   protected override mayBeHeir(copy: Copy): boolean {
-    return this.marksOf(copy).hasQuorum && !clusterOn(copy.host).writesAlone(this.other(copy).host.node)
+    return this.marksOf(copy).hasDiskQuorum && !clusterOn(copy.host).writesAlone(this.other(copy).host.node)
   }
 
   protected waits(copy: Copy): void {
@@ -228,7 +233,7 @@ export class DrbdWithQuorum extends Drbd {
     const other = this.other(copy)
     const marks = this.marksOf(other)
     marks.isOutdated ||= isAwake(other.host) && marks.thirdSilentMs === 0 && !other.isPrimary
-    marks.hasQuorum = false
+    marks.hasDiskQuorum = false
   }
 
   protected mayGoAlone(copy: Copy): true | string | undefined {

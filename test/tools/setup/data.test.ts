@@ -117,7 +117,7 @@ describe('the DRBD resource', () => {
   test.each(['8.4.11', '9.3.3'])('for %s has no option against which tandem check warns', async version => {
     const resource = await choose(() => `version ${version}`)
     const text = resourceText(resource, true)
-    const around = { deadtimeMs: 10_000, isNine: resource.isNine, isUnfenced: true, hasMajority: true }
+    const around = { deadtimeMs: 10_000, isNine: resource.isNine, isUnfenced: true, hasClusterQuorum: true }
     expect(adviceFor('r0', readConfig(text).get('r0'), around).map(({ level }) => level)).toEqual(['note'])
     expect(text).toContain('on BETA { disk "/dev/sdc"; address ipv6 [fd00::2]:7788; }')
     expect(resourceText(resource, false)).not.toMatch(/fenc/)

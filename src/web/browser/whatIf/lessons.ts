@@ -83,7 +83,7 @@ export const lessons: readonly Lesson[] = [
     haResources: 'alpha name=web 10.0.0.100/24/eth0 nginx\nbeta name=mail 10.0.0.101/24/eth0 postfix',
     highlighted: ['node', 'spare'],
     steps: 'cut-eth0-alpha',
-    watch: 'Watch alpha stop web, because it is alone. beta and gamma are the majority, and go on.',
+    watch: 'Watch alpha stop web, because it is alone. beta and gamma have the quorum, and go on.',
     learn: [
       'Three nodes need no ping node, because they can count. A node goes on only while it is in touch with more than half of all nodes, itself included. web moves to gamma, because `spare gamma` makes it the first choice for every group. mail stays on beta.',
       'Try it: now cut the power of beta too. gamma is then alone, and stops web although nothing is wrong with it. Three nodes survive one failure, not two.',

@@ -20,7 +20,7 @@ import {
 } from '../scenario.ts'
 import type { TestCluster } from '../testCluster.ts'
 
-const policies = ['majority'] as const
+const policies = ['quorum'] as const
 
 /** Cuts a node off from the others, and returns a function that ends the cut. */
 async function cutOff(cluster: TestCluster, node: TestNode, others: readonly TestNode[]): Promise<() => Promise<void>> {
@@ -29,7 +29,7 @@ async function cutOff(cluster: TestCluster, node: TestNode, others: readonly Tes
   return faults.clear
 }
 
-export const majority: readonly Scenario[] = [
+export const quorum: readonly Scenario[] = [
   {
     name: 'MinorityCut',
     policies,
@@ -60,7 +60,7 @@ export const majority: readonly Scenario[] = [
     },
   },
   {
-    name: 'NoMajority',
+    name: 'NoQuorum',
     policies,
     async run(cluster) {
       const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode]
@@ -88,7 +88,7 @@ export const majority: readonly Scenario[] = [
     name: 'OneLinkOfThree',
     policies,
     async run(cluster) {
-      // Two nodes do not hear each other, but the third one hears both. So no majority calls a node dead.
+      // Two nodes do not hear each other, but the third one hears both. So no quorum calls a node dead.
       const node = randomNode(cluster)
       const other = pick(cluster.random, otherNodes(cluster, node))
       cluster.note(`${node.name} and ${other.name} do not hear each other`)
