@@ -238,7 +238,7 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   const runs = run.live > 0
   const partner = partners(c)[0]!
   const theirs = isHeard(partner) ? partner.report?.claims.get(group.name)?.state : undefined
-  // After a pause, the handler of DRBD may still ask for a node that has been replaced. A record for it would stop its heir.
+  // After a pause, the handler of DRBD may still ask for a node that has been replaced. A record for it would stop its successor.
   const isReplaced = assignment.owner === partner.node && (theirs === 'running' || theirs === 'starting')
   if (finding.is === 'alone' && isReplaced) return undefined // rule: replaced-node-takes-no-record
   if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
@@ -246,8 +246,8 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   // One host is away, or of no use. If the other one goes too, no second host could save a new record.
   const lacksWitness = whyNotSaving(c, witness!) !== undefined
   if (runs && (hasPledge(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
-  const isHeir = theirs === 'stopped' && !partner.report!.leaving
-  if (!runs && c.leaving !== undefined && lacksWitness && isHeir) return { only: partner.node } // rule: leaving-node-hands-record-over
+  const isSuccessor = theirs === 'stopped' && !partner.report!.leaving
+  if (!runs && c.leaving !== undefined && lacksWitness && isSuccessor) return { only: partner.node } // rule: leaving-node-hands-record-over
   const record = recordOf(c, group)
   // The look may be from before the partner went silent. Without a second host, that change would also never end.
   const isBack = record?.only === self && isHeard(partner) // rule: silent-partner-does-not-return
@@ -289,8 +289,10 @@ export function owesRecord(c: Cluster, nowMs: number): boolean {
   if (c.records === undefined) return false
   const saved = savedList(c) ?? []
   const isHandedOver = (group: Group): boolean => {
-    const heir = wishOf(c, group, nowMs)?.only ?? recordOf(c, group)?.only
-    return heir === undefined || heir === c.config.self || withId(saved, recordIdOf(group))?.only === heir
+    const successor = wishOf(c, group, nowMs)?.only ?? recordOf(c, group)?.only
+    return (
+      successor === undefined || successor === c.config.self || withId(saved, recordIdOf(group))?.only === successor
+    )
   }
   return !c.config.groups.every(isHandedOver) || (c.pledges.size > 0 && saved.some(({ only }) => only === undefined))
 }

@@ -44,12 +44,12 @@ async function untilWellOn(active: Host): Promise<void> {
   }
 }
 
-async function takeOver(name: string, heir: Host, fault: () => Promise<unknown>): Promise<void> {
+async function takeOver(name: string, successor: Host, fault: () => Promise<unknown>): Promise<void> {
   const fromMs = nowMs()
   await fault()
-  await holders.untilOnly(heir)
+  await holders.untilOnly(successor)
   const answered = (await holders.since(fromMs - 100)).filter(round => holdersIn(round).length > 0)
-  const first = answered.findIndex(round => holdersIn(round).includes(heir))
+  const first = answered.findIndex(round => holdersIn(round).includes(successor))
   console.log(`${name}: no host answered for ${Math.round(answered[first]!.atMs - answered[first - 1]!.atMs)} ms`)
 }
 

@@ -191,20 +191,20 @@ describe('keep on three nodes', { ...needs(...forKeep), timeout: 120_000 }, () =
         const diedAtS = Number.parseFloat(readFileSync('/proc/uptime', 'utf8'))
         signal(victim.host.power!.init, 'SIGKILL')
         await powerLoss(testbed, victim)
-        const heir = await holderAmong(others(victim))
-        const found = parse(note(heir, 'found'))
+        const successor = await holderAmong(others(victim))
+        const found = parse(note(successor, 'found'))
         expect(found.term).toBe(term)
         expect(found.atS).toBeGreaterThanOrEqual(writtenAtS)
         agesS.push(diedAtS - found.atS)
 
         // Before its daemon runs, the returning node offers its old folder, as a node would that was only frozen.
-        const third = others(victim).find(node => node !== heir)!
+        const third = others(victim).find(node => node !== successor)!
         await until('the new term on the third node', limitMs, () => termOn(third) === term + 1)
         await switchOn(testbed)
         await bootKeepHost(testbed, victim)
         const old = { ...stampOn(victim), number: 1_000_000 }
         const answers = await Promise.all(
-          [heir, third].map(({ name }) => withKey(victim, offer(old, `${folder}/ ${name}::copy/`))),
+          [successor, third].map(({ name }) => withKey(victim, offer(old, `${folder}/ ${name}::copy/`))),
         )
         expect(answers).toEqual([expect.stringContaining('runs app too'), expect.stringContaining('has a newer copy')])
         startDaemon(testbed, victim)

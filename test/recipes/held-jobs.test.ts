@@ -44,11 +44,11 @@ describe('while a unit has a job', { ...needs(...forRecipes, 'systemd-container'
 
   /** Returns the node whose start has met the order. */
   async function orderDuringStart(verb: string, line: string): Promise<GuestName> {
-    const heir = other(await site.begin(4))
-    await site.containers.sh(heir, `${addSlowUnit(line)}; systemd-run --quiet tandem takeover`)
-    await expect.poll(() => stateOf(heir, 'slow'), soon).toBe('activating')
-    await site.containers.sh(heir, `systemctl --no-block ${verb} tandemd; sleep 3; touch /run/go`)
-    return heir
+    const successor = other(await site.begin(4))
+    await site.containers.sh(successor, `${addSlowUnit(line)}; systemd-run --quiet tandem takeover`)
+    await expect.poll(() => stateOf(successor, 'slow'), soon).toBe('activating')
+    await site.containers.sh(successor, `systemctl --no-block ${verb} tandemd; sleep 3; touch /run/go`)
+    return successor
   }
 
   test.each([
@@ -84,8 +84,8 @@ describe('while a unit has a job', { ...needs(...forRecipes, 'systemd-container'
   })
 
   test('a restart of tandemd lets the start go on', async () => {
-    const heir = await orderDuringStart('restart', '')
-    await expect.poll(() => stateOf(heir, 'shop'), soon).toBe('active')
-    expect(await site.untilWell()).toBe(heir)
+    const successor = await orderDuringStart('restart', '')
+    await expect.poll(() => stateOf(successor, 'shop'), soon).toBe('active')
+    expect(await site.untilWell()).toBe(successor)
   })
 })

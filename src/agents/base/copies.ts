@@ -38,14 +38,14 @@ export interface CopiesInCluster {
   /** Whether the node reports that its writes reach no other node. */
   writesAlone(node: NodeId): boolean
   /** Whether another node reports that no copy could take over the group. */
-  knowsNoHeir(group: GroupName): boolean
+  knowsNoSuccessor(group: GroupName): boolean
   isFenced(node: NodeId): boolean
   /** Of the only other node of the group. Undefined: it is heard or was shut down, or an order of an operator says to wait for it. */
   silenceOfPartner?(group: GroupName): 'late' | 'dead' | 'fenced' | undefined
   /** Another node that has been given the group and runs it, although this node has not finished its stop. */
   replacedBy(group: GroupName): NodeId | undefined
   /** Another node that would get the group if it failed here, and has reported after this time that its copy could take over. */
-  heirAfter(group: GroupName, afterMs: number): NodeId | undefined
+  successorAfter(group: GroupName, afterMs: number): NodeId | undefined
   /** The node whose copy must win if the copies cannot be joined; undefined: that is not certain. All nodes of the group agree. */
   keeperOf?(group: GroupName): NodeId | undefined
   /** Only in a pair with a witness. */

@@ -31,7 +31,7 @@ export const mismatchOf = (name: string): Advised & { readonly text: string } =>
   ...adviseIn`a busy disk can cause a false alarm, which ends if the next verify finds nothing: ${typed(`drbdadm -- --start=0 verify ${name}`)}. Otherwise find out which disk is the bad one, before the nodes reconnect; dmesg has the sectors. To overwrite all its data by the other copy, stop the group if it runs there, and type there: ${typed(`drbdadm invalidate ${name}`, 'the node with the bad disk')}`,
 })
 
-/** Why a copy lacks data; the first that applies is shown. Each is the end of the name of a file. */
+/** Why a copy lacks data; the first that applies is shown. */
 const causes = {
   mismatch: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state, /^StartingSync[ST]$/),
@@ -45,7 +45,8 @@ const causes = {
     cure: (name: string) =>
       adviseIn`to copy all data again, type on this node: ${typed(['disconnect', 'connect', 'wait-sync', 'invalidate'].map(verb => `drbdadm ${verb} ${name}`).join('; '))}`,
   },
-  unchecked: {
+  /** DRBD has not told its count of the blocks that are out of sync. */
+  uncounted: {
     isOver: (state: DrbdState) => state.role === 'Primary' || beginsFullResync(state),
     says: (name: string, why: string) =>
       `${name} on this node may lack data: DRBD has not said whether blocks are out of sync (${why})`,
@@ -77,8 +78,8 @@ const causes = {
 
 type Cause = keyof typeof causes
 
-/** Has the details. The file in the run folder comes first, because the state folder may be full or read-only. */
-const fileOf = (name: string, cause: Cause): string => `drbd-${name}.${cause}`
+/** Has the details, and keeps the name of earlier releases. The file in the run folder comes first, because the state folder may be full or read-only. */
+const fileOf = (name: string, cause: Cause): string => `drbd-${name}.${cause === 'uncounted' ? 'unchecked' : cause}`
 
 const detailsOf = ({ lasting, sinceBoot }: Files, name: string, cause: Cause): string | undefined =>
   (sinceBoot.read(fileOf(name, cause)) ?? lasting.read(fileOf(name, cause)))?.trim() || undefined
@@ -156,8 +157,8 @@ export async function noteLostDisk(
 }
 
 /**
- * DRBD 9.3.3 can lose writes when a frozen primary connects again. So a copy is unchecked from each such connect on, also if the
- * primary dies before the check.
+ * DRBD 9.3.3 can lose writes when a frozen primary connects again. So a copy is barred from each such connect until its
+ * blocks that are out of sync have been counted, also if the primary dies before that.
  * @param before the state before this event; undefined: not known.
  */
 export async function noteReconnect(

@@ -40,7 +40,7 @@ export interface CopyCareOptions extends CopyWatcher {
   /** Bars this node's copy if it differs from that of the primary, or if DRBD does not say. Never rejects. */
   checkCopy(group: GroupName, name: string): Promise<Outcome>
   /** Whether the copy has connected to a primary since its last check. */
-  isUnchecked(name: string): boolean
+  hasReconnected(name: string): boolean
   /** Whether a verify has begun whose result is not known yet. */
   awaitsVerify?(name: string): boolean
   /** Whether Tandem has disconnected the resource, and will connect it again. */
@@ -56,7 +56,7 @@ export interface CopyCareOptions extends CopyWatcher {
   /** Makes the writes fail that wait on a frozen primary, so that its group can be stopped. */
   giveUp(name: string, state: DrbdState): Promise<Outcome>
   /** Whether no other copy could take over the group. */
-  hasNoHeir(group: GroupName): boolean
+  hasNoSuccessor(group: GroupName): boolean
   /** The options of a resource of DRBD 9; undefined: not known. */
   optionsOf(name: string): Options | undefined
 }
@@ -136,7 +136,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     for (const one of options.groups) {
       const { name: group } = one
       const copies = options.copies(group)
-      cluster.report(group, 'noHeir', options.hasNoHeir(group))
+      cluster.report(group, 'noHeir', options.hasNoSuccessor(group))
       const states = copies.flatMap(([, state]) => state ?? [])
       cluster.report(group, 'frozen', states.some(isFrozen))
       cluster.report(group, 'noQuorum', states.some(lacksDiskQuorum))
@@ -196,7 +196,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const holder = cluster.holderAfter(group, sinceMs + (isUnknown ? unknownMs : afterMs))
     const last = tried.get(name)
     if (holder === undefined || last?.ok || (last && clock.nowMs() < last.atMs + retryMs)) return
-    if (state !== undefined && (reaches(state, holder) || mayBeHeir(name, state, holder))) return
+    if (state !== undefined && (reaches(state, holder) || mayBeSuccessor(name, state, holder))) return
     if (isUnknown && !cluster.writesAlone(holder)) return
     if (rivals.has(name)) {
       rivals.set(name, true)
@@ -217,7 +217,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
    * If this node has the disk quorum, the holder has probably lost it and writes nothing, and this copy is needed for the take-over. It
    * stays usable unless the holder reports that it writes alone. If the holder writes to a third disk, DRBD itself outdates it.
    */
-  function mayBeHeir(name: string, state: DrbdState, holder: NodeId): boolean {
+  function mayBeSuccessor(name: string, state: DrbdState, holder: NodeId): boolean {
     if (!isNine(state) || lacksDiskQuorum(state) || !connectionsOf(state).some(isLinked)) return false
     const disks = 1 + connectionsOf(state).filter(one => !isDisklessPeer(one)).length
     const isExclusive = votesNeeded(options.optionsOf(name)?.get('options.quorum') ?? 'off', disks) > disks / 2
@@ -252,15 +252,15 @@ export function watchCopies(options: CopyCareOptions): () => void {
     if (!isFrozen(state) || !lacksDiskQuorum(state)) outvoted.delete(name)
     else if (!outvoted.has(name)) outvoted.set(name, clock.nowMs())
     if (!isFrozen(state)) return void kept.delete(name)
-    const heir = cluster.replacedBy(group) ?? successorWithDiskQuorum(group, name)
+    const successor = cluster.replacedBy(group) ?? successorWithDiskQuorum(group, name)
     const last = kept.get(name)
-    if (heir === undefined || (last && clock.nowMs() < last.atMs)) return
+    if (successor === undefined || (last && clock.nowMs() < last.atMs)) return
     const outcome = await options.giveUp(name, state)
     const why = outcome.ok ? '' : outcome.why
     kept.set(name, { atMs: clock.nowMs() + retryMs, why })
     if (outcome.ok)
       options.say(
-        `DRBD had frozen ${name}, and ${group} goes on on ${heir}; the writes that waited on this node have failed, so that it can stop here`,
+        `DRBD had frozen ${name}, and ${group} goes on on ${successor}; the writes that waited on this node have failed, so that it can stop here`,
       )
     else if (why !== last?.why) options.say(`DRBD keeps ${name} frozen, so ${group} cannot stop on this node: ${why}`)
   }
@@ -275,12 +275,12 @@ export function watchCopies(options: CopyCareOptions): () => void {
 
   async function check(group: GroupName, name: string, state: DrbdState | undefined): Promise<void> {
     if (state === undefined) return void checks.delete(name)
-    const isUnchecked = options.isUnchecked(name)
+    const hasReconnected = options.hasReconnected(name)
     const follows = followsPrimary(state)
-    if (!follows && (!isUnchecked || primaryPeer(state))) return void checks.delete(name)
-    const occasion = follows ? `follows ${isUnchecked}` : copiesOf(state).map(isInStep).join()
+    if (!follows && (!hasReconnected || primaryPeer(state))) return void checks.delete(name)
+    const occasion = follows ? `follows ${hasReconnected}` : copiesOf(state).map(isInStep).join()
     // A primary that has died at once has told nothing, and seems to be connected until DRBD notices its death.
-    const noticeMs = isUnchecked ? peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`)) : 0
+    const noticeMs = hasReconnected ? peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`)) : 0
     const last = checks.get(name)
     const { atMs, isDone } =
       last?.occasion === occasion
@@ -288,10 +288,10 @@ export function watchCopies(options: CopyCareOptions): () => void {
         : { atMs: clock.nowMs() + (follows ? Math.max(checkAfterMs, noticeMs) : 0), isDone: false }
     checks.set(name, { occasion, atMs, isDone })
     // The primary may see that it replicates nothing, while DRBD on this node sees no fault.
-    if (clock.nowMs() < atMs || (isDone && !(follows && cluster.knowsNoHeir(group)))) return
+    if (clock.nowMs() < atMs || (isDone && !(follows && cluster.knowsNoSuccessor(group)))) return
     const { ok } = await options.checkCopy(group, name)
     checks.set(name, {
-      occasion: follows ? `follows ${options.isUnchecked(name)}` : occasion,
+      occasion: follows ? `follows ${options.hasReconnected(name)}` : occasion,
       atMs: clock.nowMs() + (ok ? checkAfterMs : retryMs),
       isDone: ok,
     })
@@ -310,7 +310,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const sinceMs = outvoted.get(name)
     if (sinceMs === undefined) return undefined
     const noticeMs = peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`))
-    return cluster.heirAfter(group, sinceMs + noticeMs + afterMs)
+    return cluster.successorAfter(group, sinceMs + noticeMs + afterMs)
   }
 
   if (options.groups.length === 0) return () => {}

@@ -198,7 +198,7 @@ export function drbdCopies(
   }
 
   /** It is asked all the time, so it has the options read again only while something is wrong. */
-  const hasNoHeir = (group: GroupName): boolean => (lacking(group, lastOptionsOf) && lacking(group)) !== undefined
+  const hasNoSuccessor = (group: GroupName): boolean => (lacking(group, lastOptionsOf) && lacking(group)) !== undefined
 
   return {
     copies,
@@ -243,7 +243,7 @@ export function drbdCopies(
         unknownCopies: group => (events.following ? [] : namesOf(under(group), known)),
         outdate: inTurn('outdate'),
         checkCopy: inTurn('checkCopy'),
-        isUnchecked: name => reconnectedTo(host, name) !== undefined,
+        hasReconnected: name => reconnectedTo(host, name) !== undefined,
         awaitsVerify: name => awaitsVerify(host, name),
         willReconnect: name => willReconnect(host, name),
         isBarred: (name, state) => whyBehind(host, name, state) !== undefined,
@@ -251,7 +251,7 @@ export function drbdCopies(
         readNow,
         resume,
         giveUp,
-        hasNoHeir,
+        hasNoSuccessor,
         optionsOf,
       })
       return () => {

@@ -233,10 +233,10 @@ export function whyNoTakeOver(
   nodes: readonly string[] = [],
   quorum: string = state.connections.size > 1 ? 'majority' : 'off',
 ): string | undefined {
-  const hasOtherHeir =
+  const hasOtherSuccessor =
     state.role !== 'Primary' && copiesOn(state, nodes).some(one => isGood(one) && one.role !== 'Primary')
   const hasPrimary = [state, ...connectionsOf(state)].some(({ role }) => role === 'Primary')
-  const why = hasPrimary && hasOtherHeir && !state.splitBrain ? undefined : whyNoMove(name, state, nodes)
+  const why = hasPrimary && hasOtherSuccessor && !state.splitBrain ? undefined : whyNoMove(name, state, nodes)
   if (why !== undefined || !hasPrimary) return why
   const hosts = [
     { isDiskless: isClient(state), stays: state.role !== 'Primary' },

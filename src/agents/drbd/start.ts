@@ -101,8 +101,8 @@ async function makePrimary(operation: DrbdOperation, name: string, up: Up, waits
     if ('failed' in ready) return failedBy({ ...ready, text: ready.failed })
     const { state, note } = ready
     const isPeerStopping = primaryPeer(state) !== undefined && waits.isPeerStopping?.() === true
-    const isUnchecked = reconnectedTo(host, name) !== undefined || awaitsVerify(host, name)
-    if (isUnchecked && !primaryPeer(state)) await checkCopy(operation, name)
+    const needsBlockCount = reconnectedTo(host, name) !== undefined || awaitsVerify(host, name)
+    if (needsBlockCount && !primaryPeer(state)) await checkCopy(operation, name)
     const behind = isPeerStopping ? undefined : whyBehind(host, name, state)
     if (behind !== undefined) return failedWith(behind.text, behind)
     if (note && waitingSinceMs === undefined && !willReconnect(host, name)) host.note(`${operation.resource}: ${note}`)
@@ -411,7 +411,7 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
   const seen = await readState(operation, name, '--statistics')
   const { host } = operation
   if ('unknown' in seen) {
-    if (mayMissWrites(host) || awaitsVerify(host, name)) await rememberBehind(host, name, 'unchecked', seen.unknown)
+    if (mayMissWrites(host) || awaitsVerify(host, name)) await rememberBehind(host, name, 'uncounted', seen.unknown)
     return failed(seen.unknown)
   }
   const { state } = seen
@@ -429,7 +429,7 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
         `${operation.resource}: ${name} on this node lacks data: ${why}; to see what to do, type: tandem status`,
       )
   }
-  if (isLinked(primary)) for (const cause of ['unchecked', 'reconnected'] as const) forgetCause(host, name, cause)
+  if (isLinked(primary)) for (const cause of ['uncounted', 'reconnected'] as const) forgetCause(host, name, cause)
   return done
 }
 

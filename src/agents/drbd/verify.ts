@@ -88,7 +88,7 @@ export async function judgeVerify(operation: DrbdOperation, name: string, state:
     host.note(
       `${operation.resource}: a verify has found that the copies of ${name} differ; to see what to do, type: tandem status`,
     )
-  if (isOpen && reconnectedTo(host, name) === undefined) forgetCause(host, name, 'unchecked')
+  if (isOpen && reconnectedTo(host, name) === undefined) forgetCause(host, name, 'uncounted')
   if (isOpen && !isVerifying(state)) host.sinceBoot.remove(openFile(name))
   return isFound || isVoid
 }

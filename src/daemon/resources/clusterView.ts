@@ -69,14 +69,14 @@ export const copiesInCluster = (
   self,
   holderAfter: (group, afterMs) => holderAfter(state(), group, afterMs),
   writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
-  knowsNoHeir: group =>
+  knowsNoSuccessor: group =>
     [...state().members.peers.values()].some(
       ({ health, report }) => health === 'up' && report?.claims.get(group)?.noHeir,
     ),
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
   silenceOfPartner: group => silenceOfPartner(state(), group),
   replacedBy: group => replacedBy(state(), group),
-  heirAfter: (group, afterMs) => heirAfter(state(), group, afterMs),
+  successorAfter: (group, afterMs) => successorAfter(state(), group, afterMs),
   keeperOf: group => keeperOf(state(), groupOf(state(), group)),
   records: state().records && recordAccess(state, post, nowMs),
   report(group, type, is) {
@@ -174,13 +174,13 @@ function keeperOf(c: Cluster, group: Group): NodeId | undefined {
   return named.length === 1 ? named[0] : undefined
 }
 
-function heirAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undefined {
+function successorAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | undefined {
   if (isInMaintenance(c, name) || c.standing.disarmed) return undefined
   const group = groupOf(c, name)
-  const [heir] = successors(c, group)
-  if (heir === undefined || c.members.traces.get(heir)!.saidAtMs <= afterMs) return undefined
-  const claim = claimOf(c, group, heir)
-  return claim === undefined || claim.noHeir || claim.outdated || claim.unready ? undefined : heir
+  const [successor] = successors(c, group)
+  if (successor === undefined || c.members.traces.get(successor)!.saidAtMs <= afterMs) return undefined
+  const claim = claimOf(c, group, successor)
+  return claim === undefined || claim.noHeir || claim.outdated || claim.unready ? undefined : successor
 }
 
 /**

@@ -123,7 +123,7 @@ describe('a split brain', () => {
 describe('a start', () => {
   test('waits a moment for the quorum, as after a boot', async () => {
     const { host, drbd, clock, shown, finish } = nineHost(eventsIn('three-no-quorum-secondary'))
-    const withQuorum = eventsIn('three-heir-of-frozen-primary')
+    const withQuorum = eventsIn('three-successor-of-frozen-primary')
     clock.after(2_000, () => {
       shown.now = withQuorum
     })
@@ -134,7 +134,7 @@ describe('a start', () => {
   })
 
   test('tries again while a third node objects, which may not have noticed the death of the primary yet', async () => {
-    const { host, drbd, finish } = nineHost(eventsIn('three-heir-of-frozen-primary'))
+    const { host, drbd, finish } = nineHost(eventsIn('three-successor-of-frozen-primary'))
     let tries = 0
     drbd.answers.set('drbdadm primary', () =>
       ++tries <= 3 ? recorded('two-peer-has-reader', 'drbdadm primary r0') : { code: 0, output: '' },
@@ -143,7 +143,7 @@ describe('a start', () => {
   })
 
   test('does not try again after a refusal that lasts', async () => {
-    const { host, drbd, runs, finish } = nineHost(eventsIn('three-heir-of-frozen-primary'))
+    const { host, drbd, runs, finish } = nineHost(eventsIn('three-successor-of-frozen-primary'))
     drbd.answers.set('drbdadm primary', () => recorded('two-down', 'drbdadm primary r0'))
     expect(whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined })))).toContain('exit code 10')
     expect(runs.filter(run => run.includes('primary'))).toEqual(['drbdadm primary r0'])

@@ -239,7 +239,7 @@ describe('a copy that could not be outdated', () => {
 describe('a copy that has connected again', () => {
   const missed = recorded('statistics-missed-writes', 'drbdsetup events2 --now --statistics r0').output
   const inStep = missed.replace(/ out-of-sync:\d+/g, '')
-  const apart = eventsIn('three-heir-of-frozen-primary')
+  const apart = eventsIn('three-successor-of-frozen-primary')
   const barred = /lacks data although DRBD calls it UpToDate/
 
   /** @param counts the answer with `--statistics`; undefined: drbdsetup fails. */
@@ -255,7 +255,7 @@ describe('a copy that has connected again', () => {
       const output = node.runs.at(-1)!.includes('--statistics') ? counts : now
       return output === undefined ? { code: 20, output: '' } : { code: 0, output }
     })
-    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => isDoubted } as never
+    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoSuccessor: () => isDoubted } as never
     const watch = () => node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
     const end = watch()
     await node.clock.advance(1_000)
@@ -335,7 +335,7 @@ describe('a copy that has just connected to the primary', () => {
       .replace('connection:Connected role:Primary', 'connection:Connecting role:Unknown')
       .replace('replication:Established peer-disk:UpToDate', 'replication:Off peer-disk:DUnknown')
   const demoted = (state: string): string => state.replace('role:Primary', 'role:Secondary')
-  const unchecked = /has connected to n1 again, and is not checked yet/
+  const reconnected = /has connected to n1 again, and is not checked yet/
   const differs = /lacks data although DRBD calls it UpToDate/
 
   /** Only the answer with `--statistics` has the counts. */
@@ -358,7 +358,7 @@ describe('a copy that has just connected to the primary', () => {
       foundInStep: () => (finding = 'in-step'),
       withdraw: () => (finding = undefined),
     }
-    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => false, records } as never
+    const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoSuccessor: () => false, records } as never
     onTestFinished(node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} }))
     return { ...node, show, finding: records.finding }
   }
@@ -366,7 +366,7 @@ describe('a copy that has just connected to the primary', () => {
   // DRBD copies from an UpToDate disk to a primary that has crashed.
   test.each([
     ['differs', [apart(equal), missed, apart(missed)]],
-    ['is unchecked', [apart(equal), equal, apart(equal)]],
+    ['has reconnected', [apart(equal), equal, apart(equal)]],
   ])('is outdated when the primary goes away, if it %s', async (_what, states) => {
     const node = seeing(...states)
     await node.clock.advance(1_000)
@@ -400,7 +400,7 @@ describe('a copy that has just connected to the primary', () => {
   test('promises no take-over until it is checked', async () => {
     const node = seeing(apart(equal), equal)
     await node.clock.advance(1)
-    expect(node.copies.lacking(web)).toMatch(unchecked)
+    expect(node.copies.lacking(web)).toMatch(reconnected)
     expect(node.copies.problems()).toMatchObject([{ level: 'warning' }])
     await node.clock.advance(20_000)
     expect([node.copies.lacking(web), node.copies.problems()]).toEqual([undefined, []])
@@ -414,13 +414,13 @@ describe('a copy that has just connected to the primary', () => {
     await node.clock.advance(ms)
     node.show(apart(equal))
     await node.clock.advance(20_000)
-    expect(await node.start()).toMatch(unchecked)
-    expect(await waitingNode(apart(equal), { lasting: node.host.lasting }).start()).toMatch(unchecked)
+    expect(await node.start()).toMatch(reconnected)
+    expect(await waitingNode(apart(equal), { lasting: node.host.lasting }).start()).toMatch(reconnected)
   })
 
-  test('is also unchecked if the daemon first sees it during the resync', async () => {
+  test('is also barred if the daemon first sees it during the resync', async () => {
     const node = seeing(equal.replaceAll('replication:Established', 'replication:WFBitMapT'), equal, apart(equal))
-    expect(await node.start()).toMatch(unchecked)
+    expect(await node.start()).toMatch(reconnected)
   })
 
   test('stays barred if the count was there when the connection ended, although the next one clears it', async () => {

@@ -16,7 +16,7 @@ const all = (node: string): string[] => [...adjust('gamma', node), atBoot]
 /** The status of the resource, whether a take-over is promised, the problem, and the advised commands. */
 const meanings: Readonly<Record<string, readonly [string, boolean, RegExp?, (readonly string[])?]>> = {
   'eight-frozen-by-fencing': ['running', false, /^error: I\/O on r0 is frozen/, ['here: drbdadm resume-io r0']],
-  'eight-heir-standalone': ['running', false, /^warning: .*\(StandAlone\)/, adjust('here')],
+  'eight-successor-standalone': ['running', false, /^warning: .*\(StandAlone\)/, adjust('here')],
   'two-well-primary': ['running', true],
   'two-well-secondary': ['stopped', true],
   'two-peer-has-reader': ['stopped', true],
@@ -42,7 +42,7 @@ const meanings: Readonly<Record<string, readonly [string, boolean, RegExp?, (rea
   'three-diskless-away': ['running', false, /^warning: r0 is not connected to gamma/, [...adjust('gamma'), atBoot]],
   'three-one-standalone': ['stopped', false, /^warning: .* gamma \(StandAlone\)/, adjust('here')],
   'three-link-cut-secondary': ['stopped', false, /^warning: .*this node gets no copy/, adjust('beta')],
-  'three-heir-of-frozen-primary': ['stopped', true, /^warning: .*this node gets no copy/, adjust('alpha')],
+  'three-successor-of-frozen-primary': ['stopped', true, /^warning: .*this node gets no copy/, adjust('alpha')],
   'three-no-quorum-io-error': ['unknown', false, /^error: .*no quorum.*I\/O errors/, all('beta')],
   'three-no-quorum-suspend-io': ['running', false, /^error: .*no quorum.*frozen/, all('beta')],
   'three-no-quorum-and-fencing': ['running', false, /^error: .*no quorum.*frozen/, all('alpha')],
@@ -57,11 +57,11 @@ test('each recorded state has a meaning', () =>
     Object.keys(meanings).sort(),
   ))
 
-test.each(Object.entries(meanings))('%s', (name, [status, hasHeir, text = /^nothing$/, commands = []]) => {
+test.each(Object.entries(meanings))('%s', (name, [status, hasSuccessor, text = /^nothing$/, commands = []]) => {
   const state = stateIn(name)
   const problem = problemOf('r0', state, undefined)
   expect(judgeState('r0', state).status).toBe(status)
-  expect(whyNoTakeOver('r0', state, ['alpha', 'beta']) === undefined).toBe(hasHeir)
+  expect(whyNoTakeOver('r0', state, ['alpha', 'beta']) === undefined).toBe(hasSuccessor)
   expect(problem ? `${problem.level}: ${problem.text}` : 'nothing').toMatch(text)
   expect(problem?.commands?.flatMap(({ command, on = 'here' }) => (command ? `${on}: ${command}` : [])) ?? []).toEqual(
     commands,
@@ -177,7 +177,7 @@ describe('what a node tells the others, and does', () => {
     const cluster = {
       report: (_group: string, flag: string, is: boolean) => is && flags.add(flag),
       replacedBy: () => replacedBy,
-      heirAfter: () => undefined,
+      successorAfter: () => undefined,
       holderAfter: () => undefined,
       isFenced: () => false,
     } as never
@@ -191,7 +191,7 @@ describe('what a node tells the others, and does', () => {
   test.each([
     ['three-one-standalone', ['noHeir']],
     ['three-diskless-away', ['noHeir']],
-    ['three-heir-of-frozen-primary', []],
+    ['three-successor-of-frozen-primary', []],
     ['three-no-quorum-suspend-io', ['noHeir', 'frozen', 'noQuorum']],
     ['two-frozen-by-fencing', ['noHeir', 'frozen']],
     ['three-replaced-after-suspend', ['noHeir', 'noQuorum', 'outdated']],

@@ -13,7 +13,7 @@ async function started(more: Partial<FakeDrbd>) {
 describe('start without a connection, when an operator has declared the peer lost', () => {
   async function forced(more: Partial<FakeDrbd>, isLost = true, isBarred = false) {
     const { host, drbd, runs, finish } = fakeHost({ connection: 'Connecting', ...more })
-    if (isBarred) await rememberBehind(host, 'r0', 'unchecked', 'no answer')
+    if (isBarred) await rememberBehind(host, 'r0', 'uncounted', 'no answer')
     drbd.answers.set('drbdadm primary', () => ({ code: runs.at(-1)!.includes('--force') ? 0 : 17, output: '' }))
     const cluster = { isLost: () => isLost, isAlive: () => false } as never
     const bound = bindDrbd(['r0'], { homes: ['alpha', 'beta'] as never })
@@ -253,4 +253,10 @@ describe('start, when the resource is down', () => {
     expect(outcome).toEqual({ ok: true })
     expect(runs).toContain('drbdadm attach r0')
   })
+})
+
+test('a copy whose blocks are not counted is noted in the file of earlier releases', async () => {
+  const { host } = fakeHost({})
+  await rememberBehind(host, 'r0', 'uncounted', 'no answer')
+  expect(host.lasting.read('drbd-r0.unchecked')).toBe('no answer\n')
 })

@@ -39,7 +39,7 @@ describe.each([8, 9] as const)('DRBD %i', version => {
     const host = { ...fake.host, cluster: { notices } } as unknown as Host
     const bound = bindDrbd()
     const copies = drbdCopies(new Map([[web, [bound]]]), host, groups)
-    const cluster = { self, report: () => {}, holderAfter: () => undefined, knowsNoHeir: () => false } as never
+    const cluster = { self, report: () => {}, holderAfter: () => undefined, knowsNoSuccessor: () => false } as never
     const watch = () => copies.watch({ clock, cluster, say: () => {}, unreplicated: () => {} })
     let end = watch()
     onTestFinished(() => end())

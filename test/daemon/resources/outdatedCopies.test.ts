@@ -55,11 +55,11 @@ function setUp(more: Partial<FakeDrbd> = {}, firstAnswer: Outcome = { ok: true }
       return answer
     },
     checkCopy: async () => ({ ok: true }),
-    isUnchecked: () => false,
+    hasReconnected: () => false,
     isBarred: () => false,
     willReconnect: () => drbd.connection === 'StandAlone',
     unknownCopies: () => [],
-    hasNoHeir: () => false,
+    hasNoSuccessor: () => false,
     optionsOf: () => (quorum === undefined ? undefined : new Map([['options.quorum', quorum]])),
     say: text => said.push(text),
     unreplicated: is => unreplicated.push(is),

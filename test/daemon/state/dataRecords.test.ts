@@ -136,7 +136,12 @@ describe('the care for a DRBD primary', () => {
     const end = watchCopies({
       ...{ groups: [group], clock, cluster: { ...primary.view(), isFenced: () => isFenced } },
       ...{ outdate: ok, giveUp: ok, checkCopy: ok, isBarred: () => false, say() {}, unreplicated() {} },
-      ...{ isUnchecked: () => false, hasNoHeir: () => false, unknownCopies: () => [], optionsOf: () => undefined },
+      ...{
+        hasReconnected: () => false,
+        hasNoSuccessor: () => false,
+        unknownCopies: () => [],
+        optionsOf: () => undefined,
+      },
       copies: () => [['r0', stateOf(drbd.events)]],
       readNow: async () => stateOf(drbd.kernel),
       resume() {

@@ -20,7 +20,7 @@ test.each([
   ['three-no-quorum-and-fencing', 'barred', { later: 1 }],
   ['three-no-quorum-and-fencing', 'fenced', { code: 7 }],
   ['three-booted-without-other-disk', 'believed', { code: 1 }],
-  ['three-heir-of-frozen-primary', 'believed', { code: 5 }],
+  ['three-successor-of-frozen-primary', 'believed', { code: 5 }],
 ])('only a peer that is off gives the quorum back: %s, %s', (name, death, answer) => {
   const nodes = [{ name: 'alpha', state: 'dead', death }]
   const status = { nodes, problems: [], drbd: [reportOf('r0', stateIn(name), undefined)] } as unknown as Status

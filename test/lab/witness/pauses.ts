@@ -70,6 +70,6 @@ export const longPause = (seed: number): Scene => ({
     const server = () => site.pair.lab.sh(spare, 'cat /run/journal.pid || :')
     const before = await server()
     await wait(2)
-    ensure(before === '' || (await server()) === before, 'the return of the paused node has stopped its heir')
+    ensure(before === '' || (await server()) === before, 'the return of the paused node has stopped its successor')
   },
 })

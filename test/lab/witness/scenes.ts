@@ -38,7 +38,7 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'old data: the active node is frozen and replaced, its heir is shut down, and it is thawed',
+    name: 'old data: the active node is frozen and replaced, its successor is shut down, and it is thawed',
     async run(stage) {
       await replaceFrozen(stage)
       await stage.shutDown(stage.spare)
@@ -47,7 +47,7 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'replaced primary: it is thawed while it is cut from its heir',
+    name: 'replaced primary: it is thawed while it is cut from its successor',
     async run(stage) {
       await replaceFrozen(stage)
       stage.cut(bothWays({ from: stage.active, to: stage.spare }))
@@ -56,7 +56,7 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'replaced primary: it is thawed after its heir has lost its power',
+    name: 'replaced primary: it is thawed after its successor has lost its power',
     async run(stage) {
       await replaceFrozen(stage)
       await stage.switchOff(stage.spare)
@@ -115,7 +115,7 @@ export const scenes: readonly Scene[] = [
     name: 'promise: the primary loses its power just after the other node has booted',
     async run({ site, active, spare, cut, heal, switchOff, bringBack, switchOffOncePromised, wait }) {
       await switchOff(active)
-      // Otherwise the witness lets the heir go on alone only until the resync begins, and that may be long ago when it ends.
+      // Otherwise the witness lets the successor go on alone only until the resync begins, and that may be long ago when it ends.
       cut(bothWays({ from: active, to: 'w' }))
       await bringBack(active)
       const hasCopy = async () => (await site.pair.lab.sh(spare, 'drbdadm dstate r0')) === 'UpToDate/UpToDate'
@@ -126,7 +126,7 @@ export const scenes: readonly Scene[] = [
     },
   },
   {
-    name: 'activity log: the heir writes alone, loses its power, and boots again',
+    name: 'activity log: the successor writes alone, loses its power, and boots again',
     needsNine: true,
     async run({ site, active, spare, cut, switchOff, untilConfirms, wait }) {
       await wait(0.25)

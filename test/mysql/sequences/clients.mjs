@@ -12,7 +12,7 @@ const say = fact => console.log(JSON.stringify(fact))
 
 let next = 0
 /** For each server ID, the rows that the other server has confirmed, and that nobody has looked for here yet. */
-const unchecked = { 1: new Set(), 2: new Set() }
+const awaited = { 1: new Set(), 2: new Set() }
 
 async function connect(host) {
   const connection = await createConnection({ host, user: 'app', password: 'app-secret', connectTimeout: 1_000 })
@@ -23,7 +23,7 @@ async function connect(host) {
 
 /** A server that confirms a row must have all rows that were confirmed before that row was sent. */
 async function write({ connection, server }, host) {
-  const [id, sentMs, earlier] = [++next, Date.now(), [...unchecked[server]]]
+  const [id, sentMs, earlier] = [++next, Date.now(), [...awaited[server]]]
   let wasKilled = false
   async function kill() {
     const second = await connect(own[server - 1])
@@ -34,11 +34,11 @@ async function write({ connection, server }, host) {
   const timer = hasTimeout ? setTimeout(() => kill().catch(() => undefined), queryTimeoutMs) : undefined
   await connection.query("INSERT INTO app.t VALUES (?, 'x')", [id]).finally(() => clearTimeout(timer))
   say({ id, server, sentMs, atMs: Date.now(), isDirect: host !== service, wasKilled })
-  unchecked[3 - server].add(id)
+  awaited[3 - server].add(id)
   if (earlier.length === 0) return
   const [rows] = await connection.query('SELECT id FROM app.t WHERE id IN (?)', [earlier])
   const found = new Set(rows.map(row => row.id))
-  const lacks = earlier.filter(one => unchecked[server].delete(one) && !found.has(one))
+  const lacks = earlier.filter(one => awaited[server].delete(one) && !found.has(one))
   if (lacks.length > 0) say({ server, lacks })
 }
 

@@ -133,7 +133,7 @@ abstract class Drbd extends Replication {
     const { name } = this.group
     marks.apartSinceMs = copy.link !== undefined || copy.isPrimary ? undefined : (marks.apartSinceMs ?? host.localMs)
     const holder = marks.apartSinceMs === undefined ? undefined : cluster.holderAfter(name, marks.apartSinceMs + 1_000)
-    if (holder !== undefined && !copy.isPartial && !this.mayBeHeir(copy)) marks.isOutdated = true
+    if (holder !== undefined && !copy.isPartial && !this.mayBeSuccessor(copy)) marks.isOutdated = true
     cluster.report(name, 'outdated', marks.isOutdated && !copy.isPartial)
     cluster.report(name, 'noHeir', !this.isInStep(copy) || copy.isPartial || !this.hasThird(copy))
     cluster.report(name, 'noQuorum', this.lacksDiskQuorum(copy))
@@ -145,7 +145,7 @@ abstract class Drbd extends Replication {
     return this.world.files.witness === undefined
   }
 
-  protected mayBeHeir(_copy: Copy): boolean {
+  protected mayBeSuccessor(_copy: Copy): boolean {
     return false
   }
 
@@ -219,7 +219,7 @@ export class DrbdWithQuorum extends Drbd {
     return !this.marksOf(copy).hasDiskQuorum && !this.marksOf(copy).isForced
   }
 
-  protected override mayBeHeir(copy: Copy): boolean {
+  protected override mayBeSuccessor(copy: Copy): boolean {
     return this.marksOf(copy).hasDiskQuorum && !clusterOn(copy.host).writesAlone(this.other(copy).host.node)
   }
 

@@ -19,11 +19,11 @@ const onlyWithPrimary = ' (only while the primary runs, because this can delete 
 export function toRun(purpose: string, login: Login, node: string, flavour: Flavour, ...sql: readonly string[]): Step {
   const { place, socket, user = 'tandem', node: self = node, addresses, tls } = login
   const far = self === node ? undefined : addresses?.get(node)
-  const unchecked = flavour === 'MariaDB' && tls?.ca === undefined ? ['--skip-ssl-verify-server-cert'] : []
+  const skipVerify = flavour === 'MariaDB' && tls?.ca === undefined ? ['--skip-ssl-verify-server-cert'] : []
   const words = [
     flavour === 'MariaDB' ? 'mariadb' : 'mysql',
     ...(place?.startsWith('/') ? [`--defaults-extra-file=${place}`] : ['-u', user, '-p']),
-    ...(far ? ['-h', far.host, '-P', String(far.port), ...unchecked] : socket === undefined ? [] : ['-S', socket]),
+    ...(far ? ['-h', far.host, '-P', String(far.port), ...skipVerify] : socket === undefined ? [] : ['-S', socket]),
     ...['-e', sql.join('; ')],
   ]
   const caveat = deletesRelayLog[flavour].test(sql.join('; ')) ? onlyWithPrimary : ''
