@@ -1,5 +1,5 @@
 /** Finds advice whose commands are only in its sentence, where the page and programs cannot get at them. */
-import type { Step } from '../src/common/advice.ts'
+import type { AdviceStep } from '../src/common/advice.ts'
 
 const programs = 'tandem|systemctl|journalctl|drbdadm|nft|tcpdump|modprobe|apt|apt-get|dnf|ip|ss|sysctl|chmod|rm|mv'
 
@@ -9,7 +9,7 @@ export const commandIn = new RegExp(`(?:: |\\(|type ")(?:${programs}) |\\btype(?
 /** Each `fix` in a status, or in any part of one, that has more commands than its field `commands`. */
 export function untoldCommands(value: unknown): readonly string[] {
   if (typeof value !== 'object' || value === null) return []
-  const { fix = '', commands = [] } = value as { readonly fix?: string; readonly commands?: readonly Step[] }
+  const { fix = '', commands = [] } = value as { readonly fix?: string; readonly commands?: readonly AdviceStep[] }
   const rest = commands.reduce((text, { command }) => (command ? text.replaceAll(command, ' ') : text), fix)
   return [...(rest.search(commandIn) >= 0 ? [fix] : []), ...Object.values(value).flatMap(untoldCommands)]
 }

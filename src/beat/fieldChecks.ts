@@ -31,12 +31,12 @@ import { mostRecords } from '../membership/records.ts'
 import { isFenceTurn, isPeerRequest } from '../membership/report.ts'
 import type { WireReport } from './lines.ts'
 
-export type Check = (value: unknown) => boolean
-export type FieldChecks<Shape> = { readonly [Field in keyof Shape]-?: Check }
+export type FieldCheck = (value: unknown) => boolean
+export type FieldChecks<Shape> = { readonly [Field in keyof Shape]-?: FieldCheck }
 export type JsonObject = Readonly<Record<string, unknown>>
 
 /** The first field that fails its check, as text for the log; undefined: all pass. */
-export function wrongField(checks: Readonly<Record<string, Check>>, object: JsonObject, where: string) {
+export function wrongField(checks: Readonly<Record<string, FieldCheck>>, object: JsonObject, where: string) {
   for (const name in checks) {
     if (checks[name]!(object[name])) continue
     if (name === 'keys') return `${where}: keys cannot be read` // never print a part of a key
@@ -47,39 +47,39 @@ export function wrongField(checks: Readonly<Record<string, Check>>, object: Json
 
 export const isObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
-export const isText: Check = value => typeof value === 'string' && value !== ''
+export const isText: FieldCheck = value => typeof value === 'string' && value !== ''
 /** Text that is shown to operators. */
-export const isMessage: Check = value =>
+export const isMessage: FieldCheck = value =>
   typeof value === 'string' && value !== '' && value.length <= 2_000 && isPrintable(value)
-export const isBoolean: Check = value => typeof value === 'boolean'
-export const isNumber: Check = value => typeof value === 'number' && Number.isFinite(value)
-export const isPositive: Check = value => isNumber(value) && (value as number) > 0
+export const isBoolean: FieldCheck = value => typeof value === 'boolean'
+export const isNumber: FieldCheck = value => typeof value === 'number' && Number.isFinite(value)
+export const isPositive: FieldCheck = value => isNumber(value) && (value as number) > 0
 export const isWhole =
-  (highest: number): Check =>
+  (highest: number): FieldCheck =>
   value =>
     Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= highest
 export const isOneOf =
-  (known: readonly unknown[]): Check =>
+  (known: readonly unknown[]): FieldCheck =>
   value =>
     known.includes(value)
 export const isList =
-  (check: Check, most: number): Check =>
+  (check: FieldCheck, most: number): FieldCheck =>
   value =>
     Array.isArray(value) && value.length <= most && value.every(check)
 export const hasFields =
-  <Shape>(checks: FieldChecks<Shape>): Check =>
+  <Shape>(checks: FieldChecks<Shape>): FieldCheck =>
   value =>
     isObject(value) && wrongField(checks, value, '') === undefined
 export const isMissingOr =
-  (check: Check): Check =>
+  (check: FieldCheck): FieldCheck =>
   value =>
     value === undefined || check(value)
 
 /** Every release sends the first `required` flags. After an upgrade, the other process of this node may lack the later ones. */
-const areFlags = <Name extends string>(names: readonly Name[], required: number): Readonly<Record<Name, Check>> =>
+const areFlags = <Name extends string>(names: readonly Name[], required: number): Readonly<Record<Name, FieldCheck>> =>
   Object.fromEntries(names.map((name, at) => [name, at < required ? isBoolean : isMissingOr(isBoolean)])) as Record<
     Name,
-    Check
+    FieldCheck
   >
 
 /**

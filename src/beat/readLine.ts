@@ -8,7 +8,7 @@ import type { Link } from '../config/settings.ts'
 import type { LeaseTerms } from '../membership/beatState.ts'
 import type { Hearing, PathStats, PeerHearing, PeerStats } from '../membership/beatStats.ts'
 import {
-  type Check,
+  type FieldCheck,
   type FieldChecks,
   hasFields,
   isBoolean,
@@ -142,14 +142,14 @@ export function readFromBeat(value: unknown): FromBeat | { readonly problem: str
 }
 
 /** Checks a time in milliseconds since the host started. The upper limit equals thousands of years. */
-const isInstant: Check = value => isNumber(value) && (value as number) >= 0 && (value as number) < 2 ** 48
-const isBoot: Check = value => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)
-const isPid: Check = value => isWhole(2 ** 22)(value) && value !== 0
+const isInstant: FieldCheck = value => isNumber(value) && (value as number) >= 0 && (value as number) < 2 ** 48
+const isBoot: FieldCheck = value => typeof value === 'string' && /^[0-9a-f]{32}$/.test(value)
+const isPid: FieldCheck = value => isWhole(2 ** 22)(value) && value !== 0
 const isNullOr =
-  (check: Check): Check =>
+  (check: FieldCheck): FieldCheck =>
   value =>
     value === null || check(value)
-const areCounts: Check = value => isObject(value) && Object.values(value).every(isCounter)
+const areCounts: FieldCheck = value => isObject(value) && Object.values(value).every(isCounter)
 
 const heardChecks: FieldChecks<WireHeard> = {
   from: isText,

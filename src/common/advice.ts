@@ -1,6 +1,6 @@
 /** Advice as data. The sentence that people read is made from the steps, so the page and programs need not parse it. */
 
-export interface Step {
+export interface AdviceStep {
   /** What to do, or the words before the command. Empty: the command of the step before, on another node. */
   readonly text: string
   /** A line for a shell. */
@@ -11,22 +11,22 @@ export interface Step {
 
 export interface Advised {
   readonly fix: string
-  readonly commands: readonly Step[]
+  readonly commands: readonly AdviceStep[]
 }
 
 /** @param purpose such as `to copy its data`. */
-export const toType = (purpose: string, command: string, on?: string): Step => ({
+export const toType = (purpose: string, command: string, on?: string): AdviceStep => ({
   text: `${purpose}${purpose.endsWith('then') ? '' : ','} type${on === undefined ? '' : ` on ${on}`}`,
   command,
   ...(on !== undefined && { on }),
 })
 
 /** One command for several nodes. The sentence has it once. */
-export const onEach = (text: string, command: string, nodes: readonly string[]): readonly Step[] =>
+export const onEach = (text: string, command: string, nodes: readonly string[]): readonly AdviceStep[] =>
   nodes.map((on, at) => ({ text: at === 0 ? text : '', command, on }))
 
 /** The fields `fix` and `commands` of a problem. A string is a step without a command. */
-export function advise(...steps: readonly (Step | string)[]): Advised {
+export function advise(...steps: readonly (AdviceStep | string)[]): Advised {
   const commands = steps.map(step => (typeof step === 'string' ? { text: step } : step))
   const said = commands.filter(({ text }) => text !== '')
   const fix = said.map(({ text, command }) => (command === undefined ? text : `${text}: ${command}`)).join('; ')
@@ -36,20 +36,20 @@ export function advise(...steps: readonly (Step | string)[]): Advised {
 /** Advice that is one command, without a reason. */
 export const justType = (command: string): Advised => advise({ text: 'type', command })
 
-export interface Typed {
+export interface TypedCommand {
   readonly command: string
   readonly nodes: readonly string[]
 }
 
 /** A command for `adviseIn`. @param nodes where to type it; none: on the node that gives the advice. */
-export const typed = (command: string, ...nodes: readonly string[]): Typed => ({ command, nodes })
+export const typed = (command: string, ...nodes: readonly string[]): TypedCommand => ({ command, nodes })
 
 /**
  * Like `advise`, for a sentence that goes on after a command: adviseIn`type ${typed('tandem check')}, and correct what it shows`.
  * A part may be other advice.
  */
-export function adviseIn(words: TemplateStringsArray, ...parts: readonly (string | Typed | Advised)[]): Advised {
-  const commands: Step[] = []
+export function adviseIn(words: TemplateStringsArray, ...parts: readonly (string | TypedCommand | Advised)[]): Advised {
+  const commands: AdviceStep[] = []
   let [fix, open] = ['', '']
   /** The words since the last command, without the punctuation that joins them to their neighbours. */
   function take(more = ''): string {
@@ -82,5 +82,5 @@ export const withFix = ({ text, fix }: { readonly text: string; readonly fix?: s
 export const endingWith = (
   text: string,
   advice?: Advised,
-): { readonly text: string; readonly commands?: readonly Step[] } =>
+): { readonly text: string; readonly commands?: readonly AdviceStep[] } =>
   advice === undefined ? { text } : { text: withFix({ text, ...advice }), commands: advice.commands }

@@ -40,7 +40,7 @@ export interface Model {
   readonly watchdog?: true
   readonly groups: readonly ModelGroup[]
   /** The state of the running cluster. Missing: all nodes are up, and each group runs on its home. */
-  readonly present?: Present
+  readonly present?: PresentState
 }
 
 /** A duration, and whether a daemon has measured it. If not, it is an assumption. */
@@ -120,7 +120,7 @@ export function resourceIn(one: ModelResource): Resource {
 export const isCheck = ({ recoverMs }: ModelResource): boolean => recoverMs !== undefined
 
 /** The state of the running cluster, as one node sees it. Nodes and groups without an entry are well, and on their home. */
-export interface Present {
+export interface PresentState {
   readonly seenBy: string
   /** Nodes that do not answer, and nodes that were shut down in order. */
   readonly dead: readonly string[]

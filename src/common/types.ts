@@ -1,5 +1,5 @@
 /** The types that all parts share. */
-import type { Step } from './advice.ts'
+import type { AdviceStep } from './advice.ts'
 import type { Reason } from './reasons.ts'
 
 declare const brand: unique symbol
@@ -477,13 +477,13 @@ export interface Job {
 }
 
 /** What a probe (a check whether a resource runs) has found. `unknown` counts as running wherever that is safer. */
-export type Status = 'running' | 'stopped' | 'unknown'
+export type ProbeStatus = 'running' | 'stopped' | 'unknown'
 
 export type Outcome =
   | {
       readonly ok: true
       /** For a probe: one status per resource. */
-      readonly statuses?: readonly Status[]
+      readonly statuses?: readonly ProbeStatus[]
       /** For a stop: how long it waited for the service to finish its work. A node that is cut off does not wait for that. */
       readonly drainMs?: number
     }
@@ -492,7 +492,7 @@ export type Outcome =
       /** One line: the resource and what it printed. */
       readonly why: string
       /** The steps of the advice in `why`. The core and the state file keep only `why`. */
-      readonly commands?: readonly Step[]
+      readonly commands?: readonly AdviceStep[]
       /** Since its boot, this node has neither started the resource nor seen it run. A start that the agent has refused is none. */
       readonly isUnstarted?: true
       /** A start was given up because tandemd is being stopped. The resource has not failed, but a part of it may run. */

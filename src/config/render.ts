@@ -15,7 +15,7 @@ import { covered } from './secretParts.ts'
 import { linesOf } from './text.ts'
 import { hiderOfFiles } from './writtenSecrets.ts'
 
-export interface Look {
+export interface ProblemStyle {
   readonly format: 'text' | 'json' | 'gcc'
   readonly color: boolean
   /** Printed after the problems. */
@@ -32,7 +32,7 @@ export function exitCodeOf(problems: readonly ConfigProblem[]): 0 | 1 | 6 {
  * Returns the text to print, which ends with a line break. As text or in the format of gcc, it is empty if there is nothing to
  * report.
  */
-export function renderProblems(problems: readonly ConfigProblem[], files: ConfigFiles, look: Look): string {
+export function renderProblems(problems: readonly ConfigProblem[], files: ConfigFiles, look: ProblemStyle): string {
   const notes = look.notes ?? []
   if (look.format === 'json') return jsonText(asJson(problems, notes))
   if (look.format === 'gcc') return [...problems, ...notes].map(gccLine).join('')

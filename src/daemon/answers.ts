@@ -9,7 +9,7 @@ import {
   type Tell,
 } from '../protocol/requests.ts'
 import { ownRound } from '../system/clock.ts'
-import type { Client, Responder } from './control/sockets.ts'
+import type { ClientRole, Responder } from './control/sockets.ts'
 import type { Daemon, Feature } from './feature.ts'
 import { type Present, warningsAgeMs } from './present.ts'
 import type { Reloader } from './reloader.ts'
@@ -47,7 +47,7 @@ export function responder(
   const answers: RequestHandlers = Object.assign({}, own, ...features.map(feature => feature.answers))
 
   /** Only root may name a group by a secret. For a reader, the answer would tell whether a guess is right. */
-  function withShownGroup(request: ControlRequest, client: Client): ControlRequest {
+  function withShownGroup(request: ControlRequest, client: ClientRole): ControlRequest {
     const { groups } = present.settings
     const named = <T extends { readonly group?: string }>(about: T): T => {
       const known = client === 'root' ? groups : groups.map(one => shownGroup(one, hide()))

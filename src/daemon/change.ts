@@ -19,7 +19,7 @@ import {
 import { continuedLines, runningGroups, serviceOnOtherStorage, trialsOf } from '../core/newLines.ts'
 import { restoreScripts } from '../files/change.ts'
 import type { OpenTrial } from '../files/openTrial.ts'
-import type { Outcome, TrialResult } from '../protocol/requests.ts'
+import type { Ending, TrialResult } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
@@ -49,9 +49,9 @@ export interface Handover extends InForce {
   readonly user?: string | undefined
 }
 
-export type Judged = Outcome & TrialResult
+export type Judged = Ending & TrialResult
 
-export interface Surroundings extends Pick<Startup, 'dirs' | 'journal' | 'stateFile'> {
+export interface ChangeTools extends Pick<Startup, 'dirs' | 'journal' | 'stateFile'> {
   readonly present: Present
   /** Ends the present node, and starts the next one. */
   replace(handover: Handover): void
@@ -61,7 +61,7 @@ export interface Surroundings extends Pick<Startup, 'dirs' | 'journal' | 'stateF
   isApplying(): boolean
 }
 
-export interface Change {
+export interface PendingChange {
   /** That of the `tandem push` to which it belongs. */
   readonly id: string | undefined
   readonly node: Node
@@ -144,9 +144,9 @@ export function openTrialOf(
 }
 
 export function startChange(
-  { dirs, journal, stateFile, present, replace, endTrial, isApplying }: Surroundings,
-  { id, waysBack, lines }: Pick<Change, 'id' | 'waysBack'> & { readonly lines: readonly NewLine[] },
-): Change {
+  { dirs, journal, stateFile, present, replace, endTrial, isApplying }: ChangeTools,
+  { id, waysBack, lines }: Pick<PendingChange, 'id' | 'waysBack'> & { readonly lines: readonly NewLine[] },
+): PendingChange {
   const node = present.node!
   const isReplaced = (one = node): boolean => present.node !== one || present.isEnding === true
   const running = runTrial(node, lines, isReplaced)

@@ -21,7 +21,7 @@ import { heldGroups, keepHeldFile } from './host/held.ts'
 import { type LostLease, leaseLine, memoryTeller, raisePriority, whyNoExactLease } from './host/leaseInUse.ts'
 import { version } from './host/options.ts'
 import { keepRespawning } from './host/respawn.ts'
-import { dropInFolder, hangLimitMs, orderAtShutdown, type Service } from './host/service.ts'
+import { dropInFolder, hangLimitMs, orderAtShutdown, type ServiceNotifier } from './host/service.ts'
 import { startNode } from './node.ts'
 import type { NodeOptions } from './nodeParts.ts'
 import { daemonOf, type Present } from './present.ts'
@@ -36,7 +36,7 @@ import { newGroupHistory } from './status/groupHistory.ts'
 /** How long the end of tandemd waits for a slow disk. */
 const copyLimitMs = 2_000
 
-export interface Manager {
+export interface RunningManager {
   start(): void
   reload(): void
   /** Stops the groups of this node, tells the peers, and exits. */
@@ -47,9 +47,9 @@ export interface Manager {
 
 export async function openManager(
   startup: Startup,
-  service: Service,
+  service: ServiceNotifier,
   openFeatures: (daemon: Daemon) => Promise<readonly Feature[]>,
-): Promise<Manager> {
+): Promise<RunningManager> {
   const { dirs, journal, secrets, stateFile, first, initial, copy } = startup
   const present: Present = { settings: initial.settings, notInForce: startup.notInForce }
   const inform = (text: string): void => journal.say('info', text)

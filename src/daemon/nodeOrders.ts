@@ -3,7 +3,7 @@ import type { GroupName, NodeId } from '../common/types.ts'
 import type { Order } from '../core/events.ts'
 import type { Tell } from '../protocol/requests.ts'
 import { nowMs } from '../system/clock.ts'
-import type { Result } from './control/orders.ts'
+import type { OrderResult } from './control/orders.ts'
 import {
   arrivalsOf,
   groupsArriving,
@@ -17,11 +17,11 @@ import type { NodeParts } from './nodeParts.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
 
 export interface NodeOrders {
-  order(order: Order, wait: boolean, timeoutMs: number, tell: Tell): Promise<Result>
+  order(order: Order, wait: boolean, timeoutMs: number, tell: Tell): Promise<OrderResult>
   /** Describes what the order would do now, without carrying it out. */
-  plan(order: Order): Result
+  plan(order: Order): OrderResult
   /** Like `plan`, and also looks for what would keep a file system from being unmounted (`--dry-run`). */
-  dryRun(order: Order, tell: Tell): Promise<Result>
+  dryRun(order: Order, tell: Tell): Promise<OrderResult>
 }
 
 export function nodeOrders({ core, resources, questions, orders }: NodeParts, checks: PeriodicChecks): NodeOrders {
@@ -47,8 +47,8 @@ export function nodeOrders({ core, resources, questions, orders }: NodeParts, ch
     orders.answered(id, { ok: false, why })
   }
 
-  const wouldBeRefused = (why: string): Result => ({ code: 4, text: `would be refused: ${why}`, moved: [] })
-  function plan(order: Order): Result {
+  const wouldBeRefused = (why: string): OrderResult => ({ code: 4, text: `would be refused: ${why}`, moved: [] })
+  function plan(order: Order): OrderResult {
     const why = refusal(order)
     return why === undefined ? planOf(state(), order, nowMs()) : wouldBeRefused(why)
   }

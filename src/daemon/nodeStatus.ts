@@ -8,7 +8,7 @@ import { watchdogProblems } from './heartbeat/linkStatus.ts'
 import { version } from './host/options.ts'
 import { deviceFinder, serviceAddresses } from './network/interfaces.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
-import type { CheckResult } from './resources/checks.ts'
+import type { CheckState } from './resources/checks.ts'
 import { stepsIn } from './resources/failureAdvice.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
 import { cableProblems } from './status/cables.ts'
@@ -76,7 +76,7 @@ export function nodeStatus(
   return hooks.reduce((soFar, one) => one.status?.(soFar) ?? soFar, own)
 }
 
-const checkStatus = ({ resource, check, passes, why }: CheckResult): CheckStatus => ({
+const checkStatus = ({ resource, check, passes, why }: CheckState): CheckStatus => ({
   resource,
   check,
   ...(passes !== undefined && { passes }),

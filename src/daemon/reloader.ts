@@ -14,9 +14,9 @@ import { stopsToSave } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
 import { changedFilesProblem, oldFilesProblem, problemLine, type ReadFiles } from '../files/configuration.ts'
 import type { OpenTrial } from '../files/openTrial.ts'
-import type { ControlRequest, Outcome } from '../protocol/requests.ts'
+import type { ControlRequest, Ending } from '../protocol/requests.ts'
 import { pause } from '../system/clock.ts'
-import { type Change, type InForce, type Judged, openTrialOf, type Surroundings, startChange } from './change.ts'
+import { type ChangeTools, type InForce, type Judged, openTrialOf, type PendingChange, startChange } from './change.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'
 import { warningsOf } from './reload/fileWarnings.ts'
@@ -38,7 +38,7 @@ export interface Reloader {
   /** The result of the reload with that id, after the other nodes have reloaded too. */
   resultOf(id: string): Promise<Judged>
   /** Returns to the settings before the reload with that id, because the change has failed on another node. */
-  undo(id: string, why: string): Promise<Outcome>
+  undo(id: string, why: string): Promise<Ending>
   /** What a reload would do, with the files in that folder or in the usual one. Changes nothing. */
   plan(folder?: string): Promise<Reloaded & { readonly plan: readonly string[] }>
   /**
@@ -63,13 +63,13 @@ const underWayText = 'another reload is under way; when it is over, type "tandem
 export function newReloader(
   startup: Startup,
   present: Present,
-  manager: Pick<Surroundings, 'replace' | 'endTrial'>,
+  manager: Pick<ChangeTools, 'replace' | 'endTrial'>,
 ): Reloader {
   const { journal, stateFile, read } = startup
   let isApplying = false
   /** The reloads read the files one after the other, so that the last one has the newest files. */
   let reading: Promise<unknown> = Promise.resolve()
-  let last: Change | undefined
+  let last: PendingChange | undefined
   /** The notices of peers that call for nothing more. One that came before a reload is about an earlier attempt. */
   let settledNotices: readonly string[] = []
   /** The peer after which this node has gone back, and from which lines. */
@@ -77,7 +77,7 @@ export function newReloader(
 
   const surroundings = { ...startup, ...manager, present, isApplying: () => isApplying }
   const sleep = (ms: number): Promise<void> => pause(present.node!.clock, ms)
-  const inForce = (): Change | undefined => (last?.node === present.node ? last : undefined)
+  const inForce = (): PendingChange | undefined => (last?.node === present.node ? last : undefined)
   const inform = (text: string): void => journal.say('info', text)
   const isReloading = (): boolean =>
     isApplying || last?.trial().phase === 'going-back' || inForce()?.trial().phase === 'trying'
@@ -97,7 +97,7 @@ export function newReloader(
   }
 
   /** What speaks against settings that have no errors, as far as this node can tell without touching anything. */
-  async function whyNotEvenTried(node: Node, next: Settings, isStrict: boolean): Promise<Outcome | undefined> {
+  async function whyNotEvenTried(node: Node, next: Settings, isStrict: boolean): Promise<Ending | undefined> {
     const was = present.settings
     const hasOtherChanges = was.configDigest !== next.configDigest || connectionChanges(was, next).length > 0
     const why =
@@ -122,7 +122,7 @@ export function newReloader(
     const found = await mine
     if (found === undefined || isReloading()) return refusal(4, underWayText)
     const problems = 'failure' in found ? [] : found.problems
-    const refuse = ({ code, text }: Outcome) => refusal(code, `${text}; the old settings stay`, problems)
+    const refuse = ({ code, text }: Ending) => refusal(code, `${text}; the old settings stay`, problems)
     if (present.isEnding) return ending()
     if ('failure' in found) return refuse({ code: 1, text: found.failure })
     const [was, next] = [present.settings, found.settings]
@@ -146,7 +146,7 @@ export function newReloader(
     isStrict: boolean,
     { assumesStopped, id, user }: ReloadRequest,
     tell: (text: string) => void,
-  ): Promise<Change | Outcome | undefined> {
+  ): Promise<PendingChange | Ending | undefined> {
     const old = present.node!
     const against = await whyNotEvenTried(old, next, isStrict)
     if (against !== undefined) return against
@@ -234,7 +234,7 @@ export function newReloader(
   const resultOf = async (id: string): Promise<Judged> =>
     last?.id === id ? last.answer(true) : { code: 0, text: 'reloaded' }
 
-  async function undo(id: string, why: string): Promise<Outcome> {
+  async function undo(id: string, why: string): Promise<Ending> {
     const result = last?.id === id ? await last.takeBack(why) : undefined
     return result === undefined || result.isTakenBack ? { code: 0, text: '' } : result
   }
@@ -260,7 +260,7 @@ export function newReloader(
   }
 
   /** What a reload finds only on its way. */
-  function laterRefusal(c: Cluster, next: Settings): Outcome | undefined {
+  function laterRefusal(c: Cluster, next: Settings): Ending | undefined {
     if (isReloading() && !onlyWatches()) return { code: 4, text: underWayText }
     if (c.disk.writable || underNewNames(c, next) === undefined) return undefined
     return { code: 4, text: 'the state folder cannot be written, so a renamed group could not be kept from starting' }

@@ -23,7 +23,7 @@ export interface Digests {
   readonly groupsDigest: number
 }
 
-export interface Change {
+export interface FileChange {
   /** Differs each time the command is typed. A node refuses the steps of any other command. */
   readonly id: string
   /** The command without options, such as `node add gamma`. */
@@ -60,12 +60,12 @@ const StoredChange = v.looseObject({
 
 const fileName = 'change.json'
 
-export function readChange(stateDir: string, say: Say): Change | undefined {
+export function readChange(stateDir: string, say: Say): FileChange | undefined {
   const loss = 'this node no longer knows which change is unfinished, until its command is typed again'
   return readStoredNow(join(stateDir, fileName), StoredChange, loss, say)
 }
 
-export const saveChange = (stateDir: string, change: Change): Promise<void> =>
+export const saveChange = (stateDir: string, change: FileChange): Promise<void> =>
   textFiles(stateDir).write(fileName, JSON.stringify(change))
 
 export function removeChange(stateDir: string): void {
@@ -103,7 +103,7 @@ export interface ChangeFacts {
 }
 
 /** What `tandem status` says about the change. */
-export function changeProblem(change: Change, facts: ChangeFacts): StatusProblem {
+export function changeProblem(change: FileChange, facts: ChangeFacts): StatusProblem {
   const state = change.key === undefined ? filesState(change, facts) : keyState(change.key, facts)
   const [words, ...command] = change.advice.split(': ')
   return {
@@ -118,7 +118,7 @@ export function changeProblem(change: Change, facts: ChangeFacts): StatusProblem
   }
 }
 
-function filesState({ name, wanted, prepared, node }: Change, { self, inUse, peers }: ChangeFacts): string {
+function filesState({ name, wanted, prepared, node }: FileChange, { self, inUse, peers }: ChangeFacts): string {
   const hasFiles = wanted !== undefined && Object.keys(wanted).every(file => inUse[file] === wanted[file])
   // A replacement may need no new files here. It has happened when the new machine is heard.
   const awaitsMachine = name.startsWith('node replace') && node !== self && !peers.has(node!)

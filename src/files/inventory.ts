@@ -227,10 +227,10 @@ export interface NodeInventory {
   readonly inventory: Inventory
 }
 
-export type Difference = Advised & { readonly text: string }
+export type HostDifference = Advised & { readonly text: string }
 
 /** What would be different after a move. Nothing can be said while the nodes sign with different keys. */
-export function differencesOf(first: NodeInventory, second: NodeInventory): readonly Difference[] {
+export function differencesOf(first: NodeInventory, second: NodeInventory): readonly HostDifference[] {
   const key = first.inventory.get('key')
   if (key === undefined || key === unreadable || key !== second.inventory.get('key')) return []
   const items = [...new Set([...first.inventory.keys(), ...second.inventory.keys()])].sort()

@@ -11,7 +11,7 @@ import { type Hide, hiddenIn, hideNothing } from '../config/hider.ts'
 import { type HistoryRecord, matches, parseRecord, type RecordQuery } from '../protocol/record.ts'
 import { nowMs, withTimeLimit } from '../system/clock.ts'
 
-export interface Records {
+export interface RecordStore {
   /** Queues a record for writing. Never throws and never waits. */
   add(record: HistoryRecord): void
   /** Finds records, including those that are not written yet. Rejects if the files cannot be read in time. */
@@ -45,7 +45,7 @@ const hangsAfterMs = 1_000
 const hangs = 'the disk does not answer'
 
 /** Opens the history. Never rejects: if the folder cannot be written, the records stay in memory. */
-export async function openRecords(stateDir: string, options: RecordsOptions = {}): Promise<Records> {
+export async function openRecords(stateDir: string, options: RecordsOptions = {}): Promise<RecordStore> {
   const { maxBytes = 1024 * 1024, delayMs = 20, tell = () => undefined, hide = () => hideNothing } = options
   const files = recordPaths(stateDir)
   const waiting: HistoryRecord[] = []

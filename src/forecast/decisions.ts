@@ -5,9 +5,9 @@ import type { Move, Note } from '../core/note.ts'
 import { goes, textOf } from '../core/noteText.ts'
 import { obstacles, obstacleText } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
-import type { Decision } from './types.ts'
+import type { TimelineLine } from './types.ts'
 
-export type Line = Omit<Decision, 'atMs'>
+export type DecisionLine = Omit<TimelineLine, 'atMs'>
 
 /** A title and a reason. Without a reason, the line of the log is used. */
 type Words = readonly [title: string, reason?: string]
@@ -17,8 +17,8 @@ export const movesOf = (note: Note): readonly Move[] =>
   note.code === 'ordered' ? note.moves : note.code === 'assigned' && note.mintedHere ? [note] : []
 
 /** The lines for one note of `node`. Most notes have none, because they are details or repeat what another node has decided. */
-export function linesOf(node: string, note: Note): readonly Line[] {
-  const moves = movesOf(note).map(({ group, was, now }): Line => {
+export function linesOf(node: string, note: Note): readonly DecisionLine[] {
+  const moves = movesOf(note).map(({ group, was, now }): DecisionLine => {
     const [title, reason] = [`${group} ${goes(was, now)} ${now.owner}`, becauseOf(now.because, now.owner, was.owner)]
     return { node, code: 'assigned', level: 'info', title, reason, group, rule: ruleOf(now.because) }
   })
@@ -26,7 +26,7 @@ export function linesOf(node: string, note: Note): readonly Line[] {
   if (words === undefined) return moves
   const { level, text } = textOf(note)
   const group = 'group' in note ? note.group : 'job' in note ? note.job.group : undefined
-  const line: Line = {
+  const line: DecisionLine = {
     node,
     code: note.code,
     level: level === 'ERROR' || level === 'CRIT' ? 'error' : level === 'WARN' ? 'warning' : 'info',
@@ -92,7 +92,7 @@ function wordsOf(node: string, note: Note): Words | undefined {
 const passing: readonly string[] = ['asking', 'not-fenced']
 
 /** One line for each group of a dead node that this node may run, but must not take over now. `key` names the group and the cause. */
-export function waitsOf(c: Cluster): readonly { readonly key: string; readonly line: Line }[] {
+export function waitsOf(c: Cluster): readonly { readonly key: string; readonly line: DecisionLine }[] {
   const node = c.config.self
   return c.config.groups.flatMap(group => {
     const { owner } = c.groups.get(group.name)!.assignment
@@ -100,7 +100,7 @@ export function waitsOf(c: Cluster): readonly { readonly key: string; readonly l
     const obstacle = obstacles(c, group).find(({ passes, code }) => !passes && !passing.includes(code))
     if (obstacle === undefined) return []
     const [title, reason] = [`${node} does not take ${group.name} over`, obstacleText(c, group, obstacle)]
-    const line: Line = { node, code: 'waits', level: 'warning', title, reason, group: group.name }
+    const line: DecisionLine = { node, code: 'waits', level: 'warning', title, reason, group: group.name }
     return { key: `${node} ${group.name} ${obstacle.code}`, line }
   })
 }

@@ -1,9 +1,9 @@
 /** Watches the world of a forecast, and records its frames, decisions and heartbeats. */
 import type { Move, Note } from '../core/note.ts'
-import { type Line, linesOf, movesOf, waitsOf } from './decisions.ts'
+import { type DecisionLine, linesOf, movesOf, waitsOf } from './decisions.ts'
 import { frameOf } from './frames.ts'
 import type { Host } from './hosts/types.ts'
-import type { Decision, Frame, Heartbeat } from './types.ts'
+import type { Frame, Heartbeat, TimelineLine } from './types.ts'
 import type { ForecastWorld, Watcher } from './world.ts'
 
 /** A quorum must be this late before "too few nodes call it dead" is worth a line: the votes of the others are on their way. */
@@ -11,7 +11,7 @@ const votesMs = 100
 
 export class Recording implements Watcher {
   readonly frames: Frame[] = []
-  readonly decisions: Decision[] = []
+  readonly decisions: TimelineLine[] = []
   readonly heartbeats: Heartbeat[] = []
   readonly moves: (Move & { readonly atMs: number })[] = []
   /** The time of the last frame or decision. */
@@ -58,7 +58,7 @@ export class Recording implements Watcher {
     this.heartbeats.push({ atMs: this.nowMs, from, heardBy: hosts.filter(hears).map(({ node }) => node) })
   }
 
-  add(line: Line): void {
+  add(line: DecisionLine): void {
     this.lastMs = this.nowMs
     this.decisions.push({ atMs: this.nowMs, ...line })
   }

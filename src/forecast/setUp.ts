@@ -1,5 +1,5 @@
 /** Brings a simulated cluster into the state of the model: all is well, or the present state of the running cluster. */
-import { isCheck, type Model, type Present, type PresentGroup } from '../common/model.ts'
+import { isCheck, type Model, type PresentGroup, type PresentState } from '../common/model.ts'
 import type { GroupName, NodeId } from '../common/types.ts'
 import type { GroupFailures } from '../core/events.ts'
 import { nothingSaved } from '../core/state.ts'
@@ -34,7 +34,7 @@ export function setUp(model: Model): ForecastWorld {
 }
 
 /** Lets each group run on its present node before the managers start. They adopt it there, and read the failures from disk. */
-function fillDisks(world: ForecastWorld, { groups, standby }: Present): void {
+function fillDisks(world: ForecastWorld, { groups, standby }: PresentState): void {
   for (const host of world.hosts) {
     const failures = new Map<GroupName, GroupFailures>()
     for (const { name, owner, runs, failedOn, blockedOn, outdatedOn, unreadyOn } of groups) {
@@ -67,7 +67,7 @@ function sicken(world: ForecastWorld, { name, sickOn = [] }: PresentGroup): void
   }
 }
 
-function giveOrders(world: ForecastWorld, { groups, disarmedMs }: Present): void {
+function giveOrders(world: ForecastWorld, { groups, disarmedMs }: PresentState): void {
   const { model } = world
   const leadMs = settleMs(model)
   const typist = world.hosts.filter(({ node }) => node !== model.witness).slice(0, 1)
@@ -81,7 +81,7 @@ function giveOrders(world: ForecastWorld, { groups, disarmedMs }: Present): void
   if (disarmedMs) order(typist, { verb: 'disarm', forMs: disarmedMs + leadMs })
 }
 
-function breakParts(world: ForecastWorld, present: Present): void {
+function breakParts(world: ForecastWorld, present: PresentState): void {
   const { model, wiring } = world
   for (const node of present.shutDown) perform(world, { verb: 'shutdown', node })
   for (const node of present.dead) perform(world, { verb: 'off', node })

@@ -119,7 +119,7 @@ export interface FencingFrame {
 }
 
 /** One line of the time line: an action, or what a node found or decided. */
-export interface Decision {
+export interface TimelineLine {
   readonly atMs: number
   /** Missing for an action. */
   readonly node?: string
@@ -173,7 +173,7 @@ export interface Forecast {
   readonly endMs: number
   /** The first frame shows the state before any action. An action at time 0 adds a second frame with that time. */
   readonly frames: readonly Frame[]
-  readonly decisions: readonly Decision[]
+  readonly decisions: readonly TimelineLine[]
   readonly heartbeats: readonly Heartbeat[]
   readonly answers: readonly ForecastAnswer[]
   /** Sentences that say which times and facts are assumed, and not measured or read from the files. */

@@ -2,7 +2,7 @@
  * The world of a forecast: the simulated hosts and networks of `hosts/`, built from a model. It has the times of the model
  * in place of random ones, and it checks no rules.
  */
-import { type Model, type Present, resourceIn } from '../common/model.ts'
+import { type Model, type PresentState, resourceIn } from '../common/model.ts'
 import type { Group, GroupName, Job, LinkName, NodeId } from '../common/types.ts'
 import type { AskOutcome } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
@@ -110,7 +110,7 @@ export class ForecastWorld extends VirtualTime implements World {
 
   private ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
     const { present } = this.model
-    const has = (flag: keyof NonNullable<Present['rehearsed']>) => present?.rehearsed?.[flag].includes(host.node)
+    const has = (flag: keyof NonNullable<PresentState['rehearsed']>) => present?.rehearsed?.[flag].includes(host.node)
     const isUnknown = present?.seenBy === host.node && !present.rehearsed && present.withoutAddress?.includes(node)
     const isOff = !this.host(node).powered
     const answer = (outcome: AskOutcome): void => {

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { recheck } from './lostChecks.ts'
 import type { NagiosConfig } from './nagiosConfig.ts'
-import { type Job, type Registration, type Result, register } from './querySocket.ts'
+import { type QueryJob, type QueryResult, type Registration, register } from './querySocket.ts'
 
 /** A stop waits this long for a moment without open jobs. A program that is used all the time has no such moment. */
 export const stopWithinMs = 10_000
@@ -11,7 +11,7 @@ const lookEveryMs = 500
 const nowS = (): number => Math.floor(Date.now() / 1000)
 
 interface Surroundings {
-  run(job: Job, cancel: AbortSignal): Promise<Result>
+  run(job: QueryJob, cancel: AbortSignal): Promise<QueryResult>
   log(line: string): void
   readonly stop: AbortSignal
 }

@@ -1,7 +1,7 @@
 /** Decides where a job runs: on a worker if one answers, otherwise on this host. A check may run twice; the first result counts. */
 import { randomUUID } from 'node:crypto'
 import { decodeAnswer, encodeJob } from './jobText.ts'
-import type { Job, Result } from './querySocket.ts'
+import type { QueryJob, QueryResult } from './querySocket.ts'
 import { openQueue } from './queue.ts'
 import { runHere } from './runHere.ts'
 
@@ -20,7 +20,7 @@ const repeatWarningMs = 600_000
 
 /** Returns the function that runs a job. That function never rejects. */
 export function dispatcher({ host, port, key, resultQueue, local, stop }: Settings, log: (line: string) => void) {
-  const sent = new Map<string, { program: string; resolve(result: Result): void; alsoRunHere(): void }>()
+  const sent = new Map<string, { program: string; resolve(result: QueryResult): void; alsoRunHere(): void }>()
   const warnedAtMs = new Map<string, number>()
   let problem: string | undefined = 'not connected yet'
   let areBusy = false
@@ -56,7 +56,7 @@ export function dispatcher({ host, port, key, resultQueue, local, stop }: Settin
     },
   })
 
-  return (job: Job, cancel: AbortSignal): Promise<Result> => {
+  return (job: QueryJob, cancel: AbortSignal): Promise<QueryResult> => {
     // A job of Mod-Gearman has no way to write a line break.
     const staysHere = !job.isCheck || ['\n', ...local].some(text => job.command.includes(text))
     if (staysHere || stop.aborted || areBusy || problem !== undefined) return runHere(job, cancel)

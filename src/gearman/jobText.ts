@@ -3,7 +3,7 @@
  * encoded in Base64. Without a key, they are only encoded.
  */
 import { createCipheriv, createDecipheriv } from 'node:crypto'
-import { fieldsOf, type Job, type Result } from './querySocket.ts'
+import { fieldsOf, type QueryJob, type QueryResult } from './querySocket.ts'
 
 const [cipher, keyBytes, blockBytes] = ['aes-256-ecb', 32, 16]
 
@@ -14,7 +14,7 @@ export function keyOf(file: Buffer): Buffer | undefined {
 }
 
 /** Nagios does not tell a worker the host or the service of a check. So `host_name` carries an id, which the result repeats. */
-export function encodeJob(job: Job, id: string, resultQueue: string, key: Buffer | undefined): string {
+export function encodeJob(job: QueryJob, id: string, resultQueue: string, key: Buffer | undefined): string {
   const text = Buffer.from(`type=service
 result_queue=${resultQueue}
 host_name=${id}
@@ -33,7 +33,7 @@ const notStarted = /^\w+: Return code of 12[67] is out of bounds|^\(?Could not s
 
 export interface WorkerAnswer {
   readonly id: string
-  readonly result: Result
+  readonly result: QueryResult
   /** False if the worker lacks the program, or refused the job as too old. */
   readonly hasRun: boolean
 }

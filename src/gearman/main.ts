@@ -9,7 +9,7 @@ import { serve } from './bridge.ts'
 import { dispatcher } from './dispatch.ts'
 import { keyOf } from './jobText.ts'
 import { readNagiosConfig } from './nagiosConfig.ts'
-import { gearmanCommand, type Options } from './options.ts'
+import { type BridgeOptions, gearmanCommand } from './options.ts'
 
 const log = (line: string): void => void process.stderr.write(`tandem-gearman: ${line}\n`)
 
@@ -37,7 +37,7 @@ function notify(message: string): void {
 }
 
 keepOutputWhole()
-const { queue, keyFile, nagiosConfig, local = [] } = gearmanCommand().parse().opts<Options>()
+const { queue, keyFile, nagiosConfig, local = [] } = gearmanCommand().parse().opts<BridgeOptions>()
 const key = keyFile === undefined ? undefined : load('--key-file', keyFile, readKey)
 const nagios = load('--nagios-config', nagiosConfig, readNagiosConfig)
 if (key === undefined) log('checks and results are not encrypted; to encrypt them, add --key-file FILE')

@@ -2,14 +2,14 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import about from '../../package.json' with { type: 'json' }
 
-export interface Options {
+export interface BridgeOptions {
   readonly queue: { readonly host: string; readonly port: number }
   readonly keyFile?: string
   readonly nagiosConfig: string
   readonly local?: readonly string[]
 }
 
-function address(text: string): Options['queue'] {
+function address(text: string): BridgeOptions['queue'] {
   const [, ipv6, name, port = '4730'] = /^(?:\[(.+)\]|([\w.-]+))(?::(\d+))?$/.exec(text) ?? []
   const host = ipv6 ?? name
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)

@@ -4,7 +4,7 @@
  */
 import { createConnection } from 'node:net'
 
-export interface Job {
+export interface QueryJob {
   readonly command: string
   readonly timeoutMs: number
   /** False for a notification, an event handler or another command of Nagios. */
@@ -14,7 +14,7 @@ export interface Job {
 }
 
 /** How a command ended. `waitStatus` is the status of wait(2): the exit code times 256, or the number of a signal. */
-export interface Result {
+export interface QueryResult {
   readonly waitStatus: number
   readonly stdout: string
   readonly stderr: string
@@ -30,7 +30,7 @@ export interface Registration {
 interface Handlers {
   registered(): void
   /** Runs a job. `cancel` is aborted when the result is no longer needed. */
-  run(job: Job, cancel: AbortSignal): Promise<Result>
+  run(job: QueryJob, cancel: AbortSignal): Promise<QueryResult>
   closed(how: { readonly unanswered: number; readonly error: Error | undefined }): void
 }
 
@@ -95,7 +95,7 @@ export function register(socketPath: string, program: string, handlers: Handlers
   }
 }
 
-const resultFields = ({ waitStatus, stdout, stderr, isTimedOut }: Result, startMs: number) => ({
+const resultFields = ({ waitStatus, stdout, stderr, isTimedOut }: QueryResult, startMs: number) => ({
   wait_status: waitStatus,
   start: (startMs / 1000).toFixed(6),
   stop: (Date.now() / 1000).toFixed(6),

@@ -3,7 +3,7 @@ import { constants } from 'node:os'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { signalGroup } from '../system/processes.ts'
 import { startProcess } from '../system/program.ts'
-import { fieldsOf, type Job, mostOutputLength, type Result } from './querySocket.ts'
+import { fieldsOf, mostOutputLength, type QueryJob, type QueryResult } from './querySocket.ts'
 
 /** A program that the command left in the background may keep the output open. Wait this long for the rest of the output. */
 const afterExitMs = 1_000
@@ -11,7 +11,7 @@ const afterExitMs = 1_000
 let lastStart: Promise<void> = Promise.resolve()
 
 /** The time limit starts with the command. At the limit, or on `cancel`, the whole process group is killed. Never rejects. */
-export function runHere(job: Job, cancel: AbortSignal): Promise<Result> {
+export function runHere(job: QueryJob, cancel: AbortSignal): Promise<QueryResult> {
   // `spawn` blocks until the child runs. With one start in each round of the event loop, results still pass during a burst.
   lastStart = lastStart.then(() => nextRound())
   return lastStart
@@ -23,7 +23,7 @@ export function runHere(job: Job, cancel: AbortSignal): Promise<Result> {
     }))
 }
 
-const run = (job: Job, cancel: AbortSignal): Promise<Result> =>
+const run = (job: QueryJob, cancel: AbortSignal): Promise<QueryResult> =>
   new Promise((resolve, reject) => {
     cancel.throwIfAborted()
     const env = { ...process.env, ...fieldsOf(job.environment.split('\n')) }

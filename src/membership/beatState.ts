@@ -281,7 +281,7 @@ export const newBeat: BeatState = {
 }
 
 /** What `beatStep` works on while it handles one event: a writable copy of the state, and the effects collected so far. */
-export interface Step {
+export interface BeatStep {
   readonly state: { -readonly [Key in keyof BeatState]: BeatState[Key] }
   readonly config: BeatConfig
   readonly effects: BeatEffect[]
@@ -294,14 +294,14 @@ export const reportsOf = ({ report, peers }: BeatState): readonly (Report | unde
   ...peers.map(({ lastHeard }) => lastHeard?.report),
 ]
 
-export function tell(step: Step, line: BeatLine): void {
+export function tell(step: BeatStep, line: BeatLine): void {
   step.effects.push({ type: 'tell', line })
 }
 
 const complainEveryMs = 60_000
 
 /** Reports a problem to the manager, at most once a minute for each code and peer. */
-export function complain(step: Step, code: PureTrouble, peer: NodeId, text: string): void {
+export function complain(step: BeatStep, code: PureTrouble, peer: NodeId, text: string): void {
   const key = `${code} ${peer}`
   const before = step.state.complainedAtMs.get(key)
   if (before !== undefined && step.nowMs - before < complainEveryMs) return
@@ -309,11 +309,11 @@ export function complain(step: Step, code: PureTrouble, peer: NodeId, text: stri
   tell(step, { type: 'trouble', code, peer, text })
 }
 
-export function count(step: Step, what: keyof BeatCounts): void {
+export function count(step: BeatStep, what: keyof BeatCounts): void {
   step.state.counts = { ...step.state.counts, [what]: step.state.counts[what] + 1 }
 }
 
-export function setPeer(step: Step, index: number, peer: BeatPeer): void {
+export function setPeer(step: BeatStep, index: number, peer: BeatPeer): void {
   const peers = step.state.peers.slice()
   peers[index] = peer
   step.state.peers = peers

@@ -17,7 +17,7 @@ import {
   type BeatEvent,
   type BeatPeer,
   type BeatState,
-  type Step,
+  type BeatStep,
   tell,
 } from './beatState.ts'
 import { memoryMs, newPath, noRoundTrip, silentFor } from './path.ts'
@@ -39,7 +39,7 @@ export function beatStep(before: BeatState, event: BeatEvent, nowMs: number): Ne
   }
   const lateMs = nowMs - nextReadMarkMs(before)
   if (event.type === 'timer' && nowMs < nextBeatMs(before)) return [before, nothing]
-  const step: Step = { state: { ...before }, config, effects: [], nowMs }
+  const step: BeatStep = { state: { ...before }, config, effects: [], nowMs }
   if (lateMs > config.timing.deadtimeMs / 4) resume(step, lateMs)
   else if (event.type === 'timer' && lateMs >= 0) readMark(step, lateMs, false)
   if (event.type === 'timer' && nowMs >= step.state.news.dueMs) sendHeartbeat(step)
@@ -59,7 +59,7 @@ function nextReadMarkMs(state: BeatState): number {
   return next
 }
 
-function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): void {
+function handle(step: BeatStep, event: Exclude<BeatEvent, { type: 'settings' }>): void {
   const { state } = step
   if (event.type === 'alive' || event.type === 'report') state.managerSeenAtMs = event.activeAtMs
   if (event.type === 'datagram') receive(step, event.datagram, event.link)
@@ -71,7 +71,7 @@ function handle(step: Step, event: Exclude<BeatEvent, { type: 'settings' }>): vo
     state.renewal = withNews(state.renewal, event, step.nowMs)
 }
 
-function useReport(step: Step, report: Report): void {
+function useReport(step: BeatStep, report: Report): void {
   const { state } = step
   const before = state.report
   if (before !== undefined && sameReport(before, report)) return
@@ -80,7 +80,7 @@ function useReport(step: Step, report: Report): void {
   if (before === undefined || isUrgent(before, report) || state.news.dueMs <= step.nowMs) sendHeartbeat(step)
 }
 
-function leave(step: Step): void {
+function leave(step: BeatStep): void {
   for (let time = 0; time < lastHeartbeats; time += 1) sendHeartbeat(step)
   step.effects.push({ type: 'exit' })
 }
@@ -90,7 +90,7 @@ function leave(step: Step): void {
  * peers have died, and need not wait initdead for them. If the previous manager had announced the shutdown of this node, the stored
  * heartbeats are not passed on: the other nodes have taken over its groups since.
  */
-function informManager(step: Step): void {
+function informManager(step: BeatStep): void {
   const saidGoodbye = step.state.report?.left === true
   for (const peer of step.state.peers) {
     for (const path of peer.paths) if (path.up) tell(step, { type: 'link', peer: peer.name, link: path.link, up: true })
@@ -118,13 +118,13 @@ const isOld = ({ pause }: BeatState, heardAtMs: number): boolean => pause !== un
  * Called after a pause of this process: reports the pause to the manager, and sends a heartbeat. Stores the number of that
  * heartbeat, because a heartbeat of a peer that acknowledges it cannot have waited in a socket during the pause.
  */
-function resume(step: Step, lateMs: number): void {
+function resume(step: BeatStep, lateMs: number): void {
   step.state.pause = { wokeAtMs: step.nowMs, freshSeq: step.state.sent.seq + 1 }
   readMark(step, lateMs, true)
   if (step.state.sent.seq < step.state.pause.freshSeq) sendHeartbeat(step)
 }
 
-function readMark(step: Step, lateMs: number, paused: boolean): void {
+function readMark(step: BeatStep, lateMs: number, paused: boolean): void {
   const { state, config, nowMs } = step
   const { keepaliveMs } = config.timing
   state.counts = withDelay(state.counts, lateMs, paused, nowMs)
@@ -160,7 +160,7 @@ function withNextReadMark(peer: BeatPeer, delayMs: number, timing: Timing, nowMs
   return { ...peer, silentSinceMs, readMarkAtMs: next ?? Number.POSITIVE_INFINITY }
 }
 
-function reportSilentLinks(step: Step): void {
+function reportSilentLinks(step: BeatStep): void {
   const { state, config, nowMs } = step
   const { deadtimeMs } = config.timing
   for (let index = 0; index < state.peers.length; index += 1) {

@@ -86,14 +86,14 @@ type Hole = readonly [first: number, last: number]
  * What the number of a received heartbeat shows. next: it is newer than all others. late: it was missing. copy: it has arrived
  * before. old: it is too old to know whether it has arrived before.
  */
-export type Arrival = 'next' | 'late' | 'copy' | 'old'
+export type SeqOrder = 'next' | 'late' | 'copy' | 'old'
 
 export const openWindow = (seq: number): Window => ({ newest: seq, holes: [] })
 
 /** How many heartbeats are missing between the newest one so far and the newer one `seq`. They are lost, or arrive later. */
 export const skipped = (window: Window, seq: number): number => Math.max(0, seq - window.newest - 1)
 
-export function arrive(window: Window, seq: number): readonly [Window, Arrival] {
+export function arrive(window: Window, seq: number): readonly [Window, SeqOrder] {
   if (seq > window.newest) return [advance(window, seq), 'next']
   if (seq <= window.newest - windowWidth) return [window, 'old']
   const at = window.holes.findIndex(([first, last]) => first <= seq && seq <= last)

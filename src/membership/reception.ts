@@ -5,7 +5,7 @@
  */
 
 import type { LinkName, NodeId } from '../common/types.ts'
-import { type BeatPeer, complain, count, type FormerStart, type Step, setPeer, tell } from './beatState.ts'
+import { type BeatPeer, type BeatStep, complain, count, type FormerStart, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
 import { bootTag, type Datagram, type Echo, versionWithCounters } from './datagram.ts'
 import type { Heard } from './membership.ts'
@@ -16,7 +16,7 @@ import { reply, sendHeartbeat } from './sending.ts'
 import { candidateAfter, isSettled, judge } from './session.ts'
 import { witnessDatagram } from './witness.ts'
 
-export function receive(step: Step, told: Datagram, link: LinkName): void {
+export function receive(step: BeatStep, told: Datagram, link: LinkName): void {
   const { witness, timing } = step.config
   const datagram = told.from === witness ? witnessDatagram(told, timing, step.state.report) : told
   const index = step.state.peers.findIndex(peer => peer.name === datagram.from)
@@ -32,14 +32,14 @@ export function receive(step: Step, told: Datagram, link: LinkName): void {
  * which is harmless: all nodes read the older version. Raising the version needs a heartbeat that is certainly new, because
  * otherwise this node might send a version that the peer cannot read.
  */
-function withOlderVersion(step: Step, index: number, peer: BeatPeer, reads: number): BeatPeer {
+function withOlderVersion(step: BeatStep, index: number, peer: BeatPeer, reads: number): BeatPeer {
   if (reads >= (peer.reads ?? versionWithCounters)) return peer
   const lowered = { ...peer, reads }
   setPeer(step, index, lowered)
   return lowered
 }
 
-function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName): void {
+function receiveFrom(step: BeatStep, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName): void {
   const { former } = peer
   if (former?.boot === datagram.boot && hasReceived(step, former.nextSeq, datagram))
     return restore(step, index, peer, former)
@@ -74,7 +74,7 @@ function receiveFrom(step: Step, index: number, peer: BeatPeer, datagram: Datagr
   }
 }
 
-function open(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
+function open(step: BeatStep, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
   receiveNews(step, index, withoutSession(step, peer), datagram, link, echo)
   // Answer at once, so that the peer learns that its first heartbeat was accepted.
   reply(step, index)
@@ -84,12 +84,12 @@ function open(step: Step, index: number, peer: BeatPeer, datagram: Datagram, lin
  * Whether a peer has lost its state folder and restarted, so that its generation (count of starts) has not grown. A second machine
  * with the same name would look the same. To rule that out, the old process must have been silent for a deadtime.
  */
-function hasLostGeneration(step: Step, peer: BeatPeer, datagram: Datagram, echo: Echo | undefined): echo is Echo {
+function hasLostGeneration(step: BeatStep, peer: BeatPeer, datagram: Datagram, echo: Echo | undefined): echo is Echo {
   return isSilent(step, peer) && isRunning(step, peer, datagram, echo)
 }
 
 /** Whether this node has accepted no heartbeat of the peer as a sign of life for a deadtime. */
-function isSilent({ config, nowMs }: Step, { silentSinceMs, session }: BeatPeer): boolean {
+function isSilent({ config, nowMs }: BeatStep, { silentSinceMs, session }: BeatPeer): boolean {
   return nowMs - (silentSinceMs ?? session?.newestAtMs ?? nowMs) >= config.timing.deadtimeMs
 }
 
@@ -97,30 +97,30 @@ function isSilent({ config, nowMs }: Step, { silentSinceMs, session }: BeatPeer)
  * Whether the peer is a virtual machine that was reverted to a snapshot with its memory. Such a peer uses old sequence numbers
  * again, like a replay, but acknowledges recent heartbeats of this node.
  */
-const wasReverted = (step: Step, peer: BeatPeer, echo: Echo): boolean =>
+const wasReverted = (step: BeatStep, peer: BeatPeer, echo: Echo): boolean =>
   isSilent(step, peer) && echo.seq > peer.trip.receivedSeq
 
-function reportReverted(step: Step, { name }: BeatPeer): void {
+function reportReverted(step: BeatStep, { name }: BeatPeer): void {
   const text = `${name} repeats the numbers of earlier heartbeats, so its heartbeats do not count: it is probably a virtual machine that was reverted to a snapshot; type on ${name}: systemctl restart tandem-beat`
   complain(step, 'reverted', name, text)
 }
 
 /** Whether the sender has received the heartbeat `sinceSeq` of this node, or a later one. */
-const hasReceived = ({ state }: Step, sinceSeq: number, { echoes }: Datagram): boolean =>
+const hasReceived = ({ state }: BeatStep, sinceSeq: number, { echoes }: Datagram): boolean =>
   echoes.some(({ boot, seq }) => boot === bootTag(state.boot) && seq >= sinceSeq)
 
 /**
  * Handles a peer that seemed to have restarted, although its old process is still sending. The "restart" was a second machine with
  * the same name, so switch back to the old process.
  */
-function restore(step: Step, index: number, peer: BeatPeer, { boot, gen, lastSeq }: FormerStart): void {
+function restore(step: BeatStep, index: number, peer: BeatPeer, { boot, gen, lastSeq }: FormerStart): void {
   const session = { boot, gen, newest: lastSeq, newestAtMs: step.nowMs, counted: false }
   reportConflict(step, 'same-name', { ...peer, session }, peer.session ?? session)
   setPeer(step, index, { ...withoutSession(step, peer), session, former: undefined })
   reply(step, index)
 }
 
-function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datagram): void {
+function receiveHello(step: BeatStep, index: number, peer: BeatPeer, datagram: Datagram): void {
   count(step, 'hello')
   // We know this process of the peer, but its heartbeat acknowledges none of ours. Answer with a normal heartbeat, which it can
   // acknowledge.
@@ -147,18 +147,25 @@ function receiveHello(step: Step, index: number, peer: BeatPeer, datagram: Datag
   reply(step, index, datagram)
 }
 
-const tellUnproven = (step: Step, { from, report }: Datagram): void =>
+const tellUnproven = (step: BeatStep, { from, report }: Datagram): void =>
   tell(step, { type: 'unproven', peer: from, atMs: step.nowMs, nodes: report.nodes })
 
 /** Forgets what this node knew about the old heartbeat process of a peer that has restarted. */
-function withoutSession({ state }: Step, peer: BeatPeer): BeatPeer {
+function withoutSession({ state }: BeatStep, peer: BeatPeer): BeatPeer {
   const { boot = '', gen = 0, newest: lastSeq = 0 } = peer.session ?? {}
   const former = boot === '' ? undefined : { boot, gen, lastSeq, nextSeq: state.sent.seq + 1 }
   const nothing = { candidate: undefined, trip: noRoundTrip, countedSeq: 0, countedSentAtMs: undefined }
   return { ...peer, ...nothing, former, paths: peer.paths.map(forgetSeqs) }
 }
 
-function receiveNews(step: Step, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName, echo: Echo): void {
+function receiveNews(
+  step: BeatStep,
+  index: number,
+  peer: BeatPeer,
+  datagram: Datagram,
+  link: LinkName,
+  echo: Echo,
+): void {
   const { state, config, nowMs } = step
   const { boot, gen, seq, reads } = datagram
   const { trip, mayBePause } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
@@ -226,7 +233,7 @@ function heardOf(
   }
 }
 
-function receiveCopy(step: Step, index: number, peer: BeatPeer, { seq }: Datagram, link: LinkName): void {
+function receiveCopy(step: BeatStep, index: number, peer: BeatPeer, { seq }: Datagram, link: LinkName): void {
   if (isStale(step, peer.trip.receivedSeq)) return
   setPeer(step, index, { ...peer, paths: updatePaths(step, peer, seq, link) })
 }
@@ -235,12 +242,12 @@ function receiveCopy(step: Step, index: number, peer: BeatPeer, { seq }: Datagra
  * Whether a heartbeat might have waited in a socket during a pause of this process. That is ruled out if the peer acknowledges a
  * heartbeat that this node sent after the pause, or if the pause ended a warntime ago: by then all old ones have been read.
  */
-function isStale({ state, config, nowMs }: Step, receivedSeq: number): boolean {
+function isStale({ state, config, nowMs }: BeatStep, receivedSeq: number): boolean {
   if (state.pause === undefined || receivedSeq >= state.pause.freshSeq) return false
   return nowMs - state.pause.wokeAtMs < config.timing.warntimeMs // rule: drop-datagrams-queued-in-pause
 }
 
-function updatePaths(step: Step, peer: BeatPeer, seq: number, link: LinkName): readonly Path[] {
+function updatePaths(step: BeatStep, peer: BeatPeer, seq: number, link: LinkName): readonly Path[] {
   const at = peer.paths.findIndex(path => path.link === link)
   const path = peer.paths[at]
   if (path === undefined) return peer.paths
@@ -256,7 +263,7 @@ function updatePaths(step: Step, peer: BeatPeer, seq: number, link: LinkName): r
  * But if it acknowledges a heartbeat of this process, another machine with the same name is running now. Of the two machines, the
  * one that has sent fewer heartbeats started later, and must not run groups.
  */
-function receiveOwn(step: Step, datagram: Datagram): void {
+function receiveOwn(step: BeatStep, datagram: Datagram): void {
   const { state, config, nowMs } = step
   const { boot, gen, seq, echoes } = datagram
   count(step, boot === state.boot ? 'own' : 'ownName')
@@ -272,7 +279,7 @@ function receiveOwn(step: Step, datagram: Datagram): void {
 
 /** Whether a new process of the peer sent this heartbeat just now: unlike a replay, it acknowledges a recent one of ours. */
 function isRunning(
-  { state, config, nowMs }: Step,
+  { state, config, nowMs }: BeatStep,
   peer: BeatPeer,
   { boot }: Datagram,
   echo: Echo | undefined,
@@ -283,7 +290,7 @@ function isRunning(
 }
 
 function reportConflict(
-  step: Step,
+  step: BeatStep,
   reason: 'gen' | 'same-name',
   { name, session }: BeatPeer,
   { gen }: Pick<Datagram, 'gen'>,
@@ -299,7 +306,7 @@ function reportConflict(
  * Called when a peer refuses this node, because it demands a generation (count of starts) higher than `knownGen`. If this node has
  * only guessed its generation, it now uses a higher one. Otherwise it reports the problem.
  */
-function learnGen(step: Step, peer: NodeId, knownGen: number): void {
+function learnGen(step: BeatStep, peer: NodeId, knownGen: number): void {
   const { state, config } = step
   if (state.gen > knownGen) return
   if (state.gen === knownGen && state.raised) return // the peer refused a heartbeat sent before `gen` was raised

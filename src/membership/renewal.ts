@@ -21,12 +21,12 @@ import {
   supportOf,
 } from '../common/lease.ts'
 import type { Claim, Timing } from '../common/types.ts'
-import { type BeatEvent, type BeatPeer, type LeaseTerms, type Renewal, reportsOf, type Step } from './beatState.ts'
+import { type BeatEvent, type BeatPeer, type BeatStep, type LeaseTerms, type Renewal, reportsOf } from './beatState.ts'
 import { agreedGraceMs, graceMs } from './grace.ts'
 
 const never = Number.NEGATIVE_INFINITY
 
-function change({ state }: Step, changes: Partial<Renewal>): void {
+function change({ state }: BeatStep, changes: Partial<Renewal>): void {
   state.renewal = { ...state.renewal, ...changes }
 }
 
@@ -35,7 +35,7 @@ const listeningMs = ({ keepaliveMs }: Timing): number => 2 * keepaliveMs
 
 /** Whether the peer was shut down, or the manager has seen it silent for a deadtime and still wants the addresses. */
 function isAway(
-  { state, config, nowMs }: Step,
+  { state, config, nowMs }: BeatStep,
   { name, lastHeard, silentSinceMs, session, candidate }: BeatPeer,
 ): boolean {
   const isUnheard = session === undefined && candidate === undefined
@@ -49,7 +49,7 @@ function isAway(
 const isUp = (claim: Claim | undefined): boolean => claim?.state === 'running' || claim?.state === 'starting'
 
 /** After a split, only a manager can say which node keeps a group. */
-function isRival(step: Step, peer: BeatPeer): boolean {
+function isRival(step: BeatStep, peer: BeatPeer): boolean {
   const theirs = peer.lastHeard?.report.claims
   if (theirs === undefined || isAway(step, peer)) return false
   for (const [name, claim] of step.state.report!.claims) if (isUp(claim) && isUp(theirs.get(name))) return true
@@ -58,7 +58,7 @@ function isRival(step: Step, peer: BeatPeer): boolean {
 
 const countedAtMs = ({ countedSentAtMs }: BeatPeer): number => countedSentAtMs ?? never
 
-function byContact(step: Step, terms: LeaseTerms, timing: Timing): number {
+function byContact(step: BeatStep, terms: LeaseTerms, timing: Timing): number {
   const { state, config, nowMs } = step
   if (state.peers.length > 1) {
     const hasPledged = ({ lastHeard }: BeatPeer): boolean =>
@@ -77,7 +77,7 @@ function byContact(step: Step, terms: LeaseTerms, timing: Timing): number {
 }
 
 /** Until when the addresses may answer. */
-function allowedUntilMs(step: Step): number {
+function allowedUntilMs(step: BeatStep): number {
   const { state, config, nowMs } = step
   const { terms } = state.renewal
   if (terms === undefined || state.report === undefined || state.report.left) return never
@@ -91,7 +91,7 @@ function allowedUntilMs(step: Step): number {
 }
 
 /** What is left of the lease, if that is more than the times of this node allow; otherwise 0. */
-function longLeaseMs({ state, config, nowMs }: Step): number {
+function longLeaseMs({ state, config, nowMs }: BeatStep): number {
   const leftMs = state.renewal.endsMs - nowMs
   return leftMs > holdWhileAwake(config.timing, 0) && leaseKind(config.timing) !== 'none' ? leftMs : 0
 }
@@ -103,7 +103,7 @@ const renewerSilentMs = 2_500
  * Only the manager and the renewer can remove an address. If both are silent, a flush of the firewall would leave it to its lifetime.
  * Returns the deadtime that outlasts that lifetime; 0: none is needed.
  */
-function unguardedDeadtimeMs({ state, config: { timing }, nowMs }: Step): number {
+function unguardedDeadtimeMs({ state, config: { timing }, nowMs }: BeatStep): number {
   const { renewal, managerSeenAtMs, pause } = state
   const goneMs = Math.max(managerSeenAtMs, renewal.heardAtMs, pause?.wokeAtMs ?? never) + renewerSilentMs
   if (!timing.exactLease || !renewal.isKept || nowMs < goneMs) return 0 // rule: silent-renewer-prolongs-deadtime
@@ -113,7 +113,7 @@ function unguardedDeadtimeMs({ state, config: { timing }, nowMs }: Step): number
 }
 
 /** The deadtime for the next heartbeat. No peer takes over after a shorter silence, so it must outlast the lease. */
-export function announcedDeadtimeMs(step: Step): number {
+export function announcedDeadtimeMs(step: BeatStep): number {
   const { timing } = step.config
   const seconds = Math.ceil(longLeaseMs(step) / 1_000)
   const coveringMs = seconds === 0 ? 0 : 1_000 * seconds + leaseMarginMs(seconds) // rule: deadtime-covers-long-lease
@@ -124,7 +124,7 @@ export function announcedDeadtimeMs(step: Step): number {
 }
 
 /** Called after each event. A renewal is worth its cost if it adds a fifth to what is left. */
-export function renew(step: Step): void {
+export function renew(step: BeatStep): void {
   const { state, config, nowMs, effects } = step
   const { isKept, terms, toldMs, askedAtMs } = state.renewal
   if (!isKept || terms === undefined) return
@@ -170,7 +170,7 @@ export function renewalAfter(before: Renewal, was: Timing | undefined, leftMs: n
 const longestBridgeWaitMs = 3_000
 
 /** Begins a bridge. False: this process has no use for one. */
-export function beginBridge(step: Step): boolean {
+export function beginBridge(step: BeatStep): boolean {
   const { state, config, nowMs } = step
   const { keepaliveMs, deadtimeMs } = config.timing
   if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
@@ -186,7 +186,7 @@ export function beginBridge(step: Step): boolean {
 }
 
 /** Prolongs the lease if the peers know the longer deadtime. True: this process should end now, with or without that. */
-export function finishBridge(step: Step): boolean {
+export function finishBridge(step: BeatStep): boolean {
   const { state, config, nowMs } = step
   const { bridge } = state.renewal
   if (bridge === undefined) return false

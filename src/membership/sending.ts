@@ -2,7 +2,7 @@
 import { hasShortTimes, shorterTimes } from '../common/lease.ts'
 import { sharedPart, withEnds } from '../common/suspension.ts'
 import type { Report } from '../common/types.ts'
-import { type BeatPeer, type News, reportsOf, type Step } from './beatState.ts'
+import { type BeatPeer, type BeatStep, type News, reportsOf } from './beatState.ts'
 import {
   ageMs,
   bootTag,
@@ -22,7 +22,7 @@ import { sameNodes } from './report.ts'
 import { answer, type Candidate, type PeerSession } from './session.ts'
 
 /** Sends one heartbeat over all links. Has no effect before the first report of the manager. */
-export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
+export function sendHeartbeat(step: BeatStep, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
@@ -52,14 +52,14 @@ export function sendHeartbeat(step: Step, answerTo?: NodeAnswer): void {
   step.effects.push({ type: 'send', datagram })
 }
 
-function unheardReads({ state }: Step, { records, counters }: Report): number | undefined {
+function unheardReads({ state }: BeatStep, { records, counters }: Report): number | undefined {
   const readsCounters = ({ reads = 0 }: BeatPeer): boolean => reads >= versionWithCounters
   if (counters !== undefined && state.peers.some(readsCounters)) return versionWithCounters
   return records !== undefined && state.hasHeardKeeper ? versionWithRecords : undefined
 }
 
 /** The report without the parts that this version cannot carry. A receiver waits for counters, unless they will not come. */
-function inVersion({ state, config }: Step, report: Report, version: number): Report {
+function inVersion({ state, config }: BeatStep, report: Report, version: number): Report {
   const { records, counters, copies: _, ...rest } = report
   const hasTooNew = (counters && version < versionWithCounters) || (records && version < versionWithRecords)
   if (!hasTooNew) return report
@@ -70,12 +70,12 @@ function inVersion({ state, config }: Step, report: Report, version: number): Re
 }
 
 /** While the lease follows the former times, so do the heartbeats that renew it. */
-function ownKeepaliveMs({ state: { renewal }, config: { timing } }: Step): number {
+function ownKeepaliveMs({ state: { renewal }, config: { timing } }: BeatStep): number {
   return (renewal.terms === undefined ? timing : shorterTimes(timing, renewal.terms)).keepaliveMs
 }
 
 /** The time between regular heartbeats. While the times of the nodes differ, a faster peer needs its acknowledgements as fast. */
-export function paceMs(step: Step): number {
+export function paceMs(step: BeatStep): number {
   let ms = ownKeepaliveMs(step)
   for (const { lastHeard: heard } of step.state.peers)
     if (heard && heard.keepaliveMs > 0 && heard.keepaliveMs < ms && step.nowMs - heard.atMs < heard.deadtimeMs)
@@ -107,7 +107,7 @@ function echoes(peers: readonly BeatPeer[], nowMs: number, answerTo: NodeAnswer 
 }
 
 /** If another machine uses the name of this node, returns an acknowledgement for it, so that it detects the conflict too. */
-function twinEcho({ state: { twin }, config, nowMs }: Step): readonly Echo[] {
+function twinEcho({ state: { twin }, config, nowMs }: BeatStep): readonly Echo[] {
   if (twin === undefined || nowMs - twin.atMs >= config.timing.deadtimeMs) return []
   const { boot, seq, atMs } = twin
   return [
@@ -142,7 +142,7 @@ function candidateEcho(peer: BeatPeer, heard: Candidate, knownGen: number | unde
  * @param heard the heartbeat to acknowledge, even if it might be a replay. Undefined: the answer is a normal heartbeat.
  * @param knownGen set if the sender is refused: its generation (count of starts) must be higher than this.
  */
-export function reply(step: Step, index: number, heard?: Datagram, knownGen?: number): void {
+export function reply(step: BeatStep, index: number, heard?: Datagram, knownGen?: number): void {
   const { state, nowMs } = step
   const peer = state.peers[index]!
   const answers = state.report && answer(peer.answers, nowMs)

@@ -30,7 +30,7 @@ export interface TrialResult {
 }
 
 /** The exit code of a command and its last words. tandemd also refuses any request in this form. */
-export interface Outcome {
+export interface Ending {
   readonly code: number
   readonly text: string
 }
@@ -147,7 +147,7 @@ const table = [
       from: 'root',
       // tandemd itself reports that `timeoutMs` is over. Without `wait` it answers when it has accepted or refused the order.
       limitMs: ({ wait, timeoutMs }) => (wait ? timeoutMs + 3_000 : holderSearchMs + 15_000),
-      answer: shape<Outcome & { moved: readonly Moved[] }>(),
+      answer: shape<Ending & { moved: readonly Moved[] }>(),
     },
   ),
   // For DRBD's handler: may the replicated disk `name` confirm writes without the partner? The question begins a change of its record.
@@ -171,19 +171,19 @@ const table = [
     {
       from: 'root',
       limitMs: () => reloadLimitMs,
-      answer: shape<Outcome & TrialResult & { problems: readonly FileProblem[] }>(),
+      answer: shape<Ending & TrialResult & { problems: readonly FileProblem[] }>(),
     },
   ),
   // For `tandem push`, which names its reloads by `id`: waits for the trial of the new lines, or takes them back.
   row(
     'reload-result',
     { id: v.string() },
-    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Outcome & TrialResult>() },
+    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Ending & TrialResult>() },
   ),
   row(
     'reload-undo',
     { id: v.string(), why: v.string() },
-    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Outcome>() },
+    { from: 'root', limitMs: () => reloadLimitMs, answer: shape<Ending>() },
   ),
   // What a reload would stop and start, one line for each group. `folder`: with the files in that folder.
   row(
@@ -192,21 +192,21 @@ const table = [
     {
       from: 'root',
       limitMs: () => 120_000,
-      answer: shape<Outcome & { problems: readonly FileProblem[]; plan: readonly string[] }>(),
+      answer: shape<Ending & { problems: readonly FileProblem[]; plan: readonly string[] }>(),
     },
   ),
   // Sends a test message through each `alert` line of ha.cf. The programs run in parallel for up to 30 s.
-  row('alert-test', {}, { from: 'root', limitMs: () => 40_000, answer: shape<Outcome>() }),
+  row('alert-test', {}, { from: 'root', limitMs: () => 40_000, answer: shape<Ending>() }),
   // Asks the power switches of one node, or of all nodes, for their state, one after the other. Switches nothing.
-  row('fence-test', { node: optional(v.string()) }, { from: 'root', limitMs: () => 300_000, answer: shape<Outcome>() }),
+  row('fence-test', { node: optional(v.string()) }, { from: 'root', limitMs: () => 300_000, answer: shape<Ending>() }),
   // Switches another node off. With `accept`, it does so even if that node is healthy.
   row(
     'fence-off',
     { node: v.string(), reason: requiredReason, accept: optional(v.literal('outage')), user },
-    { from: 'root', limitMs: () => 300_000, answer: shape<Outcome>() },
+    { from: 'root', limitMs: () => 300_000, answer: shape<Ending>() },
   ),
   // Switches another node off and on again, as a test. Groups move twice, and a server boots.
-  row('fence-prove', { node: v.string(), user }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Outcome>() }),
+  row('fence-prove', { node: v.string(), user }, { from: 'root', limitMs: () => 3_600_000, answer: shape<Ending>() }),
   row(
     'drill',
     {

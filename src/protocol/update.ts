@@ -3,12 +3,12 @@ import type { Advised } from '../common/advice.ts'
 import type { Overview } from './overview.ts'
 
 /** Why the server has no answer of tandemd. */
-export interface NoAnswer extends Advised {
+export interface NoDaemonAnswer extends Advised {
   readonly kind: 'not-running' | 'no-permission' | 'no-answer'
   readonly text: string
 }
 
-export type Update = { readonly overview: Overview } | { readonly noAnswer: NoAnswer }
+export type Update = { readonly overview: Overview } | { readonly noAnswer: NoDaemonAnswer }
 
 /** tandemd answers at least once a second, or two seconds later if its disk hangs. The server waits for this long. */
 export const answerLimitMs = 4_000

@@ -37,10 +37,10 @@ export function isNewer(a: Version | undefined, b: Version | undefined): boolean
 export const newest = (stamps: readonly (Stamp | undefined)[]): Stamp | undefined =>
   stamps.reduce((best, stamp) => (isNewer(stamp, best) ? stamp : best), undefined)
 
-export type Verdict = 'accept' | 'running' | 'foreign' | 'same' | 'older'
+export type CopyVerdict = 'accept' | 'running' | 'foreign' | 'same' | 'older'
 
 /** Whether a node accepts a copy, or why it does not. */
-export function judgeCopy(own: Holding, offered: Version): Verdict {
+export function judgeCopy(own: Holding, offered: Version): CopyVerdict {
   if (own.isRunning) return 'running'
   if (own.isForeign) return 'foreign'
   if (isNewer(offered, own.stamp)) return 'accept'

@@ -14,9 +14,9 @@ import {
   type Job,
   type NodeId,
   type Outcome,
+  type ProbeStatus,
   type Resource,
   type Retry,
-  type Status,
   wasKilled,
 } from '../common/types.ts'
 import { hasData, isStorage } from './safetyClass.ts'
@@ -278,7 +278,7 @@ function seen(group: Group, outcome: Outcome): Pick<Run, 'up' | 'live' | 'had' |
   if (group.resources.slice(0, up).every(holdsNothing)) up = 0 // rule: check-shows-no-running-group
   let live = size
   while (live > up && (isEmpty(live - 1) || statuses[live - 1] === 'stopped')) live-- // rule: unknown-resource-counts-as-running
-  const find = (status: Status, from: number): number =>
+  const find = (status: ProbeStatus, from: number): number =>
     group.resources.findIndex((one, at) => at >= from && isService(one) && statuses[at] === status)
   const gap = find('stopped', up)
   return { up, live, had: up, gap: gap >= 0 && find('running', gap) >= 0 ? gap : undefined }

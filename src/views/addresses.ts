@@ -17,11 +17,11 @@ const doubts = {
   'not-pinged': 'it answers on the link, but this node sends it no pings: it has no route to it, or too many addresses',
 } as const
 
-export type Finding = 'answers' | 'silent' | keyof typeof doubts
+export type AddressState = 'answers' | 'silent' | keyof typeof doubts
 
 export interface AskedAddress {
   readonly address: string
-  readonly finding: Finding
+  readonly finding: AddressState
   /** The hardware addresses that answer for it, except those that its node is known to have. */
   readonly others: readonly string[]
 }
@@ -33,7 +33,7 @@ export interface Stranger {
 }
 
 /** What this node knows of the addresses of a group. Of the other nodes it knows only the flags for the whole group. */
-export interface AddressFacts {
+export interface AddressKnowledge {
   readonly all: readonly WrittenAddress[]
   readonly asked: readonly AskedAddress[]
   readonly strangers: readonly Stranger[]
@@ -41,7 +41,7 @@ export interface AddressFacts {
   readonly repair?: string | undefined
 }
 
-export const noFacts: AddressFacts = { all: [], asked: [], strangers: [] }
+export const noFacts: AddressKnowledge = { all: [], asked: [], strangers: [] }
 
 type AddressAnswer = Omit<NonNullable<GroupStatus['addresses']>[number], 'address'>
 
@@ -56,7 +56,7 @@ function runnerOf(c: Cluster, group: Group): NodeId | undefined {
   return isHeard(c, owner) && claimOf(c, group, owner)?.state === 'running' ? owner : undefined
 }
 
-export function addressStatus(c: Cluster, group: Group, facts: AddressFacts): Pick<GroupStatus, 'addresses'> {
+export function addressStatus(c: Cluster, group: Group, facts: AddressKnowledge): Pick<GroupStatus, 'addresses'> {
   const owner = facts.all.length > 0 ? runnerOf(c, group) : undefined
   if (owner === undefined) return {}
   const { self } = c.config
@@ -107,7 +107,7 @@ function answerOfGroup(
 export const strangerText = ({ address, hardware, device }: Stranger): string =>
   `${address} is also used by a host that is not a node of this cluster (hardware address ${hardware}, on ${device})`
 
-function strangerProblems(c: Cluster, group: Group, { strangers, asked }: AddressFacts): StatusProblem[] {
+function strangerProblems(c: Cluster, group: Group, { strangers, asked }: AddressKnowledge): StatusProblem[] {
   const error = { level: 'error', code: 'STRANGER', ...advise('remove the address from that host') } as const
   if (strangers.length > 0) return strangers.slice(0, mostNamed).map(one => ({ ...error, text: strangerText(one) }))
   return nodesThatFound(c, group, 'stranger').map(node => {
@@ -122,7 +122,7 @@ function strangerProblems(c: Cluster, group: Group, { strangers, asked }: Addres
 
 const mostNamed = 3
 
-function neverProblems(c: Cluster, group: Group, { all, asked }: AddressFacts): StatusProblem[] {
+function neverProblems(c: Cluster, group: Group, { all, asked }: AddressKnowledge): StatusProblem[] {
   const asking = neverAnsweredOn(c, group)
   // In maintenance, an operator may have removed the address.
   if (asking.length === 0 || c.standing.maintained.has(group.name)) return []
@@ -136,7 +136,7 @@ function neverProblems(c: Cluster, group: Group, { all, asked }: AddressFacts): 
   return [{ level: 'warning', code: 'UNCONFIRMED', text, ...advice }]
 }
 
-const repairProblems = (c: Cluster, group: Group, { repair }: AddressFacts): StatusProblem[] =>
+const repairProblems = (c: Cluster, group: Group, { repair }: AddressKnowledge): StatusProblem[] =>
   nodesThatFound(c, group, 'repairs').map(node => ({
     level: 'warning',
     code: 'REPAIRS',
@@ -156,5 +156,5 @@ function filterProblems(c: Cluster, group: Group): StatusProblem[] {
   }))
 }
 
-export const addressProblems = (c: Cluster, group: Group, facts: AddressFacts): readonly StatusProblem[] =>
+export const addressProblems = (c: Cluster, group: Group, facts: AddressKnowledge): readonly StatusProblem[] =>
   [strangerProblems, neverProblems, repairProblems, filterProblems].flatMap(find => find(c, group, facts))

@@ -1,6 +1,6 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
 
-import { type Advised, advise, onEach, type Step, toType } from '../common/advice.ts'
+import { type AdviceStep, type Advised, advise, onEach, toType } from '../common/advice.ts'
 import { exactSeconds } from '../common/duration.ts'
 import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
@@ -46,7 +46,7 @@ export interface GroupSurroundings {
   readonly formerOwner: (group: string) => NodeId | undefined
   readonly takeovers?: (group: string) => GroupStatus['takeovers']
   /** The steps that an agent has advised in this text about a failure. */
-  readonly stepsIn?: (group: GroupName, why: string) => readonly Step[]
+  readonly stepsIn?: (group: GroupName, why: string) => readonly AdviceStep[]
   /** The checks from agents.ini that run on this node for the group. */
   readonly checksOf?: (group: GroupName) => readonly CheckStatus[]
 }

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { readSettings } from '../../src/config/readSettings.ts'
-import { exitCodeOf, type Look, renderProblems } from '../../src/config/render.ts'
+import { exitCodeOf, type ProblemStyle, renderProblems } from '../../src/config/render.ts'
 import { anyHost, filesOf, goodHaCf, haCfWith, type Texts } from './reading.ts'
 
-function show(texts: Texts, look: Partial<Look> = {}): string {
+function show(texts: Texts, look: Partial<ProblemStyle> = {}): string {
   const files = filesOf(texts)
   return renderProblems(readSettings(files, anyHost).problems, files, { format: 'text', color: false, ...look })
 }

@@ -1,6 +1,6 @@
 /** Groups with a `healthy::` check. This node is alpha, the home of web. The stories sick-*.txt show whole clusters. */
 import { describe, expect, test } from 'vitest'
-import type { Claim, Group, Status } from '../../src/common/types.ts'
+import type { Claim, Group, ProbeStatus } from '../../src/common/types.ts'
 import { whyStaysSick } from '../../src/core/moves.ts'
 import { begin, finish, unknown } from '../../src/resources/run.ts'
 import { alpha, beta, type Core, groups, newCore, web } from '../daemon/cores.ts'
@@ -112,5 +112,5 @@ test.each([
     last: statuses.length - 1,
     holdUntilMs: undefined,
   })
-  expect(finish(probing, group, { ok: true, statuses: statuses as Status[] })).toMatchObject({ up, live })
+  expect(finish(probing, group, { ok: true, statuses: statuses as ProbeStatus[] })).toMatchObject({ up, live })
 })

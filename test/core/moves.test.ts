@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import type { Assignment, NodeId, Status } from '../../src/common/types.ts'
+import type { Assignment, NodeId, ProbeStatus } from '../../src/common/types.ts'
 import { alpha, beta, db, newCore } from '../daemon/cores.ts'
 
 /** beta, the home of db, is dead. The manager of alpha starts with this move on disk, and finds db in this state. */
-function assignmentAfterRestart(move: Assignment, status: Status): Assignment {
+function assignmentAfterRestart(move: Assignment, status: ProbeStatus): Assignment {
   const core = newCore([], {}, new Map([[db, move]]))
   core.finish(db, { ok: true, statuses: [status] })
   core.silence(21_000)

@@ -1,6 +1,6 @@
 /** Forecasts for small clusters. test/page/forecasts.test.ts compares them with real daemons. */
 import { describe, expect, test } from 'vitest'
-import type { Model, Present } from '../../src/common/model.ts'
+import type { Model, PresentState } from '../../src/common/model.ts'
 import { choicesOf } from '../../src/forecast/choices.ts'
 import { forecast } from '../../src/forecast/forecast.ts'
 import { models, presentOf } from './models.ts'
@@ -103,7 +103,7 @@ test('each action has an identifier of its own', () => {
 
 describe('the forecast begins in the present state', () => {
   const out = 'web is out until this is repaired.'
-  test.each<[string, keyof typeof models, Present, string, string]>([
+  test.each<[string, keyof typeof models, PresentState, string, string]>([
     [
       'on the other node',
       'pair',

@@ -1,5 +1,5 @@
 /** Small models for the tests of forecasts. The group is `web`: an address and nginx, which take 0.03 s and 1 s. */
-import type { Model, Present, PresentGroup } from '../../src/common/model.ts'
+import type { Model, PresentGroup, PresentState } from '../../src/common/model.ts'
 import { modelFromText } from '../../src/forecast/modelFromText.ts'
 
 const times = 'keepalive 1\nwarntime 3\ndeadtime 10\nbcast eth0 eth1\n'
@@ -22,7 +22,7 @@ export const models = {
 }
 
 /** A state in which all is well and `web` runs on alpha, with these changes. */
-export const presentOf = (cluster: Partial<Present>, web: Partial<PresentGroup> = {}): Present => ({
+export const presentOf = (cluster: Partial<PresentState>, web: Partial<PresentGroup> = {}): PresentState => ({
   ...{ seenBy: 'alpha', dead: [], shutDown: [], standby: [], silentLinks: [], deadPings: [], brokenFences: [] },
   groups: [
     {

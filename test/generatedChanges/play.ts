@@ -1,5 +1,5 @@
 /** Plays a generated change on a pair as an administrator would, and judges it by what runs on the hosts. */
-import type { Step } from '../../src/common/advice.ts'
+import type { AdviceStep } from '../../src/common/advice.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { isServing } from '../../src/views/verdicts.ts'
 import { type Change, isAddress, type Line, type Name, nodes, resourcesIn, serviceOf, textOf } from './generate.ts'
@@ -227,7 +227,7 @@ async function follow(pair: Pair, node: Name, command: string, lines: readonly L
   if (text.includes('type first')) await follow(pair, node, command, lines, depth + 1)
 }
 
-function adviceIn({ groups, problems }: Status): readonly (Step & { readonly line?: readonly string[] })[] {
+function adviceIn({ groups, problems }: Status): readonly (AdviceStep & { readonly line?: readonly string[] })[] {
   return [
     ...groups.flatMap(({ commands, why = '', line }) =>
       (commands ?? commandsIn(why).map(command => ({ text: why, command }))).map(step => ({ ...step, line })),

@@ -1,5 +1,5 @@
 /** The cluster on the two guests: status, commands, log and the records on its disk. */
-import type { Step } from '../../src/common/advice.ts'
+import type { AdviceStep } from '../../src/common/advice.ts'
 import { group, journal } from './files.ts'
 import { type GuestName, guests, type Lab } from './lab.ts'
 
@@ -11,7 +11,7 @@ export interface PairStatus {
     readonly code: string
     readonly text: string
     readonly fix?: string
-    readonly commands?: readonly Step[]
+    readonly commands?: readonly AdviceStep[]
   }[]
   readonly nodes: readonly { readonly name: string; readonly state: string; readonly fenceTestedS?: number }[]
   readonly groups: readonly {
@@ -21,7 +21,7 @@ export interface PairStatus {
     readonly why?: string
     readonly failedOn: readonly string[]
     readonly allDataOn?: readonly string[]
-    readonly commands?: readonly Step[]
+    readonly commands?: readonly AdviceStep[]
     readonly ifDies: string
     readonly takeover?: { readonly promised: boolean }
   }[]

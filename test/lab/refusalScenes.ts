@@ -1,5 +1,5 @@
 /** DRBD refuses to connect. Both nodes must name the cause and the same way out, and that way must lead out. */
-import type { Step } from '../../src/common/advice.ts'
+import type { AdviceStep } from '../../src/common/advice.ts'
 import { group } from './files.ts'
 import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
@@ -9,9 +9,9 @@ import { splitBrain } from './splitBrain.ts'
 const config = '/etc/drbd.d/r0.res'
 
 /** Waits until both nodes have a problem with that text and the same advice. Returns its commands. */
-export async function untilBothName(pair: Pair, cause: RegExp): Promise<readonly Step[]> {
+export async function untilBothName(pair: Pair, cause: RegExp): Promise<readonly AdviceStep[]> {
   let seen: unknown
-  async function look(): Promise<readonly Step[] | undefined> {
+  async function look(): Promise<readonly AdviceStep[] | undefined> {
     const problems = await Promise.all(guests.map(async guest => (await statusOf(pair, guest))?.problems))
     seen = problems
     const [one, two] = problems.map(all => all?.find(({ text }) => cause.test(text)))
@@ -28,7 +28,8 @@ export async function untilBothName(pair: Pair, cause: RegExp): Promise<readonly
 export const untilResynced = ({ lab }: Pair, guest: GuestName) =>
   until('the resync', 90_000, async () => /^(UpToDate\/UpToDate\s*)+$/.test(await lab.sh(guest, 'drbdadm dstate r0')))
 
-const overwriting = (steps: readonly Step[]): Step => steps.find(({ command }) => /create-md|discard/.test(command!))!
+const overwriting = (steps: readonly AdviceStep[]): AdviceStep =>
+  steps.find(({ command }) => /create-md|discard/.test(command!))!
 
 async function keepServing({ pair, active, spare }: Stage, cause: RegExp, repair?: () => Promise<unknown>) {
   const steps = await until('advice that names a node', 45_000, async () => {

@@ -1,5 +1,5 @@
 /** Sets up DRBD in one of several layouts, and plays a scenario on it while a client writes. */
-import type { Step } from '../../src/common/advice.ts'
+import type { AdviceStep } from '../../src/common/advice.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { nowMs, startWriter, type Writer } from './client.ts'
 import { untilUnderLoad } from './deaths.ts'
@@ -192,7 +192,7 @@ export async function followAdvice(
 }
 
 /** Types the steps that the status of that guest has advised, each where it says. They must succeed. */
-export async function typeSteps(pair: Pair, guest: GuestName, steps: readonly Step[]): Promise<void> {
+export async function typeSteps(pair: Pair, guest: GuestName, steps: readonly AdviceStep[]): Promise<void> {
   for (const { command, on: where = guest } of steps) {
     const on = where === 'one of the nodes' ? guest : where
     const places = on === 'both nodes' ? guests : /^n\d$/.test(on) ? [on as Machine] : [other(guest)]

@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { Step } from '../../src/common/advice.ts'
+import type { AdviceStep } from '../../src/common/advice.ts'
 import type { Status, StatusProblem } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
@@ -151,7 +151,11 @@ export async function typeOk(pair: WholePair, node: string, line: string): Promi
 }
 
 /** Types the command of a step. If that prints the command to go on with, types that too. Returns all output. */
-export async function follow(pair: WholePair, from: Member, { command, on = from.node.name }: Step): Promise<string> {
+export async function follow(
+  pair: WholePair,
+  from: Member,
+  { command, on = from.node.name }: AdviceStep,
+): Promise<string> {
   const out = await typeOk(pair, on, command!)
   const [, next] = /^To go on with this copy, type: (.*)$/m.exec(out) ?? []
   return next === undefined ? out : `${out}\n${await typeOk(pair, on, next)}`
@@ -163,7 +167,7 @@ export const problemIn = (seen: Status, words: RegExp): StatusProblem | undefine
 export const untilProblem = async ({ node }: Member, words: RegExp): Promise<StatusProblem> =>
   problemIn(await untilStatus(node, `the problem ${words}`, seen => !!problemIn(seen, words), 90_000), words)!
 
-export const stepOf = ({ commands = [], text }: StatusProblem, words: RegExp): Step => {
+export const stepOf = ({ commands = [], text }: StatusProblem, words: RegExp): AdviceStep => {
   const step = commands.find(({ command }) => words.test(command ?? ''))
   if (step === undefined) throw new Error(`no command ${words} for: ${text}`)
   return step

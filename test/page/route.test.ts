@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest'
 import { lessonModels } from '../../src/web/browser/whatIf/lessonModels.ts'
 import { planOf } from '../../src/web/browser/whatIf/plan.ts'
-import { linkTo, type Route, readRoute } from '../../src/web/browser/whatIf/route.ts'
+import { linkTo, type PageRoute, readRoute } from '../../src/web/browser/whatIf/route.ts'
 
-test.each<[string, Route]>([
+test.each<[string, PageRoute]>([
   ['#what-if', { steps: [] }],
   ['#what-if/off-alpha', { steps: [{ id: 'off-alpha' }] }],
   ['#what-if/off-a+on-a@30.5', { steps: [{ id: 'off-a' }, { id: 'on-a', atMs: 30_500 }] }],

@@ -15,7 +15,7 @@ export type GateClass = 'leased' | 'maintained'
 type Classes = ReadonlyMap<string, GateClass>
 
 /** Tables beside the real ones. They take only the frames with their number. */
-export interface Trial {
+export interface GateTrial {
   readonly table: string
   readonly number: number
 }
@@ -57,7 +57,10 @@ function during(timer: keyof typeof timers, action: string): string {
 
 const part = (name: keyof typeof offsets): string => `@nh,${8 * offsets[name]},32`
 
-function chainsOf(lengths: readonly number[], trial: Trial | undefined): Readonly<Record<string, readonly string[]>> {
+function chainsOf(
+  lengths: readonly number[],
+  trial: GateTrial | undefined,
+): Readonly<Record<string, readonly string[]>> {
   // An update keeps the timeout with which the timer was added. If it has more left than that, a saved ruleset cannot be loaded.
   const setTo = (ms: number): string =>
     `add @${timerSet} { meta mark timeout 7d } update @${timerSet} { meta mark timeout ${ms}ms }`
@@ -129,7 +132,7 @@ function addressMap(table: string, name: MapName, classes: Classes): readonly st
 }
 
 /** Makes the tables, or repairs them, and fills in the addresses. Running timers stay. */
-export function buildLine(classes: Classes, lengths: readonly number[], trial?: Trial): string {
+export function buildLine(classes: Classes, lengths: readonly number[], trial?: GateTrial): string {
   const chains = Object.entries(chainsOf(lengths, trial))
   // The real tables would drop the frames of a trial.
   const early = (hook: string): string => (trial ? hook.replace('-450', '-451') : hook)

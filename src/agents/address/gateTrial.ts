@@ -2,7 +2,7 @@
 import { exactSeconds } from '../../common/duration.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram, fixedEnvironment, ownProgram, resultNow } from '../../system/program.ts'
-import { buildLine, errorIn, type GateClass, removalOf, type Trial } from './gateRules.ts'
+import { buildLine, errorIn, type GateClass, type GateTrial, removalOf } from './gateRules.ts'
 
 const trialLimitMs = 3_000
 
@@ -33,7 +33,7 @@ function whyNftFails(input: string): string | undefined {
   return `nft fails (${status === null ? (error?.message ?? 'it was killed') : `exit code ${status}`})`
 }
 
-function whyFramesFail({ table, number }: Trial): string | undefined {
+function whyFramesFail({ table, number }: GateTrial): string | undefined {
   const { status, stdout, stderr, error } = run('perl', [ownProgram('lease'), '--try', table, `${number}`])
   const said = `${stdout ?? ''}${stderr ?? ''}`.trim().split('\n')[0] || (error?.message ?? 'it was killed')
   if (status === 0 || said === 'missing') return undefined // a reload of the firewall has removed the tables of the trial

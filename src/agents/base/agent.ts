@@ -2,7 +2,7 @@
  * The interface of agents. An agent starts, stops and monitors one type of resource. Its `bind` checks the
  * arguments of one resource and returns the operations for it. Each operation is safe to repeat.
  */
-import type { Step } from '../../common/advice.ts'
+import type { AdviceStep } from '../../common/advice.ts'
 import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
@@ -42,7 +42,7 @@ export interface NoAgent {
   readonly why: string
   /** How to make the agent usable again, if `why` does not say so. */
   readonly fix?: string
-  readonly commands?: readonly Step[]
+  readonly commands?: readonly AdviceStep[]
   /** True if the resource might still run: it was started here before its agent became unusable, and not seen stopped since. */
   readonly mayRun: boolean
 }

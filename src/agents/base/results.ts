@@ -1,6 +1,6 @@
 /** What agents and the programs that they run return. */
-import { type Advised, advise, endingWith, type Step, toType, withFix } from '../../common/advice.ts'
-import type { Outcome, Status } from '../../common/types.ts'
+import { type AdviceStep, type Advised, advise, endingWith, toType, withFix } from '../../common/advice.ts'
+import type { Outcome, ProbeStatus } from '../../common/types.ts'
 
 export const done: Outcome = { ok: true }
 export const failed = (why: string): Outcome => ({ ok: false, why })
@@ -14,7 +14,7 @@ export const failedWith = (text: string, { fix, commands }: Advised): Outcome =>
 
 /** The status of a resource. `why` explains an unknown or unexpected status. */
 export interface Seen {
-  readonly status: Status
+  readonly status: ProbeStatus
   readonly why?: string
   /** Set if the status is only assumed: the resource has no agent, its script does not know `status`, or Tandem is turned away. */
   readonly blind?: true
@@ -38,7 +38,7 @@ export interface Refusal {
 export const refusalLine = /^tandem-refused: (.+)$/m
 
 /** @param status `running` if that is known from another source. */
-export const turnedAway = (why: string, advice: Advised, status: Status = 'unknown'): Seen => ({
+export const turnedAway = (why: string, advice: Advised, status: ProbeStatus = 'unknown'): Seen => ({
   status,
   why,
   blind: true,
@@ -66,7 +66,7 @@ export interface Hindrance {
   /** What is wrong, and what to do about it. */
   readonly text: string
   /** The steps of the advice in `text`. */
-  readonly commands?: readonly Step[]
+  readonly commands?: readonly AdviceStep[]
   /**
    * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
    */

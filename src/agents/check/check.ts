@@ -11,7 +11,7 @@ import { explain, type Ran } from '../../system/ran.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { done, failed, type Refusal, refusalLine, thenCheck } from '../base/results.ts'
-import { type AtEnd, type Failure, inTime } from './inTime.ts'
+import { type AtEnd, type CheckFailure, inTime } from './inTime.ts'
 import { askPort } from './network.ts'
 import { askPage, letInAdvice, notLetIn } from './page.ts'
 
@@ -52,7 +52,7 @@ const mostRemarks = 10
 /** `inTime` sets the limit of a command. This one is never reached. */
 const noLimitMs = 2 ** 31 - 1
 
-async function ask(check: Check, resource: string, host: Host, cancel?: AbortSignal): Promise<object | Failure> {
+async function ask(check: Check, resource: string, host: Host, cancel?: AbortSignal): Promise<object | CheckFailure> {
   const { target, timeoutMs, certificate, status, text, user } = check
   if (target.by === 'tcp') return askPort(target.host, target.port, { timeoutMs, cancel })
   if (target.by === 'http') {

@@ -1,7 +1,7 @@
 /** The time limit of a check. A stall of this process must not count against the service. */
 import { againAfterDelay, withTimeLimit } from '../../system/clock.ts'
 
-export interface Failure {
+export interface CheckFailure {
   readonly failure: string
 }
 
@@ -15,18 +15,18 @@ export type AtEnd = (release: () => void) => void
  * @param isError whether an answer is one that a server gives when a request comes too late.
  */
 export function inTime<T extends object>(
-  ask: (atEnd: AtEnd) => Promise<T | Failure>,
+  ask: (atEnd: AtEnd) => Promise<T | CheckFailure>,
   limitMs: number,
   late: string,
   cancel?: AbortSignal,
   isError: (answer: T) => boolean = () => false,
-): Promise<T | Failure> {
-  async function attempt(): Promise<T | Failure> {
+): Promise<T | CheckFailure> {
+  async function attempt(): Promise<T | CheckFailure> {
     if (cancel?.aborted) return cancelled
     let release: (() => void) | undefined
     let giveUp = (): void => {}
-    const begin = async (): Promise<T | Failure> => (cancel?.aborted ? cancelled : ask(its => (release = its)))
-    const answer = new Promise<T | Failure>((resolve, reject) => {
+    const begin = async (): Promise<T | CheckFailure> => (cancel?.aborted ? cancelled : ask(its => (release = its)))
+    const answer = new Promise<T | CheckFailure>((resolve, reject) => {
       giveUp = () => {
         resolve(cancelled)
         release?.()
@@ -47,4 +47,4 @@ export function inTime<T extends object>(
   return againAfterDelay(attempt, answer => ('failure' in answer ? answer.failure !== late : isError(answer)))
 }
 
-const cancelled: Failure = { failure: 'the check was cancelled' }
+const cancelled: CheckFailure = { failure: 'the check was cancelled' }

@@ -6,7 +6,7 @@ import { exactSeconds } from '../../common/duration.ts'
 import { lookUp, lookUpState } from '../../system/hostNames.ts'
 import type { Tool } from '../base/host.ts'
 import { answerReader } from './httpAnswer.ts'
-import { type AtEnd, type Failure, inTime } from './inTime.ts'
+import { type AtEnd, type CheckFailure, inTime } from './inTime.ts'
 
 interface Asking {
   readonly timeoutMs: number
@@ -26,7 +26,7 @@ export interface WebRequest extends Asking {
   readonly textAfter?: (status: number) => string | undefined
 }
 
-export type WebAnswer = { readonly status: number; readonly text: string } | Failure
+export type WebAnswer = { readonly status: number; readonly text: string } | CheckFailure
 
 /** Sends one HTTP request. Never throws. Does not follow redirections. */
 export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
@@ -109,7 +109,7 @@ function requestText({ url, name = url.host }: WebRequest): string {
 }
 
 /** Opens a connection, and closes it without a word. */
-export function askPort(host: string, port: number, asking: Asking): Promise<object | Failure> {
+export function askPort(host: string, port: number, asking: Asking): Promise<object | CheckFailure> {
   const ask = (atEnd: AtEnd): Promise<object> =>
     new Promise(resolve => {
       const socket = connect({ host, port, ...connecting }, () => resolve({}))
@@ -122,10 +122,10 @@ export function askPort(host: string, port: number, asking: Asking): Promise<obj
 /** Like `inTime`, but says if the name server is to blame. */
 async function askHost<T extends object>(
   host: string,
-  ask: (atEnd: AtEnd) => Promise<T | Failure>,
+  ask: (atEnd: AtEnd) => Promise<T | CheckFailure>,
   { timeoutMs, cancel }: Asking,
   isError?: (answer: T) => boolean,
-): Promise<T | Failure> {
+): Promise<T | CheckFailure> {
   const limit = exactSeconds(timeoutMs)
   const late = `no answer within ${limit}`
   const answer = await inTime(ask, timeoutMs, late, cancel, isError)

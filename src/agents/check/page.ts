@@ -1,7 +1,7 @@
 /** Judges the page of a web server, for an HTTP check and for `webui::`. */
 import { type Advised, advise } from '../../common/advice.ts'
 import type { Host } from '../base/host.ts'
-import type { Failure } from './inTime.ts'
+import type { CheckFailure } from './inTime.ts'
 import { type WebAnswer, type WebRequest, webClient } from './network.ts'
 
 export interface Expected {
@@ -17,7 +17,7 @@ export interface Expected {
 /** Unauthorized, and Forbidden. */
 export const notLetIn = [401, 403]
 
-export interface PageFault extends Failure {
+export interface PageFault extends CheckFailure {
   readonly isRefusal?: true
 }
 

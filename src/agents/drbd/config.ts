@@ -12,7 +12,7 @@ export interface DrbdHost {
 }
 
 /** A connection between two hosts. */
-export interface Link {
+export interface DrbdLink {
   readonly hosts: readonly DrbdHost[]
   /** What its section `connection` or `connection-mesh` sets. The options of the resource are the defaults. */
   readonly own: Options
@@ -23,7 +23,7 @@ export interface ResourceConfig {
   readonly options: Options
   readonly hosts: readonly DrbdHost[]
   /** Empty with DRBD 8.4, and if a resource of two hosts leaves its only connection out. */
-  readonly links: readonly Link[]
+  readonly links: readonly DrbdLink[]
 }
 
 /** `words;`, or `words { children }`. */
@@ -94,7 +94,7 @@ function hostOf({ words, children }: Statement, inherited: ReadonlyMap<string, s
   }
 }
 
-function linksOf({ words, children = [] }: Statement, all: readonly DrbdHost[]): readonly Link[] {
+function linksOf({ words, children = [] }: Statement, all: readonly DrbdHost[]): readonly DrbdLink[] {
   const inPaths = named(children, 'path').flatMap(path => path.children ?? [])
   const written = [
     ...named([...children, ...inPaths], 'host').map(host => host.words[1]),

@@ -2,13 +2,13 @@
  * Finds problems of a DRBD resource on this node: a copy that must not be made primary, or options of DRBD that can lose data,
  * can hang, or compete with Tandem.
  */
-import { type Advised, advise, adviseIn, type Step, typed } from '../../common/advice.ts'
+import { type AdviceStep, type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
 
 import { type Advice, cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { whyBehind } from './behind.ts'
 import { type DrbdOperation, explainFailure, readState, resourceNames, runCommand } from './commands.ts'
-import { type DrbdHost, isSameHost, type Link, type Options, type ResourceConfig, readResources } from './config.ts'
+import { type DrbdHost, type DrbdLink, isSameHost, type Options, type ResourceConfig, readResources } from './config.ts'
 import { drbdEvents } from './events.ts'
 import { keepsDiskQuorum, votersOf, votesNeeded } from './quorum.ts'
 import { conflictIn, standingRefusal } from './refusals.ts'
@@ -36,7 +36,7 @@ type Promotable =
   | { readonly is: 'yes'; readonly note?: string }
   /** The copy cannot be made primary yet, but that may change in a moment. */
   | { readonly is: 'wait'; readonly why: string }
-  | { readonly is: 'no'; readonly why: string; readonly commands?: readonly Step[] }
+  | { readonly is: 'no'; readonly why: string; readonly commands?: readonly AdviceStep[] }
 
 /**
  * Whether the copy on this node may be made primary. A start follows this rule. While the group does not run on this node, regular
@@ -179,7 +179,7 @@ export interface Circumstances {
 }
 
 /** A connection with the options that apply to it. A resource that lists no connections has one. */
-interface Judged extends Link {
+interface Judged extends DrbdLink {
   readonly options: Options
   /** Both ends have a disk, as far as the configuration shows. */
   readonly copies: boolean
@@ -193,7 +193,7 @@ const net = (options: Options, key: string): string | undefined => options.get(`
 const switchedOn = (value: string | undefined): boolean => value !== undefined && value !== 'no'
 const sayHosts = (hosts: readonly DrbdHost[]): string => hosts.map(({ names }) => names[0]).join(' and ')
 
-function judged(name: string, options: Options, link: Link): Judged {
+function judged(name: string, options: Options, link: DrbdLink): Judged {
   const isOwn = (keys: readonly string[]): boolean => keys.some(key => link.own.has(key))
   const between = link.hosts.length > 0 ? `the connection between ${sayHosts(link.hosts)}` : 'one of its connections'
   return {
@@ -287,7 +287,7 @@ const callsTandem = (options: Options): boolean =>
   /^(\S*\/)?tandem-drbd-fence( [^;|&]*)?$/.test(options.get('handlers.fence-peer') ?? '')
 
 /** The end of the connection that may not run the group, if the other end may. */
-function outsiderOf({ hosts }: Link, { homes = [] }: Circumstances): DrbdHost | undefined {
+function outsiderOf({ hosts }: DrbdLink, { homes = [] }: Circumstances): DrbdHost | undefined {
   const others = hosts.filter(({ names }) => !names.some(name => homes.some(home => isSameHost(name, home))))
   return hosts.length === 2 && others.length === 1 ? others[0] : undefined
 }

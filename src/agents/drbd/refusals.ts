@@ -1,7 +1,7 @@
 /** Why DRBD has refused to connect two copies, and the way out. `drbdadm adjust` alone would only be refused again. Does no I/O. */
 import { type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
 import { linesAbout } from './kernelLog.ts'
-import { type DrbdState, isApart, isFrozen, peerDiskOf, type Refusal } from './state.ts'
+import { type DrbdState, isApart, isFrozen, type PeerRefusal, peerDiskOf } from './state.ts'
 
 /** The two ends of the connection. Both nodes have the same values, so both give the same advice. */
 export interface Ends {
@@ -140,7 +140,7 @@ const solved =
   /Split-Brain detected, (manually|automatically) solved|-> (WFBitMap[ST]|Connected|Established|SyncSource|SyncTarget)\b/
 
 /** The refusals since the last connection, of the peers that are not connected. The latest comes last. */
-export function refusalsInLog(log: string, name: string, state: DrbdState): readonly Refusal[] {
+export function refusalsInLog(log: string, name: string, state: DrbdState): readonly PeerRefusal[] {
   const ids = state.connections.size === 0 ? ['0'] : [...state.connections.keys()]
   return ids
     .filter(id => isApart(state, id))
@@ -153,7 +153,7 @@ export function refusalsInLog(log: string, name: string, state: DrbdState): read
 }
 
 /** The latest refusal that would be repeated. A frozen primary has another way to become a secondary. */
-export function standingRefusal(state: DrbdState): Refusal | undefined {
+export function standingRefusal(state: DrbdState): PeerRefusal | undefined {
   const last = state.refusals.findLast(
     ({ cause }) => cause !== 'primary' || (state.role === 'Primary' && !isFrozen(state)),
   )

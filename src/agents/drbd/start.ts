@@ -1,6 +1,6 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
 
-import { advise, adviseIn, type Step, toType, typed } from '../../common/advice.ts'
+import { type AdviceStep, advise, adviseIn, toType, typed } from '../../common/advice.ts'
 import { wholeSeconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
@@ -181,7 +181,7 @@ async function waitUntilPromotable(
   waits: StartWaits,
 ): Promise<
   | { readonly state: DrbdState; readonly note?: string | undefined }
-  | { readonly failed: string; readonly commands?: readonly Step[] }
+  | { readonly failed: string; readonly commands?: readonly AdviceStep[] }
 > {
   const { connectWaitMs, syncWaitMs, arePeersAlive } = waits
   const { clock } = operation.host

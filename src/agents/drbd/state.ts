@@ -48,7 +48,7 @@ export interface Connection {
   readonly volumes: ReadonlyMap<string, PeerVolume>
 }
 
-export interface Refusal {
+export interface PeerRefusal {
   /** DRBD's node id of the peer. */
   readonly id: string
   /** A row of the table in refusals.ts. */
@@ -68,7 +68,7 @@ export interface DrbdState {
   /** DRBD has reported a split brain that it could not resolve automatically, and has not connected to that peer since. */
   readonly splitBrain: boolean
   /** Why DRBD has refused to connect to peers since their last connection, the latest last. */
-  readonly refusals: readonly Refusal[]
+  readonly refusals: readonly PeerRefusal[]
 }
 
 /** The state of each DRBD resource, by its name. A resource without an entry is down. */
@@ -157,7 +157,7 @@ const volume =
   }
 
 /** The state with exactly these refusals. Of equal ones, the last stays. */
-export const withRefusals = (state: DrbdState, all: readonly Refusal[]): DrbdState => ({
+export const withRefusals = (state: DrbdState, all: readonly PeerRefusal[]): DrbdState => ({
   ...state,
   splitBrain: all.some(({ cause }) => cause === 'split'),
   refusals: all.filter((one, at) => at === all.findLastIndex(({ id, cause }) => id === one.id && cause === one.cause)),

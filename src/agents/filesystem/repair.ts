@@ -1,5 +1,5 @@
 /** The steps with which an operator repairs a file system after a failed start. */
-import { type Advised, advise, type Step, toType } from '../../common/advice.ts'
+import { type AdviceStep, type Advised, advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { type GroupName, type Resource, typeOf } from '../../common/types.ts'
 import { isStorage } from '../../resources/safetyClass.ts'
@@ -29,9 +29,9 @@ export function repairAdvice(command: string, spec: MountSpec, place: Place | un
   )
 }
 
-const then = (command: string): Step => ({ text: 'then', command })
+const then = (command: string): AdviceStep => ({ text: 'then', command })
 
-function byHand(resource: Resource, action: 'start' | 'stop'): Step | string {
+function byHand(resource: Resource, action: 'start' | 'stop'): AdviceStep | string {
   if (!isDrbd(typeOf(resource))) return `then ${action} ${resource.name} by hand`
   const { agent, args } = resource
   const names = agent === 'ocf' ? args.flatMap(arg => /^drbd_resource=(.+)/.exec(arg)?.[1] ?? []) : args.filter(Boolean)

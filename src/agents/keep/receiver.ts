@@ -3,7 +3,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { type Advised, advise, withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
-import { hasDiverged, isNewer, judgeCopy, type Stamp, type Verdict } from '../../resources/keptCopy.ts'
+import { type CopyVerdict, hasDiverged, isNewer, judgeCopy, type Stamp } from '../../resources/keptCopy.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram } from '../../system/program.ts'
@@ -60,7 +60,7 @@ timeout = 60
 export function newReceiver(kept: Kept): Receiver {
   let current: { readonly stamp: Stamp; readonly transfer: Transfer } | undefined
   let isFirst = true
-  const refusals: Readonly<Record<Exclude<Verdict, 'accept'>, string | undefined>> = {
+  const refusals: Readonly<Record<Exclude<CopyVerdict, 'accept'>, string | undefined>> = {
     running: `it runs ${kept.group} too`,
     foreign: foreignText(kept, kept.self),
     older: hasNewerCopy,

@@ -2,13 +2,13 @@
 import { type FSWatcher, watch } from 'node:fs'
 import type { Scan } from './scan.ts'
 
-export interface Watcher {
+export interface FolderWatcher {
   /** Watches exactly these folders from now on. Returns true if one is new: it may have changed before its watch began. */
   cover(folders: Scan['folders']): boolean
 }
 
 /** The option `recursive` of Node.js 20 is not used: on Linux it watches each file, and loses files that are replaced by a rename. */
-export function newWatcher(changed: () => void): Watcher {
+export function newWatcher(changed: () => void): FolderWatcher {
   const watched = new Map<string, { readonly inode: number; readonly watcher: FSWatcher }>()
   return {
     cover(folders) {

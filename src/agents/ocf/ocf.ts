@@ -4,7 +4,7 @@ import { explain, type Ran } from '../../system/ran.ts'
 import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type ResourceProblem, type Seen, thenCheck, turnedAway } from '../base/results.ts'
-import { type Action, lastStopOf, limitOf, outcomeOf, runScript, type Script } from '../scripts/scripts.ts'
+import { lastStopOf, limitOf, outcomeOf, runScript, type Script, type ScriptAction } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
 import { needsOf, refusalOf, sentenceOf } from './needs.ts'
 import { agentText, callsCloud } from './text.ts'
@@ -181,7 +181,7 @@ const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 }
 
 interface Call {
-  readonly action: Action
+  readonly action: ScriptAction
   readonly instance: string
   readonly intervalMs: number
   readonly limitMs: number

@@ -20,14 +20,14 @@ import {
 import type { Host } from '../base/host.ts'
 import { done, failed, type Hindrance, refusalLine, type Seen, startsAtBoot, thenCheck } from '../base/results.ts'
 
-export type Action = 'start' | 'stop' | 'monitor' | 'validate-all'
+export type ScriptAction = 'start' | 'stop' | 'monitor' | 'validate-all'
 
 export interface Script {
   readonly resource: string
   readonly file: string
   readonly timeouts: Timeouts
-  args(action: Action): readonly string[]
-  env(action: Action): Readonly<Record<string, string>>
+  args(action: ScriptAction): readonly string[]
+  env(action: ScriptAction): Readonly<Record<string, string>>
 }
 
 /** Heartbeat called its scripts like this: first the arguments, then `start`, `stop` or `status`. */
@@ -88,7 +88,7 @@ export function lacksStatus(text: string): boolean {
   return !/status/i.test(code) && !/\$\{?[@*1-9]/.test(rest) && !(includesFiles && !/\bcase\b|\[\s/.test(code))
 }
 
-export function runScript(host: Host, script: Script, action: Action): Promise<Ran> {
+export function runScript(host: Host, script: Script, action: ScriptAction): Promise<Ran> {
   return host.run({
     resource: script.resource,
     action,
@@ -107,7 +107,7 @@ export function lastStopOf({ file, timeouts, args, env }: Script, script = file)
   return { by: 'program', file, args: args('stop'), env: env('stop'), limitMs: timeouts.stopMs }
 }
 
-export const limitOf = ({ startMs, stopMs, monitorMs }: Timeouts, action: Action): number =>
+export const limitOf = ({ startMs, stopMs, monitorMs }: Timeouts, action: ScriptAction): number =>
   ({ start: startMs, stop: stopMs, monitor: monitorMs, 'validate-all': monitorMs })[action]
 
 export function outcomeOf(ran: Ran, why: (ran: Ran) => string = explain): Outcome {

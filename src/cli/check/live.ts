@@ -10,7 +10,7 @@ import { bindContext, resolve, scriptFault } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
-import { type GroupName, isHealthCheck, type NodeId, type Resource, type Status } from '../../common/types.ts'
+import { type GroupName, isHealthCheck, type NodeId, type ProbeStatus, type Resource } from '../../common/types.ts'
 import { hiddenIn, hiderFor } from '../../config/hider.ts'
 import { nodesWithGroups } from '../../config/nodes.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -24,7 +24,7 @@ import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
 import { runner } from '../../system/runner.ts'
 import type { CheckResult } from './check.ts'
-import { differences, type Finding } from './differences.ts'
+import { differences, type LiveFinding } from './differences.ts'
 import { type Facts, factsBySsh, factsFromFile, gatherFacts, type PeerFacts } from './facts.ts'
 
 export interface LiveOptions {
@@ -42,24 +42,24 @@ export interface LiveOptions {
 interface LiveResult {
   readonly node: NodeId
   readonly resources: readonly ResourceResult[]
-  readonly host: readonly Finding[]
+  readonly host: readonly LiveFinding[]
   readonly compared: readonly Comparison[]
 }
 
 interface ResourceResult {
   readonly group: GroupName
   readonly resource: string
-  readonly status: Status
+  readonly status: ProbeStatus
   /** Set if the check of agents.ini was run: that of a `healthy::` resource, or of one that runs here. */
   readonly check?: 'passes' | 'fails'
-  readonly findings: readonly Finding[]
+  readonly findings: readonly LiveFinding[]
 }
 
 interface Comparison {
   readonly node: string
   /** How the facts of the node were obtained: `by ssh` or `from beta.json`. Undefined if that failed; `findings` then says why. */
   readonly by: string | undefined
-  readonly findings: readonly Finding[]
+  readonly findings: readonly LiveFinding[]
 }
 
 /** Adds the live checks to the result of `tandem check`, unless the files have errors. */
@@ -156,20 +156,20 @@ export async function look(bound: Bound, host: Host): Promise<Pick<ResourceResul
   const why =
     blind && isScript(bound) ? `${reason}, so Tandem will not monitor the resource; ${statusRemedy(bound)}` : reason
   const advice = (await bound.advice?.(host)) ?? []
-  const unclear: readonly Finding[] = status === 'unknown' || cure ? [{ level: 'warning', text: why }] : []
+  const unclear: readonly LiveFinding[] = status === 'unknown' || cure ? [{ level: 'warning', text: why }] : []
   const hindrances = ((await bound.ready?.(host)) ?? []).filter(({ atBoot }) => atBoot || status === 'stopped')
   return { status, findings: [...unclear, ...hindrances, ...advice] }
 }
 
 /** Searches the history of this node for resources that were slow to stop. Finds none if this user cannot read the history. */
-async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly Finding[]> {
+async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly LiveFinding[]> {
   const times = newStopTimes()
   const found = await readRecords(stateDir, stopQuery).catch(() => undefined)
   for (const record of withWrittenNames(found?.records ?? [], settings.groups)) times.add(record)
   return times.problems(settings).map(findingOf)
 }
 
-const findingOf = ({ level, text, fix }: StatusProblem): Finding => ({ level, text: `${text}; ${fix}` })
+const findingOf = ({ level, text, fix }: StatusProblem): LiveFinding => ({ level, text: `${text}; ${fix}` })
 
 const notAsked = { problem: '--no-ssh was given, and --facts names no file of that node' }
 
@@ -184,7 +184,7 @@ function wrongFile(
   file: string,
   found: ReturnType<typeof factsFromFile>,
   { nodes, self }: Settings,
-): readonly Finding[] {
+): readonly LiveFinding[] {
   if ('problem' in found) return [{ level: 'error', text: found.problem }]
   if (found.every(({ node }) => node === self))
     return [{ level: 'error', text: `${file} has the facts of this node; give the file of another node` }]
@@ -196,7 +196,7 @@ function wrongFile(
 function renderLive({ node, resources, host, compared }: LiveResult, color: boolean): string {
   const paint = createColors(color)
   const levels = { error: paint.red('error'), warning: paint.yellow('warning'), note: paint.dim('note') }
-  const lineOf = ({ level, text }: Finding): string => `      ${levels[level]}: ${text}\n`
+  const lineOf = ({ level, text }: LiveFinding): string => `      ${levels[level]}: ${text}\n`
   const width = Math.max(0, ...resources.map(({ resource }) => resource.length))
   const groups = [...new Set(resources.map(({ group }) => group))].map(group => {
     const lines = resources
@@ -221,13 +221,13 @@ const startTexts = {
   'no problems': 'can start here',
 } as const
 
-function stateText(status: Status, findings: readonly Finding[], check: ResourceResult['check']): string {
+function stateText(status: ProbeStatus, findings: readonly LiveFinding[], check: ResourceResult['check']): string {
   if (check) return status === 'running' ? `runs here; its check ${check}` : `its check ${check} here`
   if (status === 'running') return 'runs here'
   return status === 'unknown' ? 'state unknown' : startTexts[worstOf(findings)]
 }
 
-function worstOf(findings: readonly Finding[]): keyof typeof startTexts {
+function worstOf(findings: readonly LiveFinding[]): keyof typeof startTexts {
   if (findings.some(({ level }) => level === 'error')) return 'errors'
   return findings.some(({ level }) => level === 'warning') ? 'warnings' : 'no problems'
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { setupRecordPath, usualFolders } from '../../common/folders.ts'
-import { type AnswerTo, type ControlRequest, type Outcome, termsOf, type Verb } from '../../protocol/requests.ts'
+import { type AnswerTo, type ControlRequest, type Ending, termsOf, type Verb } from '../../protocol/requests.ts'
 import { loginName } from '../../system/login.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
@@ -18,9 +18,9 @@ export const defaultRunDir = usualFolders.runDir
 const longestLine = 8 * 1024 * 1024
 
 /** Any field can be missing: tandemd may have refused the request, or have another version. */
-export type DaemonAnswer<V extends Verb> = Partial<AnswerTo<V>> & Partial<Outcome>
+export type DaemonAnswer<V extends Verb> = Partial<AnswerTo<V>> & Partial<Ending>
 
-export type Reply<V extends Verb> =
+export type DaemonReply<V extends Verb> =
   | { readonly ok: true; readonly answer: DaemonAnswer<V> }
   | { readonly ok: false; readonly code: ExitCode; readonly why: string }
 
@@ -43,7 +43,7 @@ export async function ask<V extends Verb>(
   runDir: string,
   request: Asked<V>,
   options: AskOptions = {},
-): Promise<Reply<V>> {
+): Promise<DaemonReply<V>> {
   const reply = await reach(runDir, request, options)
   if (reply.ok || reply.code !== exit.notRunning || runDir !== defaultRunDir) return reply
   const why = existsSync(setupRecordPath) ? unfinishedSetup : await fileErrorText(usualFolders.configDir)
@@ -62,7 +62,7 @@ export async function askAndShow<V extends Verb>(
   return reply.ok ? show(reply.answer) : failOn(terminal)(reply.code, reply.why)
 }
 
-async function reach<V extends Verb>(runDir: string, request: Asked<V>, options: AskOptions): Promise<Reply<V>> {
+async function reach<V extends Verb>(runDir: string, request: Asked<V>, options: AskOptions): Promise<DaemonReply<V>> {
   const first = await talk(join(runDir, 'control.sock'), runDir, request, options)
   if (first.ok || first.code !== exit.refused || termsOf(request).from !== 'reader') return first
   return talk(join(runDir, 'monitor.sock'), runDir, request, options)
@@ -81,9 +81,9 @@ function talk<V extends Verb>(
   runDir: string,
   request: Asked<V>,
   { timeoutMs = termsOf(request).limitMs, onNote }: AskOptions,
-): Promise<Reply<V>> {
+): Promise<DaemonReply<V>> {
   return new Promise(resolve => {
-    const end = (reply: Reply<V>): void => {
+    const end = (reply: DaemonReply<V>): void => {
       clearTimeout(timer)
       socket.destroy()
       resolve(reply)

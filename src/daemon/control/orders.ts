@@ -14,7 +14,7 @@ import { holds } from '../../resources/run.ts'
 import { suspensionSummary, unconfirmedReachable } from '../../views/suspended.ts'
 import { awaitedRecords, recordPatienceMs, recordWarning } from './maintainedRecords.ts'
 
-export interface Result {
+export interface OrderResult {
   /** 0 done, 1 failed, 4 refused, 5 still in progress. */
   readonly code: 0 | 1 | 4 | 5
   readonly text: string
@@ -26,7 +26,7 @@ interface Waiting {
   readonly sinceMs: number
   readonly wait: boolean
   readonly tell: (line: object) => void
-  readonly end: (result: Result) => void
+  readonly end: (result: OrderResult) => void
   groups: readonly GroupName[] | undefined
   /** The message for the operator if the order moves no group. */
   text: string | undefined
@@ -67,12 +67,12 @@ export class Orders {
     wait: boolean,
     timeoutMs: number,
     tell: (line: object) => void,
-  ): { id: number; result: Promise<Result> } {
+  ): { id: number; result: Promise<OrderResult> } {
     const id = ++this.lastId
     const sinceMs = this.now()
-    const result = new Promise<Result>(resolve => {
+    const result = new Promise<OrderResult>(resolve => {
       let limit: NodeJS.Timeout | undefined
-      const end = (value: Result): void => {
+      const end = (value: OrderResult): void => {
         clearTimeout(limit)
         const warning = this.waiting.get(id)?.warning
         if (this.waiting.delete(id)) resolve(warning ? { ...value, text: `${value.text}\n\n${warning}` } : value)
@@ -275,7 +275,7 @@ function unheard({ members }: Cluster): string {
   return names === '' ? '' : ` except perhaps on ${names}, from which no heartbeats arrive`
 }
 
-function summary(c: Cluster, order: Order, moved: Result['moved']): string {
+function summary(c: Cluster, order: Order, moved: OrderResult['moved']): string {
   const { self } = c.config
   if (order.verb === 'unstandby') return `${self} is no longer in standby`
   if (moved.length === 0) {

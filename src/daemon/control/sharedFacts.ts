@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import * as v from 'valibot'
 import type { NodeId } from '../../common/types.ts'
 
-export type Facts = ReadonlyMap<string, string>
+export type FactValues = ReadonlyMap<string, string>
 
 export const FactsNote = v.object({
   sum: v.string(),
@@ -22,9 +22,9 @@ const pageLength = 500
 
 export interface SharedFacts {
   /** With no facts, this node shares nothing and asks for nothing. */
-  share(facts: Facts): void
+  share(facts: FactValues): void
   /** The last whole list of that node. */
-  of(node: NodeId): Facts | undefined
+  of(node: NodeId): FactValues | undefined
 }
 
 export interface FactsExchange extends SharedFacts {
@@ -36,7 +36,7 @@ export interface FactsExchange extends SharedFacts {
 /** @param changed called when `note` has changed by a call of `share`. */
 export function openFactsExchange(changed: () => void): FactsExchange {
   let own = { sum: '', items: [] as readonly Item[] }
-  const whole = new Map<NodeId, { readonly sum: string; readonly facts: Facts }>()
+  const whole = new Map<NodeId, { readonly sum: string; readonly facts: FactValues }>()
   const coming = new Map<NodeId, { readonly sum: string; readonly items: readonly Item[] }>()
   let askedFrom: number | undefined
 

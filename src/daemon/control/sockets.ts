@@ -14,10 +14,10 @@ import { monotonicClock, ownTime } from '../../system/clock.ts'
 import { readJsonLines, writeJsonLine } from '../../system/jsonLines.ts'
 import { runBriefly } from '../../system/program.ts'
 
-export type Client = 'reader' | 'root'
+export type ClientRole = 'reader' | 'root'
 
 /** Answers one request. Resolves to the last line of the response, without `done`. */
-export type Responder = (request: ControlRequest, tell: Tell, client: Client) => Promise<object>
+export type Responder = (request: ControlRequest, tell: Tell, client: ClientRole) => Promise<object>
 
 /** The maximum number of connections to each socket. When one more client connects, the oldest connection is closed. */
 const clientsMax = 32
@@ -107,7 +107,7 @@ async function listen(path: string, mode: number, serveClient: (socket: Socket) 
   return server
 }
 
-function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: Client): void {
+function serve(socket: Socket, respond: Responder, { requestMs, answerMs }: Limits, client: ClientRole): void {
   let busy = false
   let cancelLimit = ownTime(monotonicClock).after(requestMs, () => socket.destroy())
   socket.on('error', () => socket.destroy())

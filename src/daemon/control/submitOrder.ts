@@ -14,7 +14,7 @@ import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 import { suspensionChanges } from '../../views/suspended.ts'
 import type { Arrival } from './holderQuestions.ts'
-import type { Result } from './orders.ts'
+import type { OrderResult } from './orders.ts'
 
 const moving = ['takeover', 'move', 'give-away', 'standby'] as const
 const isMoving = (order: Order): order is Order & { readonly verb: (typeof moving)[number] } =>
@@ -147,7 +147,7 @@ export function whenEpochReserved(state: () => Cluster, call: () => void): void 
  * Describes what an order would do.
  * @returns code 0 and the plan in lines of text, or 4 and the reason for which the order would be refused.
  */
-export function planOf(c: Cluster, order: Order, nowMs: number): Result {
+export function planOf(c: Cluster, order: Order, nowMs: number): OrderResult {
   const [after, effects] = tryOrder(c, order, nowMs)
   const answer = effects.flatMap(effect => (effect.type === 'answer' ? [effect.answer] : []))[0]
   if (answer === undefined || !answer.ok)

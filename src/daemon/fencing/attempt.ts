@@ -36,7 +36,7 @@ export interface AttemptOptions {
   readonly failed: (why: string) => void
 }
 
-export interface Attempt {
+export interface FenceAttempt {
   /** Ends the attempt and its fence programs. After this call, no further "off" is sent. */
   cancel(): void
 }
@@ -58,7 +58,7 @@ const leastAskMs = 10_000
 /** The pause before "off" is sent again. Without it, a wrong password would soon make a management board lock the account. */
 const orderAgainMs = 3_000
 
-export function startAttempt(options: AttemptOptions): Attempt {
+export function startAttempt(options: AttemptOptions): FenceAttempt {
   const { switches, boot, holdOffMs, skewMs = 0, shortMs, askAgainMs = 5_000, clock, confirmed, failed } = options
   const controller = new AbortController()
   const cancel = controller.signal
@@ -162,7 +162,7 @@ export function watchLateNodes(
   clock: Clock,
   off: (found: FoundOff) => void,
 ): { look(members: Membership): void; cancel(): void } {
-  const questions = new Map<NodeId, FoundOff & { readonly attempt: Attempt; isOff?: true }>()
+  const questions = new Map<NodeId, FoundOff & { readonly attempt: FenceAttempt; isOff?: true }>()
   let peers: Membership['peers'] = new Map()
 
   function report(node: NodeId): void {

@@ -11,7 +11,7 @@ import type { Cluster } from '../../core/state.ts'
 import type { Heard } from '../../membership/membership.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
-import { type Attempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
+import { type FenceAttempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
 import { openFencePrograms } from './fenceProgram.ts'
 import {
   nextOff,
@@ -88,7 +88,7 @@ const sameMs = 5_000
 const switchOnMs = 30_000
 
 interface Target {
-  readonly attempt: Attempt
+  readonly attempt: FenceAttempt
   /** Set if `switchOff` has started the attempt. Such an attempt goes on even if the node sends heartbeats. */
   readonly isOrdered?: true
   /** When the attempt begins to send "off" to the power switches. */

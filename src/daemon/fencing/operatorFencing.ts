@@ -6,15 +6,15 @@ import type { NodeId } from '../../common/types.ts'
 import type { Note } from '../../core/note.ts'
 import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { FenceRequest, Outcome } from '../../protocol/requests.ts'
+import type { Ending, FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { isServing } from '../../views/verdicts.ts'
 import { nextOff } from './powerSwitch.ts'
-import { openProofs, type ProofOptions, type Tell, whyUnhealthy } from './proofs.ts'
+import { openProofs, type ProofOptions, type TellLine, whyUnhealthy } from './proofs.ts'
 
 export interface OperatorFencing {
   /** Carries out the request. Returns the exit code and the last line that the command prints. */
-  answer(request: FenceRequest, tell: Tell): Promise<Outcome>
+  answer(request: FenceRequest, tell: TellLine): Promise<Ending>
   /**
    * While `tandem fence off` or `prove` runs, returns a sentence that says so. It is the reason for refusing `tandem reload`
    * meanwhile.
@@ -36,7 +36,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
   let underWay: string | undefined
   const { until, switchOff, prove, resume } = openProofs(options)
 
-  async function off(name: NodeId, tell: Tell): Promise<Outcome> {
+  async function off(name: NodeId, tell: TellLine): Promise<Ending> {
     const { groups } = node().quickStatus()
     const open = new Set(groups.flatMap(({ name: group, on, owner }) => ([...on, owner].includes(name) ? [group] : [])))
     tell(`${name}: switching it off`)
@@ -58,7 +58,7 @@ export function openOperatorFencing(options: OperatorFencingOptions): OperatorFe
       : { code: 5, text: `${name} is off; still down: ${[...open].join(', ')}; to see why, type: tandem status` }
   }
 
-  async function carryOut(name: NodeId, work: () => Promise<Outcome>): Promise<Outcome> {
+  async function carryOut(name: NodeId, work: () => Promise<Ending>): Promise<Ending> {
     underWay = `an operator has ordered to switch off ${name}; try again when this order has ended`
     try {
       const answer = await work()

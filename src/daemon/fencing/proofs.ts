@@ -12,11 +12,11 @@ import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Order } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { deadtimeOf } from '../../membership/membership.ts'
-import type { Outcome } from '../../protocol/requests.ts'
+import type { Ending } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { type Clock, type Clocks, pause } from '../../system/clock.ts'
 import { isServing, isWell } from '../../views/verdicts.ts'
-import type { Result } from '../control/orders.ts'
+import type { OrderResult } from '../control/orders.ts'
 import type { Fencer } from './fencer.ts'
 import { nextOff, type Proof, type ProofProgress } from './powerSwitch.ts'
 
@@ -24,11 +24,11 @@ import { nextOff, type Proof, type ProofProgress } from './powerSwitch.ts'
 export interface OrderTarget {
   state(): Cluster
   quickStatus(): Status
-  order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<Result>
-  plan(order: Order): Result
+  order(order: Order, wait: boolean, timeoutMs: number, tell: (line: object) => void): Promise<OrderResult>
+  plan(order: Order): OrderResult
 }
 
-export type Tell = (line: string) => void
+export type TellLine = (line: string) => void
 
 interface SwitchedOff {
   /** The time from sending "off" until the power switch confirmed it. Undefined: the node was off already. */
@@ -88,7 +88,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   }
 
   /** Switches off the node `name`. Then checks that its heartbeats stop, and that those of all other nodes go on. */
-  async function switchOff(name: NodeId, tell: Tell): Promise<SwitchedOff> {
+  async function switchOff(name: NodeId, tell: TellLine): Promise<SwitchedOff> {
     const { members } = node().state()
     const others = [...members.peers.values()].flatMap(peer =>
       peer.node !== name && peer.health === 'up' ? [peer.node] : [],
@@ -110,7 +110,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   }
 
   /** Moves all groups of the node to others. */
-  async function moveAway(name: NodeId, tell: Tell): Promise<string | undefined> {
+  async function moveAway(name: NodeId, tell: TellLine): Promise<string | undefined> {
     const { config, groups } = node().state()
     for (const { name: group, homes } of config.groups) {
       if (groups.get(group)!.assignment.owner !== name) continue
@@ -135,7 +135,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     }
   }
 
-  async function moveBack(name: NodeId, moved: readonly GroupName[], tell: Tell): Promise<string[]> {
+  async function moveBack(name: NodeId, moved: readonly GroupName[], tell: TellLine): Promise<string[]> {
     const failures: string[] = []
     for (const group of moved) {
       if (groupsOn(name).includes(group)) continue
@@ -147,7 +147,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   }
 
   /** Switches the power of the node on again, and waits until all nodes are up. Returns what has failed. */
-  async function switchOn(name: NodeId, tell: Tell): Promise<string | undefined> {
+  async function switchOn(name: NodeId, tell: TellLine): Promise<string | undefined> {
     const startMs = clock.nowMs()
     const missing = (): readonly string[] =>
       node()
@@ -177,7 +177,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
    * Undoes the steps of the test so far: switches the node on, resumes fail-over, and moves the groups back. Returns what has
    * failed.
    */
-  async function restore(name: NodeId, { step, groups }: ProofProgress, tell: Tell): Promise<string | undefined> {
+  async function restore(name: NodeId, { step, groups }: ProofProgress, tell: TellLine): Promise<string | undefined> {
     const missing = step === 'move' ? undefined : await switchOn(name, tell)
     const isOtherMissing = [...node().state().members.peers.keys()].some(one => one !== name && healthOf(one) !== 'up')
     const left = [
@@ -189,8 +189,8 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
     return sentence(...left) || undefined
   }
 
-  async function prove(name: NodeId, tell: Tell): Promise<Outcome> {
-    const notOff = (why: string): Outcome => ({ code: 1, text: `${name} was not switched off: ${why}` })
+  async function prove(name: NodeId, tell: TellLine): Promise<Ending> {
+    const notOff = (why: string): Ending => ({ code: 1, text: `${name} was not switched off: ${why}` })
     if ((await fencer.test(name, tell)).code !== 0) return notOff('its power switch failed the test; repair it first')
     const unhealthy = whyUnhealthy(node().quickStatus())
     if (unhealthy !== undefined) return notOff(unhealthy)
@@ -235,7 +235,7 @@ export function openProofs({ fencer, node, clock, clocks }: ProofOptions) {
   const confirm = (name: NodeId) => obey({ verb: 'fence-confirm', node: name, reason: 'tandem fence prove' })
 
   /** Cleans up after a `tandem fence prove` that a restart of tandemd has interrupted. */
-  async function resume(name: NodeId, progress: ProofProgress, tell: Tell): Promise<Outcome> {
+  async function resume(name: NodeId, progress: ProofProgress, tell: TellLine): Promise<Ending> {
     const { boot, wallMs } = clocks()
     const text = `"tandem fence prove ${name}" was interrupted by a restart`
     const isOld = Math.abs(wallMs - progress.wallMs) > resumeMs

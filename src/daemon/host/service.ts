@@ -11,7 +11,7 @@ import { readIfThere } from '../../system/optionalFiles.ts'
 import { startProcess } from '../../system/program.ts'
 import type { RunProgram } from '../../system/runner.ts'
 
-export interface Service {
+export interface ServiceNotifier {
   /** Reports that tandemd runs and answers requests. */
   ready(): void
   /** Names the function that makes the core run, and so call `alive`. A timer calls it if the core has not run for a while. */
@@ -44,7 +44,7 @@ const signEveryMs = (limitMs: number): number => limitMs / 16
  *
  * @param onSign is called with each sign of life.
  */
-export function openService(fd: string | undefined, write?: Write, onSign?: () => void): Service {
+export function openService(fd: string | undefined, write?: Write, onSign?: () => void): ServiceNotifier {
   const tell = notifier(fd, write)
   const nothing = (): void => undefined
   if (tell === undefined) return { ready: nothing, watch: nothing, alive: nothing, stopping: nothing }

@@ -21,14 +21,14 @@ export interface Returns {
 }
 
 /** What the asking node remembers of an address. */
-export interface Memory {
+export interface AddressMemory {
   /** `yes`: it has answered on the link. `filtered`: an operator has said that its silence means nothing. */
   readonly link?: 'yes' | 'filtered'
   /** The nodes on which it has answered pings. */
   readonly pingsOn: readonly string[]
 }
 
-export const noMemory: Memory = { pingsOn: [] }
+export const noMemory: AddressMemory = { pingsOn: [] }
 
 /** The unanswered questions in a row, and in how many of those for a ping the owner's own address has answered. */
 export interface Misses {
@@ -39,13 +39,13 @@ export interface Misses {
 
 export const noMisses: Misses = { link: 0, packet: 0, hostAnswers: 0 }
 
-export function remembered(was: Memory, owner: string, { link, packet }: Returns): Memory {
-  const withLink: Memory = link && was.link !== 'yes' ? { ...was, link: 'yes' } : was
+export function remembered(was: AddressMemory, owner: string, { link, packet }: Returns): AddressMemory {
+  const withLink: AddressMemory = link && was.link !== 'yes' ? { ...was, link: 'yes' } : was
   return packet && !was.pingsOn.includes(owner) ? { ...withLink, pingsOn: [...was.pingsOn, owner] } : withLink
 }
 
 /** Between isolated ports only the router answers on the link. That counts, unless it has stopped passing the pings on. */
-export const routerCounts = (was: Memory, owner: string, { packet }: Returns): boolean =>
+export const routerCounts = (was: AddressMemory, owner: string, { packet }: Returns): boolean =>
   packet || !was.pingsOn.includes(owner)
 
 export function counted(was: Misses, { link, packet, host }: Returns): Misses {
@@ -59,7 +59,7 @@ export function counted(was: Misses, { link, packet, host }: Returns): Misses {
 }
 
 export interface Case {
-  readonly memory: Memory
+  readonly memory: AddressMemory
   readonly misses: Misses
   readonly owner: string
   /** The owner got answers when it was the one that asked, so the network lets these questions pass. */

@@ -12,13 +12,13 @@ import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { TryConnect } from '../../system/probe.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import type { AskedAddress, Finding } from '../../views/addresses.ts'
+import type { AddressState, AskedAddress } from '../../views/addresses.ts'
 import {
+  type AddressMemory,
   type Case,
   counted,
   hasNeverAnswered,
   isUnclear,
-  type Memory,
   type Misses,
   mostMisses,
   noMemory,
@@ -34,7 +34,7 @@ import { isRunning, serviceAddresses, serviceTest, sourceAddress } from './inter
 import type { Prober, Reply } from './prober.ts'
 import { wayTo } from './questions.ts'
 
-export interface AskOptions {
+export interface AskAddressOptions {
   readonly groups: readonly Group[]
   readonly clock: Clock
   readonly prober: Prober
@@ -110,12 +110,12 @@ const page = 'answers'
 /** One address in each line. */
 const acknowledgedPage = 'acknowledged-addresses'
 
-export function askAddresses(options: AskOptions): AddressClient {
+export function askAddresses(options: AskAddressOptions): AddressClient {
   const { clock, prober, notes } = options
   const groups = options.groups.filter(group => serviceAddresses(group).length > 0)
   const services = new Map(groups.map(group => [group.name, serviceAddresses(group)]))
   const isService = serviceTest(groups)
-  const memories = new Map<string, Memory>(parseJson(savedMemories, notes.read(page)))
+  const memories = new Map<string, AddressMemory>(parseJson(savedMemories, notes.read(page)))
   const acknowledged = new Set(options.lasting.read(acknowledgedPage)?.split('\n').filter(Boolean))
   const targets = new Map<GroupName, readonly Target[]>()
   /** All addresses of the group that were last asked, also while it runs here. */
@@ -126,9 +126,9 @@ export function askAddresses(options: AskOptions): AddressClient {
   let batchAt = 0
   let cancel = (): void => {}
 
-  const memoryOf = (key: string): Memory => memories.get(key) ?? noMemory
+  const memoryOf = (key: string): AddressMemory => memories.get(key) ?? noMemory
 
-  function remember(key: string, memory: Memory): void {
+  function remember(key: string, memory: AddressMemory): void {
     if (memory === memoryOf(key)) return
     memories.set(key, memory)
     isUnsaved = true
@@ -315,7 +315,7 @@ export function askAddresses(options: AskOptions): AddressClient {
         options.post({ type: 'found', group: name, flag, is: flags[flag] })
   }
 
-  function findingOf(c: Cluster, target: Target): Finding {
+  function findingOf(c: Cluster, target: Target): AddressState {
     const known = caseOf(c, target)
     if (target.isSilent) return 'silent'
     if (hasNeverAnswered(known)) return 'never'

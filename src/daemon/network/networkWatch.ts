@@ -26,7 +26,7 @@ import { openPingNodes } from './pingNodes.ts'
 import { openProber } from './prober.ts'
 import { type ArpQuestion, type OnForeignHost, wayTo } from './questions.ts'
 import { type Rehearsals, startRehearsals } from './rehearsals.ts'
-import { mustBeSeen, rehearse, type Verdict } from './rehearse.ts'
+import { mustBeSeen, type RehearsalFaults, rehearse } from './rehearse.ts'
 import { defaultDevices, filterOn } from './returnPath.ts'
 import { type Knowledge, nothingKnown, openPeerCheck, type PeerCheck } from './silentPeer.ts'
 import { type StrangerWatch, watchStrangers } from './strangers.ts'
@@ -49,7 +49,7 @@ export interface NetworkWatch {
   /** Problems of the network for `tandem status`, as sentences. */
   troubles(): readonly string[]
   /** What the rehearsal of a take-over has found; undefined: the first one is not over. Empty if no probes are needed. */
-  verdict(): Verdict | undefined
+  verdict(): RehearsalFaults | undefined
   /** See `PingNodes`. */
   pingAddresses(): readonly string[]
   /** The longest gap that comes again and again between the answers of the ping nodes, and whether it is too long. */
@@ -75,7 +75,7 @@ export interface NetworkWatchOptions {
   readonly onInterfaces: (interfaces: readonly Interface[]) => void
 }
 
-const needsNothing: Verdict = {}
+const needsNothing: RehearsalFaults = {}
 const [firstLookMs, lookEveryMs] = [2_500, 15_000]
 
 export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {

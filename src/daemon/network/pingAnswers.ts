@@ -45,13 +45,17 @@ export const graceMs = 4_000
 
 export const skips = ({ skippedAtMs }: PingAnswers, nowMs: number): boolean => nowMs - skippedAtMs < rememberMs
 
-export interface Echo {
+export interface PingEcho {
   readonly sentAtMs: number
   readonly tookMs: number
   readonly isNeighbour: boolean
 }
 
-export function withEcho(before: PingAnswers, { sentAtMs, tookMs, isNeighbour }: Echo, timing: Timing): PingAnswers {
+export function withEcho(
+  before: PingAnswers,
+  { sentAtMs, tookMs, isNeighbour }: PingEcho,
+  timing: Timing,
+): PingAnswers {
   if (sentAtMs <= before.echoAtMs) return before
   const longGapMs = Math.max(0.75 * pingLimitMs(timing), 1.5 * pingEveryMs(timing.keepaliveMs))
   const hasSkipped = before.isFilled && sentAtMs - before.echoAtMs >= longGapMs
@@ -66,7 +70,7 @@ export function withEcho(before: PingAnswers, { sentAtMs, tookMs, isNeighbour }:
   }
 }
 
-export interface Situation {
+export interface PingFacts {
   readonly timing: Timing
   /** When the last heartbeat of a peer arrived. */
   readonly heardAtMs: number
@@ -79,7 +83,7 @@ export interface Situation {
 /** Up to which time link answers show that this node is not cut off. */
 function linkCountsUntilMs(
   answers: PingAnswers,
-  { timing, heardAtMs, mayFill, trustedUntilMs }: Situation,
+  { timing, heardAtMs, mayFill, trustedUntilMs }: PingFacts,
   nowMs: number,
 ): number {
   const { echoAtMs, isNeighbour } = answers
@@ -93,7 +97,7 @@ function linkCountsUntilMs(
 }
 
 /** `lastSentMs`: the last request before the answer arrived. A slow ping node has answered an earlier one. */
-export function withLinkAnswer(before: PingAnswers, lastSentMs: number, situation: Situation): PingAnswers {
+export function withLinkAnswer(before: PingAnswers, lastSentMs: number, situation: PingFacts): PingAnswers {
   const linkAtMs = lastSentMs - before.tripMs
   if (linkAtMs <= before.linkAtMs) return before
   const sinceEchoMs = linkAtMs - before.echoAtMs

@@ -23,7 +23,7 @@ export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'on
   readonly post: (event: PingEvent) => void
   /** Where the address can be asked by ARP or neighbour discovery; undefined: it is behind a router. */
   readonly linkTo: (address: string) => OnLink | undefined
-  /** Whether such answers may count for this address; see `Situation`. */
+  /** Whether such answers may count for this address; see `PingFacts`. */
   readonly mayFill: (address: string) => boolean
   /** When the last heartbeat of a peer arrived. */
   readonly heardAtMs: () => number

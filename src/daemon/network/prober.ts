@@ -45,7 +45,7 @@ export interface ProbeListener {
   over?(why: string | undefined): void
 }
 
-export interface Pace {
+export interface ProbePace {
   /** By default the series has no end. */
   readonly count?: number
   readonly everyMs: number
@@ -55,7 +55,7 @@ export interface Prober {
   /** Sends one request. The listener gets all answers until the same probe is sent again with another listener. */
   once(probe: EchoProbe | LinkProbe, listener: ProbeListener): void
   /** Sends a series of requests, which goes on while this process is delayed. Returns a function that ends it. */
-  repeat(probe: EchoProbe | LinkProbe, pace: Pace, listener: ProbeListener): () => void
+  repeat(probe: EchoProbe | LinkProbe, pace: ProbePace, listener: ProbeListener): () => void
   close(): void
 }
 
@@ -72,7 +72,7 @@ const startMs = 2_000
 interface Order {
   readonly line: string
   readonly listener: ProbeListener
-  readonly pace?: Pace
+  readonly pace?: ProbePace
   why?: string
   /** It has been given to a program that has failed. */
   isRepeated?: boolean

@@ -76,7 +76,7 @@ const mostService = 4
 const mostNode = 2
 
 /** What the choice of probes depends on, besides the addresses. */
-export interface Surroundings {
+export interface ProbeContext {
   readonly network: HostNetwork
   readonly isService?: IsService
   /** The interfaces that lead to the clients or to a ping node. They keep their carrier when the peer loses power. */
@@ -93,7 +93,7 @@ export interface Surroundings {
 export function questionsFor(
   services: readonly ServiceAddress[],
   addresses: readonly string[],
-  around: Surroundings,
+  around: ProbeContext,
 ): readonly PeerQuestion[] {
   const { network, shared = [] } = around
   const isForeign = (address: string): boolean => !isLoopback(address) && !isMine(address, network.interfaces)
@@ -119,7 +119,7 @@ export function questionsFor(
  */
 export function withCarrier(
   group: readonly ServiceAddress[],
-  { network, isService }: Surroundings,
+  { network, isService }: ProbeContext,
 ): readonly ServiceAddress[] {
   const connected = group.filter(one => one.device !== 'lo' && isRunning(interfaceOf(one, network, isService)))
   const isUnplugged = (one: ServiceAddress): boolean => interfaceOf(one, network, isService)?.carrier === false
@@ -132,14 +132,14 @@ export const deviceOf = (question: PeerQuestion): string | undefined =>
   'device' in question ? question.device : undefined
 
 /** The first shared interface on which ARP works. */
-const sharedEthernet = ({ network, shared = [] }: Surroundings): Interface | undefined =>
+const sharedEthernet = ({ network, shared = [] }: ProbeContext): Interface | undefined =>
   shared.flatMap(name => network.interfaces.filter(at => at.device === name && at.mac !== undefined))[0]
 
 /**
  * Chooses the probe for a service address. ARP is best, because every host answers it, whatever its firewall does. IPv6 has no ARP,
  * so ping is used. An address that this host serves is not probed. A link-local one is asked with its scope: `fe80::1%eth0`.
  */
-function aboutService(wanted: ServiceAddress, around: Surroundings): readonly PeerQuestion[] {
+function aboutService(wanted: ServiceAddress, around: ProbeContext): readonly PeerQuestion[] {
   const { address, family, device } = wanted
   const { network, isService } = around
   const places = isLinkLocal(address) ? [interfaceOf(wanted, network, isService) ?? []].flat() : network.interfaces
@@ -165,13 +165,13 @@ function aboutService(wanted: ServiceAddress, around: Surroundings): readonly Pe
 }
 
 /** A service address as its probes name it. haresources may call its interface by another name. */
-export const askedAs = (wanted: ServiceAddress, { network, isService }: Surroundings): string =>
+export const askedAs = (wanted: ServiceAddress, { network, isService }: ProbeContext): string =>
   scoped({ address: wanted.address, device: interfaceOf(wanted, network, isService)?.device })
 
 /** The interface that leads to another host, and whether that host is reached without a router. */
 export function wayTo(
   written: string,
-  { network, isService }: Surroundings,
+  { network, isService }: ProbeContext,
 ): { readonly at: Interface | undefined; readonly isDirect: boolean } {
   const [address = '', device] = written.split('%')
   const at = interfaceOf({ address, device, prefix: fullPrefix(address) }, network, isService)
@@ -180,7 +180,7 @@ export function wayTo(
 }
 
 /** Chooses the probes for the node's own address: ARP and ping, or only ping where ARP cannot work (IPv6, behind a router). */
-function aboutNode(address: string, around: Surroundings): readonly PeerQuestion[] {
+function aboutNode(address: string, around: ProbeContext): readonly PeerQuestion[] {
   const { at, isDirect } = wayTo(address, around)
   const not = `${address}: ${at?.device} is down or has no carrier`
   if (at !== undefined && !isRunning(at)) return [{ how: 'not', of: 'node', address, why: not }]
@@ -194,7 +194,7 @@ function aboutNode(address: string, around: Surroundings): readonly PeerQuestion
  * By default, Linux answers ARP for each of its addresses on every interface. So a node that is known only by its address on a direct
  * cable can be probed on the network of the clients, where the carrier does not depend on it.
  */
-function askedAcross(node: readonly PeerQuestion[], around: Surroundings): readonly PeerQuestion[] {
+function askedAcross(node: readonly PeerQuestion[], around: ProbeContext): readonly PeerQuestion[] {
   const at = sharedEthernet(around)
   const address = node.find(one => !one.address.includes(':') && around.answersAcross?.(one.address))?.address
   return address !== undefined && isRunning(at) ? [{ how: 'arp', of: 'node', address, device: at!.device }] : []

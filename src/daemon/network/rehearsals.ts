@@ -6,7 +6,7 @@ import type { Membership, Peer } from '../../membership/membership.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import type { Rehearsal, Verdict } from './rehearse.ts'
+import type { Rehearsal, RehearsalFaults } from './rehearse.ts'
 import { type Knowledge, nothingKnown } from './silentPeer.ts'
 
 export interface Rehearsals {
@@ -18,7 +18,7 @@ export interface Rehearsals {
   recheck(): void
   knowledge(): Knowledge
   /** Undefined until a rehearsal with the living peer is over that holds for the groups which run there. */
-  verdict(): Verdict | undefined
+  verdict(): RehearsalFaults | undefined
   close(): void
 }
 
@@ -70,7 +70,7 @@ export function startRehearsals(options: RehearsalsOptions): Rehearsals {
   let running: readonly GroupName[] = []
   /** The groups that a rehearsal has seen on the peer, and whether the peer answered then. */
   const seen = new Map((saved?.seen ?? []).map(name => [name as GroupName, !verdict?.missesPeer]))
-  const present = (): Verdict | undefined =>
+  const present = (): RehearsalFaults | undefined =>
     running.some(name => !seen.has(name) && mustBeSeen(name, knowledge)) ? undefined : verdict
   /** A bad result that counts only if the peer is heard after it: otherwise the peer may have died during the rehearsal. */
   let unconfirmed: { readonly rehearsal: Seen; readonly atMs: number } | undefined

@@ -17,7 +17,7 @@ import { type Asked, askedAs, deviceOf, type PeerQuestion, type ProbeResult, way
 import type { Knowledge, PeerCheck } from './silentPeer.ts'
 
 /** Each field says what is wrong, and what to write. Without any, this node would take over, and only from a dead peer. */
-export interface Verdict {
+export interface RehearsalFaults {
   /** Why this node could not find out that the peer is dead. */
   readonly noTakeover?: string
   /** Why it could check only the service addresses. It would still take a group that consists of addresses. */
@@ -30,7 +30,7 @@ export interface Verdict {
 
 export interface Rehearsal {
   readonly knowledge: Knowledge
-  readonly verdict: Verdict
+  readonly verdict: RehearsalFaults
 }
 
 export interface RehearseOptions {
@@ -80,7 +80,7 @@ export async function rehearse(options: RehearseOptions): Promise<Rehearsal> {
     answerers[at] ? `${answerers[at]} answers for ${address}` : [],
   )
   const falseAnswer = await findFalseAnswer(scene, knowledge, questions, findings)
-  const verdict: Verdict = {
+  const verdict: RehearsalFaults = {
     ...(falseAnswer === undefined ? afterDeath(scene, questions, findings, discarded) : falseAnswer),
     ...(questions.length > 0 && afterCut(scene, questions, findings)),
   }
@@ -204,7 +204,7 @@ async function findFalseAnswer(
   knowledge: Knowledge,
   questions: readonly PeerQuestion[],
   findings: Findings,
-): Promise<Verdict | undefined> {
+): Promise<RehearsalFaults | undefined> {
   const { settings, peer, onPeer, pingNodes } = scene
   if (
     pingNodes.length > 0 &&
@@ -278,7 +278,7 @@ function afterDeath(
   questions: readonly PeerQuestion[],
   findings: Findings,
   discarded: readonly string[],
-): Verdict {
+): RehearsalFaults {
   const { shared, network } = around
   const mayBeCable = (one: PeerQuestion): boolean => {
     const at = interfaceNamed(deviceOf(one) ?? '', network.interfaces)
@@ -307,7 +307,11 @@ function afterDeath(
 }
 
 /** Whether the probes would show that the peer lives, if only its heartbeats were cut. */
-function afterCut({ settings, peer, onPeer }: Scene, questions: readonly PeerQuestion[], findings: Findings): Verdict {
+function afterCut(
+  { settings, peer, onPeer }: Scene,
+  questions: readonly PeerQuestion[],
+  findings: Findings,
+): RehearsalFaults {
   const having = (is: ProbeResult['is']): readonly PeerQuestion[] =>
     questions.filter(one => findings.get(one)?.is === is)
   const answered = having('answered')

@@ -18,9 +18,9 @@ import {
   isLoopback,
   type OnForeignHost,
   type PeerQuestion,
+  type ProbeContext,
   type ProbeResult,
   questionsFor,
-  type Surroundings,
   wayTo,
   withCarrier,
 } from './questions.ts'
@@ -80,7 +80,7 @@ export interface PeerCheck {
   /** The addresses that a name or address in ha.cf stands for. */
   resolved(name: string): readonly string[]
   /** The network of this host as it is now. */
-  surroundings(): Surroundings & { readonly shared: readonly string[] }
+  surroundings(): ProbeContext & { readonly shared: readonly string[] }
   /** Looks up the names and lists the interfaces again. */
   refresh(): Promise<void>
   /** Tells that this host has just added or removed the address. A link-local one has its scope. */

@@ -9,7 +9,7 @@ import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
 import type { Cluster } from '../../core/state.ts'
-import { type Change, changeProblem, type Digests, readChange, sameDigests } from '../../files/change.ts'
+import { changeProblem, type Digests, type FileChange, readChange, sameDigests } from '../../files/change.ts'
 import { notePresentVersions } from '../../files/pastVersions.ts'
 import {
   editedSince,
@@ -81,7 +81,7 @@ export function watchChanges({
     )
   }
 
-  function isDueHere({ id, by }: Change): boolean {
+  function isDueHere({ id, by }: FileChange): boolean {
     const now = performance.now()
     const driver = [...(state()?.members.peers.values() ?? [])].find(({ node }) => node === by)
     if (due.id !== id) [due, driverBoot] = [{ id, atMs: now + abandonedMs }, undefined]

@@ -29,7 +29,7 @@ interface Verdict {
   readonly held?: { readonly untilMs: number; readonly why: string; readonly wasServed: boolean }
 }
 
-export interface CheckResult extends Pick<Verdict, 'passes' | 'why'> {
+export interface CheckState extends Pick<Verdict, 'passes' | 'why'> {
   readonly group: GroupName
   readonly resource: string
   /** False for the check of an ordinary resource, which is listed only while that runs here. */
@@ -54,7 +54,7 @@ export interface ChecksOptions extends AimFacts {
 }
 
 export interface Checks {
-  results(): readonly CheckResult[]
+  results(): readonly CheckState[]
   problems(): readonly StatusProblem[]
   end(): void
 }
@@ -125,7 +125,7 @@ export function startChecks(options: ChecksOptions): Checks {
       own.filter(({ resource }) => !isHealthCheck(resource)).map(one => watchResource(options, group, one, ended)),
     ),
   ]
-  const results = (): readonly CheckResult[] => parts.flatMap(part => part.results())
+  const results = (): readonly CheckState[] => parts.flatMap(part => part.results())
   const named = new Map([...all.values()].flat().map(({ resource, check }) => [resource.name, check.target]))
 
   function staleName(resource: string): readonly StatusProblem[] {
@@ -282,7 +282,7 @@ function watchResource(options: ChecksOptions, group: Group, one: Checked, ended
   }
 }
 
-const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why }: Verdict): CheckResult => ({
+const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why }: Verdict): CheckState => ({
   group,
   resource: resource.name,
   isHealthCheck: isHealthCheck(resource),

@@ -10,10 +10,10 @@ import type { Host } from '../../agents/base/host.ts'
 import { done, failed, type Seen } from '../../agents/base/results.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { readMounts } from '../../agents/filesystem/mountState.ts'
-import { type Group, isService, type Job, type Outcome, type Status } from '../../common/types.ts'
+import { type Group, isService, type Job, type Outcome, type ProbeStatus } from '../../common/types.ts'
 import { isStorage } from '../../resources/safetyClass.ts'
 
-export interface Line {
+export interface EarlyLine {
   readonly group: Group
   readonly bounds: readonly Bound[]
   /** Whether the resource may run without this group, as one that another group has too. */
@@ -23,7 +23,7 @@ export interface Line {
 /** Performs a job. If that mounts a file system, ends the later services of the line that run already. */
 export async function stoppingEarlyServices(
   job: Job,
-  { group, bounds, isIndependent }: Line,
+  { group, bounds, isIndependent }: EarlyLine,
   host: Host,
   perform: () => Promise<Outcome>,
 ): Promise<Outcome> {
@@ -34,14 +34,17 @@ export async function stoppingEarlyServices(
   )
   const probe = (bound: Bound): Promise<Seen> => host.alone(bound.resource, () => bound.monitor(host, 'probe'))
 
-  async function running(): Promise<(readonly [Bound, Status])[]> {
+  async function running(): Promise<(readonly [Bound, ProbeStatus])[]> {
     const seen = await Promise.all(later.map(probe))
     return seen.flatMap(({ status, blind }, at) =>
       status === 'stopped' || blind ? [] : [[later[at]!, status] as const],
     )
   }
 
-  async function end(services: readonly (readonly [Bound, Status])[], how: 'stopped' | 'killed'): Promise<Outcome> {
+  async function end(
+    services: readonly (readonly [Bound, ProbeStatus])[],
+    how: 'stopped' | 'killed',
+  ): Promise<Outcome> {
     for (const [bound, status] of services.toReversed()) {
       const early = `${bound.resource} was started before ${mount!.directory} was mounted`
       host.note(`${early}, so it is ${bound.kill ? how : 'stopped'} first`)

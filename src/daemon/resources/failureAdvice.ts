@@ -1,5 +1,5 @@
 /** Keeps the steps that agents have advised after a failure. The core and the state file know a failure only as a text. */
-import type { Step } from '../../common/advice.ts'
+import type { AdviceStep } from '../../common/advice.ts'
 import type { GroupName, Job, Outcome } from '../../common/types.ts'
 
 /** One for the process, because a failure outlives a reload. */
@@ -10,7 +10,7 @@ export function keepAdvice({ op, group }: Pick<Job, 'op' | 'group'>, outcome: Ou
 }
 
 /** The steps for the failure that this text about the group contains. None after a restart of tandemd. */
-export function stepsIn(group: GroupName, why: string): readonly Step[] {
+export function stepsIn(group: GroupName, why: string): readonly AdviceStep[] {
   const known = [last.get(`stop ${group}`), last.get(`start ${group}`)]
   return known.find(failure => failure && why.includes(failure.why))?.commands ?? []
 }

@@ -12,7 +12,7 @@ import type { GroupName } from '../../common/types.ts'
 import { fileName } from '../../system/logs.ts'
 import { parseJson } from '../../system/storedFile.ts'
 
-const Finding = v.object({
+const DataFinding = v.object({
   version: v.literal(1),
   server: v.string(),
   /** The node that would start other data. */
@@ -20,11 +20,11 @@ const Finding = v.object({
   /** What the server has chosen, by the path of each file in which the nodes differ. */
   choices: v.record(v.string(), v.string()),
 })
-export type Finding = v.InferOutput<typeof Finding>
+export type DataFinding = v.InferOutput<typeof DataFinding>
 
 export interface OtherData {
   /** @param isHeir this node is the one that must not start. It then keeps that across a reboot. Never rejects. */
-  tell(group: GroupName, finding: Finding | undefined, isHeir: boolean): Promise<void>
+  tell(group: GroupName, finding: DataFinding | undefined, isHeir: boolean): Promise<void>
   /** Why this node must not start the group. */
   whyNoStart(group: GroupName): (Advised & { readonly text: string }) | undefined
   /** For the status and for orders, on both nodes. */
@@ -34,15 +34,15 @@ export interface OtherData {
 const fileOf = (group: GroupName): string => `other-data-${fileName(group)}.json`
 
 export const otherData: Tool<OtherData> = (host: Host) => {
-  const ofOthers = new Map<GroupName, Finding | undefined>()
-  const own = new Map<GroupName, Finding | undefined>()
+  const ofOthers = new Map<GroupName, DataFinding | undefined>()
+  const own = new Map<GroupName, DataFinding | undefined>()
 
-  function ownFinding(group: GroupName): Finding | undefined {
-    if (!own.has(group)) own.set(group, parseJson(Finding, host.lasting.read(fileOf(group))))
+  function ownFinding(group: GroupName): DataFinding | undefined {
+    if (!own.has(group)) own.set(group, parseJson(DataFinding, host.lasting.read(fileOf(group))))
     return own.get(group)
   }
 
-  function explain(group: GroupName, { server, heir }: Finding, [path, choice]: readonly [string, string]) {
+  function explain(group: GroupName, { server, heir }: DataFinding, [path, choice]: readonly [string, string]) {
     return {
       text: `${heir} would start other data of ${group} than ${server} has served last, so it does not take over: ${path} says "${choice}" only on ${server}`,
       ...advise(`give ${heir} the packages and settings of ${server}`),

@@ -7,7 +7,7 @@ import { type FenceFacts, flagsOf } from '../../core/takeover.ts'
 import { byQuorum, isPair } from '../../core/votes.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
-import type { Verdict } from '../network/rehearse.ts'
+import type { RehearsalFaults } from '../network/rehearse.ts'
 
 /** The other node that can run groups, if there is only one. */
 const partnerOf = ({ config }: Cluster): NodeId | undefined =>
@@ -16,11 +16,15 @@ const partnerOf = ({ config }: Cluster): NodeId | undefined =>
     : undefined
 
 /** The flags with which this node tells the result of its rehearsal. */
-export function rehearsalFlags(c: Cluster, verdict: Verdict | undefined, fences: FenceFacts): readonly NodeFlag[] {
+export function rehearsalFlags(
+  c: Cluster,
+  verdict: RehearsalFaults | undefined,
+  fences: FenceFacts,
+): readonly NodeFlag[] {
   const partner = partnerOf(c)
   const works = partner === undefined || !c.config.fencing || fences.works(partner)
   if (verdict === undefined || works === undefined) return ['rehearsing']
-  return works ? (Object.keys(verdict) as (keyof Verdict)[]) : ['noTakeover']
+  return works ? (Object.keys(verdict) as (keyof RehearsalFaults)[]) : ['noTakeover']
 }
 
 /** Undefined if a power switch or a quorum decides. */
@@ -44,7 +48,7 @@ export function cutWarningOf(c: Cluster, group: Group, [holder]: readonly string
 }
 
 /** What the rehearsal of this node has found, with what to write. And a short warning if the peer would take it for dead. */
-export function rehearsalProblems(c: Cluster, verdict: Verdict | undefined): readonly StatusProblem[] {
+export function rehearsalProblems(c: Cluster, verdict: RehearsalFaults | undefined): readonly StatusProblem[] {
   const partner = partnerOf(c)
   const peer = partner && c.members.peers.get(partner)
   if (!peer) return []

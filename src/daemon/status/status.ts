@@ -29,7 +29,7 @@ import type {
   Status,
   StatusProblem,
 } from '../../protocol/status.ts'
-import { type AddressFacts, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
+import { type AddressKnowledge, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
 import { copyProblems, type NewCopyCommand } from '../../views/copies.ts'
 import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
 import { recordProblems } from '../../views/records.ts'
@@ -39,13 +39,13 @@ import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
 import { restlessProblems } from '../../views/travels.ts'
 import { downText, isWell, verdictOf } from '../../views/verdicts.ts'
 import type { ClosedLink, Listening } from '../heartbeat/linkStatus.ts'
-import type { Verdict } from '../network/rehearse.ts'
+import type { RehearsalFaults } from '../network/rehearse.ts'
 import { hearingOf, noPeerHeard } from './hearing.ts'
 import { cutWarningOf, rehearsalProblems } from './outlook.ts'
 import { pingStatus, standingProblems } from './standing.ts'
 
 /** The facts for `tandem status` that are not part of the state of the core. */
-export interface Surroundings extends GroupSurroundings {
+export interface StatusFacts extends GroupSurroundings {
   readonly version: string
   readonly shortNames?: ShortNames | undefined
   readonly clusterName: string
@@ -61,9 +61,9 @@ export interface Surroundings extends GroupSurroundings {
   /** Problems of the network that clients use, for example a ping that cannot be sent, or an interface without carrier. */
   readonly outside: readonly string[]
   /** What this node knows of the addresses of a group. */
-  readonly addressesOf?: (group: Group) => AddressFacts
+  readonly addressesOf?: (group: Group) => AddressKnowledge
   /** What the last rehearsal of a take-over has found on this node. */
-  readonly rehearsed?: Verdict | undefined
+  readonly rehearsed?: RehearsalFaults | undefined
   readonly lowestLeaseS: number | undefined
   readonly lockedKiB?: number | undefined
   /** The fields that describe this node's copies of replicated devices. */
@@ -82,7 +82,7 @@ export interface Surroundings extends GroupSurroundings {
   readonly told?: ReadonlyMap<string, DataReport & { readonly group: GroupName }>
 }
 
-export function statusOf(c: Cluster, around: Surroundings): Status {
+export function statusOf(c: Cluster, around: StatusFacts): Status {
   const all = [selfStatus(c, around), ...[...c.members.peers.values()].map(peer => peerStatus(c, peer, around))]
   const nodes = all.map(node =>
     node.name === c.config.witness ? { ...node, witness: true as const } : withSickness(c, node),
@@ -165,7 +165,7 @@ function withSickness(c: Cluster, node: NodeStatus): NodeStatus {
   return sickFor.length === 0 ? node : { ...node, sickFor }
 }
 
-function withNames(status: GroupStatus, { shortNames }: Surroundings): GroupStatus {
+function withNames(status: GroupStatus, { shortNames }: StatusFacts): GroupStatus {
   if (!shortNames || !status.line.some(resource => shortNames.has(resource))) return status
   const shortLine = status.line.map(resource => shortNames.get(resource) ?? resource)
   return { ...status, shortLine, ...(status.why !== undefined && { why: withShortNames(status.why, shortNames) }) }
@@ -176,7 +176,7 @@ function withCutWarning(c: Cluster, group: Group, status: GroupStatus): GroupSta
   return cutWarning === undefined ? status : { ...status, cutWarning }
 }
 
-function withData(status: GroupStatus, { told = new Map() }: Surroundings): GroupStatus {
+function withData(status: GroupStatus, { told = new Map() }: StatusFacts): GroupStatus {
   const own = [...told.values()].filter(({ group }) => group === status.name)
   if (own.length === 0) return status
   const dataTexts = own.flatMap(({ ifDies }) => ifDies ?? [])
@@ -185,12 +185,12 @@ function withData(status: GroupStatus, { told = new Map() }: Surroundings): Grou
   return { ...status, ifDies, data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
 }
 
-const dataProblems = ({ told = new Map() }: Surroundings): StatusProblem[] =>
+const dataProblems = ({ told = new Map() }: StatusFacts): StatusProblem[] =>
   [...told].flatMap(([resource, { problems }]) =>
     problems.map(wholeProblem).map((one: StatusProblem) => ({ ...one, text: `${resource}: ${one.text}` })),
   )
 
-function heard({ config, members }: Cluster, { nowMs, ears }: Surroundings, hearing: Hearing): HearingStatus {
+function heard({ config, members }: Cluster, { nowMs, ears }: StatusFacts, hearing: Hearing): HearingStatus {
   const { self, nodes, timing } = config
   return hearingOf({ self, nodes, timing, forMs: nowMs - members.bornAtMs, hearing, ears })
 }
@@ -241,7 +241,7 @@ function conditionOf(c: Cluster, node: NodeStatus): string {
 
 const oldFilesText = 'uses an older copy of its configuration files, because the current ones have errors'
 
-function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
+function selfStatus(c: Cluster, around: StatusFacts): NodeStatus {
   const why = c.disk.writable
     ? c.config.oldFiles && oldFilesText
     : `the state folder cannot be written (${around.diskWhy ?? 'unknown'}): until that is repaired, this node takes over no groups from a node that may be alive`
@@ -257,7 +257,7 @@ function selfStatus(c: Cluster, around: Surroundings): NodeStatus {
   }
 }
 
-function peerStatus(c: Cluster, peer: Peer, around: Surroundings): NodeStatus {
+function peerStatus(c: Cluster, peer: Peer, around: StatusFacts): NodeStatus {
   const trace = c.members.traces.get(peer.node)!
   const silentS = round((around.nowMs - trace.arrivedAtMs) / 1000)
   const isUnable =
@@ -322,7 +322,7 @@ function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Stat
   return { level: 'warning', code: 'LATE', text, fix }
 }
 
-function liveProblems(c: Cluster, around: Surroundings): StatusProblem[] {
+function liveProblems(c: Cluster, around: StatusFacts): StatusProblem[] {
   const found: StatusProblem[] = []
   if (around.beat.state === 'down')
     found.push({

@@ -8,7 +8,7 @@ import { hiddenIn } from '../../config/hider.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Notices } from '../../daemon/control/notices.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
-import type { Outcome } from '../../protocol/requests.ts'
+import type { Ending } from '../../protocol/requests.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
@@ -112,7 +112,7 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   }
 
   /** Sends a test message by each `alert` line. The code is 1 if none has succeeded. */
-  async function test(): Promise<Outcome> {
+  async function test(): Promise<Ending> {
     const { alerts: ways, self } = settings()
     if (ways.length === 0)
       return {

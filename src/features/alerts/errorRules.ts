@@ -1,11 +1,11 @@
 /** For each error of `tandem status`: which alert tells of it, or why none does. A test fails if a code has no row. */
-import type { Kind } from './kinds.ts'
+import type { AlertKind } from './kinds.ts'
 
 export interface Alerted {
   /** Completes "alpha reports" and "alpha no longer reports". */
   readonly what: string
   /** While there is a condition of one of these kinds, its alert tells of the error or of its effect, and the error gets none. */
-  readonly toldAs?: readonly Kind[]
+  readonly toldAs?: readonly AlertKind[]
   /** How long the error must last. Missing: one minute. */
   readonly forMs?: number
   /** Work on a service may cause it. So it must last longer during standby, maintenance and disarm. */

@@ -20,4 +20,4 @@ export const kinds = [
   'suspended',
 ] as const
 
-export type Kind = (typeof kinds)[number]
+export type AlertKind = (typeof kinds)[number]

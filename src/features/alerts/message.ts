@@ -17,10 +17,10 @@ import { silenceProblem } from '../../views/silentAddresses.ts'
 import { maintenanceCommands } from '../../views/suspended.ts'
 import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
 import { type Alerted, ruleOf } from './errorRules.ts'
-import { type Kind, kinds } from './kinds.ts'
+import { type AlertKind, kinds } from './kinds.ts'
 
 export interface Condition {
-  readonly kind: Kind
+  readonly kind: AlertKind
   /** For the kind `error`: the code of that error of the status. */
   readonly code?: string
   /** The group, node or link that has the problem. `kind`, `about` and `code` together identify the condition. */

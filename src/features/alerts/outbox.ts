@@ -15,7 +15,7 @@ interface Queued {
   readonly by?: string
 }
 
-export interface Waiting {
+export interface WaitingAlerts {
   readonly count: number
   /** Why the last attempt failed. */
   readonly why: string
@@ -28,7 +28,7 @@ export interface Outbox {
   takeOver(isDead: (node: string) => boolean): void
   all(): readonly Queued[]
   /** Describes the messages that could not be delivered so far. Undefined: there are none. */
-  waiting(): Waiting | undefined
+  waiting(): WaitingAlerts | undefined
   close(): void
 }
 

@@ -11,7 +11,7 @@ import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../core/takeover.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
-import { openProofs, type Tell } from '../../daemon/fencing/proofs.ts'
+import { openProofs, type TellLine } from '../../daemon/fencing/proofs.ts'
 import { type DrillAnswer, type DrillRecord, drillStatus } from '../../protocol/drill.ts'
 import type { DrillRequest } from '../../protocol/requests.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
@@ -87,7 +87,7 @@ function openDrills(options: NodeTools, stateDir: string) {
     })
   })
 
-  async function answer(request: DrillRequest, tell: Tell): Promise<DrillAnswer> {
+  async function answer(request: DrillRequest, tell: TellLine): Promise<DrillAnswer> {
     await resumed
     if (request.step === 'list') return { code: exit.done, text: '', drills: file.drills() }
     if (request.step === 'abort') {

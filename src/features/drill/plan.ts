@@ -14,7 +14,7 @@ import type { DrillRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 
-export interface Plan {
+export interface DrillPlan {
   readonly kind: DrillKind
   /** The node that goes silent or is switched off. Undefined in a planned move. */
   readonly target: NodeId | undefined
@@ -37,7 +37,11 @@ export const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(nam
  * Returns the plan, or the reason for a refusal with what to type instead.
  * @param whyNoRules why this host cannot go silent; undefined: it can.
  */
-export function planDrill(node: OrderTarget, request: DrillRequest, whyNoRules: string | undefined): Plan | string {
+export function planDrill(
+  node: OrderTarget,
+  request: DrillRequest,
+  whyNoRules: string | undefined,
+): DrillPlan | string {
   const [c, status] = [node.state(), node.quickStatus()]
   const { self, witness, timing } = c.config
   if (self === witness) return `${self} is the witness and runs no groups; type the command on ${otherNodes(c)}`
@@ -93,7 +97,7 @@ export const destinationOf = (node: OrderTarget, group: Group): NodeId | undefin
     to => to !== ownerOf(node.state(), group) && node.plan({ verb: 'move', group: group.name, to }).code === 0,
   )
 
-function whyUnready(node: OrderTarget, group: Group, { movesFirst, target }: Plan): string | undefined {
+function whyUnready(node: OrderTarget, group: Group, { movesFirst, target }: DrillPlan): string | undefined {
   if (!movesFirst && destinationOf(node, group) !== undefined) return undefined
   const to = movesFirst ? target : group.homes.find(home => home !== ownerOf(node.state(), group))
   if (to === undefined) return `no other node may run ${group.name}`
@@ -102,7 +106,10 @@ function whyUnready(node: OrderTarget, group: Group, { movesFirst, target }: Pla
 }
 
 /** What the drill does and what clients see, one paragraph on each line. */
-export function planText(node: OrderTarget, { kind, target, groups, movesFirst, maxMs, whyOnlyMove }: Plan): string {
+export function planText(
+  node: OrderTarget,
+  { kind, target, groups, movesFirst, maxMs, whyOnlyMove }: DrillPlan,
+): string {
   const { config } = node.state()
   const names = listed(groups.map(({ name }) => name))
   const takerOf = (group: Group) => (movesFirst ? ownerOf(node.state(), group) : destinationOf(node, group)!)

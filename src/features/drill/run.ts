@@ -12,14 +12,14 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Order } from '../../core/events.ts'
 import type { Fencer } from '../../daemon/fencing/fencer.ts'
-import { moveMs, type OrderTarget, type Proofs, type Tell } from '../../daemon/fencing/proofs.ts'
+import { moveMs, type OrderTarget, type Proofs, type TellLine } from '../../daemon/fencing/proofs.ts'
 import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import type { DrillRecord } from '../../protocol/drill.ts'
 import { holds } from '../../resources/run.ts'
 import { nowMs } from '../../system/clock.ts'
 import { type ClientProbe, longestGapMs, startClientProbe } from './clientProbe.ts'
 import type { Unfinished } from './drillFile.ts'
-import { destinationOf, ownerOf, type Plan } from './plan.ts'
+import { type DrillPlan, destinationOf, ownerOf } from './plan.ts'
 import { beginSilence, endSilence } from './silence.ts'
 import { answeredMs, inSeconds, resultOf, type Stopwatch, watched } from './stopwatch.ts'
 
@@ -33,9 +33,9 @@ export interface DrillTools {
   readonly withholdReports: (is: boolean) => void
 }
 
-export interface RunOptions {
+export interface DrillOptions {
   readonly port: number | undefined
-  readonly tell: Tell
+  readonly tell: TellLine
   readonly abort: AbortSignal
 }
 
@@ -50,7 +50,12 @@ const mostProbes = 8
 const silenceReserveMs = 5_000
 const abortedText = 'an operator has ended it'
 
-export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, options: RunOptions): Promise<Outcome> {
+export async function runDrill(
+  tools: DrillTools,
+  plan: DrillPlan,
+  undo: Unfinished,
+  options: DrillOptions,
+): Promise<Outcome> {
   const { node, proofs } = tools
   const { kind, target, groups, maxMs } = plan
   const { port, tell, abort } = options
@@ -189,7 +194,7 @@ export async function runDrill(tools: DrillTools, plan: Plan, undo: Unfinished, 
 }
 
 /** Ends the failure, and moves the groups back to where they were. Returns what is left to do. Each step may be repeated. */
-export async function undoDrill(tools: DrillTools, undo: Unfinished, tell: Tell): Promise<string | undefined> {
+export async function undoDrill(tools: DrillTools, undo: Unfinished, tell: TellLine): Promise<string | undefined> {
   const { node, proofs } = tools
   const target = undo.target as NodeId
   const left: (string | undefined)[] = []

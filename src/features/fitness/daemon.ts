@@ -12,7 +12,7 @@ import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { ending, repeat } from '../../daemon/resources/repeat.ts'
-import { type Difference, differencesOf, type Inventory, inventoryReader } from '../../files/inventory.ts'
+import { differencesOf, type HostDifference, type Inventory, inventoryReader } from '../../files/inventory.ts'
 import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
@@ -79,7 +79,7 @@ export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeat
       : group
   }
 
-  function differences(): readonly Difference[] {
+  function differences(): readonly HostDifference[] {
     if (tools === undefined || inventory === undefined) return []
     const { settings, facts } = tools
     const [group] = ownGroups(tools)

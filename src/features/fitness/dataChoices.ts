@@ -3,7 +3,7 @@ import type { Group, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { NodeTools } from '../../daemon/feature.ts'
-import { type Finding, otherData } from '../../daemon/resources/otherData.ts'
+import { type DataFinding, otherData } from '../../daemon/resources/otherData.ts'
 import { choicesIn, type Inventory } from '../../files/inventory.ts'
 
 export function compareChoices({ settings, facts, host }: NodeTools, c: Cluster, group: Group, own: Inventory): void {
@@ -16,7 +16,7 @@ export function compareChoices({ settings, facts, host }: NodeTools, c: Cluster,
     return inventory && choicesIn(inventory, settings, group)
   }
 
-  function findingOn(server: NodeId, heir: NodeId): Finding | undefined {
+  function findingOn(server: NodeId, heir: NodeId): DataFinding | undefined {
     const theirs = choicesOn(heir)
     const differing = [...(choicesOn(server) ?? [])].filter(
       ([path, choice]) => (theirs?.get(path) ?? choice) !== choice,

@@ -11,10 +11,10 @@ import type { HistoryRecord, MoveRecord, RecordDraft } from '../../protocol/reco
 import { groupStatus } from '../../views/groupStatus.ts'
 import { newRecordLimit } from './repeatedRecords.ts'
 
-export type Stamp = (draft: RecordDraft, atMs: number) => HistoryRecord
+export type StampRecord = (draft: RecordDraft, atMs: number) => HistoryRecord
 
 export const newStamp =
-  (node: string, boot: string, now: () => Date): Stamp =>
+  (node: string, boot: string, now: () => Date): StampRecord =>
   ({ code, level, text, ...details }, atMs) => ({
     v: 1,
     time: now().toISOString(),
@@ -36,7 +36,7 @@ export interface Recorder {
   address(group: GroupName, change: Pick<AddressReport, 'type' | 'text'>, nowMs: number): void
 }
 
-export function newRecorder(stamp: Stamp, add: (record: HistoryRecord) => void): Recorder {
+export function newRecorder(stamp: StampRecord, add: (record: HistoryRecord) => void): Recorder {
   const limit = newRecordLimit()
   const stateRecords = newStateRecords()
   /**

@@ -6,7 +6,7 @@ import { hasChecks } from '../../core/health.ts'
 import type { Cluster } from '../../core/state.ts'
 
 /** `isAdopted`: the group ran here before this tandemd had started it. */
-export interface Seen {
+export interface SeenState {
   readonly state: HookState
   readonly isAdopted?: boolean
 }
@@ -17,7 +17,7 @@ export interface Seen {
  *
  * @param before the last result of this tandemd.
  */
-export function seenIn(c: Cluster, group: Group, before: HookState | undefined): Seen | undefined {
+export function seenIn(c: Cluster, group: Group, before: HookState | undefined): SeenState | undefined {
   const { state, healthy, unhealthy, noCarrier } = claimHere(c, group)
   if (state === 'running') return { state: 'active', isAdopted: before === undefined }
   const isFirstStart = before === undefined && state === 'starting' && c.groups.get(group.name)!.run.had === 0

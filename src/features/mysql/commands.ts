@@ -4,7 +4,7 @@ import { seconds } from '../../cli/frame/optionValues.ts'
 import { groupText } from '../../cli/orders/orderCommands.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import type { Folders } from './switchover.ts'
+import type { SwitchoverFolders } from './switchover.ts'
 
 const aboutSwitchover = `
 The command first checks the database on the other node: it must replicate from the primary,
@@ -65,7 +65,7 @@ interface AcceptFlags extends Flags {
 }
 
 export function addMysql(program: Command, terminal: Terminal, finish: (code: number) => void): void {
-  const folders = ({ configDir, stateDir }: Flags): Folders => ({
+  const folders = ({ configDir, stateDir }: Flags): SwitchoverFolders => ({
     configDir,
     stateDir,
     runDir: program.opts<{ runDir: string }>().runDir,

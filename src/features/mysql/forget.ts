@@ -6,7 +6,7 @@ import { changesNoRow, findErrant, type Transaction } from '../../agents/mysql/u
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
-import { type Folders, findPair } from './switchover.ts'
+import { findPair, type SwitchoverFolders } from './switchover.ts'
 
 export interface ForgetFlags {
   /** Undefined: only show the transactions. */
@@ -17,7 +17,7 @@ export interface ForgetFlags {
 /** Exit code 0: shown or done; 1: a database has failed; 2: no such resource; 4: refused, nothing has changed. */
 export async function forgetCommand(
   resource: string | undefined,
-  folders: Folders,
+  folders: SwitchoverFolders,
   flags: ForgetFlags,
   terminal: Terminal,
 ): Promise<ExitCode> {

@@ -10,7 +10,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
 import { megabytes, progressBar } from '../../system/progress.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
-import { type Folders, findPair } from './switchover.ts'
+import { findPair, type SwitchoverFolders } from './switchover.ts'
 
 /**
  * Makes the database of this node the primary, even if the agent mysqlrole would refuse because transactions might be lost. Exit
@@ -19,7 +19,7 @@ import { type Folders, findPair } from './switchover.ts'
  */
 export async function promoteCommand(
   resource: string | undefined,
-  folders: Folders,
+  folders: SwitchoverFolders,
   reason: string | undefined,
   terminal: Terminal,
 ): Promise<number> {
@@ -86,7 +86,7 @@ export interface ReseedFlags {
  */
 export async function reseedCommand(
   resource: string | undefined,
-  folders: Folders,
+  folders: SwitchoverFolders,
   { acceptDataLoss, roundFloats, skipHistory, dryRun }: ReseedFlags,
   terminal: Terminal,
 ): Promise<ExitCode> {

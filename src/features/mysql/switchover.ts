@@ -37,7 +37,7 @@ export interface SwitchoverFlags {
 /** Runs `tandem switchover`. Exit code 0: done; 1: failed; 3: no daemon; 4: refused, nothing has changed; 5: not done in time. */
 export async function switchover(
   word: string,
-  folders: Folders,
+  folders: SwitchoverFolders,
   flags: SwitchoverFlags,
   terminal: Terminal,
 ): Promise<number> {
@@ -192,7 +192,7 @@ async function compare(
   return undefined
 }
 
-export interface Folders {
+export interface SwitchoverFolders {
   readonly configDir: string
   readonly stateDir: string
   readonly runDir: string
@@ -207,7 +207,7 @@ export interface FoundPair {
 }
 
 /** Reads the configuration files. Returns the settings, or a text that says what is wrong. */
-function readOwnSettings({ configDir, node }: Pick<Folders, 'configDir' | 'node'>): Settings | string {
+function readOwnSettings({ configDir, node }: Pick<SwitchoverFolders, 'configDir' | 'node'>): Settings | string {
   const facts = hostFacts(configDir, () => undefined, node)
   const { settings } = readSettings(readFiles(configDir), facts)
   return (
@@ -220,7 +220,7 @@ function readOwnSettings({ configDir, node }: Pick<Folders, 'configDir' | 'node'
  * Finds the replicated databases of the named resource or group. The name can be left out if haresources has only one mysqlrole
  * resource. Returns an error message as a string on failure.
  */
-export function findPair(name: string | undefined, folders: Folders, terminal: Terminal): FoundPair | string {
+export function findPair(name: string | undefined, folders: SwitchoverFolders, terminal: Terminal): FoundPair | string {
   const settings = readOwnSettings(folders)
   if (typeof settings === 'string') return settings
   const all = pairsOf(settings)
@@ -257,7 +257,7 @@ const pairsOf = ({ groups }: Settings) =>
  * The environment in which this command runs code of the agent mysqlrole. It uses the daemon's folders, so that the daemon sees
  * what the command saves, such as the operator's acceptance of data loss.
  */
-function hostOf({ runDir, stateDir }: Folders, terminal: Terminal): PairHost {
+function hostOf({ runDir, stateDir }: SwitchoverFolders, terminal: Terminal): PairHost {
   const logs = join(runDir, 'agents')
   return {
     clock: monotonicClock,

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { exit } from '../../common/exitCodes.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
-import { type Address, parseAddress, usualAddress } from '../../web/server/address.ts'
+import { type ListenAddress, parseAddress, usualAddress } from '../../web/server/address.ts'
 
 const about = `
 The page shows the same as "tandem status", and updates itself. Its view "What if?" shows what
@@ -20,7 +20,7 @@ you do not need it; this starts the server only while a page is open:
   systemctl enable --now tandem-page.socket`
 
 interface Flags {
-  readonly listen?: readonly Address[]
+  readonly listen?: readonly ListenAddress[]
   readonly allowHost: readonly string[]
 }
 
@@ -36,7 +36,7 @@ export function addPage(program: Command, terminal: Terminal, finish: (code: num
     )
 }
 
-function addAddress(word: string, before: readonly Address[] = []): readonly Address[] {
+function addAddress(word: string, before: readonly ListenAddress[] = []): readonly ListenAddress[] {
   const address = parseAddress(word)
   if (address !== undefined) return [...before, address]
   throw new InvalidArgumentError('Write an IP address and a port, such as 10.0.0.1:8694 or [::1]:8694.')

@@ -31,9 +31,9 @@ export interface Basis {
   readonly text: string
 }
 
-export type Found = { readonly model: Model; readonly basis: Basis } | { readonly problems: string }
+export type FoundModel = { readonly model: Model; readonly basis: Basis } | { readonly problems: string }
 
-export async function findModel(options: ModelOptions, color: boolean): Promise<Found> {
+export async function findModel(options: ModelOptions, color: boolean): Promise<FoundModel> {
   const { configDir, runDir, typed, node } = options
   const reply = await ask(runDir, { verb: 'model' })
   const running = reply.ok ? reply.answer.model : undefined
@@ -94,7 +94,7 @@ function withState(
   settings: Basis['settings'],
   source: string,
   { state }: ModelOptions,
-): Found {
+): FoundModel {
   const [{ present: _, ...own }, { present, ...theirs }] = [model, running]
   const shapeOf = ({ nodes, groups }: Model): string =>
     JSON.stringify([nodes, groups.map(({ name, homes }) => [name, homes])])

@@ -1,6 +1,6 @@
 /** The answer to the request `model`: the settings, the measured times and the present state, for the simulator. Pure. */
 
-import type { Model, Present, PresentGroup } from '../../common/model.ts'
+import type { Model, PresentGroup, PresentState } from '../../common/model.ts'
 import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Measurements, toModel } from '../../config/toModel.ts'
@@ -49,7 +49,7 @@ export function presentModel(settings: Settings, c: Cluster, status: Status, mea
   const isTroubled = !c.config.fencing && Object.values(rehearsed).some(({ length }) => length > 0)
   // This node cannot test its own power switch, but the other node of a pair tells whether it works.
   const isOwnFenceBroken = c.config.fencing && rehearsed.noTakeover.some(node => node !== status.node)
-  const present: Present = {
+  const present: PresentState = {
     seenBy: status.node,
     dead: names(node => !isHeard(node) && node.death !== 'left' && !isAlive(node)),
     shutDown: names(node => node.death === 'left'),

@@ -1,6 +1,6 @@
 /** The text of `tandem simulate` for one case: the question, the answer for each group, and the time line. */
 import { tenths } from '../../common/duration.ts'
-import type { Decision, ForecastAnswer, MatrixRow } from '../../forecast/types.ts'
+import type { ForecastAnswer, MatrixRow, TimelineLine } from '../../forecast/types.ts'
 import { type Layout, painter, type Tone, wrap } from '../../system/terminal.ts'
 import type { Basis } from './findModel.ts'
 
@@ -21,7 +21,7 @@ export const indented = (indent: string, text: string, width: number): string[] 
   )
 
 export function renderCase(
-  { title, answers, decisions }: Pick<MatrixRow, 'title' | 'answers'> & { readonly decisions: readonly Decision[] },
+  { title, answers, decisions }: Pick<MatrixRow, 'title' | 'answers'> & { readonly decisions: readonly TimelineLine[] },
   variants: readonly MatrixRow[],
   layout: Layout,
 ): string {
@@ -52,11 +52,11 @@ function answerLines(answers: readonly ForecastAnswer[], { width, color }: Layou
   ])
 }
 
-const tones: Readonly<Record<Decision['level'], Tone>> = { info: 'plain', warning: 'plain', error: 'bad' }
+const tones: Readonly<Record<TimelineLine['level'], Tone>> = { info: 'plain', warning: 'plain', error: 'bad' }
 /** A title that is longer than this gets its reason on the next line. */
 const titleWidthMax = 44
 
-function timeLine(decisions: readonly Decision[], { width, color }: Layout): string[] {
+function timeLine(decisions: readonly TimelineLine[], { width, color }: Layout): string[] {
   const paint = painter(color)
   const times = decisions.map(({ atMs }) => tenths(atMs / 1000))
   const timeWidth = Math.max(...times.map(({ length }) => length))

@@ -2,7 +2,7 @@
  * Simulates the agents (scripts that start, stop and check resources) of one host. They take time, and they can fail, hang until
  * they are killed, or report a wrong result.
  */
-import { type Group, isHealthCheck, type Job, killedText, type Outcome, type Status } from '../../common/types.ts'
+import { type Group, isHealthCheck, type Job, killedText, type Outcome, type ProbeStatus } from '../../common/types.ts'
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { chance } from './random.ts'
 import { allowAddresses, tellKept } from './renewer.ts'
@@ -88,7 +88,7 @@ function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentB
 
 function probe(host: Host, group: Group, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
   if (behaviour === 'probe-fails') return failed('the monitor cannot be run')
-  const statuses = instances.map((instance, at): Status => {
+  const statuses = instances.map((instance, at): ProbeStatus => {
     if (isHealthCheck(group.resources[at]!)) return 'stopped'
     if (behaviour === 'probe-unknown' && chance(host.random, 0.7)) return 'unknown'
     if (instance.lostPid) {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { type Change, sameDigests } from '../../files/change.ts'
+import { type FileChange, sameDigests } from '../../files/change.ts'
 import { sinceLastEqual } from '../../files/pastVersions.ts'
 import { type FileSet, isScript, textOf, versionOf, versionsOf } from '../../files/sharedFiles.ts'
 import type { TrialResult } from '../../protocol/requests.ts'
@@ -25,7 +25,7 @@ export interface Delivery {
   readonly files: FileSet
   /** The same files, and those that are equal, as the node has them now. */
   readonly present: FileSet
-  readonly record: Pick<Change, 'wanted' | 'prepared'>
+  readonly record: Pick<FileChange, 'wanted' | 'prepared'>
   /** See `Checked`. Earlier steps of a command may remove the cause. */
   readonly refusal?: string | undefined
 }

@@ -15,7 +15,7 @@ import { exit } from '../../common/exitCodes.ts'
 import type { Folders } from '../../common/folders.ts'
 import { readInterfaces } from '../../common/hostNetwork.ts'
 import { wordsByLine } from '../../config/lines.ts'
-import { type Change, type Digests, keepScripts, readChange, removeChange, saveChange } from '../../files/change.ts'
+import { type Digests, type FileChange, keepScripts, readChange, removeChange, saveChange } from '../../files/change.ts'
 import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
 import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
@@ -40,7 +40,7 @@ export interface Snapshot {
   readonly version?: string | undefined
   readonly files: FileSet
   readonly past: PastVersions
-  readonly change: Change | undefined
+  readonly change: FileChange | undefined
   /** Only from a witness, in place of `change`; and the files that it has but does not need. See `witnessAnswers.ts`. */
   readonly hasChange?: boolean
   readonly needless?: readonly string[]
@@ -160,7 +160,7 @@ export const requests = {
     }
   },
 
-  begin: ({ stateDir }: Folders, { change }: { change: Change }): Promise<void> => saveChange(stateDir, change),
+  begin: ({ stateDir }: Folders, { change }: { change: FileChange }): Promise<void> => saveChange(stateDir, change),
 
   /** Writes the files, and reloads if tandemd runs. If tandemd refuses them, the former files come back. */
   async install(

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
-import type { Change } from '../../files/change.ts'
+import type { FileChange } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
 import { isDown, isServing } from '../../views/verdicts.ts'
 import { Failure, Lost, type Member, notConfirmed } from './member.ts'
@@ -20,9 +20,9 @@ export interface Step {
 }
 
 export interface Plan {
-  readonly change: Pick<Change, 'name' | 'advice' | 'node' | 'key' | 'witnessKey'>
+  readonly change: Pick<FileChange, 'name' | 'advice' | 'node' | 'key' | 'witnessKey'>
   /** The nodes that take part, each with its own part of the record. */
-  readonly nodes: ReadonlyMap<Member, Pick<Change, 'wanted' | 'prepared'>>
+  readonly nodes: ReadonlyMap<Member, Pick<FileChange, 'wanted' | 'prepared'>>
   /** A phase begins only if the one before is complete on all nodes. If a node is lost, the others still finish the phase. */
   readonly phases: readonly Phase[]
   /** The last lines of the output. */
@@ -79,7 +79,7 @@ export async function carryOut(plan: Plan, { terminal, flags, here }: Session): 
 
 interface Progress {
   readonly plan: Plan
-  readonly change: Change
+  readonly change: FileChange
   readonly begun: Step[]
   readonly lost: Set<Member>
   isFinal: boolean

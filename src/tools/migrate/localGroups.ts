@@ -4,18 +4,18 @@ import type { Host } from '../../agents/base/host.ts'
 import { isProblem, type ResourceProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
-import type { Finding } from '../../cli/check/differences.ts'
+import type { LiveFinding } from '../../cli/check/differences.ts'
 import { look, withHost } from '../../cli/check/live.ts'
 import { usualFolders } from '../../common/folders.ts'
-import type { Group, Resource, Status } from '../../common/types.ts'
+import type { Group, ProbeStatus, Resource } from '../../common/types.ts'
 import { hiddenIn, hiderFor } from '../../config/hider.ts'
 import type { Settings } from '../../config/settings.ts'
 import { filesHere } from '../../system/program.ts'
 
 export interface ResourceReport {
   readonly name: string
-  readonly status: Status
-  readonly findings: readonly Finding[]
+  readonly status: ProbeStatus
+  readonly findings: readonly LiveFinding[]
   /** Only for a script: how it must answer `status`. */
   readonly remedy?: string
 }

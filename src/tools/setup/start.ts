@@ -1,6 +1,6 @@
 /** The last steps of `tandem setup`: check the written files on each node, start the daemons, and see that the pair works. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Finding } from '../../cli/check/differences.ts'
+import type { LiveFinding } from '../../cli/check/differences.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
@@ -11,14 +11,14 @@ import { instanceFolders, unitOf } from './witnessHost.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
 interface Checked {
-  readonly problems: readonly (Finding & { readonly code: string; readonly why: string; readonly fix: string })[]
-  readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: Finding[] }
+  readonly problems: readonly (LiveFinding & { readonly code: string; readonly why: string; readonly fix: string })[]
+  readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: LiveFinding[] }
 }
 
 interface CheckedResource {
   readonly resource: string
   readonly check?: 'passes' | 'fails'
-  readonly findings: Finding[]
+  readonly findings: LiveFinding[]
 }
 
 async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T | string> {
@@ -55,7 +55,8 @@ export const checkStep = (
       ...(checked.live?.resources.flatMap(one => (one.resource === unready ? [] : one.findings)) ?? []),
       ...(checked.live?.host ?? []),
     ]
-    const texts = (level: Finding['level']): string[] => findings.flatMap(one => (one.level === level ? one.text : []))
+    const texts = (level: LiveFinding['level']): string[] =>
+      findings.flatMap(one => (one.level === level ? one.text : []))
     for (const text of texts('warning')) warn(text)
     // On a sick node, the pair would never be all well.
     const sick = checked.live?.resources.find(

@@ -1,13 +1,13 @@
 /** The top line, the title and icon of the tab, and the view that the address names: `#what-if...` or the status. */
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { clockOf } from '../../views/localTime.ts'
-import type { Connection } from './shared/connection.ts'
+import type { PageConnection } from './shared/connection.ts'
 import { type Sign, shapes } from './shared/Icon.tsx'
 import { bandOf } from './status/band.ts'
 import { StatusView } from './status/StatusView.tsx'
 import { WhatIf } from './whatIf/WhatIf.tsx'
 
-export function Shell({ connection }: { readonly connection: Connection }) {
+export function Shell({ connection }: { readonly connection: PageConnection }) {
   const hash = useHash()
   const isLive = !connection.hasNoServer
   const isWhatIf = !isLive || /^#what-if(\/|$)/.test(hash)

@@ -2,14 +2,14 @@
 import './styles.css'
 import { render } from 'preact'
 import { Shell } from './Shell.tsx'
-import { type Connection, connect } from './shared/connection.ts'
+import { connect, type PageConnection } from './shared/connection.ts'
 
 /** The first update usually comes within this time. To draw an empty page before it would only delay it. */
 const firstUpdateMs = 100
 
-let latest: Connection | undefined
+let latest: PageConnection | undefined
 
-function draw(connection: Connection): void {
+function draw(connection: PageConnection): void {
   latest = connection
   // This script connects while the browser still reads the code of the worker, which "What if?" needs.
   if (document.readyState !== 'loading') render(<Shell connection={connection} />, document.getElementById('page')!)

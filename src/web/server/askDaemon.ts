@@ -2,16 +2,16 @@
 
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
-import { advise, type Step } from '../../common/advice.ts'
+import { type AdviceStep, advise } from '../../common/advice.ts'
 import { exactSeconds } from '../../common/duration.ts'
-import { answerLimitMs, type NoAnswer } from '../../protocol/update.ts'
+import { answerLimitMs, type NoDaemonAnswer } from '../../protocol/update.ts'
 import { readJsonLines } from '../../system/jsonLines.ts'
 
 type Request = { readonly verb: 'overview'; readonly after?: number } | { readonly verb: 'model' }
 
 /** The answer is in the field with the name of the verb. */
-export type Asked<T> = { readonly value: T } | { readonly noAnswer: NoAnswer }
-export type AskDaemon = <T>(request: Request) => Promise<Asked<T>>
+export type DaemonResponse<T> = { readonly value: T } | { readonly noAnswer: NoDaemonAnswer }
+export type AskDaemon = <T>(request: Request) => Promise<DaemonResponse<T>>
 
 /** For comparison: the status of 100 groups of 100 resources is about 1 MB. */
 const answerBytesMax = 8 * 1024 * 1024
@@ -20,9 +20,9 @@ const answerBytesMax = 8 * 1024 * 1024
 export const daemonAt =
   (path: string): AskDaemon =>
   <T>(request: Request) =>
-    new Promise<Asked<T>>(resolve => {
+    new Promise<DaemonResponse<T>>(resolve => {
       const socket = connect(path)
-      const end = (asked: Asked<T>): void => {
+      const end = (asked: DaemonResponse<T>): void => {
         clearTimeout(limit)
         socket.destroy()
         resolve(asked)
@@ -42,10 +42,10 @@ export const daemonAt =
       readJsonLines(socket, answerBytesMax, take, fail)
     })
 
-const here = (text: string, command: string): Step => ({ text, command, on: hostname() })
+const here = (text: string, command: string): AdviceStep => ({ text, command, on: hostname() })
 const showLog = 'journalctl -u tandemd -n 30'
 
-const unanswered = (why: string): NoAnswer => ({
+const unanswered = (why: string): NoDaemonAnswer => ({
   kind: 'no-answer',
   text: `tandemd on ${hostname()} does not answer: ${why}`,
   ...advise(
@@ -54,7 +54,7 @@ const unanswered = (why: string): NoAnswer => ({
   ),
 })
 
-function unreachable({ code, message }: NodeJS.ErrnoException): NoAnswer {
+function unreachable({ code, message }: NodeJS.ErrnoException): NoDaemonAnswer {
   if (code === 'ENOENT' || code === 'ECONNREFUSED')
     return {
       kind: 'not-running',

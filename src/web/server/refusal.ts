@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
 
-export interface Refusal {
+export interface HttpRefusal {
   readonly code: number
   readonly text: string
 }
@@ -12,7 +12,7 @@ export function refusalOf(
   method: string | undefined,
   headers: IncomingHttpHeaders,
   names: readonly string[],
-): Refusal | undefined {
+): HttpRefusal | undefined {
   if (method !== 'GET' && method !== 'HEAD')
     return { code: 405, text: 'This page is read-only: only GET and HEAD are allowed.' }
   if (headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0)

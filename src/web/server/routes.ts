@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { setTimeout as sleep } from 'node:timers/promises'
 import statusSchema from '../../../docs/status.schema.json' with { type: 'json' }
 import { jsonText } from '../../common/jsonText.ts'
-import type { NoAnswer, Update } from '../../protocol/update.ts'
+import type { NoDaemonAnswer, Update } from '../../protocol/update.ts'
 import { metricsText } from '../../views/metrics.ts'
 import type { AskDaemon } from './askDaemon.ts'
 import { type Handler, type KeepOpen, limits } from './connections.ts'
@@ -38,7 +38,7 @@ const json = (value: unknown): HttpAnswer => ({
   type: 'application/json',
   body: Buffer.from(jsonText(value)),
 })
-const unavailable = ({ text, fix }: NoAnswer): HttpAnswer => ({ ...json({ error: text, fix }), code: 503 })
+const unavailable = ({ text, fix }: NoDaemonAnswer): HttpAnswer => ({ ...json({ error: text, fix }), code: 503 })
 
 /** Computes the result once for each argument, so that all clients share it. */
 function shared<A extends object, R>(compute: (argument: A) => R): (argument: A) => R {

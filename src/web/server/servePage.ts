@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { getPriority, hostname, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { makePageFolder } from '../../protocol/pageFolder.ts'
-import type { Address } from './address.ts'
+import type { ListenAddress } from './address.ts'
 import { daemonAt } from './askDaemon.ts'
 import { admitter } from './connections.ts'
 import { readPageFile } from './pageFile.ts'
@@ -13,7 +13,7 @@ import { newRoutes } from './routes.ts'
 export interface ServeOptions {
   readonly runDir: string
   /** Addresses to listen on, or sockets that systemd has opened. */
-  readonly listen: readonly (Address | { readonly fd: number })[]
+  readonly listen: readonly (ListenAddress | { readonly fd: number })[]
   /** Further host names under which the page is opened. */
   readonly allowHost: readonly string[]
   /** Called with the number of open connections when it changes. */

@@ -1,6 +1,6 @@
 /** `tandem status GROUP --here`, from the state of the core to the exit code. */
 import { expect, test } from 'vitest'
-import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
+import { type StatusFacts, statusOf } from '../../../src/daemon/status/status.ts'
 import type { Status } from '../../../src/protocol/status.ts'
 import { beta, type Core, newCore, web, wellCore } from '../../daemon/cores.ts'
 import { type Shown, says, type, withDaemon } from '../fake.ts'
@@ -21,7 +21,7 @@ const statusIn = (core: Core, laterMs = 0): Status =>
     sinceMs: () => undefined,
     formerOwner: () => undefined,
     standing: [],
-  } as unknown as Surroundings)
+  } as unknown as StatusFacts)
 
 const typed = (status: Status, ...words: string[]): Promise<Shown> =>
   withDaemon(says({ done: true, status }), ({ runDir }) => type(['tandem', '--run-dir', runDir, 'status', ...words]))

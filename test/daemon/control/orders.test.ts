@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import type { NodeId } from '../../../src/common/types.ts'
 import type { Order } from '../../../src/core/events.ts'
-import { Orders, type Result } from '../../../src/daemon/control/orders.ts'
+import { type OrderResult, Orders } from '../../../src/daemon/control/orders.ts'
 import { planOf } from '../../../src/daemon/control/submitOrder.ts'
 import { eventually } from '../../eventually.ts'
 import { alpha, beta, type Core, db, web, wellCore } from '../cores.ts'
@@ -9,7 +9,7 @@ import { alpha, beta, type Core, db, web, wellCore } from '../cores.ts'
 interface Given {
   readonly notes: string[]
   /** undefined while it is still waited for. */
-  result(): Result | undefined
+  result(): OrderResult | undefined
   /** Passes on what the core has said since, as the daemon does. */
   look(): Promise<void>
 }
@@ -17,7 +17,7 @@ interface Given {
 function give(core: Core, order: Order, wait = true, timeoutMs = 60_000): Given {
   const orders = new Orders(core.nowMs)
   const notes: string[] = []
-  let result: Result | undefined
+  let result: OrderResult | undefined
   let read = core.effects.length
   const opened = orders.open(order, wait, timeoutMs, line => notes.push((line as { note: string }).note))
   void opened.result.then(value => {

@@ -1,7 +1,7 @@
 /** What the daemon tells of that which is suspended: status, groups, results of orders, and what an order would do. */
 import { describe, expect, test } from 'vitest'
 import type { Order } from '../../../src/core/events.ts'
-import { Orders, type Result } from '../../../src/daemon/control/orders.ts'
+import { type OrderResult, Orders } from '../../../src/daemon/control/orders.ts'
 import { planOf } from '../../../src/daemon/control/submitOrder.ts'
 import { groupStatus } from '../../../src/views/groupStatus.ts'
 import { silenceProblems } from '../../../src/views/silentAddresses.ts'
@@ -104,7 +104,7 @@ describe('status', () => {
 function give(core: Core, order: Order, timeoutMs = 60_000) {
   const orders = new Orders(core.nowMs)
   let read = core.effects.length
-  let result: Result | undefined
+  let result: OrderResult | undefined
   const opened = orders.open(order, true, timeoutMs, () => undefined)
   void opened.result.then(value => {
     result = value

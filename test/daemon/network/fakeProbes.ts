@@ -1,7 +1,7 @@
 /** Programs that look at the network, and a prober, made of functions. */
 
 import { fromActiveInterfaces, type Interface } from '../../../src/common/hostNetwork.ts'
-import type { Pace, ProbeListener, Prober } from '../../../src/daemon/network/prober.ts'
+import type { ProbeListener, ProbePace, Prober } from '../../../src/daemon/network/prober.ts'
 import type { Clock } from '../../../src/system/clock.ts'
 import type { StartProbe } from '../../../src/system/probe.ts'
 
@@ -44,7 +44,7 @@ export function fakeProbes(): FakeProbes {
 export interface FakeRequest {
   /** Such as `link 10.0.0.9 eth0 10.0.0.1` or `echo 10.0.0.2`. */
   readonly name: string
-  readonly pace: Pace | undefined
+  readonly pace: ProbePace | undefined
   readonly listener: ProbeListener
   isEnded: boolean
   /** Answers from these hardware addresses arrive; without any, an echo. */
@@ -64,7 +64,11 @@ export interface FakeProber extends Prober {
 
 /** With a clock, each series that has a count ends at its time. */
 export function fakeProber(clock?: Clock): FakeProber {
-  function send(probe: Parameters<Prober['once']>[0], pace: Pace | undefined, listener: ProbeListener): FakeRequest {
+  function send(
+    probe: Parameters<Prober['once']>[0],
+    pace: ProbePace | undefined,
+    listener: ProbeListener,
+  ): FakeRequest {
     const reply = { sentAtMs: clock?.nowMs() ?? 0, tookMs: 0, ttl: 64, isByOther: false }
     const request: FakeRequest = {
       name: [probe.how, probe.address, probe.device, 'from' in probe && probe.from].filter(Boolean).join(' '),

@@ -11,7 +11,7 @@ import { contentsOf } from '../../../src/common/digest.ts'
 import type { LinkName, Outcome } from '../../../src/common/types.ts'
 import { keepAdvice, stepsIn } from '../../../src/daemon/resources/failureAdvice.ts'
 import { newGroupHistory } from '../../../src/daemon/status/groupHistory.ts'
-import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
+import { type StatusFacts, statusOf } from '../../../src/daemon/status/status.ts'
 import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../../src/protocol/status.ts'
 import { metricsText } from '../../../src/views/metrics.ts'
 import { fakeClock } from '../../agents/fakes.ts'
@@ -20,7 +20,7 @@ import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from '../c
 
 const up: LinkStatus = { name: 'bcast eth0', state: 'up', received: 9, lost: 0, lastS: 0.1, longestGapS: 1 }
 
-function statusFrom(core: Core, changes: Partial<Surroundings> = {}): Status {
+function statusFrom(core: Core, changes: Partial<StatusFacts> = {}): Status {
   const history = newGroupHistory()
   history.look(core.cluster(), core.nowMs())
   const status = statusOf(core.cluster(), {

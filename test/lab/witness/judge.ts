@@ -2,7 +2,7 @@
  * Plays faults while clients write, and judges only by what they were told and by what `status` promised: no node confirms a write
  * on old data, no confirmed write is lost, a promised take-over comes, and the group serves again when all hosts are back.
  */
-import type { Step } from '../../../src/common/advice.ts'
+import type { AdviceStep } from '../../../src/common/advice.ts'
 import { type Confirmation, nowMs, startWriter } from '../client.ts'
 import { journal } from '../files.ts'
 import { type GuestName, guests, other } from '../lab.ts'
@@ -121,7 +121,9 @@ const cures = [
   /^tandem clear/,
 ]
 
-function adviceIn(statuses: Statuses): { readonly guest: GuestName; readonly steps: readonly Step[] } | undefined {
+function adviceIn(
+  statuses: Statuses,
+): { readonly guest: GuestName; readonly steps: readonly AdviceStep[] } | undefined {
   const all = guests.flatMap((guest, at) =>
     [...(statuses[at]?.problems ?? []), ...(statuses[at]?.groups ?? [])].map(({ commands = [] }) => ({
       guest,

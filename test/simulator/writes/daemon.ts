@@ -3,7 +3,7 @@
 import type { ClusterView, OwnCopy } from '../../../src/agents/base/clusterView.ts'
 import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
 import { clusterView, copiesInCluster, ownCopies } from '../../../src/daemon/resources/clusterView.ts'
-import { type Surroundings, statusOf } from '../../../src/daemon/status/status.ts'
+import { type StatusFacts, statusOf } from '../../../src/daemon/status/status.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord } from '../../../src/features/drbd/fenceAnswer.ts'
 import type { Host } from '../../../src/forecast/hosts/types.ts'
 import type { Status } from '../../../src/protocol/status.ts'
@@ -62,7 +62,7 @@ export function fullStatus(host: Host, copies: object = {}): Status {
     links: () => [],
     newCopyCommand: (resource: string) => `erase ${resource}`,
     ...{ leaseS: none, sinceMs: none, formerOwner: none, closedLinks: [], troubles: [], outside: [], standing: [] },
-  } as unknown as Surroundings
+  } as unknown as StatusFacts
   return statusOf(host.manager!.cluster, around)
 }
 

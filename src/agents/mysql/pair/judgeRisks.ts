@@ -1,5 +1,5 @@
 /** Judges what can keep a confirmed row from a replica: settings of the servers, and replicas that Tandem does not know. */
-import { advise, onEach, type Step } from '../../../common/advice.ts'
+import { type AdviceStep, advise, onEach } from '../../../common/advice.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { DataProblem } from '../../base/agent.ts'
 import type { MysqlSettings } from '../config/settings.ts'
@@ -7,17 +7,17 @@ import { type Login, toReseed, toRun } from '../server/adviceCommands.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { type RiskySetting, riskySettings, usualForm } from '../sql/riskySettings.ts'
 import type { Memory, Sighting } from './memory.ts'
-import { inheritedOf, type Risk, type RiskRecords } from './missingRows.ts'
+import { inheritedOf, type RiskRecords, type RowRisk } from './missingRows.ts'
 import { unknownReplicasOf } from './unknownReplicas.ts'
 
-export interface FoundRisk extends Risk {
+export interface FoundRisk extends RowRisk {
   /** False: the server has the other role, so the setting acts only after a move. */
   readonly acts: boolean
   /** Rows that it has dropped stay missing when it is removed. */
   readonly leavesGap: boolean
   /** The statement with which Tandem sets it back. */
   readonly setBack: string | undefined
-  readonly cure: readonly Step[]
+  readonly cure: readonly AdviceStep[]
 }
 
 /** The part of a `Situation` that matters here. */
@@ -84,7 +84,7 @@ function risksOfSetting(
   }))
 }
 
-function cureOf(login: Login, node: string, name: string, own: DatabaseState, sql: string | undefined): Step[] {
+function cureOf(login: Login, node: string, name: string, own: DatabaseState, sql: string | undefined): AdviceStep[] {
   if (name === 'gtid_purged') return [toReseed(login, node)]
   if (name === 'server_id')
     return [{ text: 'give each server its own server_id in my.cnf, and restart the one that you change' }]
@@ -133,25 +133,30 @@ export function risksFor(seen: Seen, node: string, all = findRisks(seen)): Found
 }
 
 /** A risk as it is stored. */
-export const plainRisk = ({ node, kind, setting, rows }: Risk): Risk => ({ node, kind, setting, rows })
+export const plainRisk = ({ node, kind, setting, rows }: RowRisk): RowRisk => ({ node, kind, setting, rows })
 
 type Standing = 'accepted' | 'inherited' | 'refused'
 
-function standingOf(seen: Pick<Seen, 'settings' | 'records'>, { kind, setting }: Risk, all: readonly Risk[]): Standing {
+function standingOf(
+  seen: Pick<Seen, 'settings' | 'records'>,
+  { kind, setting }: RowRisk,
+  all: readonly RowRisk[],
+): Standing {
   if (kind !== 'filter') return 'refused'
   if (seen.settings.acceptedFilters?.includes(usualForm(setting))) return 'accepted'
   return inheritedOf(seen.records, all).some(one => one.setting === usualForm(setting)) ? 'inherited' : 'refused'
 }
 
-const gapsOf = ({ records }: Pick<Seen, 'records'>, node: string): readonly Risk[] =>
+const gapsOf = ({ records }: Pick<Seen, 'records'>, node: string): readonly RowRisk[] =>
   records?.gaps.filter(gap => gap.lacks === node) ?? []
 
 /** Whether that replica may lack rows although it has all GTIDs, and no operator has accepted that. */
 export const hasGap = (seen: Pick<Seen, 'settings' | 'records'>, node: string): boolean =>
   gapsOf(seen, node).some(gap => standingOf(seen, gap, []) === 'refused')
 
-const riskText = ({ setting, rows }: Risk, where = ''): string => `${setting}${where} can keep ${rows} from the replica`
-const gapText = ({ node, setting, rows }: Risk): string => `may lack ${rows}, because ${node} had ${setting}`
+const riskText = ({ setting, rows }: RowRisk, where = ''): string =>
+  `${setting}${where} can keep ${rows} from the replica`
+const gapText = ({ node, setting, rows }: RowRisk): string => `may lack ${rows}, because ${node} had ${setting}`
 
 /** Why the database of this node must not be promoted, whatever its GTIDs say; undefined if nothing of this kind is known. */
 export function whyAtRisk(
@@ -160,7 +165,7 @@ export function whyAtRisk(
   const { node, own, sighting, memory, others } = situation
   if (own.replica === undefined && memory.role === 'primary') return undefined
   const all = findRisks(situation)
-  const isRefused = (risk: Risk): boolean => standingOf(situation, risk, all) === 'refused'
+  const isRefused = (risk: RowRisk): boolean => standingOf(situation, risk, all) === 'refused'
   const leader = leaderOf(situation)
   // From a source that still answers, the replica fetches the newest commits first.
   const hasSource = leader !== undefined && others.get(leader) !== undefined
@@ -188,11 +193,11 @@ export function riskProblems(seen: Seen): DataProblem[] {
   const gaps = (seen.records?.gaps ?? []).filter(gap => !all.some(risk => risk.acts && isSame(risk, gap)))
   // The key is one line, so the advice has all that the line needs.
   const kept = [...(seen.settings.acceptedFilters ?? []), ...inheritedOf(seen.records, all).map(one => one.setting)]
-  const toAccept = ({ setting }: Risk): string => {
+  const toAccept = ({ setting }: RowRisk): string => {
     const line = [...new Set(kept.filter(one => one !== usualForm(setting))), setting].join(' ')
     return `if that is wanted, write in agents.ini on all nodes: accept_filters = ${line}`
   }
-  const problem = (risk: Risk, text: string, acts: boolean, cure: readonly Step[]): DataProblem[] => {
+  const problem = (risk: RowRisk, text: string, acts: boolean, cure: readonly AdviceStep[]): DataProblem[] => {
     const standing = standingOf(seen, risk, all)
     if (standing === 'accepted') return []
     const isInherited = standing === 'inherited'
@@ -217,6 +222,7 @@ export function riskProblems(seen: Seen): DataProblem[] {
 }
 
 /** The value of a skip changes while transactions are skipped, so only its name counts. */
-const keyOf = ({ node, kind, setting }: Risk): string => `${node} ${kind === 'skip' ? setting.split('=')[0] : setting}`
+const keyOf = ({ node, kind, setting }: RowRisk): string =>
+  `${node} ${kind === 'skip' ? setting.split('=')[0] : setting}`
 
-export const isSame = (one: Risk, other: Risk): boolean => keyOf(one) === keyOf(other)
+export const isSame = (one: RowRisk, other: RowRisk): boolean => keyOf(one) === keyOf(other)

@@ -8,7 +8,7 @@ import { jsonText } from '../../../common/jsonText.ts'
 import type { TextFiles } from '../../../system/durableFiles.ts'
 import { parseJson } from '../../../system/storedFile.ts'
 import type { Host } from '../../base/host.ts'
-import { areRisks, type Risk, type RiskFiles, riskFiles } from './missingRows.ts'
+import { areRisks, type RiskFiles, type RowRisk, riskFiles } from './missingRows.ts'
 
 /**
  * When the replica on this node last saw the primary, and in which state. A reboot deletes this record, because this node did not
@@ -51,7 +51,7 @@ export interface Sighting {
   /** `has` may lack transactions. In files without a version number, it ends after about 1024 characters. */
   readonly mayBeCutOff?: true
   /** What could keep rows from this replica at `atMs`. Files of releases that did not look for that lack it. */
-  readonly risks?: readonly Risk[]
+  readonly risks?: readonly RowRisk[]
 }
 
 /** An operator's consent to a promotion that might lose data: `tandem mysql promote --accept-data-loss`. */

@@ -56,10 +56,10 @@ const progress = v.record(
   v.object({ positions: v.optional(v.string()), halt: v.optional(halt), mark: v.optional(mark) }),
 )
 
-export type Risk = Readonly<v.InferOutput<typeof risks>[number]>
+export type RowRisk = Readonly<v.InferOutput<typeof risks>[number]>
 export type Gap = Readonly<v.InferOutput<typeof gaps>[number]>
 export type Inherited = v.InferOutput<typeof inherited>
-export type Halt = v.InferOutput<typeof halt>
+export type ReplicaHalt = v.InferOutput<typeof halt>
 export type Mark = v.InferOutput<typeof mark>
 export type ReplicaProgress = v.InferOutput<typeof progress>
 
@@ -83,7 +83,7 @@ export interface RiskFiles {
 }
 
 /** The filters that keep their fail-over without the key. @param found the risks that are seen now. */
-export function inheritedOf(records: RiskRecords | undefined, found: readonly Risk[]): Inherited['filters'] {
+export function inheritedOf(records: RiskRecords | undefined, found: readonly RowRisk[]): Inherited['filters'] {
   const { filters = [], seen } = records?.inherited ?? {}
   const first = found.filter(({ node, kind }) => kind === 'filter' && seen?.includes(node) === false)
   return [...filters, ...first.map(({ node, setting }) => ({ node, setting: usualForm(setting) }))].filter(

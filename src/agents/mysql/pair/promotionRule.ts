@@ -67,7 +67,7 @@ export interface Situation extends OthersSeen {
     Login
 }
 
-export type Refusal =
+export type PromotionRefusal =
   /** Another database accepts writes, or is alive and does not tell whether it does. */
   | 'two-primaries'
   /** Replication has stopped at an error, or was not connected. */
@@ -100,15 +100,15 @@ export type Promotion =
         | 'received, and compare'
         | { readonly to: string; readonly source: string; readonly state?: DatabaseState }
     }
-  | { readonly refused: Refusal; readonly why: string }
+  | { readonly refused: PromotionRefusal; readonly why: string }
 
-const refuse = (refused: Refusal, why: string): Promotion => ({ refused, why })
+const refuse = (refused: PromotionRefusal, why: string): Promotion => ({ refused, why })
 
 /**
  * Whether an operator can force a refused promotion. Never while another database may accept writes: the data of two primaries
  * could not be merged.
  */
-export const canBeOverridden = (refused: Refusal): boolean => refused !== 'two-primaries'
+export const canBeOverridden = (refused: PromotionRefusal): boolean => refused !== 'two-primaries'
 
 export function decidePromotion(situation: Situation): Promotion {
   const { own, others, memory } = situation

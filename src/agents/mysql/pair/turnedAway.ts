@@ -1,6 +1,6 @@
 /** A server that answers Tandem with an error is alive, and may serve its clients well. */
 import { type Advised, advise, toType } from '../../../common/advice.ts'
-import type { Status } from '../../../common/types.ts'
+import type { ProbeStatus } from '../../../common/types.ts'
 import type { Login } from '../server/adviceCommands.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { type Pair, whyNotRecorded } from './pair.ts'
@@ -48,7 +48,7 @@ export async function noteRole(pair: Pair, { readOnly, replica }: DatabaseState)
 }
 
 /** No other database is promoted while this one answers with an error, so its last role still holds. */
-export function lastRole(pair: Pair): Status {
+export function lastRole(pair: Pair): ProbeStatus {
   const text = pair.host.sinceBoot.read(fileOf(pair))?.trim()
   return text === 'running' || text === 'stopped' ? text : 'unknown'
 }

@@ -25,7 +25,7 @@ import {
   hasAppliedAll,
   needsRelayFiles,
   type Promotion,
-  type Refusal,
+  type PromotionRefusal,
   refuseIfBehind,
   sourceNode,
   whatIsMissing,
@@ -95,7 +95,7 @@ function isChosen(pair: Pair): boolean {
 }
 
 /** Whether the database is a whole copy that may be old. That order does not cover one with gaps, or one that was never filled. */
-const lacksOnlyNewest = ({ memory }: Pair, own: DatabaseState, refusal: Refusal): boolean =>
+const lacksOnlyNewest = ({ memory }: Pair, own: DatabaseState, refusal: PromotionRefusal): boolean =>
   ['silent', 'not-in-sync', 'lagging', 'broken'].includes(refusal) &&
   own.gtids.size > 0 &&
   memory.memory().lacks === undefined
@@ -330,7 +330,7 @@ export type Target = { readonly to: string; readonly state?: DatabaseState } | '
  * The next step in applying the relay log, which holds the transactions that a replica has received. They must all be applied
  * before the promotion, which deletes that log. `apply-files` applies the log files with mariadb-binlog.
  */
-export type Step =
+export type RelayStep =
   | 'done'
   | 'wait'
   | 'start-applier'
@@ -341,7 +341,7 @@ export type Step =
   | { readonly failed: string }
 
 /** Decides on the next step in applying the relay log. Only a delay is a reason to stop a running replication thread. */
-export function nextStep(state: DatabaseState, replica: Replica, target: Target): Step {
+export function nextStep(state: DatabaseState, replica: Replica, target: Target): RelayStep {
   // What has been received can be applied, whatever has stopped the receiver.
   const failure = replicationFailure(target === 'received' ? { ...replica, receiverErrno: 0 } : replica)
   if (failure !== undefined) return { failed: failure }

@@ -1,5 +1,5 @@
 /** The commands that the advice about a database has. */
-import { type Step, toType } from '../../../common/advice.ts'
+import { type AdviceStep, toType } from '../../../common/advice.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { MysqlSettings } from '../config/settings.ts'
 import type { Flavour } from '../sql/statements.ts'
@@ -16,7 +16,13 @@ const deletesRelayLog: Readonly<Record<Flavour, RegExp>> = {
 const onlyWithPrimary = ' (only while the primary runs, because this can delete the relay log with confirmed commits)'
 
 /** A step that runs statements in the database of `node`. It is typed on this node, because another one may have other paths. */
-export function toRun(purpose: string, login: Login, node: string, flavour: Flavour, ...sql: readonly string[]): Step {
+export function toRun(
+  purpose: string,
+  login: Login,
+  node: string,
+  flavour: Flavour,
+  ...sql: readonly string[]
+): AdviceStep {
   const { place, socket, user = 'tandem', node: self = node, addresses, tls } = login
   const far = self === node ? undefined : addresses?.get(node)
   const skipVerify = flavour === 'MariaDB' && tls?.ca === undefined ? ['--skip-ssl-verify-server-cert'] : []
@@ -34,5 +40,5 @@ export function toRun(purpose: string, login: Login, node: string, flavour: Flav
 export const mysqlCommand = (verb: string, { resource }: Login, ...more: readonly string[]): string =>
   ['tandem', 'mysql', verb, ...(resource === undefined ? [] : [resource]), ...more].map(shellWord).join(' ')
 
-export const toReseed = (login: Login, node: string): Step =>
+export const toReseed = (login: Login, node: string): AdviceStep =>
   toType('to replace its data by a copy of the primary', mysqlCommand('reseed', login), node)

@@ -1,7 +1,7 @@
 /** What holds up a database: commits that wait on the primary, and replication that waits on a replica. */
 import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { advise, type Step, toType } from '../../../common/advice.ts'
+import { type AdviceStep, advise, toType } from '../../../common/advice.ts'
 import { exactSeconds } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { DataProblem } from '../../base/agent.ts'
@@ -193,10 +193,11 @@ export function holdUpProblem(one: HoldUp, settings: MysqlSettings, version: str
   }
 }
 
-function cure(one: HoldUp, settings: MysqlSettings, version: string): readonly (Step | string)[] {
+function cure(one: HoldUp, settings: MysqlSettings, version: string): readonly (AdviceStep | string)[] {
   const { node, cause, holders, folder } = one
   const { flavour, startApplier, removeDelay } = statementsFor(version)
-  const run = (purpose: string, ...sql: readonly string[]): Step => toRun(purpose, settings, node, flavour, ...sql)
+  const run = (purpose: string, ...sql: readonly string[]): AdviceStep =>
+    toRun(purpose, settings, node, flavour, ...sql)
   if (cause === 'pause')
     return [
       `Tandem leaves it stopped for ${exactSeconds(settings.pauseLimitMs)} (pause_limit)`,

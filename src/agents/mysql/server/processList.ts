@@ -76,7 +76,7 @@ export const unlessRefused = <T>(work: Promise<T>, otherwise: T): Promise<T> =>
     throw error
   })
 
-export interface Client {
+export interface SqlClient {
   readonly id: number
   /** Such as `backup@localhost`. */
   readonly account: string
@@ -87,7 +87,7 @@ const clients = `SELECT ID AS id, USER AS user, HOST AS host FROM information_sc
   AND COMMAND <> 'Daemon'`
 
 /** All sessions except threads of the server, replicas and Tandem, the oldest first. */
-export const readClients = async (session: Session, { user }: Account): Promise<readonly Client[]> =>
+export const readClients = async (session: Session, { user }: Account): Promise<readonly SqlClient[]> =>
   (await session.query(clients, [user]))
     .map(row => ({ id: Number(row['id']), account: `${row['user']}@${String(row['host']).replace(/:\d+$/, '')}` }))
     .sort((a, b) => a.id - b.id)
@@ -100,7 +100,7 @@ const lockHolders = `SELECT t.PROCESSLIST_ID AS id FROM performance_schema.metad
   WHERE wanted.LOCK_STATUS = 'PENDING' AND held.LOCK_STATUS = 'GRANTED'`
 
 export interface Holders {
-  readonly clients: readonly Client[]
+  readonly clients: readonly SqlClient[]
   /** False: the server does not tell, so these are all clients that do not wait themselves. */
   readonly areKnown: boolean
 }
@@ -108,7 +108,7 @@ export interface Holders {
 /** The clients that have the locks for which these sessions wait. */
 export async function readHolders(session: Session, account: Account, waits: readonly Wait[]): Promise<Holders> {
   // A session that is still logging in has no lock, and may be Tandem's own.
-  const mayHold = ({ id, account }: Client): boolean =>
+  const mayHold = ({ id, account }: SqlClient): boolean =>
     !account.startsWith('unauthenticated user@') && !waits.some(one => one.session === id)
   const others = (await readClients(session, account)).filter(mayHold)
   const ids = waits.some(({ cause }) => cause === 'row-lock')
@@ -126,7 +126,7 @@ export const waitsForReplica = async (session: Session): Promise<boolean> =>
  * Ends sessions, but none while a commit waits for a replica. In MariaDB one session waits for a whole group of commits, and its
  * end confirms the others to their clients.
  */
-export async function endClients(session: Session, ended: readonly Client[]): Promise<void> {
+export async function endClients(session: Session, ended: readonly SqlClient[]): Promise<void> {
   for (const client of ended) {
     if (await waitsForReplica(session)) return
     await endClient(session, client)
@@ -134,12 +134,12 @@ export async function endClients(session: Session, ended: readonly Client[]): Pr
 }
 
 /** Only while no commit can wait for a replica. KILL fails if the session has just ended. */
-export const endClient = (session: Session, { id }: Client): Promise<unknown> =>
+export const endClient = (session: Session, { id }: SqlClient): Promise<unknown> =>
   unlessRefused(session.query(`KILL ${id}`), [])
 
 const mostNamed = 5
 
-export function clientsText(all: readonly Client[]): string {
+export function clientsText(all: readonly SqlClient[]): string {
   const named = all.slice(0, mostNamed).map(({ id, account }) => `${id} (${account})`)
   return named.join(', ') + (all.length > mostNamed ? ` and ${all.length - mostNamed} more` : '')
 }

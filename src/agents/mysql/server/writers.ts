@@ -2,7 +2,7 @@
 import { listed } from '../../../common/words.ts'
 import { quotedName, systemSchemas } from '../sql/statements.ts'
 
-export interface Writer {
+export interface SqlWriter {
   /** As in the key `accept_writers`: USER@HOST, or DATABASE.PROCEDURE. */
   readonly name: string
   readonly text: string
@@ -35,8 +35,8 @@ export const writersQuery = `WITH RECURSIVE able (user, host, role) AS (
 const isOfServer = (name: string): boolean => /^(root|mysql|debian-sys-maint)@(localhost|127\.0\.0\.1|::1)$/.test(name)
 
 /** @param own the account of Tandem, which is left out. */
-export function writersIn(words: readonly string[], own: string, accepted: readonly string[] = []): Writer[] {
-  const all = words.flatMap((word): Writer | [] => {
+export function writersIn(words: readonly string[], own: string, accepted: readonly string[] = []): SqlWriter[] {
+  const all = words.flatMap((word): SqlWriter | [] => {
     const [kind, ...parts] = word.split(':')
     const [first = '', second = '', by] = parts.map(part => Buffer.from(part, 'hex').toString())
     if (kind === 'procedure') {
@@ -57,11 +57,11 @@ export function writersIn(words: readonly string[], own: string, accepted: reado
 
 export const mostWriters = 20
 
-export function writersText(writers: readonly Writer[]): string {
+export function writersText(writers: readonly SqlWriter[]): string {
   const more = writers.length > mostWriters ? [`${writers.length - mostWriters} more`] : []
   const names = listed([...writers.slice(0, mostWriters).map(({ text }) => text), ...more])
   return `besides root, ${names} can write to a read-only MariaDB; after a move, the former primary would confirm such writes, and the new one would lack them`
 }
 
-export const toAcceptWriters = (writers: readonly Writer[], accepted: readonly string[] = []): string =>
+export const toAcceptWriters = (writers: readonly SqlWriter[], accepted: readonly string[] = []): string =>
   `if they reach the database only through the service address, write in agents.ini on all nodes: accept_writers = ${[...new Set([...accepted, ...writers.map(({ name }) => name)])].join(' ')}`

@@ -2,7 +2,7 @@
  * Finds out whether a replica that had stopped went on behind the transaction at which it stood. The settings that make it skip
  * are used up at once, so no check sees them. But its own binary log shows what it has really applied.
  */
-import type { Halt } from '../pair/missingRows.ts'
+import type { ReplicaHalt } from '../pair/missingRows.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
 import { ifAllowed, logStatus } from '../server/readInDepth.ts'
 import {
@@ -24,7 +24,7 @@ export const timeOf = ({ startedAtS, uptimeS = 0 }: DatabaseState): number | und
   startedAtS === undefined ? undefined : startedAtS + uptimeS
 
 /** Where a replica stands; undefined if it does not log what it applies. */
-export async function readHalt(session: Session, state: DatabaseState): Promise<Halt | undefined> {
+export async function readHalt(session: Session, state: DatabaseState): Promise<ReplicaHalt | undefined> {
   if ((state.values.get('log_replica_updates') ?? state.values.get('log_slave_updates')) !== 'ON') return undefined
   // In this order, each transaction that is not in `gtids` comes after the offset.
   const [row] = await session.query(logStatus(state), [], 2_000)
@@ -34,14 +34,18 @@ export async function readHalt(session: Session, state: DatabaseState): Promise<
   return { file: String(row['File']), offset: Number(row['Position']), gtids, atS: timeOf(now) ?? 0 }
 }
 
-export const doneSince = ({ flavour, gtids }: DatabaseState, halt: Halt): Gtids =>
+export const doneSince = ({ flavour, gtids }: DatabaseState, halt: ReplicaHalt): Gtids =>
   subtract(gtids, parseGtids(flavour, halt.gtids))
 
 /** A skip comes first, so a few events are enough. */
 const mostEvents = 500
 
 /** The GTIDs of transactions that the replica has passed over since `halt`; undefined if it has applied them. */
-export async function findSkipped(session: Session, state: DatabaseState, halt: Halt): Promise<string | undefined> {
+export async function findSkipped(
+  session: Session,
+  state: DatabaseState,
+  halt: ReplicaHalt,
+): Promise<string | undefined> {
   // `tandem mysql forget` has taken transactions out of its history, and the binary log with them.
   if (!includesAll(state.gtids, parseGtids(state.flavour, halt.gtids))) return undefined
   const events = await eventsSince(session, halt)
@@ -52,7 +56,7 @@ export async function findSkipped(session: Session, state: DatabaseState, halt: 
   return skipped || undefined
 }
 
-async function eventsSince(session: Session, { file, offset }: Halt): Promise<Row[] | undefined> {
+async function eventsSince(session: Session, { file, offset }: ReplicaHalt): Promise<Row[] | undefined> {
   const logs = (await session.query('SHOW BINARY LOGS')).map(row => String(row['Log_name']))
   const events: Row[] = []
   for (const log of logs.slice(Math.max(0, logs.indexOf(file)))) {
@@ -71,7 +75,7 @@ const gtidsIn = (events: readonly Row[], pattern: RegExp): string[] =>
   )
 
 /** MySQL skips by an empty transaction that the replica itself commits under a foreign GTID, or by gtid_purged. */
-function skippedByMysql(state: DatabaseState, halt: Halt, events: readonly Row[]): string {
+function skippedByMysql(state: DatabaseState, halt: ReplicaHalt, events: readonly Row[]): string {
   const own = events.filter(({ Server_id }) => String(Server_id) === state.values.get('server_id'))
   const unapplied = parseGtids('MySQL', [...gtidsIn(own, /'(.+)'/), state.values.get('gtid_purged')].join(','))
   const done = doneSince(state, halt)
@@ -80,7 +84,7 @@ function skippedByMysql(state: DatabaseState, halt: Halt, events: readonly Row[]
 }
 
 /** MariaDB numbers the transactions of a domain one by one, and logs none that it skips. */
-function skippedByMariadb(state: DatabaseState, halt: Halt, events: readonly Row[]): string {
+function skippedByMariadb(state: DatabaseState, halt: ReplicaHalt, events: readonly Row[]): string {
   const logged = gtidsIn(events, /GTID (\d+-\d+-\d+)/)
   const before = numbersByDomain(halt.gtids)
   return [...numbersByDomain(formatGtids('MariaDB', doneSince(state, halt)))]

@@ -3,9 +3,9 @@ import type { GroupPresence } from '../../base/agent.ts'
 import { type FoundRisk, findRisks, isSame, leaderOf, plainRisk, risksFor, statesOf } from '../pair/judgeRisks.ts'
 import {
   type Gap,
-  type Halt,
   inheritedOf,
   type Mark,
+  type ReplicaHalt,
   type ReplicaProgress,
   type RiskRecords,
 } from '../pair/missingRows.ts'
@@ -149,7 +149,7 @@ async function ask<T>(pair: Pair, node: string, otherwise: T, work: (session: Se
 }
 
 interface Followed {
-  readonly halt?: Halt | undefined
+  readonly halt?: ReplicaHalt | undefined
   readonly skipped?: string | undefined
 }
 
@@ -158,7 +158,7 @@ async function followHalt(
   pair: Pair,
   node: string,
   state: DatabaseState | undefined,
-  halt: Halt | undefined,
+  halt: ReplicaHalt | undefined,
 ): Promise<Followed> {
   if (state?.replica === undefined || (halt ? doneSince(state, halt).size === 0 : !hasHalted(state))) return { halt }
   return ask<Followed>(pair, node, { halt }, async session => {

@@ -3,13 +3,13 @@
  * only the newest tab keeps its event stream, and passes each update on to the other tabs.
  */
 import type { Overview } from '../../../protocol/overview.ts'
-import { answerLimitMs, type NoAnswer, type Update } from '../../../protocol/update.ts'
+import { answerLimitMs, type NoDaemonAnswer, type Update } from '../../../protocol/update.ts'
 
-export interface Connection {
+export interface PageConnection {
   /** The last overview that has arrived. It is old if `lost` is set. */
   readonly overview?: Overview | undefined
   /** Why no new overview arrives. `cut-off`: the server of the page does not answer. */
-  readonly lost?: NoAnswer | 'cut-off' | undefined
+  readonly lost?: NoDaemonAnswer | 'cut-off' | undefined
   /** Not the server of Tandem has sent this page, but for example a site with documentation. */
   readonly hasNoServer?: true
 }
@@ -20,14 +20,14 @@ const relayLimitMs = 2_000
 const silenceLimitMs = answerLimitMs + 1_500
 const lookEveryMs = 500
 
-export function connect(onChange: (connection: Connection) => void): void {
+export function connect(onChange: (connection: PageConnection) => void): void {
   const tabs = new BroadcastChannel(location.pathname)
   const rank = Date.now() + Math.random()
-  let state: Connection = {}
+  let state: PageConnection = {}
   let stream: EventSource | undefined
   let heardAtMs = Number.NEGATIVE_INFINITY
 
-  function set(next: Connection): void {
+  function set(next: PageConnection): void {
     state = next
     onChange(next)
   }

@@ -5,7 +5,7 @@ import type { Overview } from '../../../protocol/overview.ts'
 import type { StatusProblem } from '../../../protocol/status.ts'
 import { answersOf, momentOf, type StatusAnswer } from '../../../views/answers.ts'
 import { clockOf, dayOf } from '../../../views/localTime.ts'
-import type { Connection } from '../shared/connection.ts'
+import type { PageConnection } from '../shared/connection.ts'
 import { Icon } from '../shared/Icon.tsx'
 import { nextSteps, stepsOf } from './advice.ts'
 import { Board, isLarge } from './Board.tsx'
@@ -14,7 +14,13 @@ import { Commands } from './Commands.tsx'
 import { barsOf, barsSoFar, Phases } from './Phases.tsx'
 import { bound, capital, Text } from './Text.tsx'
 
-export function StatusView({ band, connection }: { readonly band: Band | undefined; readonly connection: Connection }) {
+export function StatusView({
+  band,
+  connection,
+}: {
+  readonly band: Band | undefined
+  readonly connection: PageConnection
+}) {
   const { overview, lost } = connection
   if (band === undefined) return <main class="status" aria-busy="true" />
   return (

@@ -1,5 +1,5 @@
 /** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
-import type { Step } from '../../../common/advice.ts'
+import type { AdviceStep } from '../../../common/advice.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { briefName } from '../../../config/groupNames.ts'
 import type { Overview } from '../../../protocol/overview.ts'
@@ -16,13 +16,13 @@ export interface Shown {
 }
 
 /** A status of an earlier release has only `fix`. */
-export interface Advice {
+export interface StatusAdvice {
   readonly fix?: string | undefined
-  readonly commands?: readonly Step[] | undefined
+  readonly commands?: readonly AdviceStep[] | undefined
 }
 
 /** @param here the node that gives the advice. */
-export function stepsOf({ fix, commands }: Advice, here?: string): readonly Shown[] {
+export function stepsOf({ fix, commands }: StatusAdvice, here?: string): readonly Shown[] {
   const shown: Shown[] = []
   for (const { text, command, on = here } of commands ?? (fix === undefined ? [] : [{ text: fix }])) {
     const nodes = on === undefined ? [] : [on]

@@ -6,9 +6,9 @@ import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../pr
 import { momentOf, someOf } from '../../../views/answers.ts'
 import { clockOf } from '../../../views/localTime.ts'
 import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
-import type { Connection } from '../shared/connection.ts'
+import type { PageConnection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Icon.tsx'
-import { type Advice, type Shown, stepsOf } from './advice.ts'
+import { type Shown, type StatusAdvice, stepsOf } from './advice.ts'
 
 export interface Band {
   readonly sign: Sign
@@ -29,7 +29,7 @@ type Fix = readonly Shown[]
 type Rule = (overview: Overview) => Found | undefined
 
 /** Undefined until the first update. */
-export function bandOf({ overview, lost }: Connection): Band | undefined {
+export function bandOf({ overview, lost }: PageConnection): Band | undefined {
   if (lost !== undefined) return lostBand(lost, overview?.status)
   if (overview === undefined) return undefined
   const found = [twice, down, failing, moving, suspended, late, sick, noTakeover, degraded]
@@ -39,7 +39,7 @@ export function bandOf({ overview, lost }: Connection): Band | undefined {
   return { ...band, headline: overview.status.headline, fixes: band.fixes.flat() }
 }
 
-function lostBand(lost: NonNullable<Connection['lost']>, status: Status | undefined): Band {
+function lostBand(lost: NonNullable<PageConnection['lost']>, status: Status | undefined): Band {
   const old = status && `Everything below is from ${clockOf(status.time).slice(0, 8)}, and can be wrong now.`
   const reasons = [`${old ?? ''} The page of another node can show the cluster.`]
   if (lost !== 'cut-off') {
@@ -69,7 +69,7 @@ const distinct = (fixes: readonly Fix[]): readonly Fix[] =>
   [...new Map(fixes.map(fix => [JSON.stringify(fix), fix])).values()].filter(fix => fix.length > 0)
 
 /** The first advice about these nodes and groups. */
-const fixesOf = ({ node }: Status, nodes: readonly NodeStatus[], groups: readonly Advice[]): readonly Fix[] =>
+const fixesOf = ({ node }: Status, nodes: readonly NodeStatus[], groups: readonly StatusAdvice[]): readonly Fix[] =>
   distinct([...nodes.map(nodeFix), ...groups.map(one => stepsOf(one, node))]).slice(0, most)
 
 /** Adds the first errors of the status to the reasons and fixes. */

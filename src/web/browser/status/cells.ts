@@ -88,16 +88,16 @@ export function resourceCell(group: GroupStatus, at: number, node: NodeStatus): 
   return { ...outage(group.state === 'blocked' ? 'might still run' : 'keeps failing'), look: 'fail' }
 }
 
-export interface Check {
+export interface CheckRow {
   readonly name: string
   readonly cellOf: (node: NodeStatus) => Cell
 }
 
 /** The rows below the groups: DRBD, ping nodes, power switches, an exact lease and files. */
-export function checksOf(status: Status): readonly Check[] {
+export function checksOf(status: Status): readonly CheckRow[] {
   const { drbd = [], pings = [], nodes, problems, lease } = status
   const others = nodes.filter(({ here, witness }) => !here && !witness)
-  const copies = drbd.map(({ resource, role, disk, peers, resync, splitBrain, quorum }): Check => {
+  const copies = drbd.map(({ resource, role, disk, peers, resync, splitBrain, quorum }): CheckRow => {
     const copy = (role: string, disk: string): Cell => {
       if (splitBrain) return outage('split brain')
       return disk === 'UpToDate'
@@ -116,7 +116,7 @@ export function checksOf(status: Status): readonly Check[] {
     return { name: `DRBD ${resource}`, cellOf }
   })
   const routers = pings.map(
-    ({ name, state }): Check => ({
+    ({ name, state }): CheckRow => ({
       name: `ping ${name}`,
       cellOf: ({ here }) => (!here ? { text: '' } : state === 'up' ? { text: 'reached' } : risk('no answer')),
     }),

@@ -1,7 +1,7 @@
 /** The question and its answer above the scene, and the details of the answer below the decisions. */
 import type { ForecastAnswer } from '../../../forecast/types.ts'
 import { Icon, type Sign } from '../shared/Icon.tsx'
-import type { Plan } from './plan.ts'
+import type { PagePlan } from './plan.ts'
 import { unbroken } from './time.ts'
 
 /** So many answers stand above the scene. The others are among the details. */
@@ -27,14 +27,14 @@ export const worstFirst = (answers: readonly ForecastAnswer[]): readonly Forecas
 const signOf = (answer: ForecastAnswer): Sign =>
   needsRepair(answer) ? 'now' : answer.advice || answer.twiceMs ? 'soon' : 'ok'
 
-export function questionOf({ steps, since }: Plan): string {
+export function questionOf({ steps, since }: PagePlan): string {
   const titles = steps.slice(since).map(({ title }) => title)
   if (titles.length === 0) return 'What if?'
   if (titles.length > 2) return `What if, after ${steps.length - 1} steps, ${titles.at(-1)}?`
   return `What if ${since > 0 ? 'then ' : ''}${titles.join(', and ')}?`
 }
 
-export function Headline({ plan, question }: { readonly plan: Plan; readonly question: string }) {
+export function Headline({ plan, question }: { readonly plan: PagePlan; readonly question: string }) {
   const answers = plan.steps.length === 0 ? [] : worstFirst(plan.forecast.answers)
   const others = answers.slice(mostAbove)
   return (
@@ -68,7 +68,7 @@ export function Headline({ plan, question }: { readonly plan: Plan; readonly que
  * The `data-` attributes repeat each answer for tests, and are valid while `main` has `aria-busy="false"`. `data-outage-ms` is there
  * only if the outage ends, and `data-because` only if the group was moved.
  */
-export function Outcome({ plan: { steps, forecast } }: { readonly plan: Plan }) {
+export function Outcome({ plan: { steps, forecast } }: { readonly plan: PagePlan }) {
   if (steps.length === 0) return null
   return (
     <section class="outcome" aria-labelledby="outcome">

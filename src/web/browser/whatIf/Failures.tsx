@@ -5,8 +5,8 @@ import type { MatrixRow } from '../../../forecast/types.ts'
 import { Icon } from '../shared/Icon.tsx'
 import { isAffected, needsRepair, worstFirst } from './Answers.tsx'
 import { percent } from './moment.ts'
-import type { Plan } from './plan.ts'
-import { linkTo, type Step } from './route.ts'
+import type { PagePlan } from './plan.ts'
+import { linkTo, type RouteStep } from './route.ts'
 import { seconds, unbroken } from './time.ts'
 import { useWorker } from './useWorker.ts'
 import type { Question } from './worker.ts'
@@ -14,7 +14,7 @@ import type { Question } from './worker.ts'
 interface Props {
   readonly model: Model
   readonly lesson: string | undefined
-  readonly steps: Plan['steps']
+  readonly steps: PagePlan['steps']
 }
 
 interface Table {
@@ -24,7 +24,7 @@ interface Table {
   readonly error?: string | undefined
 }
 
-const noSteps: Plan['steps'] = []
+const noSteps: PagePlan['steps'] = []
 
 export function Failures({ model, lesson, steps }: Props) {
   // These steps stay when the reader chooses a row. Otherwise the table would change under the reader's hand.
@@ -39,7 +39,7 @@ export function Failures({ model, lesson, steps }: Props) {
     }),
   )
   const { rows, isComplete, error }: Table = table.question === question ? table : { rows: [] }
-  const link = (all: readonly Step[]): string => linkTo({ lesson, steps: all })
+  const link = (all: readonly RouteStep[]): string => linkTo({ lesson, steps: all })
   const longestMs = Math.max(1, ...rows.flatMap(({ answers }) => answers.map(({ outageMs }) => outageMs ?? 0)))
   const isFurther = before.length > 0
   return (

@@ -5,7 +5,7 @@ import type { Model } from '../../../common/model.ts'
 import type { Choice, Part } from '../../../forecast/types.ts'
 import { Decisions } from './Decisions.tsx'
 import { Menu, type Opened } from './Menu.tsx'
-import type { Plan } from './plan.ts'
+import type { PagePlan } from './plan.ts'
 import { linkTo } from './route.ts'
 import { Scene } from './Scene.tsx'
 import { TimeLine } from './TimeLine.tsx'
@@ -15,7 +15,7 @@ import { usePlayer, wantsLessMotion } from './usePlayer.ts'
 interface Props {
   readonly model: Model
   readonly lesson: string | undefined
-  readonly plan: Plan
+  readonly plan: PagePlan
   readonly onStartOver: () => void
   /** Shown below the decisions. */
   readonly children: ComponentChildren

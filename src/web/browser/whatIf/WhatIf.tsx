@@ -9,7 +9,7 @@ import { Failures } from './Failures.tsx'
 import { LessonList, LessonText, Notice } from './LessonText.tsx'
 import { lessonModels } from './lessonModels.ts'
 import { type Lesson, lessons } from './lessons.ts'
-import type { Plan } from './plan.ts'
+import type { PagePlan } from './plan.ts'
 import { linkTo, readRoute } from './route.ts'
 import { Stage } from './Stage.tsx'
 import { useModel } from './useModel.ts'
@@ -28,7 +28,7 @@ interface Answered {
   readonly question: Question
   readonly lesson: Lesson | undefined
   readonly isLesson: boolean
-  readonly plan: Plan | undefined
+  readonly plan: PagePlan | undefined
   readonly error: string | undefined
 }
 
@@ -90,7 +90,7 @@ export function WhatIf({ route, isLive }: Props) {
 
 interface ForecastProps extends Answered {
   readonly model: Model
-  readonly plan: Plan
+  readonly plan: PagePlan
   readonly onStartOver: () => void
 }
 

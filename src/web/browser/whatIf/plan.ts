@@ -5,9 +5,9 @@ import { forecast } from '../../../forecast/forecast.ts'
 import { settledMs } from '../../../forecast/matrix.ts'
 import { partsOf } from '../../../forecast/parts.ts'
 import type { Choice, Forecast, Part, TimedAction } from '../../../forecast/types.ts'
-import type { Step } from './route.ts'
+import type { RouteStep } from './route.ts'
 
-export interface Plan {
+export interface PagePlan {
   readonly steps: readonly (Choice & { readonly atMs: number })[]
   readonly forecast: Forecast
   readonly parts: readonly Part[]
@@ -23,9 +23,9 @@ export interface Plan {
  * @param isWhole the answers describe all steps. Otherwise they describe the last one, together with the steps before it that
  * began an outage that still lasts.
  */
-export function planOf(model: Model, wanted: readonly Step[], isWhole: boolean): Plan {
+export function planOf(model: Model, wanted: readonly RouteStep[], isWhole: boolean): PagePlan {
   const choices = new Map(choicesOf(model).map(choice => [choice.id, choice]))
-  const steps: Plan['steps'][number][] = []
+  const steps: PagePlan['steps'][number][] = []
   for (const { id, atMs } of wanted) {
     const choice = choices.get(id)
     if (choice === undefined) continue
@@ -49,7 +49,7 @@ export function planOf(model: Model, wanted: readonly Step[], isWhole: boolean):
   }
 }
 
-export const actionsOf = (steps: Plan['steps']): readonly TimedAction[] =>
+export const actionsOf = (steps: PagePlan['steps']): readonly TimedAction[] =>
   steps.map(({ action, atMs }) => ({ ...action, atMs }))
 
 /** True if, just before this time, clients reach each group that they reached at the beginning. */

@@ -7,23 +7,23 @@
  */
 
 /** An action by the `id` of its choice. Without a time, it follows when the cluster has settled after the step before it. */
-export interface Step {
+export interface RouteStep {
   readonly id: string
   readonly atMs?: number
 }
 
-export interface Route {
+export interface PageRoute {
   readonly lesson?: string | undefined
   /** Undefined in the address of a lesson that names no actions. Then those of the lesson apply. */
-  readonly steps?: readonly Step[] | undefined
+  readonly steps?: readonly RouteStep[] | undefined
 }
 
-export function readRoute(text: string): Route {
+export function readRoute(text: string): PageRoute {
   const [, lesson, steps] = /^lesson\/([^/]+)(?:\/(.*))?$/.exec(text) ?? [text, undefined, text]
   return { lesson, steps: steps?.split('+').filter(Boolean).map(readStep) }
 }
 
-function readStep(text: string): Step {
+function readStep(text: string): RouteStep {
   const [, id = text, time] = /^(.*)@(\d{1,4}(?:\.\d+)?)$/.exec(text) ?? []
   return { id: decoded(id), ...(time !== undefined && { atMs: Math.round(Number(time) * 1000) }) }
 }
@@ -36,7 +36,7 @@ function decoded(text: string): string {
   }
 }
 
-export function linkTo({ lesson, steps }: Route): string {
+export function linkTo({ lesson, steps }: PageRoute): string {
   const actions = steps?.map(({ id, atMs }, index) => {
     const needsTime = atMs !== undefined && (index > 0 || atMs > 0)
     return `${encodeURIComponent(id)}${needsTime ? `@${atMs / 1000}` : ''}`

@@ -1,6 +1,6 @@
 /** Gives a component a worker of its own, so that a long table never delays the answer to an action. */
 import { useEffect, useRef } from 'preact/hooks'
-import type { Question, Reply } from './worker.ts'
+import type { Question, WorkerReply } from './worker.ts'
 
 let url: Promise<string> | undefined
 
@@ -17,7 +17,7 @@ async function startWorker(): Promise<Worker> {
 }
 
 /** Asks each time that `question` is another object. A worker that is still busy with the question before is ended. */
-export function useWorker(question: Question | undefined, onReply: (reply: Reply) => void): void {
+export function useWorker(question: Question | undefined, onReply: (reply: WorkerReply) => void): void {
   const idle = useRef<Promise<Worker> | undefined>(undefined)
   useEffect(() => {
     if (question === undefined) return
@@ -28,7 +28,7 @@ export function useWorker(question: Question | undefined, onReply: (reply: Reply
     const fail = ({ message }: { readonly message?: string }): void =>
       onReply({ error: message ?? 'the browser refused to start a worker', isLast: true })
     starting.then(worker => {
-      worker.onmessage = ({ data }: MessageEvent<Reply>) => {
+      worker.onmessage = ({ data }: MessageEvent<WorkerReply>) => {
         if (!isWanted) return
         isBusy = !data.isLast
         if (data.isLast) idle.current = starting

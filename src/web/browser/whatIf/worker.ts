@@ -2,24 +2,24 @@
 import type { Model } from '../../../common/model.ts'
 import { rowsAfter } from '../../../forecast/matrix.ts'
 import type { MatrixRow } from '../../../forecast/types.ts'
-import { actionsOf, type Plan, planOf } from './plan.ts'
-import type { Step } from './route.ts'
+import { actionsOf, type PagePlan, planOf } from './plan.ts'
+import type { RouteStep } from './route.ts'
 
 export type Question = { readonly model: Model } & (
-  | { readonly asks: 'plan'; readonly steps: readonly Step[]; readonly isWhole: boolean }
+  | { readonly asks: 'plan'; readonly steps: readonly RouteStep[]; readonly isWhole: boolean }
   /** Every failure that can follow these steps. The rows are sent one by one. */
-  | { readonly asks: 'rows'; readonly steps: Plan['steps'] }
+  | { readonly asks: 'rows'; readonly steps: PagePlan['steps'] }
 )
 
 /** The last reply to a question has `isLast`. */
-export interface Reply {
-  readonly plan?: Plan
+export interface WorkerReply {
+  readonly plan?: PagePlan
   readonly row?: MatrixRow
   readonly error?: string
   readonly isLast?: true
 }
 
-const reply = (message: Reply): void => self.postMessage(message)
+const reply = (message: WorkerReply): void => self.postMessage(message)
 
 self.onmessage = ({ data: question }: MessageEvent<Question>) => {
   try {

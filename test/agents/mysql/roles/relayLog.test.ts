@@ -2,19 +2,19 @@
 import { expect, test } from 'vitest'
 import { decidePromotion } from '../../../../src/agents/mysql/pair/promotionRule.ts'
 import { givenUp } from '../../../../src/agents/mysql/roles/givenUp.ts'
-import { nextStep, type Step, type Target } from '../../../../src/agents/mysql/roles/promote.ts'
+import { nextStep, type RelayStep, type Target } from '../../../../src/agents/mysql/roles/promote.ts'
 import { toRun } from '../../../../src/agents/mysql/server/adviceCommands.ts'
 import { findRelayLog } from '../../../../src/agents/mysql/server/logFiles.ts'
 import { statementsFor } from '../../../../src/agents/mysql/sql/statements.ts'
 import { sightingOf } from '../../../../src/agents/mysql/upkeep/upkeep.ts'
 import { healthyRow, healthySighting, mariadb, orphanRow, situation } from '../fixtures.ts'
 
-const step = (row: Readonly<Record<string, unknown>>, target: Target = 'received', applied = '0-1-50'): Step => {
+const step = (row: Readonly<Record<string, unknown>>, target: Target = 'received', applied = '0-1-50'): RelayStep => {
   const state = mariadb({ id: 2, at: applied, applied, replica: { ...orphanRow, ...row } })
   return nextStep(state, state.replica!, target)
 }
 
-test.each<[string, Readonly<Record<string, unknown>>, Step]>([
+test.each<[string, Readonly<Record<string, unknown>>, RelayStep]>([
   ['only the applier has stopped', { Slave_SQL_Running: 'No' }, 'start-applier'],
   [
     'both threads have stopped: a start would delete the relay log',
