@@ -43,10 +43,13 @@ const suite = (name: string, folder: string, more = {}) => ({
   ...more,
 })
 
-/** The tests outside the folders that have real daemons. The end of a file's name chooses its project. */
+/** The folders of test/ whose tests have real daemons. */
+export const withDaemons = ['integration', 'lab', 'monitoring', 'changes', 'page', 'recipes', 'systemd']
+
+/** The tests outside those folders. The end of a file's name chooses its project. */
 const withoutDaemons = (ending: string, others: string[] = []) => ({
   include: [`test/**/*.${ending}.ts`],
-  exclude: ['test/{integration,lab,monitoring,changes,page,recipes,systemd}/**', ...others],
+  exclude: [`test/{${withDaemons}}/**`, ...others],
   env,
   isolate: false,
   maxWorkers: 2, // also on two cores, where one would be the default
