@@ -21,8 +21,8 @@ export interface ShownAddress {
   readonly validSeconds: number | undefined
   /** True for an address of the host itself: never treat it as a service address, even if haresources names it. */
   readonly own: boolean
-  /** Set if the address has the tag that Tandem gives its service addresses. `tandem migrate` sends this key between nodes. */
-  readonly marked?: true
+  /** Set if the address has the tag that Tandem gives its service addresses. */
+  readonly tagged?: true
 }
 
 /** One interface, with or without addresses. */
@@ -314,7 +314,7 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
       const addresses = found.map(one => {
         const { family, address, prefix, validSeconds } = one
         const shown = { device, index, mac, up, carrier, family, address, prefix, validSeconds, own: isOwn(one, found) }
-        return isTagged(one) ? { ...shown, marked: true as const } : shown
+        return isTagged(one) ? { ...shown, tagged: true as const } : shown
       })
       // A VRF is a master too, but has no broadcasts.
       const portOf =

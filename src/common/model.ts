@@ -97,7 +97,7 @@ export interface ModelResource {
   readonly noticeMs?: number
   /** Only for a `healthy::` check: the expected time from a repair until it passes. */
   readonly recoverMs?: number
-  /** Only for such a check with a `fall` above 1: the expected time from a failure until its first failed run. */
+  /** Only for such a check with a `fall` above 1: the expected time from a failure until it is undecided. */
   readonly waverMs?: number
   readonly failureLimits?: FailureLimits
 }

@@ -89,13 +89,13 @@ export class Services {
     const host = this.world.host(node as NodeId)
     host.agents.sick[verb === 'sicken' ? 'add' : 'delete'](resource)
     for (const { name, resources } of this.world.model.groups) {
-      const check = resources.find(one => one.name === resource)
-      const afterMs = verb === 'sicken' ? check?.noticeMs : check?.recoverMs
+      const { noticeMs, recoverMs, waverMs: undecidedMs } = resources.find(one => one.name === resource) ?? {}
+      const afterMs = verb === 'sicken' ? noticeMs : recoverMs
       if (afterMs === undefined) continue
       this.unnoticed++
       this.world.after(afterMs, () => this.unnoticed--)
       const group = this.world.groupOf(name as GroupName)
-      if (verb === 'sicken' && check?.waverMs !== undefined) undecidedLater(host, group, check.waverMs)
+      if (verb === 'sicken' && undecidedMs !== undefined) undecidedLater(host, group, undecidedMs)
       judgeLater(host, group, afterMs)
     }
   }

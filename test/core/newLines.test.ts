@@ -147,8 +147,8 @@ test.each([
   ['web: LVM::v 1', 'shop: LVM::v 1', 'shop'],
   ['web: 1 LVM::v', '2: 2 LVM::v', '2'],
   ['web: 1 LVM::v a', 'web: 1, disk: LVM::v a', 'disk'],
-])('a killed start goes with its resource when %s becomes %s', (was, next, heir) => {
-  expect(failuresAfter(killed, lines(was), lines(next)).get(heir as GroupName)).toBe(killed.get(web))
+])('a killed start goes with its resource when %s becomes %s', (was, next, nextName) => {
+  expect(failuresAfter(killed, lines(was), lines(next)).get(nextName as GroupName)).toBe(killed.get(web))
 })
 
 test('and its resource cannot go to the line of another group', () => {

@@ -31,7 +31,7 @@ export async function play(pair: Pair, change: Change, longestFaultMs = Number.P
     }
     await until(pair, 'the hand-over', async () => whyNotAsWritten(pair, before) ?? (await whyUntrue(pair, true)))
   }
-  for (const { name } of before.filter(line => !after.some(next => isHeir(line, next))))
+  for (const { name } of before.filter(line => !after.some(next => isContinuedBy(line, next))))
     await type(pair, nodes.find(pair.isUp)!, `stop ${name}`)
   const holders = before.map(line => holderOf(pair, line))
   for (const node of nodes) pair.takeCalls(node)
@@ -70,7 +70,7 @@ export async function play(pair: Pair, change: Change, longestFaultMs = Number.P
   return [...passed, 'way out']
 }
 
-const isHeir = (line: Line, next: Line): boolean =>
+const isContinuedBy = (line: Line, next: Line): boolean =>
   next.name === line.name || next.resources.some(one => line.resources.includes(one))
 
 async function type(pair: Pair, node: Name, words: string) {

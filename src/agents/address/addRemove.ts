@@ -44,7 +44,7 @@ export async function addNow(
   for (const one of placed) keepSecondaries(state, one)
   // An attempt that got no answer may have added an address, but has not announced it. Nor has a program that added a copy.
   const isNew = (one: ServiceAddress): boolean =>
-    !find(one, interfaces).some(({ marked }) => marked) || state.unannounced.has(scoped(one))
+    !find(one, interfaces).some(({ tagged }) => tagged) || state.unannounced.has(scoped(one))
   const newOnes = placed.filter((_, i) => isNew(wanted[i]!))
   if (newOnes.length >= many) for (const one of newOnes) state.beingAdded.set(one.key, one)
   const after = await write(state, placed, leased)

@@ -40,7 +40,7 @@ const untagged = new WeakMap<readonly ShownAddress[], readonly ShownAddress[]>()
 
 /** The host's own addresses on the interface, in the order of the kernel. Labelled and secondary ones count too. */
 export function hostAddresses({ addresses }: Interface, family: 4 | 6, isService: IsService): readonly ShownAddress[] {
-  const all = untagged.get(addresses) ?? addresses.filter(one => !one.marked && !isLinkLocal(one.address))
+  const all = untagged.get(addresses) ?? addresses.filter(one => !one.tagged && !isLinkLocal(one.address))
   untagged.set(addresses, all)
   return all.filter(
     one => one.family === family && (one.own || one.prefix < fullPrefix(one.address)) && !isService(one.address),

@@ -261,7 +261,7 @@ async function resumeNow(state: KeeperState, lease: Lease, wanted: readonly Serv
   const present = wanted.flatMap(one =>
     findAnywhere(one, around.interfaces)
       .filter(hasLeaseLifetime)
-      .map(({ marked: _, ...shown }) => ({ ...shown, key: scoped(one), lasts: one.lasts === true })),
+      .map(({ tagged: _, ...shown }) => ({ ...shown, key: scoped(one), lasts: one.lasts === true })),
   )
   for (const one of present) keepSecondaries(state, one)
   const failure = await lease.resume(present)

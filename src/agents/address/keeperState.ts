@@ -88,7 +88,7 @@ export const isHere = (one: Held | undefined): boolean => one !== undefined && o
 
 /** Whether the address expires, and has the tag by which the renewer knows it. Another program can take both away. */
 export const hasLeaseLifetime = <T extends ShownAddress>(shown: T): shown is T & { readonly validSeconds: number } =>
-  shown.marked === true && shown.validSeconds !== undefined
+  shown.tagged === true && shown.validSeconds !== undefined
 
 export interface KeeperState
   extends Pick<KeeperOptions, 'clock' | 'leaseSeconds' | 'lease' | 'sysctl' | 'report' | 'isManaged' | 'onHandicap'> {
@@ -173,7 +173,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       onHandicap(address)
     },
     isService: (shown, coming) => address =>
-      held.has(address) || coming?.has(address) === true || shown.some(one => addressesOn(one, address)[0]?.marked),
+      held.has(address) || coming?.has(address) === true || shown.some(one => addressesOn(one, address)[0]?.tagged),
     isLeased: ({ hasLifetime }) => leaseSeconds > 0 && (hasLifetime || latestHoldMs !== undefined),
     leaseSeconds,
     lease,

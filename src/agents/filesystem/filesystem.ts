@@ -243,11 +243,11 @@ async function missingPrograms(host: Host, resource: string, spec: MountSpec): P
   const helper = helpers.find(({ types }) => types.test(fstype))
   if (helper !== undefined && !has(helper.program)) return [cannot(notInstalled(helper.program))]
   const checker = checkerFor(fstype, options)
-  const unchecked = checker === undefined || has(checker) ? [] : [cannot(notInstalled(checker))]
+  const noChecker = checker === undefined || has(checker) ? [] : [cannot(notInstalled(checker))]
   const isKnown = has(`mount.${fstype}`) || (await kernelSupports(host, resource, fstype))
   return isKnown
-    ? unchecked
-    : [...unchecked, cannot(`the kernel does not support ${fstype}; to see why, type: modprobe ${shellWord(fstype)}`)]
+    ? noChecker
+    : [...noChecker, cannot(`the kernel does not support ${fstype}; to see why, type: modprobe ${shellWord(fstype)}`)]
 }
 
 async function kernelSupports(host: Host, resource: string, fstype: string): Promise<boolean> {

@@ -95,13 +95,13 @@ function attachCommand(unit: Unit, call: EngineCall): string | undefined {
 async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Promise<readonly Advice[]> {
   const isDocker = call.engine === 'docker'
   const starter = isDocker ? 'docker.service' : 'podman-restart.service'
-  const unchecked = (why: string): Advice => ({
+  const unread = (why: string): Advice => ({
     level: 'note',
     text: `not checked whether ${call.engine} starts a container of ${unit.id} at boot: ${why}`,
   })
-  if (!isDocker && userOf(unit) !== undefined) return [unchecked('it belongs to another user')]
+  if (!isDocker && userOf(unit) !== undefined) return [unread('it belongs to another user')]
   const shown = await show(asker, ['UnitFileState'], [starter])
-  if (isUnknown(shown)) return [unchecked(shown.unknown)]
+  if (isUnknown(shown)) return [unread(shown.unknown)]
   const [service] = shown as [Unit]
   if (!isDocker && service.has['UnitFileState'] !== 'enabled') return []
 
@@ -115,16 +115,16 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
     found.push(warning(`the container of ${unit.id}`, cure))
   }
   // A question would start the engine through its socket, and with it such containers.
-  if (isDocker && service.load === 'loaded' && !isUp(service)) return [...found, unchecked(`${starter} is not running`)]
+  if (isDocker && service.load === 'loaded' && !isUp(service)) return [...found, unread(`${starter} is not running`)]
 
   const exposed = whyExposed(unit, filesOf(unit, call))
-  if (exposed !== undefined) return [...found, unchecked(exposed)]
+  if (exposed !== undefined) return [...found, unread(exposed)]
 
   const ask = (...words: readonly string[]): Promise<Ran> => runAsUnit(asker, unit, call, words)
   let names = call.names
   if (call.isCompose) {
     const config = await ask(...call.lead, 'config')
-    if (!config.ok) return [unchecked(explain(config))]
+    if (!config.ok) return [unread(explain(config))]
     for (const { name, setting, policy } of composePolicies(config.output))
       if (starts(policy))
         found.push(warning(`the service ${name} of ${unit.id}`, `remove its "${setting}" from the compose file`))
@@ -132,13 +132,13 @@ async function startedByEngine(asker: Asker, unit: Unit, call: EngineCall): Prom
     const all = call.lead[0] === 'podman-compose' ? [] : ['-a']
     names = (await ask(...call.lead, 'ps', ...all, '-q')).output.match(/^[\da-f]{12,64}$/gm) ?? []
   }
-  if (names.some(name => name.includes('$'))) return [...found, unchecked('a variable has the name of the container')]
+  if (names.some(name => name.includes('$'))) return [...found, unread('a variable has the name of the container')]
   if (names.length === 0) return found
   const end = call.lead.findIndex(word => /^(compose|container|pod)$/.test(word))
   const engine = call.lead[0] === call.engine ? call.lead.slice(0, end < 0 ? undefined : end) : [call.engine]
   const format = 'policy {{.Name}} {{.HostConfig.RestartPolicy.Name}}'
   const ran = await ask(...engine, 'container', 'inspect', '--format', format, ...names)
-  if (!ran.ok && !/no such container/i.test(ran.output)) found.push(unchecked(explain(ran)))
+  if (!ran.ok && !/no such container/i.test(ran.output)) found.push(unread(explain(ran)))
   for (const [, name = '', policy = ''] of ran.output.matchAll(/^policy \/?(\S+) (\S+)$/gm)) {
     const update = [...engine, 'update', '--restart=no', name].map(shellWord).join(' ')
     const before = isDocker ? '' : 'before Podman 5.1, make the container anew without --restart; otherwise '

@@ -12,19 +12,25 @@ import type { GroupName } from '../../common/types.ts'
 import { fileName } from '../../system/logs.ts'
 import { parseJson } from '../../system/storedFile.ts'
 
-const DataFinding = v.object({
-  version: v.literal(1),
-  server: v.string(),
+export interface DataFinding {
+  readonly server: string
   /** The node that would start other data. */
-  heir: v.string(),
+  readonly successor: string
   /** What the server has chosen, by the path of each file in which the nodes differ. */
-  choices: v.record(v.string(), v.string()),
-})
-export type DataFinding = v.InferOutput<typeof DataFinding>
+  readonly choices: Readonly<Record<string, string>>
+}
+
+/** In the file, the successor has the key `heir`. */
+const Stored = v.pipe(
+  v.object({ version: v.literal(1), server: v.string(), heir: v.string(), choices: v.record(v.string(), v.string()) }),
+  v.transform(({ server, heir, choices }): DataFinding => ({ server, successor: heir, choices })),
+)
+const storedText = (one: DataFinding | undefined): string =>
+  jsonText(one && { version: 1, server: one.server, heir: one.successor, choices: one.choices })
 
 export interface OtherData {
-  /** @param isHeir this node is the one that must not start. It then keeps that across a reboot. Never rejects. */
-  tell(group: GroupName, finding: DataFinding | undefined, isHeir: boolean): Promise<void>
+  /** @param isSuccessor this node is the one that must not start. It then keeps that across a reboot. Never rejects. */
+  tell(group: GroupName, finding: DataFinding | undefined, isSuccessor: boolean): Promise<void>
   /** Why this node must not start the group. */
   whyNoStart(group: GroupName): (Advised & { readonly text: string }) | undefined
   /** For the status and for orders, on both nodes. */
@@ -38,14 +44,14 @@ export const otherData: Tool<OtherData> = (host: Host) => {
   const own = new Map<GroupName, DataFinding | undefined>()
 
   function ownFinding(group: GroupName): DataFinding | undefined {
-    if (!own.has(group)) own.set(group, parseJson(DataFinding, host.lasting.read(fileOf(group))))
+    if (!own.has(group)) own.set(group, parseJson(Stored, host.lasting.read(fileOf(group))))
     return own.get(group)
   }
 
-  function explain(group: GroupName, { server, heir }: DataFinding, [path, choice]: readonly [string, string]) {
+  function explain(group: GroupName, { server, successor }: DataFinding, [path, choice]: readonly [string, string]) {
     return {
-      text: `${heir} would start other data of ${group} than ${server} has served last, so it does not take over: ${path} says "${choice}" only on ${server}`,
-      ...advise(`give ${heir} the packages and settings of ${server}`),
+      text: `${successor} would start other data of ${group} than ${server} has served last, so it does not take over: ${path} says "${choice}" only on ${server}`,
+      ...advise(`give ${successor} the packages and settings of ${server}`),
     }
   }
 
@@ -64,14 +70,14 @@ export const otherData: Tool<OtherData> = (host: Host) => {
   }
 
   return {
-    async tell(group, finding, isHeir) {
-      ofOthers.set(group, isHeir ? undefined : finding)
-      const kept = isHeir ? finding : undefined
-      if (jsonText(kept) === jsonText(ownFinding(group))) return
+    async tell(group, finding, isSuccessor) {
+      ofOthers.set(group, isSuccessor ? undefined : finding)
+      const kept = isSuccessor ? finding : undefined
+      if (storedText(kept) === storedText(ownFinding(group))) return
       own.set(group, kept)
       try {
         if (kept === undefined) host.lasting.remove(fileOf(group))
-        else await host.lasting.write(fileOf(group), jsonText(kept))
+        else await host.lasting.write(fileOf(group), storedText(kept))
       } catch (error) {
         host.note(`cannot save whether this node would start other data of ${group}: ${(error as Error).message}`)
       }
@@ -85,7 +91,7 @@ export const otherData: Tool<OtherData> = (host: Host) => {
       noteOf: () => undefined,
       lacking: group => problemOf(group)?.text,
       whyNoMove: (group, to) =>
-        to === (ofOthers.get(group) ?? ownFinding(group))?.heir ? problemOf(group)?.text : undefined,
+        to === (ofOthers.get(group) ?? ownFinding(group))?.successor ? problemOf(group)?.text : undefined,
       watch: () => () => {},
     }),
   }

@@ -260,11 +260,11 @@ export function startDataReports({ reporting, clock, state, say }: DataReportsOp
   return {
     reports: () => new Map(reporting.flatMap(one => current(one))),
     lacking(group) {
-      const isUnchecked = (one: ReportingResource): boolean =>
+      const lacksReport = (one: ReportingResource): boolean =>
         looks.get(one.resource)?.stand !== presenceOf(state(), one) ||
         looks.get(one.resource)?.starts !== startsOf(state())
-      const unchecked = reporting.find(one => one.group === group && one.mayRefuse && isUnchecked(one))
-      return unchecked ? `${unchecked.resource} has not been checked yet` : firstOf(group, 'lacking')
+      const unreported = reporting.find(one => one.group === group && one.mayRefuse && lacksReport(one))
+      return unreported ? `${unreported.resource} has not been checked yet` : firstOf(group, 'lacking')
     },
     delaysMove: group => firstOf(group, 'delaysMove'),
     leave: () =>

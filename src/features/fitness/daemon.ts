@@ -70,12 +70,12 @@ export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeat
   function withTrial(group: GroupStatus): GroupStatus {
     const { name, takeover, on } = group
     const homes = ownGroups(tools!).find(one => one.name === name)?.homes
-    const heir = homes && (takeover?.node ?? homes.find(one => !on.includes(one)))
-    if (takeover === undefined || heir === undefined) return group
+    const successor = homes && (takeover?.node ?? homes.find(one => !on.includes(one)))
+    if (takeover === undefined || successor === undefined) return group
     const isUntried =
-      heir === tools!.settings.self ? !served.has(name) : tools!.facts.of(heir as NodeId)?.has(untried(name))
+      successor === tools!.settings.self ? !served.has(name) : tools!.facts.of(successor as NodeId)?.has(untried(name))
     return isUntried
-      ? { ...group, ifDies: `${group.ifDies} (not tried on ${heir})`, takeover: { ...takeover, untried: true } }
+      ? { ...group, ifDies: `${group.ifDies} (not tried on ${successor})`, takeover: { ...takeover, untried: true } }
       : group
   }
 

@@ -16,18 +16,18 @@ export function compareChoices({ settings, facts, host }: NodeTools, c: Cluster,
     return inventory && choicesIn(inventory, settings, group)
   }
 
-  function findingOn(server: NodeId, heir: NodeId): DataFinding | undefined {
-    const theirs = choicesOn(heir)
+  function findingOn(server: NodeId, successor: NodeId): DataFinding | undefined {
+    const theirs = choicesOn(successor)
     const differing = [...(choicesOn(server) ?? [])].filter(
       ([path, choice]) => (theirs?.get(path) ?? choice) !== choice,
     )
-    return differing.length === 0 ? undefined : { version: 1, server, heir, choices: Object.fromEntries(differing) }
+    return differing.length === 0 ? undefined : { server, successor, choices: Object.fromEntries(differing) }
   }
 
   const { owner } = c.groups.get(group.name)!.assignment
   const serves = claimOf(c, group, owner)?.state === 'running'
   if (serves && owner === self)
-    void tool.tell(group.name, others.map(heir => findingOn(self, heir)).find(Boolean), false)
+    void tool.tell(group.name, others.map(successor => findingOn(self, successor)).find(Boolean), false)
   else if (serves && facts.of(owner)) void tool.tell(group.name, findingOn(owner, self), true)
   // Otherwise what this node knows stays true, until it hears that the nodes agree.
   else if (others.every(node => facts.of(node) && !findingOn(node, self))) void tool.tell(group.name, undefined, true)

@@ -65,6 +65,13 @@ test('it still refuses when alpha is gone, and after a reboot, until its own fil
   expect(booted.refusal()).toBeUndefined()
 })
 
+test('its file keeps the keys that other releases read', () => {
+  const beta = waitingNode()
+  beta.hear(upgraded)
+  const stored = { version: 1, server: 'alpha', heir: 'beta', choices: { [startConf]: 'manual' } }
+  expect(JSON.parse(beta.lasting.read('other-data-db.json')!)).toEqual(stored)
+})
+
 test.each(['running', 'stopped'])('it no longer refuses when alpha has gone back, and the group is %s', state => {
   const beta = waitingNode()
   beta.hear(upgraded)
