@@ -52,7 +52,7 @@ export class Round {
   }
 
   /** @param forced the fault that all devices get. */
-  async play(forced?: DeviceFault): Pledge<Result> {
+  async play(forced?: DeviceFault): Promise<Result> {
     const { hosts, random, world } = this
     const { devices, setting } = world
     const victim = pick(random, hosts)
@@ -104,7 +104,7 @@ export class Round {
   }
 
   /** Repairs everything, lets some devices lie, and gives the victim a group. */
-  private async prepare(victim: SimulatedHost, isTested: boolean): Pledge<void> {
+  private async prepare(victim: SimulatedHost, isTested: boolean): Promise<void> {
     const { hosts, random, world } = this
     const { devices, setting } = world
     const repaired = hosts.filter(host => host.powered && devices.all.some(one => one.host === host && one.fault))
@@ -134,7 +134,7 @@ export class Round {
   }
 
   /** A device that has said "on" now says "off". `tandem fence test` stands for the hourly test that finds this. */
-  private async beginToLie(victim: SimulatedHost): Pledge<void> {
+  private async beginToLie(victim: SimulatedHost): Promise<void> {
     const { hosts, random, world } = this
     const device = pick(random, world.devices.lines.get(victim.node)!.flat())
     world.devices.spoil(device, 'begins to say off')
@@ -171,7 +171,7 @@ export class Round {
     for (const words of actions[incident]) act(this.world, words)
   }
 
-  private async disturb(victim: SimulatedHost, other: SimulatedHost, twist: (typeof twists)[number]): Pledge<void> {
+  private async disturb(victim: SimulatedHost, other: SimulatedHost, twist: (typeof twists)[number]): Promise<void> {
     const { random, world } = this
     const { devices } = world
     await world.pass(between(random, 0, world.setting.timing.deadtimeMs + pick(random, [3_000, 3_000, 35_000])))
@@ -200,7 +200,7 @@ export class Round {
     }
   }
 
-  private async thaw(host: SimulatedHost): Pledge<void> {
+  private async thaw(host: SimulatedHost): Promise<void> {
     if (!host.manager?.paused) return
     this.world.powerSwitches.thaw(host)
     await this.world.pass(0)
@@ -208,7 +208,7 @@ export class Round {
   }
 
   /** The operator pulls the plugs of the failed node, and types `tandem fence confirm` on the others. */
-  private async confirm(victim: SimulatedHost): Pledge<void> {
+  private async confirm(victim: SimulatedHost): Promise<void> {
     const { hosts, world } = this
     if (hosts.every(host => host.powered)) act(world, `crash ${victim.node}`)
     else {
@@ -230,7 +230,7 @@ export class Round {
     })
   }
 
-  private async expect(when: string, isInContact: () => boolean): Pledge<void> {
+  private async expect(when: string, isInContact: () => boolean): Promise<void> {
     const limitMs = 3 * this.world.setting.timing.deadtimeMs + 10_000
     if (!(await this.world.until(limitMs, isInContact)))
       this.world.rules.violated('no service', `not back ${when} within ${limitMs / 1000} s`)

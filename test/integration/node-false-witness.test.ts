@@ -49,7 +49,7 @@ const epoch = { counter: 2 ** 40, minter: nodes[1]! }
 
 const settingsOn = ({ configDir, name }: typeof alpha) => readPresent(configDir, name).settings!
 
-async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'): Pledge<void> {
+async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'): Promise<void> {
   const haCf = haCfWith(link)
   for (const node of [alpha, beta]) configure(node, { haCf, haresources })
   configure(gamma, { haCf, ...(keys !== 'one key' && { authkeys: witnessAuthKeys(settingsOn(alpha).keys, 'gamma') }) })
@@ -57,7 +57,7 @@ async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'):
   for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
   // A new witness begins with pledges to both nodes.
   await outlast([alpha, beta, gamma], 2_000)
-  await untilStatus(beta, 'their end', seen => group(seen, 'web').takeover?.highestBallot === true)
+  await untilStatus(beta, 'their end', seen => group(seen, 'web').takeover?.promised === true)
 }
 
 let hangUp = (): void => {}
@@ -127,7 +127,7 @@ const lies: Record<Exclude<keyof Report, (typeof nodeFlags)[number]>, readonly P
   nodes: [],
 }
 
-async function expectUndisturbed(): Pledge<void> {
+async function expectUndisturbed(): Promise<void> {
   await outlast([alpha, beta], 1_000)
   expect([calls(alpha), calls(beta)], log(alpha)).toEqual([['start web'], []])
   expect(await hasAddress(alpha, address)).toBe(true)
@@ -135,7 +135,7 @@ async function expectUndisturbed(): Pledge<void> {
   expect(log(alpha) + log(beta)).not.toMatch(/goes to|FALSE|isolated|cannot read|gone back/)
 }
 
-async function expectMove(): Pledge<void> {
+async function expectMove(): Promise<void> {
   const moved = await type(alpha, 'move', 'web', '--to', 'beta')
   expect(moved.code, moved.err).toBe(0)
   await untilStatus(beta, 'the move', runs('web', 'beta'))
@@ -217,7 +217,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
   })
 
   /** beta is off, and the witness tells alpha in its name that an operator has stopped the group. */
-  async function poseAsBeta(): Pledge<(more?: Partial<BeatSettings>) => void> {
+  async function poseAsBeta(): Promise<(more?: Partial<BeatSettings>) => void> {
     await powerLoss(testbed, beta)
     await untilStatus(gamma, 'the death of beta', seen => peer(seen, 'beta').state === 'dead')
     await outlast([alpha, gamma], 1_000)

@@ -87,12 +87,12 @@ export async function protect(
   checkout: string,
   protection: Protection,
   onLine: (line: string) => void,
-): Pledge<Need> {
+): Promise<Need> {
   if (protection === 'watchdog') startWitness(lab, checkout, haCfOfWitness(haCfWith(protection)), onLine)
   else if ((await lab.exec('n1', ['test', '-x', '/usr/sbin/fence_redfish'])).code !== 0)
     return program(false, 'fence-agents')
   else if (!(await lab.startBoards(onLine))) return ofHost(false, 'management boards')
-  await Pledge.all(
+  await Promise.all(
     guests.map(async guest => {
       await lab.write(guest, '/etc/ha.d/ha.cf', haCfWith(protection))
       await lab.write(guest, '/etc/ha.d/haresources', haResources)
@@ -139,7 +139,7 @@ export function bootWitness(
 }
 
 /** Changes ha.cf of the witness and of both nodes with a script for sed, and reloads it. */
-export async function editHaCf(lab: Lab, checkout: string, script: string): Pledge<void> {
+export async function editHaCf(lab: Lab, checkout: string, script: string): Promise<void> {
   const folder = join(lab.dir, 'witness')
   const run = promisify(execFile)
   await run('sed', ['-i', script, join(folder, 'config/ha.cf')])

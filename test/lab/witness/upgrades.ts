@@ -24,10 +24,10 @@ const treeOf = ({ packages }: Site, programs: Programs): string =>
 const has = (site: Site, host: HostName, programs: Programs): boolean =>
   site.packages.treeOn(host) === treeOf(site, programs)
 
-const statusOn = async ({ pair }: Site, host: HostName): Pledge<Status | undefined> =>
+const statusOn = async ({ pair }: Site, host: HostName): Promise<Status | undefined> =>
   host === 'w' ? statusOfWitness(pair.lab) : ((await statusOf(pair, host)) as Status | undefined)
 
-async function change(site: Site, host: HostName, to: Programs): Pledge<void> {
+async function change(site: Site, host: HostName, to: Programs): Promise<void> {
   if (has(site, host, to)) return
   console.log(
     `  ${new Date().toISOString().slice(11, 21)} ${host} ${to === 'new' ? 'is upgraded' : `goes back to ${to}`}`,
@@ -39,7 +39,7 @@ async function change(site: Site, host: HostName, to: Programs): Pledge<void> {
  * Waits until the cluster has a record or, beside a host that knows none, until the other hosts warn. No host may have an error.
  * Other warnings do not count: a busy machine causes some that last for an hour.
  */
-async function untilCalm(site: Site): Pledge<void> {
+async function untilCalm(site: Site): Promise<void> {
   const knowsRecords = (host: HostName): boolean => !has(site, host, beforeRecords)
   const hasRecords = hosts.every(knowsRecords)
   const counts = (host: HostName): boolean => knowsRecords(host) && !has(site, host, beforeCounters)
@@ -52,7 +52,7 @@ async function untilCalm(site: Site): Pledge<void> {
       allDataOn: hasRecords && host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
-    async function isCalm(): Pledge<boolean> {
+    async function isCalm(): Promise<boolean> {
       const status = await statusOn(site, host)
       if (status === undefined) return false
       found = JSON.stringify({
@@ -70,7 +70,7 @@ async function untilCalm(site: Site): Pledge<void> {
   }
 }
 
-async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs): Pledge<void> {
+async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs): Promise<void> {
   for (const role of order) {
     await change(stage.site, hostIn(stage, role), to)
     await untilCalm(stage.site)
@@ -79,14 +79,14 @@ async function changeInTurn(stage: Stage, order: readonly Role[], to: Programs):
 
 const usualOrder: readonly Role[] = ['witness', 'spare', 'active']
 
-const roleChanges = ({ pair }: Site, guest: GuestName): Pledge<string> =>
+const roleChanges = ({ pair }: Site, guest: GuestName): Promise<string> =>
   pair.lab.sh(guest, "dmesg | grep -c 'role( ' || :")
 
 /** Fails if the action ends the server, changes a role of DRBD, begins a full copy, or adds or removes an address on either node. */
-async function withoutMove({ site, active }: Stage, action: () => Pledge<void>): Pledge<void> {
+async function withoutMove({ site, active }: Stage, action: () => Promise<void>): Promise<void> {
   const { lab } = site.pair
-  const facts = async (): Pledge<string> => {
-    const roles = await Pledge.all(guests.map(guest => roleChanges(site, guest)))
+  const facts = async (): Promise<string> => {
+    const roles = await Promise.all(guests.map(guest => roleChanges(site, guest)))
     // A restart that outlasts the deadtime costs a resync of some blocks. The disk has 32 MB.
     const copies = await lab.sh(active, "dmesg | grep -cE 'will sync [0-9]{5,} KB' || :")
     return `server ${await lab.sh(active, 'cat /run/journal.pid')}, changes of role ${roles.join(' and ')}, full copies ${copies}`
