@@ -4,6 +4,7 @@
  */
 import {
   type FailureLimits,
+  type fitnessFlags,
   type Resource,
   type ResourceFacts,
   type SplitPolicy,
@@ -142,7 +143,10 @@ export interface PresentState {
   readonly groups: readonly PresentGroup[]
 }
 
-export interface PresentGroup {
+/** For each of the `fitnessFlags`, the nodes that report it. */
+type FlaggedNodes = { readonly [Flag in (typeof fitnessFlags)[number] as `${Flag}On`]?: readonly string[] }
+
+export interface PresentGroup extends FlaggedNodes {
   readonly name: string
   /** The node to which the group is assigned. */
   readonly owner: string

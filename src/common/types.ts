@@ -221,6 +221,14 @@ export const claimFlags = [
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
 export type CopyFlag = 'outdated' | 'noHeir' | 'frozen' | 'noQuorum'
+/** The claim flags that the daemon measures, and that speak against its node in `core/fitness.ts`. A forecast begins with them. */
+export const fitnessFlags = ['unready', 'outdated'] as const
+/**
+ * The daemon tells the core each of these with an event of that name. noQuorum: the replicated disk lacks a quorum of its own here;
+ * only advice depends on it. lapsed: the group runs here without one of its addresses.
+ */
+export const groupFlags = [...fitnessFlags, 'noHeir', 'frozen', 'noQuorum', 'lapsed'] as const
+export type GroupFlag = (typeof groupFlags)[number]
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
 export interface Claim extends ClaimFlags {

@@ -18,6 +18,7 @@ import type { Peer } from '../membership/membership.ts'
 import { sameList } from '../membership/report.ts'
 import type { ClusterConfig, Known, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
+import { groupState } from './state.ts'
 
 /**
  * Whether a node with these settings can ever pledge to start no groups (`startsNothing`). Fence lines are such a pledge too: a
@@ -160,7 +161,7 @@ function mayStartThere(c: Cluster, ours: GroupName, { assignment, newest }: Clai
   const { config, members } = c
   if (assignment.owner !== node || report?.standby || report?.leaving) return false
   const knowsOurs = members.traces.get(node)!.saidAtMs >= members.bornAtMs
-  const isFirst = newest === c.newest.has(ours) ? node < config.self : newest // rule: newest-data-first-with-other-files
+  const isFirst = newest === groupState(c, ours).newest ? node < config.self : newest // rule: newest-data-first-with-other-files
   return isFirst || !knowsOurs
 }
 

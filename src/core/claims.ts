@@ -1,8 +1,6 @@
 /** What each node reports of itself and of its groups. The state of this node is available in the same form. */
 
 import {
-  type AddressFlag,
-  addressFlags,
   type Claim,
   type Group,
   type GroupName,
@@ -19,6 +17,7 @@ import { sharesTurn } from './fenceTurn.ts'
 import { hasHiddenPledge, reliesOnPledge } from './pledges.ts'
 import { lacksRecords, leavesUnreplicated } from './records.ts'
 import type { Cluster } from './state.ts'
+import { type GroupState, groupState, hasChanged } from './state.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
   ...noNodeFlags,
@@ -42,23 +41,20 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   sharesTurn: sharesTurn(c),
 })
 
-const nothingFound = Object.fromEntries(addressFlags.map(flag => [flag, false])) as Record<AddressFlag, boolean>
-
 /** What this node reports about a group, without the hash of its resources. `report.ts` adds that while haresources differs. */
 export function claimHere(c: Cluster, group: Group): Claim {
   const { name, resources, noData } = group
-  const { assignment, run, halt } = c.groups.get(name)!
-  const verdict = c.verdicts.get(name)
-  const answers = c.answers.get(name)
+  const state = groupState(c, name)
+  const { assignment, run, halt, verdict, answers } = state
   return {
     assignment,
     state: claimState(run, resources.length),
     failed: run.failed !== undefined,
     noCarrier: c.connectivity.noCarrier.has(name),
-    newest: c.newest.has(name),
-    unready: c.unready.has(name) || (run.live === 0 && isPartial(c, group, c.config.self)), // rule: new-copy-is-not-ready
-    unchecked: c.unchecked.has(name),
-    outdated: c.outdated.has(name) || isInvalid(c, group, c.config.self), // rule: invalid-copy-is-outdated
+    newest: state.newest,
+    unready: state.unready || (run.live === 0 && isPartial(c, group, c.config.self)), // rule: new-copy-is-not-ready
+    unchecked: state.lacksReadinessCheck,
+    outdated: state.outdated || isInvalid(c, group, c.config.self), // rule: invalid-copy-is-outdated
     unhealthy: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
@@ -66,46 +62,37 @@ export function claimHere(c: Cluster, group: Group): Claim {
     rising: verdict?.rising === true,
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
-    mute: c.inabilities.get(name)?.cause !== undefined,
+    mute: state.inability?.cause !== undefined,
     marked: c.dirtyFlags.dirty.has(name),
     markSaved: isDirtyFlagSaved(c, name),
     recalls: c.dirtyFlags.recalled.has(name),
-    noHeir: c.noHeir.has(name),
-    frozen: c.frozen.has(name),
-    ...nothingFound,
-    ...c.found.get(name),
+    noHeir: state.noHeir,
+    frozen: state.frozen,
+    ...state.found,
     halts: halt.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
 }
 
-/** Returns a function that tells whether `claimHere` may differ between two states. It lists all that `claimHere` reads. */
+/** Returns a function that tells whether `claimHere` may differ between two states; undefined: it differs for no group. */
 export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) => boolean) | undefined {
-  const tests: ((group: GroupName) => boolean)[] = []
-  const map = (a: ReadonlyMap<GroupName, unknown>, b: typeof a): void => {
-    if (a !== b) tests.push(group => a.get(group) !== b.get(group))
-  }
-  const set = (a: ReadonlySet<GroupName>, b: typeof a): void => {
-    if (a !== b) tests.push(group => a.has(group) !== b.has(group))
-  }
-  map(was.groups, now.groups)
-  map(was.verdicts, now.verdicts)
-  map(was.answers, now.answers)
-  map(was.found, now.found)
-  map(was.inabilities, now.inabilities)
-  set(was.connectivity.noCarrier, now.connectivity.noCarrier)
-  set(was.newest, now.newest)
-  set(was.unready, now.unready)
-  set(was.unchecked, now.unchecked)
-  set(was.outdated, now.outdated)
-  set(was.noHeir, now.noHeir)
-  set(was.frozen, now.frozen)
-  set(was.dirtyFlags.dirty, now.dirtyFlags.dirty)
-  set(was.dirtyFlags.recalled, now.dirtyFlags.recalled)
-  if (was.copies !== now.copies || was.partial !== now.partial) tests.push(() => true)
-  if (was.disk !== now.disk && now.dirtyFlags.dirty.size > 0) tests.push(group => now.dirtyFlags.dirty.has(group))
-  return tests.length > 1 ? group => tests.some(test => test(group)) : tests[0]
+  // What `claimHere` reads beside the state of the group. The simulator checks that nothing is missing: see `invariants.ts`.
+  const isSame =
+    was.connectivity.noCarrier === now.connectivity.noCarrier &&
+    was.copies === now.copies &&
+    was.partial === now.partial &&
+    was.dirtyFlags.dirty === now.dirtyFlags.dirty &&
+    was.dirtyFlags.recalled === now.dirtyFlags.recalled &&
+    (was.disk === now.disk || now.dirtyFlags.dirty.size === 0)
+  if (!isSame) return () => true
+  if (was.groups === now.groups) return undefined
+  const changed = new Set<GroupName>()
+  now.groups.forEach((state, name) => void (hasChanged(groupState(was, name), state, unreported) && changed.add(name)))
+  return changed.size === 0 ? undefined : group => changed.has(group)
 }
+
+/** Nearly all groups get their history in one step, which would make all their claims anew. */
+const unreported: ReadonlySet<string> = new Set<keyof GroupState>(['moveHistory'])
 
 /** What a node reports of a group; undefined: it has not reported yet, or its files do not list the group. */
 export const claimOf = (c: Cluster, group: Group, node: NodeId): Claim | undefined =>

@@ -6,6 +6,7 @@ import { claimOf } from './claims.ts'
 import { copiesOn, invalidityOn, isInvalid, isPartial, mayHaveMore } from './copies.ts'
 import { isLeftOut, recordOf, whyNoRecordFor } from './records.ts'
 import type { Cluster } from './state.ts'
+import { groupState } from './state.ts'
 
 export const otherHome = ({ homes }: Group, node: NodeId): NodeId => homes.find(one => one !== node)!
 
@@ -33,7 +34,7 @@ export function invalidText(c: Cluster, group: Group, node: NodeId): string | un
 /** Why the valid copy on that node needs an order, because the other one is invalid; undefined: it needs none. */
 export function whyNotAloneWith(c: Cluster, group: Group, node: NodeId): string | undefined {
   const other = otherHome(group, node)
-  if (!isInvalid(c, group, other) || (node === c.config.self && c.chosen.has(group.name))) return undefined
+  if (!isInvalid(c, group, other) || (node === c.config.self && groupState(c, group.name).chosen)) return undefined
   const claim = claimOf(c, group, node)
   if (claim?.state === 'starting' || claim?.state === 'running') return undefined // rule: take-over-passes-invalid-copy
   if (isPartial(c, group, node)) return `the copy on ${node} is not complete`

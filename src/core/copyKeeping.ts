@@ -14,7 +14,7 @@ import { caughtUp, countOn, countWith, knowsBetter, updateUnbroken, withCount } 
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { withLostRecords } from './recordKeeping.ts'
 import { isBehind, isHeard } from './records.ts'
-import { type Cluster, note } from './state.ts'
+import { type Cluster, groupState, note, withGroup } from './state.ts'
 import { partners } from './votes.ts'
 
 const idsOf = (group: Group): readonly number[] => copiedResources(group).map(copyIdOf)
@@ -55,8 +55,8 @@ export function updateCopies(before: Cluster, nowMs: number, effects: Effect[]):
     const cause = invalidityOn(c, group, c.config.self)
     if (cause !== undefined && !isInvalid(before, group, c.config.self))
       effects.push(note({ code: 'copy-invalid', group: group.name, cause }))
-    if (c.findings.get(group.name)?.is === 'in-step' && isAnyInvalid(c, group))
-      c = { ...c, findings: new Map([...c.findings].filter(([name]) => name !== group.name)) } // rule: invalid-copy-is-not-in-step
+    if (groupState(c, group.name).finding?.is === 'in-step' && isAnyInvalid(c, group))
+      c = withGroup(c, group.name, { finding: undefined }) // rule: invalid-copy-is-not-in-step
   }
   return countOn(c, nowMs)
 }
@@ -98,7 +98,7 @@ function besidePartner(c: Cluster, group: Group): Cluster {
     const age = compareChoices(told?.choice, own.choice)
     if (age > 0 && isPlausible(0, told!.choice!.counter)) {
       if (told!.order === undefined) return { ...own, choice: told!.choice, order: undefined }
-      const wasAhead = own.order !== undefined || c.newest.has(group.name)
+      const wasAhead = own.order !== undefined || groupState(c, group.name).newest
       const isGivenUp = told!.order === 'gives-up' || wasAhead // rule: given-up-copy-is-invalid
       return { id: own.id, choice: told!.choice, invalid: own.invalid ?? (isGivenUp ? 'given-up' : undefined) }
     }
@@ -109,11 +109,11 @@ function besidePartner(c: Cluster, group: Group): Cluster {
 }
 
 function withoutSpentChoice(c: Cluster, group: Group): Cluster {
-  if (!c.chosen.has(group.name)) return c
+  if (!groupState(c, group.name).chosen) return c
   const { run, assignment } = c.groups.get(group.name)!
   const isDue = assignment.owner === c.config.self && run.up < group.resources.length
   if (isDue && !isInvalid(c, group, c.config.self)) return c
-  return { ...c, chosen: new Set([...c.chosen].filter(name => name !== group.name)) }
+  return withGroup(c, group.name, { chosen: false })
 }
 
 /** A start before the partner was heard may be that of a restored copy. Its writes must then not be dropped without an order. */
@@ -138,7 +138,7 @@ export function chooseCopies(before: Cluster, groups: readonly Group[]): Cluster
       const isFinal = givesUp || order === 'gives-up' // rule: order-for-old-copy-gives-up
       return { id, choice: { counter, minter: self }, order: isFinal ? 'gives-up' : 'open' }
     })
-    if (givesUp || isAnyInvalid(before, group)) c = { ...c, chosen: new Set([...c.chosen, group.name]) }
+    if (givesUp || isAnyInvalid(before, group)) c = withGroup(c, group.name, { chosen: true })
     // If this host has been restored, a witness that tells so later must not undo the order.
     if (witness !== undefined && !isHeard(c.members.peers.get(witness)!)) c = withCount(c, witness, undefined) // rule: order-outlasts-silent-witness
   }

@@ -19,8 +19,9 @@ import { heldUntilMs, lookForDuplicates } from './heldAddresses.ts'
 import { isHeardThere, leavesToOthers, successors } from './hosting.ts'
 import { type IdleTest, idleIn } from './idleGroups.ts'
 import { updateDirtyFlags } from './lastNode.ts'
-import { forgetReadiness, namesOf } from './learn.ts'
+import { namesOf } from './learn.ts'
 import { lostToSave } from './lostNodes.ts'
+import { mayNoteMoveHistory, updateMoveHistory } from './moveHistory.ts'
 import { assign, isAnyUnseen, movesToSave, runsOnlyHere } from './moves.ts'
 import { newestToSave, noDataToSave, updateNewest, updateNoData } from './newestData.ts'
 import { isStoppedByOperator, mayStartByDisk, stopsToSave } from './operatorStops.ts'
@@ -33,18 +34,21 @@ import { mightStart, nextAskMs } from './silence.ts'
 import { bansToSave, updateInabilities } from './silentAddresses.ts'
 import { obstacles } from './starting.ts'
 import {
+  bookkeeping,
   type Cluster,
   epochReserve,
+  groupState,
+  hasChanged,
   highestEpochCounter,
   isLagging,
   isUnmoved,
   neverAsked,
   nextSaveMs,
   note,
+  withFact,
   withGroup,
 } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
-import { mayNoteTravels, updateTravels } from './travels.ts'
 import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): Next<Cluster, Effect> {
@@ -59,17 +63,17 @@ export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): 
   next = updatePledges(updateDirtyFlags(updateNewest(updateNoData(next))), nowMs)
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs)
   const isIdle = idleTest(next)
-  const notesTravels = mayNoteTravels(next)
+  const notesMoves = mayNoteMoveHistory(next)
   for (const group of c.config.groups) {
     if (isIdle(group)) {
-      if (notesTravels) next = updateTravels(next, group, nowMs)
+      if (notesMoves) next = updateMoveHistory(next, group, nowMs)
       continue
     }
     next = expireFailures(next, group, nowMs)
     next = retry(next, group, nowMs, effects)
-    const [assigned, moved] = assign(updateTravels(next, group, nowMs), group, nowMs)
+    const [assigned, moved] = assign(updateMoveHistory(next, group, nowMs), group, nowMs)
     if (moved !== undefined) effects.push(note(moved))
-    next = moved === undefined ? assigned : updateTravels(assigned, group, nowMs)
+    next = moved === undefined ? assigned : updateMoveHistory(assigned, group, nowMs)
     next = advance(next, group, nowMs, effects)
   }
   next = updateInabilities(updateYields(next, nowMs, effects), nowMs) // a group may have left just now
@@ -103,7 +107,7 @@ export function wanted(c: Cluster, group: Group): Want {
   const awaitsPeers = isHere(run) && isUnmoved(c, group) && (isAnyUnseen(c) || runsOnlyHere(c, group) !== undefined)
   if (awaitsPeers) return 'keep' // rule: keep-running-until-peers-are-known
   // A group that has lost its address here serves no client, and as long as it runs here, its owner cannot start it.
-  const isUseless = c.lapsed.has(group.name) && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
+  const isUseless = groupState(c, group.name).lapsed && whyOtherFiles(c, group) !== undefined // rule: group-without-address-is-released
   return isOnlyHere(c, group) && !isUseless ? 'keep' : 'stop'
 }
 
@@ -116,7 +120,7 @@ function mustStopPartialGroup(c: Cluster, group: Group): boolean {
   const { run } = c.groups.get(group.name)!
   if (!c.standing.startsNothing || !run.known) return false
   if (run.up > run.had) return true // rule: begun-stop-is-completed
-  return c.lapsed.has(group.name) || (run.up < group.resources.length && mayPassOn(c, group)) // rule: part-stops-only-for-successor
+  return groupState(c, group.name).lapsed || (run.up < group.resources.length && mayPassOn(c, group)) // rule: part-stops-only-for-successor
 }
 
 /** Can another node take the group? A node that this one does not hear counts too, unless a quorum calls it dead. */
@@ -128,15 +132,15 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   const want = wanted(c, group)
   const before = c.groups.get(group.name)!
   if (want === 'stop' && before.run.known && before.run.trial !== undefined)
-    return advance(withGroup(c, group.name, { ...before, run: afterTrial(before.run, group) }), group, nowMs, effects)
+    return advance(withGroup(c, group.name, { run: afterTrial(before.run, group) }), group, nowMs, effects)
   // The group is stopped, and will not be restarted here. Reset `had`, so that other nodes may take the group.
   const staysStopped = want === 'stop' && before.run.live === 0 && before.run.had > 0 && before.run.job === undefined
-  if (staysStopped) return withGroup(c, group.name, { ...before, run: { ...before.run, had: 0 } })
+  if (staysStopped) return withGroup(c, group.name, { run: { ...before.run, had: 0 } })
   const hasGap = before.run.gap !== undefined
   if (hasGap && isInMaintenance(c, group.name) && before.run.known)
-    return before.run.gap === 'old' ? c : withGroup(c, group.name, { ...before, run: { ...before.run, gap: 'old' } })
-  const state = hasGap && want === 'run' ? { ...before, run: closingGap(before.run) } : before
-  const draft = nextJob(state.run, group, want)
+    return before.run.gap === 'old' ? c : withGroup(c, group.name, { run: { ...before.run, gap: 'old' } })
+  const run = hasGap && want === 'run' ? closingGap(before.run) : before.run
+  const draft = nextJob(run, group, want)
   // Maintenance forbids starts and stops, but not status checks.
   if (draft !== undefined && draft.op !== 'probe' && isInMaintenance(c, group.name)) return c // rule: no-jobs-in-maintenance
   if (draft === undefined) return awaitsEcho(c, group) ? { ...c, awaitsHeartbeat: true } : c
@@ -153,12 +157,9 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   )
   effects.push(note({ code: 'job-started', job, resources }), { type: 'run', job })
   // During repeated attempts the result of the readiness check stays, so that the next good result shows a repair.
-  const begun = job.op === 'start' && state.run.retry.attempts === 0 ? forgetReadiness(c, group.name) : c
+  const begun = job.op === 'start' && run.retry.attempts === 0 ? withFact(c, group.name, 'unready', false) : c
   const noted = job.op === 'start' ? noteStart(begun, group) : begun
-  return withGroup({ ...noted, nextJob: c.nextJob + 1 }, group.name, {
-    ...state,
-    run: begin(state.run, job),
-  })
+  return withGroup({ ...noted, nextJob: c.nextJob + 1 }, group.name, { run: begin(run, job) })
 }
 
 /** Once per keepalive, probes silent peers on the service network, as long as a decision depends on whether they are alive. */
@@ -259,29 +260,11 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   return { ...c, disk: { ...disk, asked: want, askedAtMs: nowMs, isRoutine } }
 }
 
-/** `decide` is skipped if only these fields of the state have changed. A field that is added later makes it run by default. */
-const ignored: ReadonlySet<string> = new Set<keyof Cluster>([
-  'outside',
-  'silentHolders',
-  'lastReport',
-  'nextJob',
-  'heldAtMs',
-  'isLeaseShort',
-  'fencing',
-  'watch',
-  'decidedAtMs',
-  'readMarkWasLate',
-  'lagging',
-  'awaitsHeartbeat',
-])
-
 /** An optimisation: returns false if `decide` would change nothing, so that it can be skipped. */
 export function mustDecide(before: Cluster, c: Cluster, event: Event, nowMs: number): boolean {
   if (event.type === 'tick' || isLagging(c, nowMs) !== c.lagging) return true
   if (c.members !== before.members && (c.awaitsHeartbeat || !samePeers(before, c))) return true
-  let key: keyof Cluster
-  for (key in c) if (c[key] !== before[key] && key !== 'members' && !ignored.has(key)) return true
-  return false
+  return hasChanged(before, c, bookkeeping)
 }
 
 const samePeers = (a: Cluster, b: Cluster): boolean =>

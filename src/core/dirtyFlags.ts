@@ -10,7 +10,7 @@
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { Saved } from './events.ts'
-import { type Cluster, type DirtyFlags, isSameSet } from './state.ts'
+import { type Cluster, type DirtyFlags, groupState, isSameSet } from './state.ts'
 
 export const dirtyFlagsAtStart = ({ marked }: Saved): DirtyFlags => ({
   dirty: new Set(marked), // rule: dirty-flag-survives-reboot
@@ -37,7 +37,7 @@ export function isDirtyFlagSaved({ dirtyFlags, disk }: Cluster, name: GroupName)
 /** Might the peer have run the group, and forgotten that? */
 export function mayHaveForgotten(c: Cluster, { name }: Group, { node, report, left }: Peer): boolean {
   if (!c.dirtyFlags.dirty.has(name) || node === c.config.witness) return false
-  if (c.newest.has(name) || c.disk.saved.newestData.includes(name)) return false // rule: own-record-outweighs-dirty-flag
+  if (groupState(c, name).newest || c.disk.saved.newestData.includes(name)) return false // rule: own-record-outweighs-dirty-flag
   // What the peer recalls ends with its shutdown. That is enough only for a node that was there while the group ran.
   const recalls = report?.claims.get(name)?.recalls === true && (!left || c.dirtyFlags.seen.has(name))
   return c.groups.get(name)!.run.up === 0 && !recalls

@@ -8,13 +8,13 @@ import type {
   AddressFlag,
   Assignment,
   CopyFinding,
-  CopyFlag,
   CopyState,
   Counter,
   DataRecord,
   Epoch,
   Finding,
   Group,
+  GroupFlag,
   GroupName,
   Halts,
   Job,
@@ -289,8 +289,8 @@ export type Event =
   | { readonly type: 'stray-copy'; readonly group: GroupName }
   /** The result of a check whether the group could start on this node. `is`: true if it could not, false if it could or runs. */
   | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
-  /** What this node knows about the copies of the group's data, such as that its own is outdated. */
-  | { readonly type: CopyFlag; readonly group: GroupName; readonly is: boolean }
+  /** Another fact that the daemon measures for the group, such as that its copy of the data is outdated. */
+  | { readonly type: Exclude<GroupFlag, 'unready' | 'lapsed'>; readonly group: GroupName; readonly is: boolean }
   | ({ readonly type: 'finding'; readonly group: GroupName } & Finding)
   | { readonly type: 'copy'; readonly resource: string; readonly is: CopyFinding }
   /** The agent no longer vouches for its last finding. */

@@ -52,7 +52,6 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   const waitsThere = repaired && there?.state === 'starting' && there.unhealthy // rule: repair-counts-beside-sick-start
   if (owner?.health !== 'up' || !(there?.state === 'running' || waitsThere)) return c
   return withGroup(c, group.name, {
-    ...state,
     run: repaired ? withoutFailedFlag(state.run) : forgetFailures(state.run),
   })
 }

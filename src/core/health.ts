@@ -12,7 +12,7 @@ import { listed } from '../common/words.ts'
 import { describesOtherwise } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Effect, Event } from './events.ts'
-import { type Cluster, groupOf, note, type Verdict, withGroup } from './state.ts'
+import { type Cluster, groupOf, groupState, note, type Verdict, withGroup } from './state.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(
@@ -21,7 +21,7 @@ export function learnVerdict(
   nowMs: number,
 ): Next<Cluster, Effect> {
   if (!c.groups.has(group)) return [c, []]
-  const before = c.verdicts.get(group)
+  const before = groupState(c, group).verdict
   const now: Verdict = {
     why,
     undecided,
@@ -31,7 +31,7 @@ export function learnVerdict(
     failsSinceMs: why !== undefined || undecided ? (before?.failsSinceMs ?? nowMs) : undefined,
   }
   if (Object.entries(now).every(([key, value]) => before?.[key as keyof Verdict] === value)) return [c, []]
-  const next = { ...c, verdicts: new Map(c.verdicts).set(group, now) }
+  const next = withGroup(c, group, { verdict: now })
   if ((before?.why === undefined) === (why === undefined)) return [next, []]
   if (why !== undefined) return [next, [note({ code: 'unhealthy', group, why })]]
   return [afterSickness(next, group, before!.failsSinceMs!), [note({ code: 'healthy', group })]]
@@ -43,7 +43,7 @@ function afterSickness(c: Cluster, name: GroupName, sinceMs: number): Cluster {
   const { retry } = state.run
   if (retry.failedAtMs === undefined) return c // rule: recovery-repairs-failure
   if (retry.failedAtMs < sinceMs) return c // rule: recovery-repairs-no-older-failure
-  return withGroup(c, name, { ...state, run: { ...state.run, retry: { ...retry, repaired: true } } })
+  return withGroup(c, name, { run: { ...state.run, retry: { ...retry, repaired: true } } })
 }
 
 export const checksOf = ({ resources }: Group): readonly string[] =>
@@ -90,15 +90,15 @@ export function learnRecovery(
   now: Claim,
   nowMs: number,
 ): Cluster {
-  const here = c.verdicts.get(name)
+  const { verdict: here, recoveries } = groupState(c, name)
   if (!was?.unhealthy || here?.why === undefined || !(now.healthy || now.unhealthy)) return c
   const all = -1
   if (((was.failing ?? all) & ~(now.healthy ? 0 : (now.failing ?? all)) & (here.failing ?? all)) === 0) return c
-  return { ...c, recoveries: new Map(c.recoveries).set(`${name}/${node}`, nowMs + here.everyMs + momentMs) }
+  return withGroup(c, name, { recoveries: new Map(recoveries).set(node, nowMs + here.everyMs + momentMs) })
 }
 
 export const hasJustRecovered = (c: Cluster, { name }: Group, node: NodeId): boolean =>
-  (c.recoveries.get(`${name}/${node}`) ?? Number.NEGATIVE_INFINITY) > c.decidedAtMs
+  (groupState(c, name).recoveries?.get(node) ?? Number.NEGATIVE_INFINITY) > c.decidedAtMs
 
 export const hasChecks = ({ resources }: Group): boolean => resources.some(isHealthCheck)
 
@@ -118,7 +118,7 @@ export const isKnownWell = (c: Cluster, group: Group, node: NodeId): boolean =>
 /** Which checks fail on a sick node. Only that node knows what they have found. */
 export function failingText(c: Cluster, group: Group, node: NodeId): string {
   const failing = failingOn(c, group, node)
-  const found = node === c.config.self ? c.verdicts.get(group.name)?.why : undefined
+  const found = node === c.config.self ? groupState(c, group.name).verdict?.why : undefined
   const fail = (names: readonly string[]): string => `${listed(names)} ${names.length > 1 ? 'fail' : 'fails'}`
   // What was found is of the first check that fails.
   if (found !== undefined) return failing && failing.length > 1 ? `${found}; ${fail(failing.slice(1))} too` : found

@@ -30,7 +30,7 @@ import { safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes, obeysPings } from './changedFiles.ts'
 import type { Effect, Event } from './events.ts'
 import { lostVoters } from './lostNodes.ts'
-import { acceptanceOf, type Cluster, note } from './state.ts'
+import { acceptanceOf, type Cluster, groupState, groupsWith, note, withGroup } from './state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, mayKeepUntilMs, releaseMs } from './suspension.ts'
 import { byQuorum, pingedAtMs, safeUntilMs, supportedAtMs } from './votes.ts'
 
@@ -61,7 +61,8 @@ export function takenAtMs(c: Cluster): number | undefined {
 
 /** The terms on which the heartbeat process may renew the lease by itself; undefined: it may not. See membership/renewal.ts. */
 export function leaseTerms(c: Cluster): LeaseTerms | undefined {
-  if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || c.duplicateAddresses.size > 0) return undefined // rule: isolation-ends-the-terms
+  const hasDuplicate = groupsWith(c, 'hasDuplicate').length > 0
+  if (leaseSeconds(c.config.timing) === 0 || c.standing.isolated || hasDuplicate) return undefined // rule: isolation-ends-the-terms
   const { keepaliveMs, warntimeMs, deadtimeMs } = holdingTimes(c)
   const voters = [...lostVoters(c), ...(c.pledgedBy ?? [])]
   const lost = voters.length > 0 && { lost: voters }
@@ -166,11 +167,8 @@ export const nextDuplicateLookMs = (c: Cluster): number =>
 /** Check the next few groups for duplicate addresses, if it is time for that. */
 export function lookForDuplicates(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const groups = watched(c)
-  const duplicateAddresses =
-    c.duplicateAddresses.size === 0
-      ? c.duplicateAddresses
-      : new Set([...c.duplicateAddresses].filter(name => groups.includes(name)))
-  const next = duplicateAddresses.size === c.duplicateAddresses.size ? c : { ...c, duplicateAddresses }
+  const gone = groupsWith(c, 'hasDuplicate').filter(name => !groups.includes(name))
+  const next = gone.reduce((one, name) => withGroup(one, name, { hasDuplicate: false }), c)
   if (nowMs < nextDuplicateLookMs(c)) return next
   const from = (c.watch.round * mostAtOnce) % groups.length
   effects.push({ type: 'watch', groups: groups.slice(from, from + mostAtOnce) }) // rule: look-for-duplicates
@@ -183,21 +181,18 @@ export function learnDuplicate(
   { group, held }: Extract<Event, { type: 'duplicate-address' }>,
 ): Next<Cluster, Effect> {
   const peer = silentPeer(c)
-  if (peer === undefined || held === c.duplicateAddresses.has(group) || !watched(c).includes(group)) return [c, []]
-  const duplicateAddresses = new Set(c.duplicateAddresses)
-  if (held) duplicateAddresses.add(group)
-  else duplicateAddresses.delete(group) // rule: forget-duplicate-that-is-gone
+  if (peer === undefined || !watched(c).includes(group) || held === groupState(c, group).hasDuplicate) return [c, []]
   const { node } = peer
   const effects: Effect[] = [{ type: 'note', note: { code: held ? 'both-hold' : 'both-hold-over', group, node } }]
   if (!held) effects.push({ type: 'announce', group }) // clients may still send to the other machine
-  return [{ ...c, duplicateAddresses }, effects]
+  return [withGroup(c, group, { hasDuplicate: held }), effects] // rule: forget-duplicate-that-is-gone
 }
 
 /** Returns the silent peer if it is the home of the group and both nodes seem to have its address. The group then goes there. */
 export function homeOfDuplicate(c: Cluster, group: Group): NodeId | undefined {
   const peer = silentPeer(c)
   const home = group.homes[0] // rule: home-keeps-duplicate-address
-  if (peer === undefined || home !== peer.node || !c.duplicateAddresses.has(group.name)) return undefined
+  if (peer === undefined || home !== peer.node || !groupState(c, group.name).hasDuplicate) return undefined
   if (c.groups.get(group.name)!.assignment.owner === home || safetyClass(group) === 'at-most-one') return undefined // rule: duplicate-moves-no-data
   return c.accepted.has(acceptanceOf('two-holders', group.name, peer)) ? undefined : home
 }

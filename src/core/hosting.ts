@@ -26,6 +26,7 @@ import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
 import { isBehind } from './records.ts'
 import type { Cluster } from './state.ts'
+import { groupState } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
 /** What this node knows about one node of the cluster, and about the state of one group there. */
@@ -127,7 +128,8 @@ function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host 
 export function servedBy(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
-  const waits = c.newest.has(group.name) || (claimOf(c, group, owner)?.marked && !c.dirtyFlags.seen.has(group.name))
+  const waits =
+    groupState(c, group.name).newest || (claimOf(c, group, owner)?.marked && !c.dirtyFlags.seen.has(group.name))
   const starter = owner !== self && !waits && canRun(c, group, owner) ? owner : undefined
   return holders(c, group).find(node => node !== self) ?? starter // rule: unwritable-node-takes-no-served-group
 }

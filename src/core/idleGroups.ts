@@ -12,7 +12,7 @@ import { isAnyInvalid } from './copies.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { recordOf } from './records.ts'
 import { obstacles } from './starting.ts'
-import { type Cluster, isUnmoved } from './state.ts'
+import { type Cluster, groupState, groupsWith, isUnmoved } from './state.ts'
 
 export type IdleTest = (c: Cluster) => (group: Group) => boolean
 
@@ -22,16 +22,15 @@ export const idleIn: IdleTest = c => {
   const keepsOwn = keepsItsGroups(c)
   return group => {
     const { name } = group
-    const { run, assignment } = c.groups.get(name)!
+    const { run, assignment, newest, verdict, inability, yielding } = groupState(c, name)
     if (group.sharesDevice !== undefined || hasTrouble(run) || recordOf(c, group)?.only !== undefined) return false
     if (isAnyInvalid(c, group)) return false
     if (!run.known) return run.job !== undefined && isUnmoved(c, group)
     if (c.disk.saved.moves.has(name) && isUnmoved(c, group)) return false
     const isStopped = run.job === undefined && run.live === 0 && run.had === 0
-    if (assignment.owner !== self)
-      return isStopped && !c.newest.has(name) && mayKeepGroups(c.members.peers.get(assignment.owner))
+    if (assignment.owner !== self) return isStopped && !newest && mayKeepGroups(c.members.peers.get(assignment.owner))
     if (!keepsOwn || (autoFailback && group.homes[0] !== self)) return false
-    if (c.verdicts.get(name)?.why !== undefined || c.inabilities.has(name) || c.yields.has(name)) return false
+    if (verdict?.why !== undefined || inability || yielding) return false
     if (isStopped) return awaitsReports(c, group)
     return run.job !== undefined || (run.up === group.resources.length && !isStoppedByOperator(c, name))
   }
@@ -54,7 +53,7 @@ const keepsItsGroups = (c: Cluster): boolean =>
   !c.standing.startsNothing &&
   c.config.oldFiles !== true &&
   c.connectivity.differences.size === 0 &&
-  c.duplicateAddresses.size === 0 &&
+  groupsWith(c, 'hasDuplicate').length === 0 &&
   [...c.members.peers.values()].every(({ report }) => !report || report.groupsDigest === c.config.groupsDigest)
 
 const mayKeepGroups = (owner: Peer | undefined): boolean =>

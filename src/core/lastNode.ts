@@ -10,7 +10,7 @@ import { isInvalid } from './copies.ts'
 import { hasStarted, isInContact, withData } from './newestData.ts'
 import { recordOf } from './records.ts'
 import { isGone } from './silence.ts'
-import { type Cluster, type DirtyFlags, isSameSet } from './state.ts'
+import { type Cluster, type DirtyFlags, groupState, isSameSet } from './state.ts'
 import { knowsSince, partners } from './votes.ts'
 
 export function updateDirtyFlags(c: Cluster): Cluster {
@@ -26,7 +26,7 @@ export function updateDirtyFlags(c: Cluster): Cluster {
   }
   const groups = withData(c)
   // A new manager that finds a group running, and hears no peer, cannot tell whether it has run alone.
-  const isSure = ({ name }: Group): boolean => isInContact(peer) || c.newest.has(name)
+  const isSure = ({ name }: Group): boolean => isInContact(peer) || groupState(c, name).newest
   const seen = groups.filter(group => dirtyFlags.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
   const recalled = seen.filter(group => !disk.writable || there(group)?.marked) // rule: node-tells-what-it-recalls
   const set = (was: ReadonlySet<GroupName>, now: readonly Group[]): ReadonlySet<GroupName> => {

@@ -1,6 +1,6 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
 
-import type { Claim, CopyFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
+import type { Claim, GroupFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
 import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
@@ -20,7 +20,6 @@ import { decisionOf } from './decision.ts'
 import type { Effect, Event } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
 import { confirmedOff, foundOff } from './fencing.ts'
-import { checked } from './firstCheck.ts'
 import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
@@ -30,7 +29,7 @@ import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
 import { admitted, isOtherList } from './silence.ts'
 import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
 import { endAcceptance } from './starting.ts'
-import { type Cluster, groupOf, neverAsked, note, type Outside, withGroup } from './state.ts'
+import { type Cluster, groupOf, neverAsked, note, type Outside, withFact, withGroup } from './state.ts'
 import { heardSuspension, isInMaintenance } from './suspension.ts'
 import { learnSuspension } from './suspensionMerge.ts'
 import { isSuspensionOrder, obeySuspension } from './suspensionOrders.ts'
@@ -101,14 +100,10 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'stray-copy':
       return [withStrayCopy(c, event.group), []]
     case 'unready': {
-      const isGood = !event.is && c.groups.has(event.group)
-      return [checked(withFlag(isGood ? afterGoodCheck(c, groupOf(c, event.group)) : c, event), event.group), []]
+      if (!c.groups.has(event.group)) return [c, []]
+      const next = withFlag(event.is ? c : afterGoodCheck(c, groupOf(c, event.group)), event)
+      return [withFact(next, event.group, 'lacksReadinessCheck', false), []]
     }
-    case 'outdated':
-    case 'noHeir':
-    case 'frozen':
-    case 'noQuorum':
-      return [withFlag(c, event), []]
     case 'lapsed': {
       const next = withFlag(c, event)
       return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
@@ -120,7 +115,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       return [learnCopy(c, event, effects), effects]
     }
     case 'no-finding':
-      return [{ ...c, findings: new Map([...c.findings].filter(([group]) => group !== event.group)) }, []]
+      return [c.groups.has(event.group) ? withGroup(c, event.group, { finding: undefined }) : c, []]
     case 'found':
       return [learnFound(c, event), []]
     case 'answers':
@@ -142,13 +137,15 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'trial-over': {
       const state = c.groups.get(event.group)!
       const run = { ...afterTrial(state.run, groupOf(c, event.group)), ...(event.staysHere && { staysHere: true }) }
-      return [withGroup(c, event.group, { ...state, run }), []]
+      return [withGroup(c, event.group, { run }), []]
     }
     case 'leave': {
       if (c.leaving !== undefined) return [c, []]
       const leaving = { sinceMs: nowMs, leftAtMs: undefined, giveUpAtMs: nowMs }
       return [{ ...withStopsDue(c, nowMs), leaving }, [note({ code: 'leaving' })]]
     }
+    default:
+      return [withFlag(c, event), []]
   }
 }
 
@@ -159,7 +156,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
 function withStrayCopy(c: Cluster, name: GroupName): Cluster {
   const state = c.groups.get(name)
   if (state === undefined || holds(state.run) || state.run.job !== undefined) return c
-  return runsElsewhere(c, name) ? withGroup(c, name, { ...state, run: { ...state.run, known: false } }) : c
+  return runsElsewhere(c, name) ? withGroup(c, name, { run: { ...state.run, known: false } }) : c
 }
 
 const runsElsewhere = (c: Cluster, name: GroupName): boolean =>
@@ -188,18 +185,11 @@ function seenCarrier(outside: Outside, { device, up, groups }: Extract<Event, { 
   return { ...outside, noCarrier }
 }
 
-/**
- * Sets or removes a flag of a group: `unready`, `lapsed` or a `CopyFlag`. `unready` is ignored if the group runs by now, and
- * `lapsed` if it is stopped.
- */
-function withFlag(c: Cluster, { type, group, is }: Extract<Event, { type: 'unready' | 'lapsed' | CopyFlag }>): Cluster {
+/** Sets or removes a flag of a group. `unready` is ignored if the group runs by now, and `lapsed` if it is stopped. */
+function withFlag(c: Cluster, { type, group, is }: Extract<Event, { type: GroupFlag }>): Cluster {
   const state = c.groups.get(group)
-  if (c[type].has(group) === is || state === undefined) return c
-  if (is && type === (state.run.live > 0 ? 'unready' : 'lapsed')) return c
-  const names = new Set(c[type])
-  if (is) names.add(group)
-  else names.delete(group)
-  return { ...c, [type]: names }
+  if (state === undefined || (is && type === (state.run.live > 0 ? 'unready' : 'lapsed'))) return c
+  return withFact(c, group, type, is)
 }
 
 function asked(
@@ -248,7 +238,7 @@ function merge(
       effects.push(
         note({ code: 'assigned', group: name, was: state.assignment, now: assignment, mintedHere: false, decision }),
       )
-      next = withGroup(next, name, { ...state, assignment })
+      next = withGroup(next, name, { assignment })
     }
     next = learnRecovery(next, name, from, merged?.get(name), claim, nowMs)
     next = learnHalt(next, name, from, claim, effects)
@@ -266,7 +256,7 @@ function learnHalt(c: Cluster, group: GroupName, node: NodeId, claim: Claim, eff
   const state = c.groups.get(group)!
   const halt = newerStop(state.halt, claim)
   if (halt === state.halt) return c
-  const next = withGroup(c, group, { ...state, halt })
+  const next = withGroup(c, group, { halt })
   const is = isStoppedByOperator(next, group)
   if (is !== isStoppedByOperator(c, group)) effects.push(note({ code: is ? 'halted' : 'halt-over', group, node }))
   return next
@@ -301,16 +291,16 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
   if (run.blocked === undefined && state.run.blocked !== undefined)
     told.push(note({ code: 'group-unblocked', group: name }))
   if (job.op === 'start' && run.up === group.resources.length) told.push(note({ code: 'group-running', group: name }))
-  let next = withGroup(c, name, { ...state, run })
+  let next = withGroup(c, name, { run })
   if (
     job.op === 'stop' &&
     claimState(run, group.resources.length) === 'stuck' &&
     successorAfterFailures(next, group) === undefined
   )
     told.push(note({ code: 'group-stuck', group: name, resource: group.resources[run.givenUp!]!.name }))
-  if (job.op === 'start' && run.up === group.resources.length) next = forgetReadiness(next, name)
-  if (run.up === group.resources.length) next = checked(next, name)
-  if (!holds(run)) next = withFlag(next, { type: 'lapsed', group: name, is: false })
+  if (job.op === 'start' && run.up === group.resources.length) next = withFact(next, name, 'unready', false)
+  if (run.up === group.resources.length) next = withFact(next, name, 'lacksReadinessCheck', false)
+  if (!holds(run)) next = withFact(next, name, 'lapsed', false)
   if (job.op === 'stop' && !holds(run)) told.push(note({ code: 'group-stopped', group: name }))
   for (const { node, report } of c.members.peers.values())
     if (report !== undefined && c.runningTwice.has(`${name}/${node}`))
@@ -326,7 +316,7 @@ function withoutJobs(c: Cluster, name: GroupName): Cluster {
   const state = c.groups.get(name)!
   const last = groupOf(c, name).resources.length - 1
   const job: Job = { id: c.nextJob, group: name, op: 'probe', first: 0, last, holdUntilMs: undefined }
-  return withGroup({ ...c, nextJob: c.nextJob + 1 }, name, { ...state, run: begin(state.run, job) })
+  return withGroup({ ...c, nextJob: c.nextJob + 1 }, name, { run: begin(state.run, job) })
 }
 
 /** Handles a resource that a status check found broken. Ignores it in maintenance, during a job, or if it is not meant to run. */
@@ -344,7 +334,7 @@ function resourceFailed(
   // The trial judges the new line. A restart or a move would come before its way back.
   if (isTried(run, resource) && run.up === group.resources.length) {
     const trial = { ...run.trial!, relapse: { at, why, atMs: nowMs } }
-    return [withGroup(c, name, { ...state, run: { ...run, trial } }), []]
+    return [withGroup(c, name, { run: { ...run, trial } }), []]
   }
   const after = afterFailure(run, group, at, why, nowMs, isFinal)
   const again = after.failures.filter(failure => failure.at === at).length
@@ -359,7 +349,7 @@ function resourceFailed(
     }),
   ]
   if (after.failed !== undefined) told.push(note({ code: 'group-failed', group: name, why: after.failed }))
-  return [withGroup(c, name, { ...state, run: after }), told]
+  return [withGroup(c, name, { run: after }), told]
 }
 
 export const namesOf = (job: Pick<Job, 'first' | 'last'>, names: readonly string[]): readonly string[] =>
@@ -393,7 +383,3 @@ export function differing(
 /** Returns the old report object if the new report has the same contents, so that callers can detect a change with `===`. */
 export const keptReport = (was: Report | undefined, now: Report): Report =>
   was !== undefined && sameReport(was, now) ? was : now
-
-/** Forgets that a check found the group unable to start here. The real start, which begins now, will show whether it can. */
-export const forgetReadiness = (c: Cluster, name: GroupName): Cluster =>
-  c.unready.has(name) ? { ...c, unready: new Set([...c.unready].filter(one => one !== name)) } : c

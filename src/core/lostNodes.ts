@@ -14,7 +14,7 @@ import { type Membership, markFenced, type Peer, warntimeOf } from '../membershi
 import type { Lost, Saved } from './events.ts'
 import { mayHaveData } from './newestData.ts'
 import { isUnproven } from './silence.ts'
-import { acceptanceOf, type Cluster } from './state.ts'
+import { acceptanceOf, type Cluster, groupState } from './state.ts'
 import { byQuorum, quorumOf } from './votes.ts'
 
 /** The peers from which no heartbeats of any kind arrive. */
@@ -119,8 +119,8 @@ export const lacksQuorum = (c: Cluster): boolean =>
   byQuorum(c) && c.config.nodes.length - silentNodes(c).length < quorumOf(c.config.nodes.length)
 
 /** Do the replicated data on this node refuse a start without their peer? Only the order for lost nodes overrides that. */
-export const refusesAlone = ({ outdated, noQuorum }: Cluster, { name }: Group): boolean =>
-  outdated.has(name) || noQuorum.has(name)
+export const refusesAlone = (c: Cluster, { name }: Group): boolean =>
+  groupState(c, name).outdated || groupState(c, name).noQuorum
 
 export const isOrAre = (nodes: readonly NodeId[]): string => `${listed(nodes)} ${nodes.length > 1 ? 'are' : 'is'}`
 

@@ -17,6 +17,7 @@ import { uncheckedText } from './firstCheck.ts'
 import { hasJustRecovered, isHealthy, isKnownWell, isLessSick, isNoSicker, isUnhealthy, sickText } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
 import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors, whyUnable } from './hosting.ts'
+import { returnAtMs } from './moveHistory.ts'
 import { mayTakeNewest, startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
@@ -25,9 +26,8 @@ import { leaderOf, sharersOf, staysForNow, withSharers } from './sharedDevices.t
 import { isFree, silence } from './silence.ts'
 import { isUnableToServe } from './silentAddresses.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
-import { acceptanceOf, type Cluster, groupOf, isUnmoved, nextCounter, withGroup } from './state.ts'
+import { acceptanceOf, type Cluster, groupOf, groupState, isUnmoved, nextCounter, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
-import { returnAtMs } from './travels.ts'
 import { partners, voteAgeMs } from './votes.ts'
 import { letsPeerGoFirst } from './yielding.ts'
 
@@ -74,7 +74,7 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
   const state = c.groups.get(group.name)!
   if (!state.run.known && isUnmoved(c, group)) return [c] // wait for the status check: a group that already runs here stays
   const assignment = moveBeforeRestart(c, group)
-  if (assignment !== undefined) return [withGroup(c, group.name, { ...state, assignment })]
+  if (assignment !== undefined) return [withGroup(c, group.name, { assignment })]
   const move = moveDue(c, group, nowMs)
   const counter = move && nextCounter(c, state.assignment, move.owner)
   if (counter === undefined) return [c]
@@ -86,7 +86,7 @@ export function assign(c: Cluster, group: Group, nowMs: number): readonly [Clust
   const decision = decisionOf(c, group, now)
   const note: Note = { code: 'assigned', group: group.name, was: state.assignment, now, mintedHere: true, decision }
   const run = now.owner === c.config.self ? forgetFailures(state.run) : withoutReturn(state.run)
-  return [withGroup(c, group.name, { ...state, run, assignment: now }), note]
+  return [withGroup(c, group.name, { run, assignment: now }), note]
 }
 
 /** A group would not start elsewhere while one that mounts its device is in maintenance, or must start here first. */
@@ -334,7 +334,12 @@ export function whyStaysSick(c: Cluster, group: Group): string | undefined {
 /** A node that cannot keep an address answering gives the group to one that it hears, and of which nothing as bad is known. */
 function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
-  if (c.inabilities.size === 0 || !mayGive(c, group) || !isUnableToServe(c, group, self) || c.standing.disarmed)
+  if (
+    !groupState(c, group.name).inability ||
+    !mayGive(c, group) ||
+    !isUnableToServe(c, group, self) ||
+    c.standing.disarmed
+  )
     return undefined
   if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
   const canDoBetter = (node: NodeId): boolean =>
@@ -380,7 +385,7 @@ export function isHomeward(c: Cluster, group: Group): boolean {
   return canRun(c, group, home)
 }
 
-/** auto_failback: the group returns to its home after the wait of `travels.ts`, if it is served there at least as well as here. */
+/** auto_failback: the group returns to its home after the wait of `moveHistory.ts`, if it is served there at least as well as here. */
 function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undefined {
   const home = group.homes[0]!
   if (!mayGive(c, group) || !isHomeward(c, group)) return undefined

@@ -15,29 +15,31 @@ import type { Peer } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { isInvalid, mayHaveMore } from './copies.ts'
 import { mayHaveForgotten } from './dirtyFlags.ts'
-import type { ClusterConfig, Saved } from './events.ts'
+import type { Saved } from './events.ts'
 import { isBehind, recordOf } from './records.ts'
 import { withSharers } from './sharedDevices.ts'
 import { seemsOff, silence, waitsUnfenced } from './silence.ts'
-import { acceptanceOf, type Cluster, isSameSet } from './state.ts'
+import { acceptanceOf, type Cluster, groupState, groupsWith, withFactOnlyFor } from './state.ts'
 import { isPair, partners } from './votes.ts'
 
-type Facts = Pick<Cluster, 'config' | 'noData'>
-
 /** Has the group the word `data=none`, and had the other nodes when they were last heard? */
-export const countsAsNoData = ({ noData }: Facts, { name }: Group): boolean => noData.has(name)
+export const countsAsNoData = (c: Cluster, { name }: Group): boolean => groupState(c, name).noData
 
-export const mayHaveData = (c: Facts, group: Group): boolean =>
+export const mayHaveData = (c: Cluster, group: Group): boolean =>
   safetyClass(group) === 'at-most-one' && !countsAsNoData(c, group)
 
-export const withData = (c: Facts & Pick<Cluster, 'records'>): readonly Group[] =>
-  isPair(c.config) ? c.config.groups.filter(group => mayHaveData(c, group) && !recordOf(c, group)) : [] // rule: newest-data-only-for-data-groups
+/** Do the rules of this file apply to the group, unless it counts as `data=none`? */
+export const followsNewestData = (c: Pick<Cluster, 'config' | 'records'>, group: Group): boolean =>
+  isPair(c.config) && safetyClass(group) === 'at-most-one' && !recordOf(c, group) // rule: newest-data-only-for-data-groups
+
+export const withData = (c: Cluster): readonly Group[] =>
+  c.config.groups.filter(group => followsNewestData(c, group) && !countsAsNoData(c, group))
 
 /** At its very first start a node has only its files to go by. A word that is added later waits for the other nodes. */
-export function noDataAtStart({ groups }: ClusterConfig, saved: Saved): Cluster['noData'] {
+export function noDataAtStart({ name, noData }: Group, saved: Saved): boolean {
   const isFirstStart = saved.epochCeiling === 0
-  const wasAgreed = ({ name }: Group): boolean => isFirstStart || saved.noData?.includes(name) === true // rule: no-data-is-remembered
-  return new Set(groupNames(groups.filter(group => group.noData && wasAgreed(group))))
+  const wasAgreed = isFirstStart || saved.noData?.includes(name) === true // rule: no-data-is-remembered
+  return noData === true && wasAgreed
 }
 
 /** Compares the word `data=none` with the reports of the other nodes. */
@@ -47,31 +49,17 @@ export function updateNoData(c: Cluster): Cluster {
     const claim = report?.claims.get(name)
     if (claim !== undefined) return claim.noData === true // rule: no-data-needs-all-nodes
     // A new manager gets the last report of a dead node without its claims.
-    return c.noData.has(name) && (report === undefined || report.groupsDigest === c.config.groupsDigest)
+    return groupState(c, name).noData && (report === undefined || report.groupsDigest === c.config.groupsDigest)
   }
   const names = groupNames(c.config.groups.filter(group => group.noData && peers.every(peer => agrees(group, peer))))
-  return isSameSet(c.noData, names) ? c : { ...c, noData: new Set(names) }
+  return withFactOnlyFor(c, 'noData', names)
 }
 
 /** The groups for which `data=none` counts, to be saved; the saved list itself if nothing changed. */
-export function noDataToSave({ noData, disk: { saved } }: Cluster): Saved['noData'] {
-  if (isSameSet(noData, saved.noData ?? [])) return saved.noData
-  return [...noData]
+export function noDataToSave(c: Cluster): Saved['noData'] {
+  const [names, saved] = [groupsWith(c, 'noData'), c.disk.saved.noData]
+  return names.length === (saved?.length ?? 0) && names.every(name => saved!.includes(name)) ? saved : names
 }
-
-/** The groups of which this node has the newest data when its manager starts, by the saved state. */
-export const newestAtStart = (
-  config: ClusterConfig,
-  saved: Saved,
-  records: Cluster['records'],
-): ReadonlySet<GroupName> =>
-  new Set(
-    groupNames(
-      withData({ config, records, noData: noDataAtStart(config, saved) }).filter(({ name }) =>
-        saved.newestData.includes(name),
-      ),
-    ),
-  )
 
 const groupNames = (groups: readonly Group[]): readonly GroupName[] => groups.map(({ name }) => name)
 
@@ -86,18 +74,19 @@ export function updateNewest(c: Cluster): Cluster {
   const peers = partners(c).filter(isInContact)
   const { saved } = c.disk
   const mayClaim = peers.length === 0 && (saved.newestData.length > 0 || !c.disk.writable)
-  if (!c.ranLast && c.newest.size === 0 && !mayClaim) return c
-  const isKept = ({ name }: Group): boolean => saved.newestData.includes(name) || (c.ranLast && c.newest.has(name)) // rule: survivor-keeps-newest-data-claim
+  if (!c.ranLast && groupsWith(c, 'newest').length === 0 && !mayClaim) return c
+  const claims = ({ name }: Group): boolean => groupState(c, name).newest
+  const isKept = (group: Group): boolean => saved.newestData.includes(group.name) || (c.ranLast && claims(group)) // rule: survivor-keeps-newest-data-claim
   const isUnsaved = (group: Group): boolean =>
-    c.newest.has(group.name) || (c.groups.get(group.name)!.run.live > 0 && isNewestHere(c, group))
+    claims(group) || (groupState(c, group.name).run.live > 0 && isNewestHere(c, group))
   const counts =
     peers.length === 0
       ? (group: Group) => isKept(group) || (!c.disk.writable && isUnsaved(group)) // rule: unsaved-claim-is-kept
-      : (group: Group) => (c.ranLast || isNewestThere(c, group)) && c.newest.has(group.name) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
+      : (group: Group) => (c.ranLast || isNewestThere(c, group)) && claims(group) && !hasStarted(c, group) // rule: newest-data-claim-ends-at-start
   const newest = withData(c).filter(group => counts(group) && !isInvalid(c, group, c.config.self)) // rule: invalid-copy-is-not-newest
   const ranLast = c.ranLast && (peers.length === 0 || newest.length > 0)
-  if (ranLast === c.ranLast && newest.length === c.newest.size) return c
-  return { ...c, ranLast, newest: new Set(groupNames(newest)) }
+  if (ranLast === c.ranLast && newest.length === groupsWith(c, 'newest').length) return c
+  return withFactOnlyFor({ ...c, ranLast }, 'newest', groupNames(newest))
 }
 
 /** Is the peer alive, and was it heard after the last pause, restart or isolation of this node? */
@@ -121,7 +110,7 @@ function runsAnywhere(c: Cluster, { name, resources }: Group): boolean {
 
 /** Must the group start on this node first? */
 export const startsHereFirst = (c: Cluster, group: Group): boolean =>
-  c.ranLast && c.newest.has(group.name) && !isNewestThere(c, group) // rule: two-newest-data-claims-cancel-out
+  c.ranLast && groupState(c, group.name).newest && !isNewestThere(c, group) // rule: two-newest-data-claims-cancel-out
 
 /** Has an operator moved the group to its present owner? Then it stays there, even if another node has newer data. */
 const isOrdered = (c: Cluster, group: Group): boolean => c.groups.get(group.name)!.assignment.by === 'operator'
@@ -143,7 +132,7 @@ export function mayTakeNewest(c: Cluster, group: Group): boolean {
 /** Must the group start on that living peer first? Not if an operator has moved it to another node. */
 export function startsThereFirst(c: Cluster, group: Group, { node, report }: Peer): boolean {
   const claim = report?.claims.get(group.name)
-  if (claim?.newest !== true || c.newest.has(group.name) || !withData(c).includes(group)) return false // rule: no-wait-between-two-newest-data-claims
+  if (claim?.newest !== true || groupState(c, group.name).newest || !withData(c).includes(group)) return false // rule: no-wait-between-two-newest-data-claims
   const { assignment, run } = c.groups.get(group.name)!
   return (assignment.owner === node || !isOrdered(c, group)) && run.up === 0 && claim.state !== 'running'
 }
@@ -162,11 +151,11 @@ export function newestToSave(c: Cluster): readonly GroupName[] {
   const two = isPair(c.config)
   const peers = partners(c)
   const mayBeHere = !peers.some(isInContact) && (saved.length > 0 || peers.every(({ health }) => health === 'dead'))
-  const mayBeSaved = c.newest.size > 0 || mayBeHere
+  const mayBeSaved = groupsWith(c, 'newest').length > 0 || mayBeHere
   // An earlier release knows no records, so it must find what they say in this list.
   const isSaved = (group: Group): boolean =>
     recordOf(c, group) === undefined
-      ? mayBeSaved && (c.newest.has(group.name) || isNewestHere(c, group)) // rule: newest-data-claim-is-saved-per-group
+      ? mayBeSaved && (groupState(c, group.name).newest || isNewestHere(c, group)) // rule: newest-data-claim-is-saved-per-group
       : recordOf(c, group)!.only === c.config.self
   const groups = mayBeSaved || c.records !== undefined ? c.config.groups : []
   const names = groupNames(groups.filter(group => two && isSaved(group) && !isInvalid(c, group, c.config.self)))

@@ -38,7 +38,7 @@ export function start(c: Cluster, { group: name, reason }: Extract<Order, { verb
 
 function turned(c: Cluster, name: GroupName, why: string | undefined): Cluster {
   const state = c.groups.get(name)!
-  return withGroup(c, name, { ...state, halt: { count: state.halt.count + 1, ...(why === undefined ? {} : { why }) } })
+  return withGroup(c, name, { halt: { count: state.halt.count + 1, ...(why === undefined ? {} : { why }) } })
 }
 
 const whyUnwritable = ({ disk }: Cluster): string | undefined =>

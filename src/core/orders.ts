@@ -154,7 +154,7 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Verdict {
   for (const group of wanted) {
     const state = next.groups.get(group.name)!
     const run = forgetFailures(state.run)
-    next = run === state.run ? next : withGroup(next, group.name, { ...state, run })
+    next = run === state.run ? next : withGroup(next, group.name, { run })
     if (state.assignment.owner === c.config.self) continue
     const given = give(next, group, c.config.self, scope === 'failback' ? 'failback-order' : 'takeover')
     if (given === undefined) return [c, refuse(noEpoch)]
@@ -286,7 +286,7 @@ export function clear(c: Cluster, name: GroupName | undefined): Verdict {
     const state = next.groups.get(group.name)!
     const run = afterClear(state.run)
     if (run !== state.run) {
-      next = withGroup(next, group.name, { ...state, run })
+      next = withGroup(next, group.name, { run })
       cleared.push(group.name)
     }
     const before = next
@@ -329,7 +329,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
   const { assignment, run } = state
   const chooses = to === c.config.self && order.accept === 'stale-disk' && isAnyInvalid(c, group) // rule: choice-forgets-failures
   if (chooses && run.failed !== undefined) {
-    const [next, answer] = move(withGroup(c, group.name, { ...state, run: forgetFailures(run) }), order)
+    const [next, answer] = move(withGroup(c, group.name, { run: forgetFailures(run) }), order)
     return [answer.ok ? next : c, answer]
   }
   const words = `move ${shellWord(group.name)} --to ${to}`

@@ -27,7 +27,7 @@ import {
   withId,
 } from './records.ts'
 import { isOtherList } from './silence.ts'
-import { acceptanceOf, type Cluster, note } from './state.ts'
+import { acceptanceOf, type Cluster, groupState, groupsWith, note, withFactOnlyFor, withGroup } from './state.ts'
 import { partners } from './votes.ts'
 
 /** A record says nothing about another pair, as after `tandem node replace` with a new name. */
@@ -39,10 +39,10 @@ export function recordsAtStart({ nodes, witness }: ClusterConfig, { records }: S
 
 /** Stores what an agent has found. A look that began before the last wish to write alone may not show what came of that wish. */
 export function learnFinding(c: Cluster, { group, is, atMs }: Extract<Event, { type: 'finding' }>): Cluster {
-  const before = c.findings.get(group)
   if (c.records === undefined || !c.groups.has(group)) return c
+  const before = groupState(c, group).finding
   if (is === 'in-step' && before !== undefined && atMs <= before.atMs) return c // rule: question-ends-look
-  return { ...c, findings: new Map(c.findings).set(group, { is, atMs }) }
+  return withGroup(c, group, { finding: { is, atMs } })
 }
 
 export function updateRecords(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
@@ -94,7 +94,7 @@ function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
   const partner = partners(c)[0]!
   const theirs = partner.report === undefined ? [] : partner.report.records
   // A node that has lost the replication has had its break.
-  if (theirs === undefined || [...c.findings.values()].some(({ is }) => is === 'alone')) return false
+  if (theirs === undefined || [...c.groups.values()].some(({ finding }) => finding?.is === 'alone')) return false
   return report!.records!.some(told => {
     const own = withId(c.records!.list, told.id)
     if (own === undefined || own.ballot.counter === 0) return false
@@ -115,12 +115,12 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
   const dirty = new Set([...dirtyFlags.dirty, ...leftOutGroups(c)])
   const onlyHere = config.groups.filter(group => recordOf(c, group)?.only === config.self).map(({ name }) => name)
   return {
-    ...c,
+    ...withFactOnlyFor(c, 'newest', [...groupsWith(c, 'newest'), ...onlyHere]),
     records: { ...records!, isWhole, list: [] },
     proposals: new Map(),
     doubtedSinceMs: undefined,
     dirtyFlags: { ...dirtyFlags, dirty },
-    ...(onlyHere.length > 0 && { newest: new Set([...c.newest, ...onlyHere]), ranLast: true }),
+    ...(onlyHere.length > 0 && { ranLast: true }),
     pledges: config.self === config.witness ? new Map([...c.pledges, ...givenTo(loneNodes(c))]) : c.pledges,
   }
 }
@@ -231,7 +231,7 @@ const wishMs = 2_000
 /** What this node wants the record to say; undefined: it has no wish. */
 function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeId | undefined } | undefined {
   const { self, witness } = c.config
-  const finding = c.findings.get(group.name)
+  const finding = groupState(c, group.name).finding
   if (finding === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
   if (isInvalid(c, group, self)) return undefined // rule: invalid-copy-changes-no-record
   const { run, assignment } = c.groups.get(group.name)!

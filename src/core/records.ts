@@ -13,6 +13,7 @@ import { recordedResource } from '../resources/safetyClass.ts'
 import { isInvalid } from './copies.ts'
 import type { KeptRecord, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
+import { groupState } from './state.ts'
 import { partners } from './votes.ts'
 
 type Facts = Pick<Cluster, 'records'>
@@ -51,7 +52,7 @@ export function isLeftOut(c: Facts, group: Group, node: NodeId): boolean {
 export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
   if (isInvalid(c, group, node)) return true // rule: invalid-copy-is-behind
   if (!isLeftOut(c, group, node)) return false
-  if (node !== c.config.self) return c.findings.get(group.name)?.is !== 'in-step'
+  if (node !== c.config.self) return groupState(c, group.name).finding?.is !== 'in-step'
   const [partner] = partners(c)
   return !isHeard(partner!) || withId(partner!.report?.records, recordIdOf(group))?.isInStep !== true
 }
@@ -94,7 +95,7 @@ export const leftUnreplicated = ({ left, report }: Peer): boolean => left && rep
 export const leavesUnreplicated = (c: Cluster): boolean =>
   c.leaving !== undefined &&
   c.records !== undefined &&
-  c.config.groups.some(group => c.findings.get(group.name)?.is === 'alone' && recordOf(c, group) === undefined)
+  c.config.groups.some(group => groupState(c, group.name).finding?.is === 'alone' && recordOf(c, group) === undefined)
 
 /** May this node confirm writes of the group without its partner? First tell the core of the wish, with the finding `alone`. */
 export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
@@ -121,7 +122,7 @@ export const lacksRecords = (c: Cluster): boolean => c.records !== undefined && 
 
 /** The records for the heartbeats of this node. */
 export function recordsToReport(c: Cluster): Report['records'] {
-  const inStep = c.config.groups.filter(({ name }) => c.findings.get(name)?.is === 'in-step').map(recordIdOf)
+  const inStep = c.config.groups.filter(({ name }) => groupState(c, name).finding?.is === 'in-step').map(recordIdOf)
   return savedList(c)?.map(({ id, highestBallot, ballot, only }) => ({
     id,
     highestBallot,

@@ -26,7 +26,6 @@ export function give(c: Cluster, group: Group, to: NodeId, because: Reason): Clu
   if (counter === undefined) return undefined
   const by = because === 'failback-order' ? 'policy' : 'operator'
   return withGroup(c, group.name, {
-    ...state,
     assignment: { owner: to, epoch: { counter, minter: c.config.self }, by, because },
   })
 }

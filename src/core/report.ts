@@ -23,6 +23,7 @@ import { recordsToReport } from './records.ts'
 import { whyOtherFiles } from './refusals.ts'
 import { listsOtherNodes, silence } from './silence.ts'
 import type { Cluster } from './state.ts'
+import { bookkeeping, groupState, hasChanged } from './state.ts'
 import { isInMaintenance, updateSilentHolders } from './suspension.ts'
 import { isRival } from './yielding.ts'
 
@@ -104,33 +105,13 @@ function idleOf({ members }: Cluster): ReadonlySet<NodeId> {
   return idle
 }
 
+/** The counters are reported as they are on disk, and `claimChanged` looks into the groups. */
+const unreported: ReadonlySet<string> = new Set([...bookkeeping, 'counters', 'roundAtMs', 'isUnbroken', 'groups'])
+
 function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
   const { lastReport } = c
-  const same =
-    c.groups === before.groups &&
-    c.standby === before.standby &&
-    c.flags === before.flags &&
-    c.leaving === before.leaving &&
-    c.disk === before.disk &&
-    c.newest === before.newest &&
-    c.dirtyFlags === before.dirtyFlags &&
-    c.records === before.records &&
-    c.findings === before.findings &&
-    c.copies === before.copies &&
-    c.partial === before.partial &&
-    c.unready === before.unready &&
-    c.unchecked === before.unchecked &&
-    c.verdicts === before.verdicts &&
-    c.answers === before.answers &&
-    c.found === before.found &&
-    c.inabilities === before.inabilities &&
-    c.outdated === before.outdated &&
-    c.noHeir === before.noHeir &&
-    c.frozen === before.frozen &&
-    c.connectivity === before.connectivity &&
-    c.pledges === before.pledges &&
-    c.pledgedBy === before.pledgedBy &&
-    c.standing === before.standing
+  const changed = claimChanged(before, c)
+  const same = changed === undefined && !hasChanged(before, c, unreported)
   const sameDetail = c.members.peers === before.members.peers || mustDescribeGroups(c) === mustDescribeGroups(before)
   // `peers` is a new object after each new report of a peer. So compare only the facts about peers that our own report contains.
   const samePeers =
@@ -140,7 +121,7 @@ function publish(before: Cluster, c: Cluster, effects: Effect[]): Cluster {
       sameNodes(deadOf(c), lastReport.dead) &&
       sameNodes(idleOf(c), lastReport.idle))
   if (lastReport !== undefined && same && samePeers && sameDetail) return c // rule: report-deaths-at-once
-  const mayDiffer = sameDetail ? claimChanged(before, c) : () => true
+  const mayDiffer = sameDetail ? changed : () => true
   const claims = mayDiffer === undefined ? lastReport && withFormerGroups(c, lastReport.claims) : claimsOf(c, mayDiffer)
   // `claimsOf` returns another map only if a claim differs, so the maps need not be compared.
   const report = keptReport(claims === lastReport?.claims ? lastReport : undefined, reportOf(c, claims))
@@ -159,7 +140,7 @@ function groupsToRestore(c: Cluster): readonly GroupName[] {
     const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
     // The lease may have ended without this node knowing yet. Beside a rival, that must first count as a lapse.
-    const isUnjudged = run.job === undefined && !c.lapsed.has(group.name) && hasRival
+    const isUnjudged = run.job === undefined && !groupState(c, group.name).lapsed && hasRival
     if (isUnjudged) return false
     return keeps && run.job?.op !== 'stop' // rule: no-lease-renewal-while-stopping
   })

@@ -14,7 +14,7 @@ import { canRun, lastResorts } from './hosting.ts'
 import { mayTakeNewest } from './newestData.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { obstacles } from './starting.ts'
-import { type Cluster, note, withGroup } from './state.ts'
+import { type Cluster, groupState, note, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 
 const firstPauseMs = 10_000
@@ -124,7 +124,7 @@ export const withStopsDue = (c: Cluster, nowMs: number): Cluster =>
   [...c.groups].reduce((next, [name, state]) => {
     const { run } = state
     if (run.blocked === undefined || run.stopsAgain) return next
-    return withGroup(next, name, { ...state, run: { ...run, retry: { ...run.retry, dueAtMs: nowMs } } })
+    return withGroup(next, name, { run: { ...run, retry: { ...run.retry, dueAtMs: nowMs } } })
   }, c)
 
 /** The next attempt of this node; undefined: none is planned, or its time has come and something else is in its way. */
@@ -163,7 +163,7 @@ export function retry(c: Cluster, group: Group, nowMs: number, effects: Effect[]
     effects.push(note({ code: 'retry', group: group.name, action, attempts }))
     run = action === 'start' ? withoutFailedFlag(run) : stoppingAgain(run, group, attempts)
   }
-  return run === state.run ? c : withGroup(c, group.name, { ...state, run })
+  return run === state.run ? c : withGroup(c, group.name, { run })
 }
 
 /** The resource that did not stop counts as running, even if a status check has since called it stopped. */
@@ -218,6 +218,6 @@ export function afterGoodCheck(c: Cluster, group: Group): Cluster {
   const { retry } = state.run
   const resource = group.resources.find(({ name }) => name === retry.startOf)
   if (resource === undefined || retry.repaired) return c
-  if (!c.unready.has(group.name) && !(resource.address && retry.attempts === 0)) return c // rule: repair-needs-evidence
-  return withGroup(c, group.name, { ...state, run: { ...state.run, retry: { ...retry, repaired: true } } })
+  if (!groupState(c, group.name).unready && !(resource.address && retry.attempts === 0)) return c // rule: repair-needs-evidence
+  return withGroup(c, group.name, { run: { ...state.run, retry: { ...retry, repaired: true } } })
 }

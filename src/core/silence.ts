@@ -16,7 +16,7 @@ import { holdingTimes } from './changedFiles.ts'
 import type { Risk } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { hasPledge } from './pledges.ts'
-import { type Cluster, type Inquiry, neverAsked, type Silence } from './state.ts'
+import { type Cluster, groupState, type Inquiry, neverAsked, type Silence } from './state.ts'
 import { isProtected, mayRun } from './suspension.ts'
 import { disarmedText } from './suspensionOrders.ts'
 import { byQuorum, isPair, pingedAtMs, quorumOf, votesAgainst } from './votes.ts'
@@ -311,7 +311,7 @@ export function mustAsk(c: Cluster, peer: Peer): boolean {
  */
 export function mightStart(c: Cluster, { name, resources }: Group, node: NodeId): boolean {
   const { assignment, run } = c.groups.get(name)!
-  if (c.lapsed.has(name)) return true // rule: lost-address-needs-probes
+  if (groupState(c, name).lapsed) return true // rule: lost-address-needs-probes
   return assignment.owner === node || run.up < resources.length
 }
 

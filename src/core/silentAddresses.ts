@@ -16,7 +16,7 @@ import { pingsReachedBy } from './connectivity.ts'
 import type { Ban, Effect, Event, Saved } from './events.ts'
 import { isHeardThere } from './hosting.ts'
 import { silence } from './silence.ts'
-import { type Cluster, type Inability, isUnmoved, note } from './state.ts'
+import { type Cluster, groupOf, groupState, groupsWith, type Inability, isUnmoved, note, withGroup } from './state.ts'
 
 /** So many lapses within this time show that the lease cannot be kept. */
 export const mostLapses = 3
@@ -28,12 +28,10 @@ const dayMs = 86_400_000
 const never = Number.NEGATIVE_INFINITY
 const noInability: Inability = { cause: undefined, untilMs: never, moves: 0, lapsesMs: [] }
 
-export const inabilityOf = (c: Cluster, name: GroupName): Inability => c.inabilities.get(name) ?? noInability
+export const inabilityOf = (c: Cluster, name: GroupName): Inability => groupState(c, name).inability ?? noInability
 
-const withInability = (c: Cluster, name: GroupName, change: Partial<Inability>): Cluster => ({
-  ...c,
-  inabilities: new Map(c.inabilities).set(name, { ...inabilityOf(c, name), ...change }),
-})
+const withInability = (c: Cluster, name: GroupName, change: Partial<Inability>): Cluster =>
+  withGroup(c, name, { inability: { ...inabilityOf(c, name), ...change } })
 
 export const isUnableToServe = (c: Cluster, group: Group, node: NodeId): boolean =>
   claimOf(c, group, node)?.mute === true
@@ -51,20 +49,19 @@ export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {
 
 /** What this node has found as a client of the group. */
 export function learnAnswers(c: Cluster, { group, answered, silentIn }: Extract<Event, { type: 'answers' }>): Cluster {
-  return c.groups.has(group) ? { ...c, answers: new Map(c.answers).set(group, { answered, silentIn }) } : c
+  return c.groups.has(group) ? withGroup(c, group, { answers: { answered, silentIn } }) : c
 }
 
 export function learnFound(c: Cluster, { group, flag, is }: Extract<Event, { type: 'found' }>): Cluster {
-  const was = c.found.get(group)
-  if (!c.groups.has(group) || (was?.[flag] ?? false) === is) return c
-  return { ...c, found: new Map(c.found).set(group, { ...was, [flag]: is }) }
+  const was = c.groups.get(group)?.found
+  return was === undefined || was[flag] === is ? c : withGroup(c, group, { found: { ...was, [flag]: is } })
 }
 
 /** The nodes that are heard, and report this of the group. */
 export const nodesThatFound = (c: Cluster, group: Group, flag: AddressFlag): readonly NodeId[] =>
   group.homes.filter(node =>
     node === c.config.self
-      ? c.found.get(group.name)?.[flag]
+      ? groupState(c, group.name).found[flag]
       : c.members.peers.get(node)?.health === 'up' && claimOf(c, group, node)?.[flag],
   )
 
@@ -108,9 +105,9 @@ export function learnLapse(c: Cluster, name: GroupName, nowMs: number): Next<Clu
 /** Forgets the causes that are gone, starts the ban for each group that has left, and ends the bans that are over. */
 export function updateInabilities(c: Cluster, nowMs: number): Cluster {
   let next = c
-  for (const group of c.inabilities.size === 0 ? [] : c.config.groups) {
-    const change = changeOf(c, group, nowMs)
-    if (change !== undefined) next = withInability(next, group.name, change)
+  for (const name of groupsWith(c, 'inability')) {
+    const change = changeOf(c, groupOf(c, name), nowMs)
+    if (change !== undefined) next = withInability(next, name, change)
   }
   return next
 }
@@ -133,34 +130,34 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Inability> |
 }
 
 /** The bans, and how often each group has left; the saved object if that is unchanged. */
-export function bansToSave({ inabilities, disk }: Cluster): Saved['bans'] {
-  const saved = disk.saved.bans
-  if (inabilities.size === 0 && saved === undefined) return undefined
-  const bans = [...inabilities].flatMap(([group, { cause, untilMs = never, moves, leftAtMs }]): Ban[] =>
-    leftAtMs === undefined ? [] : [{ group, moves, leftAtMs, ...(cause && untilMs !== never && { cause, untilMs }) }],
-  )
+export function bansToSave(c: Cluster): Saved['bans'] {
+  const saved = c.disk.saved.bans
+  const bans = groupsWith(c, 'inability').flatMap((group): Ban[] => {
+    const { cause, untilMs = never, moves, leftAtMs } = inabilityOf(c, group)
+    return leftAtMs === undefined
+      ? []
+      : [{ group, moves, leftAtMs, ...(cause && untilMs !== never && { cause, untilMs }) }]
+  })
   if (bans.length === 0) return undefined
   return JSON.stringify(bans) === JSON.stringify(saved) ? saved : bans
 }
 
-export const inabilitiesAtStart = ({ groups }: Cluster['config'], { bans = [] }: Saved): Cluster['inabilities'] =>
-  new Map(
-    bans
-      .filter(({ group }) => groups.some(({ name }) => name === group))
-      .map(({ group, ...ban }) => [group, { ...noInability, ...ban }]),
-  )
+export const banAtStart = (name: GroupName, { bans = [] }: Saved): Inability | undefined =>
+  bans.flatMap(({ group, ...ban }) => (group === name ? { ...noInability, ...ban } : []))[0]
 
 export function nextBanEndMs(c: Cluster): number {
   let atMs = Number.POSITIVE_INFINITY
-  for (const { cause, untilMs = never } of c.inabilities.values())
+  for (const name of groupsWith(c, 'inability')) {
+    const { cause, untilMs = never } = inabilityOf(c, name)
     if (cause !== undefined && untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
+  }
   return atMs
 }
 
 /** `tandem clear` ends the ban, and takes a silence for a filter. Returns `c` itself if there is neither. */
 export function withoutSilence(c: Cluster, name: GroupName): Cluster {
   const cleared = inabilityOf(c, name).cause === undefined ? c : withInability(c, name, noInability)
-  if (c.answers.get(name)?.silentIn === undefined) return cleared
+  if (groupState(c, name).answers?.silentIn === undefined) return cleared
   return learnAnswers(cleared, { type: 'answers', group: name, answered: false })
 }
 
@@ -169,7 +166,8 @@ export function withoutSilence(c: Cluster, name: GroupName): Cluster {
  * node that may be alive, the lease is what keeps the address off two nodes, so it stays.
  */
 export function groupWithoutUseOfLease(c: Cluster): GroupName | undefined {
-  if (c.inabilities.size === 0 || !hasShortLease(c.config.timing) || c.lagging || c.standing.isolated) return undefined
+  if (groupsWith(c, 'inability').length === 0 || !hasShortLease(c.config.timing) || c.lagging || c.standing.isolated)
+    return undefined
   // Just after a stall, the peer may not have heard this node again. That only puts the move off.
   const isInTouch = ({ node, health, isReportOld, hearsUs, report }: Peer): boolean =>
     health === 'up' && !isReportOld && hearsUs && isHeardThere(c, node) && !report?.startsNothing

@@ -8,11 +8,13 @@ import type {
   Epoch,
   Finding,
   Group,
+  GroupFlag,
   GroupName,
   NodeFlag,
   NodeId,
   Report,
 } from '../common/types.ts'
+import { addressFlags, groupFlags } from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
@@ -32,11 +34,55 @@ import type {
 } from './events.ts'
 import type { Note } from './note.ts'
 
-interface GroupState {
+/**
+ * All that this node knows about one group. The object is replaced when any of it changes. That alone makes `decide` run and the
+ * claim of the group be looked at again, so a new fact needs no entry elsewhere.
+ */
+export interface GroupState extends Readonly<Record<GroupFlag, boolean>> {
   readonly assignment: Assignment
   readonly run: Run
   readonly halt: Halt
+  /** It has data, and has neither run here nor had a readiness check since this manager started. The node may have been reinstalled. */
+  readonly lacksReadinessCheck: boolean
+  /** This node has its newest data, as far as it knows, and it has not started since. */
+  readonly newest: boolean
+  /** `data=none` counts, because all nodes have the word. */
+  readonly noData: boolean
+  /** An order is to start it here beside an invalid copy, whatever its replication thinks of that. */
+  readonly chosen: boolean
+  readonly finding: Finding | undefined
+  /** The verdict of its `healthy::` checks on this node. */
+  readonly verdict: Verdict | undefined
+  /** A check that fails here has just begun to pass on that peer. By this time it will pass here too, if it has one cause. */
+  readonly recoveries: ReadonlyMap<NodeId, number> | undefined
+  /** Its latest moves, and how its stays at home have ended. A restart or a reload forgets them. */
+  readonly moveHistory: MoveHistory | undefined
+  /** What this node has found as a client of its addresses; see `silentAddresses.ts`. */
+  readonly answers: AddressAnswers | undefined
+  readonly found: Readonly<Record<AddressFlag, boolean>>
+  readonly inability: Inability | undefined
+  /** This node may have to leave it to a silent peer; see `yielding.ts`. */
+  readonly yielding: Yield | undefined
+  /** It runs here, the peer is dead, and another machine answers for one of its addresses. */
+  readonly hasDuplicate: boolean
 }
+
+const allFalse = <Flag extends string>(flags: readonly Flag[]): Record<Flag, boolean> =>
+  Object.fromEntries(flags.map(flag => [flag, false])) as Record<Flag, boolean>
+
+/** What a new manager has not found out yet about a group. */
+export const noFacts = {
+  ...allFalse(groupFlags),
+  chosen: false,
+  finding: undefined,
+  verdict: undefined,
+  recoveries: undefined,
+  moveHistory: undefined,
+  answers: undefined,
+  found: allFalse(addressFlags),
+  yielding: undefined,
+  hasDuplicate: false,
+} satisfies Partial<GroupState>
 
 interface Disk {
   /** What is known to be on disk. */
@@ -84,12 +130,9 @@ export interface Cluster {
    * data. It becomes false when the groups with data have started.
    */
   readonly ranLast: boolean
-  /** Groups of which this node has the newest data, as far as it knows, and that have not started since. */
-  readonly newest: ReadonlySet<GroupName>
   readonly dirtyFlags: DirtyFlags
   /** Who has the data; see `records.ts`. Undefined: the cluster has no witness. */
   readonly records: Records | undefined
-  readonly findings: ReadonlyMap<GroupName, Finding>
   /** For the id of a record: the ballot that this manager has begun, and has not used for a change yet. */
   readonly proposals: ReadonlyMap<number, { readonly ballot: Epoch; readonly atMs: number }>
   /** Whether this host has gone back in time; see `counters.ts`. Undefined: the cluster is no pair. */
@@ -106,35 +149,6 @@ export interface Cluster {
   readonly copies: readonly CopyState[]
   /** The ids of its copies that are empty or half made. */
   readonly partial: ReadonlySet<number>
-  /** Groups that an order is to start here beside an invalid copy, whatever their replication thinks of that. */
-  readonly chosen: ReadonlySet<GroupName>
-  /** Groups for which `data=none` counts, because all nodes have the word. */
-  readonly noData: ReadonlySet<GroupName>
-  /** Groups that do not run here and could not start here, by the last readiness check. */
-  readonly unready: ReadonlySet<GroupName>
-  /** Groups with data that have neither run here nor had a readiness check since this manager started. */
-  readonly unchecked: ReadonlySet<GroupName>
-  /** Groups with outdated data on this node. */
-  readonly outdated: ReadonlySet<GroupName>
-  /** Groups with the claim flags of these names. The core only passes them on. */
-  readonly noHeir: ReadonlySet<GroupName>
-  readonly frozen: ReadonlySet<GroupName>
-  /** Groups whose replicated disk lacks a quorum of its own on this node. Only the advice depends on it. */
-  readonly noQuorum: ReadonlySet<GroupName>
-  /** The verdicts of the `healthy::` checks on this node. A group without a verdict has no entry. */
-  readonly verdicts: ReadonlyMap<GroupName, Verdict>
-  /** For `group/node`: a check that fails here has just begun to pass there. By this time it will pass here too, if it has one cause. */
-  readonly recoveries: ReadonlyMap<string, number>
-  /** The latest moves of each group, and how its stays at home have ended. A restart or a reload forgets them. */
-  readonly travels: ReadonlyMap<GroupName, Travels>
-  /** Groups that run here without one of their addresses. */
-  readonly lapsed: ReadonlySet<GroupName>
-  /** What this node has found as a client of each group; see `silentAddresses.ts`. */
-  readonly answers: ReadonlyMap<GroupName, AddressAnswers>
-  readonly found: ReadonlyMap<GroupName, Readonly<Partial<Record<AddressFlag, boolean>>>>
-  readonly inabilities: ReadonlyMap<GroupName, Inability>
-  /** Groups that this node may have to leave to a silent peer; see `yielding.ts`. */
-  readonly yields: ReadonlyMap<GroupName, Yield>
   /** Set during a shutdown. `leftAtMs`: when all groups were stopped. `giveUpAtMs`: when to exit even if no peer confirms that. */
   readonly leaving:
     | { readonly sinceMs: number; readonly leftAtMs: number | undefined; readonly giveUpAtMs: number }
@@ -156,8 +170,6 @@ export interface Cluster {
   readonly declaredStopped: ReadonlySet<string>
   /** Groups that run on this node and on another one at the same time. Each key is `group/node`. */
   readonly runningTwice: ReadonlySet<string>
-  /** Groups of this node with an address that another machine answers for, while the peer is dead. */
-  readonly duplicateAddresses: ReadonlySet<GroupName>
   /** When this node last checked whether another machine has its addresses. `round` selects the few groups to check next. */
   readonly watch: { readonly atMs: number; readonly round: number }
   readonly decidedAtMs: number
@@ -212,7 +224,7 @@ export interface Verdict extends Pick<Claim, 'failing' | 'rising'> {
   readonly failsSinceMs: number | undefined
 }
 
-export interface Travels {
+export interface MoveHistory {
   readonly owner: NodeId
   /** When the group moved by itself, the newest last. */
   readonly movedAtMs: readonly number[]
@@ -383,10 +395,61 @@ export const initialAssignment = (group: Group): Assignment => ({
   because: 'home',
 })
 
-export const withGroup = (c: Cluster, name: GroupName, state: GroupState): Cluster => ({
+export const groupState = ({ groups }: Pick<Cluster, 'groups'>, name: GroupName): GroupState => groups.get(name)!
+
+export const withGroup = (c: Cluster, name: GroupName, change: Partial<GroupState>): Cluster => ({
   ...c,
-  groups: new Map(c.groups).set(name, state),
+  groups: new Map(c.groups).set(name, { ...groupState(c, name), ...change }),
 })
+
+/** Returns `c` itself if the group has that value already. */
+export const withFact = <Fact extends keyof GroupState>(
+  c: Cluster,
+  name: GroupName,
+  fact: Fact,
+  value: GroupState[Fact],
+): Cluster => (groupState(c, name)[fact] === value ? c : withGroup(c, name, { [fact]: value }))
+
+/** Sets the fact for these groups, and takes it from all others. */
+export function withFactOnlyFor(c: Cluster, fact: 'newest' | 'noData', names: readonly GroupName[]): Cluster {
+  return [...groupsWith(c, fact), ...names].reduce((next, name) => withFact(next, name, fact, names.includes(name)), c)
+}
+
+/** Most steps change no group, and most facts are set for none. So each list is made only once for a map of the groups. */
+const lists = new WeakMap<Cluster['groups'], Partial<Record<keyof GroupState, readonly GroupName[]>>>()
+
+/** The groups for which that fact is set. */
+export function groupsWith({ groups }: Pick<Cluster, 'groups'>, fact: keyof GroupState): readonly GroupName[] {
+  const known = lists.get(groups) ?? lists.set(groups, {}).get(groups)!
+  if (known[fact] !== undefined) return known[fact]
+  const names: GroupName[] = []
+  groups.forEach((state, name) => void (state[fact] && names.push(name)))
+  known[fact] = names
+  return names
+}
+
+/** The fields of `Cluster` from which no decision and no report follows by itself. A new field counts by default. */
+export const bookkeeping: ReadonlySet<string> = new Set<keyof Cluster>([
+  'members', // changes with each heartbeat, so each reader compares what it needs of it
+  'outside',
+  'silentHolders',
+  'lastReport',
+  'nextJob',
+  'heldAtMs',
+  'isLeaseShort',
+  'fencing',
+  'watch',
+  'decidedAtMs',
+  'readMarkWasLate',
+  'lagging',
+  'awaitsHeartbeat',
+])
+
+/** Has a field been replaced that is not among the ignored ones? */
+export function hasChanged<State extends object>(was: State, now: State, ignored: ReadonlySet<string>): boolean {
+  if (was !== now) for (const key in now) if (now[key] !== was[key] && !ignored.has(key)) return true
+  return false
+}
 
 export const isSameSet = (set: ReadonlySet<GroupName>, names: readonly GroupName[]): boolean =>
   names.length === set.size && names.every(name => set.has(name))

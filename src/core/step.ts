@@ -7,9 +7,10 @@
  * can delay a decision, but cannot change it. `report` tells the other nodes what changed.
  */
 
-import type { Next } from '../common/types.ts'
+import type { Group, Next } from '../common/types.ts'
 import { join } from '../membership/membership.ts'
 import { forgetAtMs, withTrial } from '../resources/run.ts'
+import { needsCopy } from '../resources/safetyClass.ts'
 import { assess, judge, standingAtStart } from './assess.ts'
 import { knownAtStart, takingTimes } from './changedFiles.ts'
 import { noConnectivity } from './connectivity.ts'
@@ -19,20 +20,28 @@ import { decide, mustDecide } from './decide.ts'
 import { dirtyFlagsAtStart } from './dirtyFlags.ts'
 import type { ClusterConfig, Effect, Event, Saved } from './events.ts'
 import { runAtStart } from './failures.ts'
-import { uncheckedAtStart } from './firstCheck.ts'
 import { nextDuplicateLookMs, nextHoldTickMs } from './heldAddresses.ts'
 import { learn } from './learn.ts'
+import { returnAtMs } from './moveHistory.ts'
 import { settledAtMs } from './moves.ts'
-import { newestAtStart, noDataAtStart } from './newestData.ts'
+import { followsNewestData, noDataAtStart } from './newestData.ts'
 import { neverStopped } from './operatorStops.ts'
 import { givenTo } from './pledges.ts'
 import { recordsAtStart } from './recordKeeping.ts'
 import { report } from './report.ts'
 import { nextAskMs } from './silence.ts'
-import { inabilitiesAtStart, nextBanEndMs } from './silentAddresses.ts'
-import { type Cluster, initialAssignment, nextSaveMs, noEffects, nothingKnown } from './state.ts'
+import { banAtStart, nextBanEndMs } from './silentAddresses.ts'
+import {
+  type Cluster,
+  type GroupState,
+  groupState,
+  initialAssignment,
+  nextSaveMs,
+  noEffects,
+  noFacts,
+  nothingKnown,
+} from './state.ts'
 import { silentHoldersAtStart, updateSilentHolders } from './suspension.ts'
-import { returnAtMs } from './travels.ts'
 import { nextYieldMs } from './yielding.ts'
 
 /** The state when the manager starts: no other node has been heard yet, and every group may still be running here. */
@@ -50,16 +59,7 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     connectivity: noConnectivity,
     accepted: new Set(),
     lost: new Map([...(saved.lost ?? [])].filter(([node]) => others.includes(node))), // rule: lost-nodes-survive-restart
-    groups: new Map(
-      config.groups.map(group => [
-        group.name,
-        {
-          assignment: initialAssignment(group),
-          run: withTrial(runAtStart(group, saved), config.onTrial?.get(group.name)), // rule: fail-counts-survive-restart
-          halt: saved.halts.get(group.name) ?? neverStopped, // rule: operator-stops-survive-restart
-        },
-      ]),
-    ),
+    groups: new Map(config.groups.map(group => [group.name, groupAtStart(config, saved, records, group)])),
     disk: {
       saved,
       asked: undefined,
@@ -75,10 +75,8 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     standby: saved.standby && config.self !== config.witness, // rule: standby-survives-restart
     flags: new Set(),
     ranLast: saved.newestData.length > 0,
-    newest: newestAtStart(config, saved, records),
     dirtyFlags: dirtyFlagsAtStart(saved),
     records,
-    findings: new Map(),
     proposals: new Map(),
     counters: countersAtStart(config, saved),
     roundAtMs: Number.NEGATIVE_INFINITY,
@@ -87,22 +85,6 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     doubtedSinceMs: undefined,
     copies: copiesAtStart(config, saved),
     partial: new Set(),
-    chosen: new Set(),
-    noData: noDataAtStart(config, saved),
-    unready: new Set(),
-    unchecked: uncheckedAtStart(config),
-    outdated: new Set(),
-    noHeir: new Set(),
-    frozen: new Set(),
-    noQuorum: new Set(),
-    verdicts: new Map(),
-    recoveries: new Map(),
-    travels: new Map(),
-    lapsed: new Set(),
-    answers: new Map(),
-    found: new Map(),
-    inabilities: inabilitiesAtStart(config, saved), // rule: ban-survives-reload
-    yields: new Map(),
     leaving: undefined,
     lastReport: undefined,
     nextJob: 1,
@@ -113,7 +95,6 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     pledgedBy: config.witness && saved.pledgedBy, // rule: pledge-is-remembered
     declaredStopped: new Set(),
     runningTwice: new Set(),
-    duplicateAddresses: new Set(),
     watch: { atMs: Number.NEGATIVE_INFINITY, round: 0 },
     decidedAtMs: Number.NEGATIVE_INFINITY,
     readMarkWasLate: false,
@@ -121,6 +102,21 @@ export function boot(config: ClusterConfig, saved: Saved, nowMs: number): Cluste
     awaitsHeartbeat: false,
   }
   return { ...cluster, standing: judge(cluster, nowMs), silentHolders: silentHoldersAtStart(cluster) }
+}
+
+function groupAtStart(config: ClusterConfig, saved: Saved, records: Cluster['records'], group: Group): GroupState {
+  const { name } = group
+  const noData = noDataAtStart(group, saved)
+  return {
+    ...noFacts,
+    assignment: initialAssignment(group),
+    run: withTrial(runAtStart(group, saved), config.onTrial?.get(name)), // rule: fail-counts-survive-restart
+    halt: saved.halts.get(name) ?? neverStopped, // rule: operator-stops-survive-restart
+    lacksReadinessCheck: group.homes.includes(config.self) && needsCopy(group), // rule: new-manager-is-unchecked
+    noData,
+    newest: saved.newestData.includes(name) && !noData && followsNewestData({ config, records }, group),
+    inability: banAtStart(name, saved), // rule: ban-survives-reload
+  }
 }
 
 export function step(before: Cluster, event: Event, nowMs: number): Next<Cluster, Effect> {
@@ -174,9 +170,10 @@ export function nextStepMs(c: Cluster): number {
     atMs = Math.min(atMs, nextAskMs(c, peer))
     if (peer.report?.startsNothing && settledAtMs(c, peer) > c.decidedAtMs) atMs = Math.min(atMs, settledAtMs(c, peer))
   }
-  for (const untilMs of c.recoveries.values()) if (untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
   for (const group of c.config.groups) {
-    const { run } = c.groups.get(group.name)!
+    const { run, recoveries } = groupState(c, group.name)
+    if (recoveries)
+      for (const untilMs of recoveries.values()) if (untilMs > c.decidedAtMs) atMs = Math.min(atMs, untilMs)
     const forgetMs = forgetAtMs(run, group)
     if (forgetMs !== undefined && forgetMs > c.decidedAtMs) atMs = Math.min(atMs, forgetMs)
     const homeMs = c.config.autoFailback ? returnAtMs(c, group) : Number.POSITIVE_INFINITY

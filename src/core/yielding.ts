@@ -12,7 +12,7 @@ import { hasData } from '../resources/safetyClass.ts'
 import { carrierWaitMs } from './connectivity.ts'
 import type { Effect } from './events.ts'
 import { answerAgeMs, isSilent, longestRoundMs, policyTowards, silence } from './silence.ts'
-import { acceptanceOf, type Cluster, groupOf, note, type Yield } from './state.ts'
+import { acceptanceOf, type Cluster, groupOf, groupState, groupsWith, note, withFact, type Yield } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { byQuorum, voteAgeMs } from './votes.ts'
 
@@ -37,20 +37,19 @@ function releaseAtMs({ config: { timing } }: Cluster, { resources }: Group, { si
 
 export function updateYields(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const peer = probedPeer(c)
-  const isQuiet = c.yields.size + c.lapsed.size + c.connectivity.noCarrier.size === 0
+  const isQuiet =
+    groupsWith(c, 'yielding').length + groupsWith(c, 'lapsed').length + c.connectivity.noCarrier.size === 0
   if (isQuiet && (peer === undefined || !c.config.groups.some(group => isGiving(c, group)))) return c
-  const yields = new Map<GroupName, Yield>()
+  let next = c
   for (const group of c.config.groups) {
-    const was = c.yields.get(group.name)
+    const was = groupState(c, group.name).yielding
     const update = c.connectivity.noCarrier.has(group.name) ? withoutCarrier : withCarrier
     const now = peer && update(c, group, peer, was, nowMs)
-    if (now === undefined) continue
-    yields.set(group.name, now)
-    if (was?.untilMs === undefined && (now.untilMs ?? never) > nowMs)
+    next = withFact(next, group.name, 'yielding', now)
+    if (was?.untilMs === undefined && (now?.untilMs ?? never) > nowMs)
       effects.push(note({ code: 'yields', group: group.name, node: peer!.node }))
   }
-  const isSame = yields.size === c.yields.size && [...yields].every(([name, one]) => c.yields.get(name) === one)
-  return isSame ? c : { ...c, yields }
+  return next
 }
 
 function isGiving({ groups, config }: Cluster, { name }: Group): boolean {
@@ -64,7 +63,7 @@ function withCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undefine
   const isStopping = c.groups.get(group.name)!.run.job?.op === 'stop'
   if (isStopping && before?.cause === 'lease') return { ...before, cause: 'giving' } // rule: lapse-outlasts-its-stop
   if (isStopping && before?.cause === 'giving') return before
-  if (c.lapsed.has(group.name)) return before?.cause === 'lease' ? before : { cause: 'lease', sinceMs: nowMs }
+  if (groupState(c, group.name).lapsed) return before?.cause === 'lease' ? before : { cause: 'lease', sinceMs: nowMs }
   if (holds(c.groups.get(group.name)!.run)) return before?.cause === 'giving' ? before : undefined
   if (before?.cause === 'giving') return { cause: 'given', sinceMs: nowMs }
   return before?.cause === 'given' && before.sinceMs <= c.members.traces.get(peer.node)!.saidAtMs ? undefined : before
@@ -95,14 +94,14 @@ function withoutCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undef
 
 /** Whether this node keeps the group stopped, so that the silent peer finds no address of it. */
 export function isReleased(c: Cluster, { name }: Group): boolean {
-  if ((c.yields.get(name)?.untilMs ?? never) <= c.decidedAtMs) return false // rule: release-is-limited
+  if ((groupState(c, name).yielding?.untilMs ?? never) <= c.decidedAtMs) return false // rule: release-is-limited
   const peer = probedPeer(c)
   return peer !== undefined && !c.accepted.has(acceptanceOf('two-holders', name, peer))
 }
 
 /** The groups that this node has released, and may take up again on the networks that it still has. */
-export const everReleased = ({ yields }: Cluster): readonly GroupName[] =>
-  [...yields].flatMap(([name, { untilMs = never }]) => (untilMs === never ? [] : name))
+export const everReleased = (c: Cluster): readonly GroupName[] =>
+  groupsWith(c, 'yielding').filter(name => (groupState(c, name).yielding!.untilMs ?? never) !== never)
 
 /** Only the host of the silent peer answers, so its tandemd may be drawing the same conclusion from the same silence. */
 export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'].includes(silence(c, peer))
@@ -114,7 +113,7 @@ export const isRival = (c: Cluster, peer: Peer): boolean => ['alive', 'deserted'
 export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
   if (peer !== probedPeer(c) || !isRival(c, peer)) return false
   const { members, config } = c
-  const away = c.yields.get(group.name)
+  const away = groupState(c, group.name).yielding
   const awayAtMs = away === undefined || away.cause === 'carrier' ? never : away.sinceMs
   const backAtMs = Math.max(awayAtMs, members.bornAtMs, members.wokeAtMs) // rule: absent-node-goes-second
   if (backAtMs <= members.traces.get(peer.node)!.saidAtMs) return false
@@ -126,7 +125,8 @@ export function letsPeerGoFirst(c: Cluster, group: Group, peer: Peer): boolean {
 /** When a release begins or ends. */
 export function nextYieldMs(c: Cluster): number {
   let atMs = Number.POSITIVE_INFINITY
-  for (const [name, one] of c.yields) {
+  for (const name of groupsWith(c, 'yielding')) {
+    const one = groupState(c, name).yielding!
     const dueMs = one.untilMs ?? (one.cause === 'carrier' ? releaseAtMs(c, groupOf(c, name), one) : never)
     if (dueMs > c.decidedAtMs) atMs = Math.min(atMs, dueMs)
   }

@@ -3,8 +3,8 @@
  * folder. The same model and actions always give the same forecast.
  */
 import type { Model } from '../common/model.ts'
+import { awaitsReturn } from '../core/moveHistory.ts'
 import { nextAttempt } from '../core/retries.ts'
-import { awaitsReturn } from '../core/travels.ts'
 import { answersOf } from './answers.ts'
 import { assumptionsOf } from './assumptions.ts'
 import { choiceOf } from './choices.ts'

@@ -4,6 +4,7 @@
  */
 import { type Model, type PresentState, resourceIn } from '../common/model.ts'
 import type { Group, GroupName, Job, LinkName, NodeId } from '../common/types.ts'
+import { fitnessFlags } from '../common/types.ts'
 import type { AskOutcome } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
@@ -126,8 +127,7 @@ export class ForecastWorld extends VirtualTime implements World {
   }
 
   private stepped(host: Host, before: Cluster, after: Cluster): void {
-    const isSame =
-      before.groups === after.groups && before.standing === after.standing && before.verdicts === after.verdicts
+    const isSame = before.groups === after.groups && before.standing === after.standing
     if (!isSame || before.members.peers !== after.members.peers) this.watcher.changed()
     this.tellCopies(host, after)
     // A node that shuts down switches itself off when tandemd has ended.
@@ -137,14 +137,13 @@ export class ForecastWorld extends VirtualTime implements World {
   /** Tells a new manager what the checks of the real daemon would find. */
   private tellFacts(host: Host): void {
     this.wiring.tellCarrier(host)
-    for (const { name, unreadyOn, outdatedOn } of this.model.present?.groups ?? []) {
-      if (unreadyOn.includes(host.node)) host.feed({ type: 'unready', group: name as GroupName, is: true })
-      if (outdatedOn.includes(host.node)) host.feed({ type: 'outdated', group: name as GroupName, is: true })
-    }
+    for (const group of this.model.present?.groups ?? [])
+      for (const type of fitnessFlags)
+        if (group[`${type}On`]?.includes(host.node)) host.feed({ type, group: group.name as GroupName, is: true })
   }
 
   /** Tells the manager what its agent would find about the copies on DRBD. A pair with a witness acts on that. */
-  private tellCopies(host: Host, { groups, flags, findings }: Cluster): void {
+  private tellCopies(host: Host, { groups, flags }: Cluster): void {
     const { witness, present } = this.model
     if (witness === undefined || host.node === witness) return
     let isUnreplicated = false
@@ -158,7 +157,7 @@ export class ForecastWorld extends VirtualTime implements World {
       const writes = groups.get(group)!.run.up > at
       isUnreplicated ||= writes && linked.length === 0
       const is = linked.some(node => !outdatedOn.includes(node)) ? 'in-step' : writes ? 'alone' : undefined
-      if (is !== undefined && is !== findings.get(group)?.is && homes.length > 1)
+      if (is !== undefined && is !== groups.get(group)!.finding?.is && homes.length > 1)
         this.after(1, () => host.feed({ type: 'finding', group, is, atMs: host.localMs }))
     }
     if (isUnreplicated !== flags.has('unreplicated'))

@@ -18,17 +18,18 @@ import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
 import type { Cluster } from '../core/state.ts'
+import { groupState } from '../core/state.ts'
 import { isLongSilent, type Outlook, takerAmong } from '../core/takeover.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
 import { failureLimitsOf, recentFailures } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
 import { standstillOf } from './copies.ts'
+import { failbackOf } from './moveHistory.ts'
 import { runsHere } from './runsHere.ts'
 import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
 import { answersOf } from './silentAddresses.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
-import { failbackOf } from './travels.ts'
 
 export interface GroupSurroundings {
   readonly nowMs: number
@@ -231,7 +232,7 @@ function whyGroup(
   if (still !== undefined && (state === 'alone' || c.standing.maintained.has(group.name))) return still
   const standstill = standstillOf(c, group)
   if (standstill !== undefined) return standstill.text
-  const [unleased] = c.lapsed.has(group.name) && state !== 'stopping' ? obstacles(c, group) : []
+  const [unleased] = groupState(c, group.name).lapsed && state !== 'stopping' ? obstacles(c, group) : []
   if (unleased !== undefined) return `the lease of its addresses has ended: ${obstacleText(c, group, unleased)}`
   if (state === 'stuck')
     return on.includes(c.config.self) && run.failed !== undefined

@@ -6,6 +6,7 @@ import { lostAdvice, silentNodes } from '../core/lostNodes.ts'
 import { isHeard, isLeftOut, whyNoRecordFor } from '../core/records.ts'
 import { isOtherList } from '../core/silence.ts'
 import type { Cluster } from '../core/state.ts'
+import { groupState } from '../core/state.ts'
 import { partners } from '../core/votes.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 
@@ -40,7 +41,7 @@ function writesWait(c: Cluster, group: Group, hearsAll: boolean): StatusProblem 
   const runs = c.groups.get(group.name)!.run.live > 0 && !isLeftOut(c, group, self)
   const why = runs ? whyNoRecordFor(c, group, self) : undefined
   if (why === undefined) return undefined
-  if (c.findings.get(group.name)?.is === 'alone') {
+  if (groupState(c, group.name).finding?.is === 'alone') {
     const isPartnerSilent = partners(c).some(({ node }) => silentNodes(c).includes(node))
     const text = `${group.name} may confirm no write without its replication: ${why}`
     return { level: 'error', code: 'RECORD', text, ...(isPartnerSilent && lostAdvice(c)) }

@@ -28,7 +28,7 @@ test.each([
 ])('whether it counts %s', (_, lines, saved, counts) => {
   const stored = JSON.parse(JSON.stringify(storedOf(saved, { boot: 'a', monotonicMs: 5, wallMs: 5 })))
   const afterBoot = savedOf(stored, { boot: 'b', monotonicMs: 1, wallMs: 9 })
-  expect(boot({ ...pair, groups: lines }, afterBoot, 1).noData.has(web)).toBe(counts)
+  expect(boot({ ...pair, groups: lines }, afterBoot, 1).groups.get(web)!.noData).toBe(counts)
 })
 
 test.each([

@@ -55,7 +55,7 @@ export function serve(t: Transition, at: At): void {
 function askHandler(t: Transition, at: At): 'allowed' | 'pending' | 'refused' {
   const side = t.side(at)
   if (side.cluster === undefined) return 'pending'
-  const finding = side.cluster.findings.get(groupName)
+  const finding = side.cluster.groups.get(groupName)!.finding
   if (finding?.is !== 'alone' || finding.atMs < t.nowMs) tellAlone(t, at)
   const { is } = aloneAnswer(side.cluster, t.setting.group)
   if (is !== 'unrecorded') return is
@@ -71,8 +71,8 @@ export function care(t: Transition, at: At): void {
   if (cluster === undefined || look !== undefined) return
   const { isLinked } = t.world
   const isApart = !isLinked && isPrimary(t.world, at)
-  const finding = cluster.findings.get(groupName)?.is
-  if (cluster.unchecked.has(groupName)) t.feed(at, { type: 'unready', group: groupName, is: false })
+  const finding = cluster.groups.get(groupName)!.finding?.is
+  if (cluster.groups.get(groupName)!.lacksReadinessCheck) t.feed(at, { type: 'unready', group: groupName, is: false })
   if (isApart !== cluster.flags.has('unreplicated'))
     t.feed(at, { type: 'flags', flags: isApart ? ['unreplicated'] : [] })
   if (isApart && finding !== 'alone') tellAlone(t, at)

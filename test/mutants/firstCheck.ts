@@ -1,7 +1,7 @@
 import type { Mutant } from './list.ts'
 
 export const firstCheckMutants: readonly Mutant[] = [
-  { name: 'a new manager counts as checked', rule: 'new-manager-is-unchecked', becomes: 'new Set()' },
+  { name: 'a new manager counts as checked', rule: 'new-manager-is-unchecked', becomes: 'lacksReadinessCheck: false,' },
   { name: 'a group goes home to an unchecked node', rule: 'no-optional-move-to-unchecked-node', becomes: '' },
   { name: 'a group leaves a sick node for an unchecked one', rule: 'refuge-must-be-checked', becomes: '' },
   {

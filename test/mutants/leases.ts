@@ -121,7 +121,7 @@ export const leaseMutants: readonly Mutant[] = [
   {
     name: 'the terms outlast a duplicate address',
     rule: 'isolation-ends-the-terms',
-    part: ' || c.duplicateAddresses.size > 0',
+    part: ' || hasDuplicate',
     becomes: '',
   },
   {

@@ -660,7 +660,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'the newest-data claim is forgotten before the group starts',
     rule: 'newest-data-claim-is-saved-per-group',
-    part: 'c.newest.has(group.name) || ',
+    part: 'groupState(c, group.name).newest || ',
     becomes: '',
   },
   {
@@ -678,8 +678,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a newest-data claim for one group covers all',
     rule: 'newest-data-claim-is-saved-per-group',
-    part: 'c.newest.has(group.name)',
-    becomes: 'c.newest.size > 0',
+    part: 'groupState(c, group.name).newest',
+    becomes: "groupsWith(c, 'newest').length > 0",
   },
   {
     name: 'a node that runs one group claims the newest data of all',
@@ -689,19 +689,19 @@ export const mutants: readonly Mutant[] = [
   {
     name: "of two newest-data claims the peer's wins",
     rule: 'no-wait-between-two-newest-data-claims',
-    part: 'c.newest.has(group.name) || ',
+    part: 'groupState(c, group.name).newest || ',
     becomes: '',
   },
   {
     name: 'of two newest-data claims the own one wins',
     rule: 'two-newest-data-claims-cancel-out',
-    becomes: 'c.ranLast && c.newest.has(group.name)',
+    becomes: 'c.ranLast && groupState(c, group.name).newest',
   },
   {
     name: 'a surviving node does not repeat its newest-data claim',
     rule: 'survivor-keeps-newest-data-claim',
-    part: 'saved.newestData.includes(name)',
-    becomes: '(saved.newestData.includes(name) && c.ranLast)',
+    part: 'saved.newestData.includes(group.name)',
+    becomes: '(saved.newestData.includes(group.name) && c.ranLast)',
   },
   {
     name: 'a surviving node insists on its newest-data claim',
@@ -712,7 +712,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'newest-data claims cover groups without data',
     rule: 'newest-data-only-for-data-groups',
-    becomes: 'nodes.length === 2 ? groups : []',
+    part: " && safetyClass(group) === 'at-most-one'",
+    becomes: '',
   },
   {
     name: 'a take-over by order gives no newest-data claim',
@@ -798,7 +799,12 @@ export const mutants: readonly Mutant[] = [
     part: " || safetyClass(group) === 'at-most-one'",
     becomes: '',
   },
-  { name: 'a duplicate address counts for ever', rule: 'forget-duplicate-that-is-gone', becomes: '' },
+  {
+    name: 'a duplicate address counts for ever',
+    rule: 'forget-duplicate-that-is-gone',
+    part: 'hasDuplicate: held',
+    becomes: 'hasDuplicate: true',
+  },
   { name: 'take over without a ping node', rule: 'takeover-needs-ping-node', becomes: '' },
   {
     name: 'split_policy wait takes over',

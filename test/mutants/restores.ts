@@ -179,7 +179,7 @@ export const restoreMutants: readonly Mutant[] = [
   {
     name: 'a copy that is being made counts as ready',
     rule: 'new-copy-is-not-ready',
-    becomes: 'unready: c.unready.has(name),',
+    becomes: 'unready: state.unready,',
   },
   {
     name: 'an invalid copy goes on serving',

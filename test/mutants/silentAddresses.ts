@@ -18,7 +18,7 @@ export const silentAddressMutants: readonly Mutant[] = [
   { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-unable-node', becomes: '' },
   { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-unable-home', becomes: '' },
   { name: 'the ban after a silent address never ends', rule: 'ban-ends', part: 'nowMs >= untilMs', becomes: 'false' },
-  { name: 'a reload ends a ban', rule: 'ban-survives-reload', becomes: 'inabilities: new Map(),' },
+  { name: 'a reload ends a ban', rule: 'ban-survives-reload', becomes: 'inability: undefined,' },
   {
     name: 'a new manager of the home ends its ban',
     rule: 'ban-outlasts-first-assignment',

@@ -296,7 +296,7 @@ export class Law extends DataHistory {
     against(this.recordOf(host).blocked.has(group), 'which is blocked')
     if (!hasData(host.groupOf(group))) return
     against(this.recordOf(host).killed.has(group), 'whose last start was killed')
-    const hadItLast = cluster.groups.get(group)!.assignment.owner === host.node || cluster.newest.has(group)
+    const hadItLast = cluster.groups.get(group)!.assignment.owner === host.node || cluster.groups.get(group)!.newest
     against(!hadItLast, 'whose storage another node had last')
   }
 

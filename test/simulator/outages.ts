@@ -145,7 +145,7 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'fault',
     reason: 'A check says that the group could not start here, or that its data here are outdated.',
-    when: ({ c, group }) => c.unready.has(group.name) || c.outdated.has(group.name),
+    when: ({ c, group }) => c.groups.get(group.name)!.unready || c.groups.get(group.name)!.outdated,
   },
   {
     endedBy: 'fault',
@@ -224,7 +224,10 @@ const allowed: readonly Outage[] = [
       (x, other) =>
         other.powered &&
         !hears(x.host, other) &&
-        (!hears(other, x.host) || other.manager?.cluster.standby || x.c.newest.has(x.group.name) || waits(x, other)),
+        (!hears(other, x.host) ||
+          other.manager?.cluster.standby ||
+          x.c.groups.get(x.group.name)!.newest ||
+          waits(x, other)),
     ),
   },
 ]

@@ -6,10 +6,10 @@
 
 import type { Group, NodeId } from '../../src/common/types.ts'
 import { hasChecks } from '../../src/core/health.ts'
+import { awaitsReturn, longStayMs } from '../../src/core/moveHistory.ts'
 import { longestPauseMs } from '../../src/core/retries.ts'
 import { obstacles } from '../../src/core/starting.ts'
 import type { Cluster } from '../../src/core/state.ts'
-import { awaitsReturn, longStayMs } from '../../src/core/travels.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
@@ -32,13 +32,13 @@ export function endAllFaults(world: SimulatedWorld): void {
     repairPidFiles(host)
     host.agents.behaviour = 'well'
     host.agents.failing.clear()
-    for (const name of clusterOf(host)?.outdated ?? [])
+    for (const name of flagged(host, 'outdated'))
       if (hasChecks(world.groupOf(name))) act(world, `outdated ${host.node} ${name} no`)
     if (host.agents.sick.size > 0) act(world, `healthy ${host.node}`)
     setCondition(host, 'ok')
     host.configDiffers = false
     // The agents of simulated data report that themselves.
-    for (const name of world.data.length > 0 ? [] : (clusterOf(host)?.unready ?? []))
+    for (const name of world.data.length > 0 ? [] : flagged(host, 'unready'))
       act(world, `unready ${host.node} ${name} no`)
     host.resume('beat')
     host.resume('manager')
@@ -299,3 +299,6 @@ export function views(world: SimulatedWorld, group: Group): string {
     })
     .join('; ')
 }
+
+const flagged = (host: SimulatedHost, flag: 'outdated' | 'unready') =>
+  [...(clusterOf(host)?.groups ?? [])].flatMap(([name, state]) => (state[flag] ? name : []))

@@ -301,7 +301,7 @@ export function askAddresses(options: AskAddressOptions): AddressClient {
     keys.set(name, known)
     const answered = known.length > 0 && known.every(key => memoryOf(key).link === 'yes')
     const silentIn = asked.some(one => one.isSilent) ? c.groups.get(name)!.assignment.epoch : undefined
-    if (!isSame(c.answers.get(name), { answered, silentIn }))
+    if (!isSame(c.groups.get(name)?.answers, { answered, silentIn }))
       options.post({ type: 'answers', group: name, answered, silentIn })
     const findings = asked.map(one => findingOf(c, one))
     const isComplete = asked.length === services.get(name)!.filter(({ device }) => device !== 'lo').length
@@ -311,7 +311,7 @@ export function askAddresses(options: AskAddressOptions): AddressClient {
       acknowledged: services.get(name)!.every(one => acknowledged.has(scoped(one))),
     }
     for (const flag of ['confirmed', 'neverAnswered', 'acknowledged'] as const)
-      if (flags[flag] !== (c.found.get(name)?.[flag] ?? false))
+      if (flags[flag] !== (c.groups.get(name)?.found[flag] ?? false))
         options.post({ type: 'found', group: name, flag, is: flags[flag] })
   }
 

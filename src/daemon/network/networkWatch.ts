@@ -235,7 +235,7 @@ export function openNetworkWatch(options: NetworkWatchOptions): NetworkWatch {
     for (const group of groups) {
       const filters = defaults.length === 0 ? [] : devicesOf(group).map(device => filterOn(device, defaults))
       for (const flag of ['looseFilter', 'strictFilter'] as const)
-        if (filters.includes(flag) !== (options.state().found.get(group.name)?.[flag] ?? false))
+        if (filters.includes(flag) !== (options.state().groups.get(group.name)?.found[flag] ?? false))
           post({ type: 'found', group: group.name, flag, is: filters.includes(flag) })
     }
     if (rehearsals !== undefined && members?.peers.get(peer!)?.health === 'up')

@@ -80,7 +80,7 @@ export const copiesInCluster = (
   keeperOf: group => keeperOf(state(), groupOf(state(), group)),
   records: state().records && recordAccess(state, post, nowMs),
   report(group, type, is) {
-    if (state()[type].has(group) !== is) post({ type, group, is })
+    if ((state().groups.get(group)?.[type] ?? false) !== is) post({ type, group, is })
   },
 })
 
@@ -95,9 +95,9 @@ export const recordAccess = (
   },
   foundInStep: (group, atMs) => post({ type: 'finding', group, is: 'in-step', atMs }),
   withdraw(group) {
-    if (state().findings.has(group)) post({ type: 'no-finding', group })
+    if (state().groups.get(group)?.finding) post({ type: 'no-finding', group })
   },
-  finding: group => state().findings.get(group)?.is,
+  finding: group => state().groups.get(group)?.finding?.is,
 })
 
 export const ownCopies =
@@ -112,7 +112,7 @@ export const ownCopies =
       isInvalid,
       isPartnersInvalid: () => isPartnersInvalid(state(), id),
       mayConnect: () => mayConnect(state(), id),
-      isChosen: () => state().chosen.has(group.name),
+      isChosen: () => state().groups.get(group.name)?.chosen === true,
       found(is) {
         const isRenewed = isInvalid() && (is === 'empty' || is === 'copied')
         if (isRenewed || state().partial.has(id) !== (is === 'empty' || is === 'partial'))

@@ -10,6 +10,7 @@ import { listed } from '../../common/words.ts'
 import type { Event } from '../../core/events.ts'
 import { awaitsFirstCheck } from '../../core/firstCheck.ts'
 import type { Cluster } from '../../core/state.ts'
+import { groupState, groupsWith } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, pause } from '../../system/clock.ts'
@@ -89,8 +90,8 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
 
   /** Agents compare their copy with that of the owner. So the first check counts only once the owner is heard, or dead. */
   function needsFirst({ name }: Group): boolean {
-    const { unchecked, members, groups } = state()
-    return unchecked.has(name) && members.peers.get(groups.get(name)!.assignment.owner)?.health !== 'unseen'
+    const { lacksReadinessCheck, assignment } = groupState(state(), name)
+    return lacksReadinessCheck && state().members.peers.get(assignment.owner)?.health !== 'unseen'
   }
 
   /**
@@ -130,7 +131,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     if (failedAtMs !== undefined) checkedFailure.set(group.name, failedAtMs)
     // After a failed start the core needs a good result too: it may show that the cause is gone.
     const is = hasError(problems)
-    if (state().unready.has(group.name) !== is || failedAtMs !== undefined || isFirst)
+    if (state().groups.get(group.name)?.unready !== is || failedAtMs !== undefined || isFirst)
       options.post({ type: 'unready', group: group.name, is })
   }
 
@@ -138,7 +139,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     found.delete(group)
     // The core would take this for a repair.
     const isTried = state().groups.get(group)!.run.retry.startOf !== undefined
-    if (state().unready.has(group) && !isTried) options.post({ type: 'unready', group, is: false })
+    if (state().groups.get(group)?.unready && !isTried) options.post({ type: 'unready', group, is: false })
   }
 
   function watch(): number {
@@ -157,7 +158,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       else if (isFirst) void look(group, undefined, isEarly)
       else if (ageMs >= (hasError(problems) ? errorAgainMs : warningAgainMs)) void look(group, problems)
     }
-    return isEarly && state().unchecked.size > 0 ? firstWatchMs : watchMs
+    return isEarly && groupsWith(state(), 'lacksReadinessCheck').length > 0 ? firstWatchMs : watchMs
   }
 
   function awaitsPeer(group: Group): boolean {
@@ -199,7 +200,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
   }
 
   repeat(clock, ended, firstMs, round)
-  repeat(clock, ended, state().unchecked.size > 0 ? firstWatchMs : watchMs, watch)
+  repeat(clock, ended, groupsWith(state(), 'lacksReadinessCheck').length > 0 ? firstWatchMs : watchMs, watch)
   mine.forEach(followChanges)
   return {
     problems: (isTold = () => false) =>

@@ -6,6 +6,7 @@ import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { isolationAdvice, isolationText } from '../../core/lostNodes.ts'
 import { mustAsk, silenceFor, silenceText } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
+import { groupsWith } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
 import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 
@@ -74,7 +75,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
         fix: `check whether ${name} is switched on and can be reached`,
       }
     })
-  const duplicates = [...c.duplicateAddresses].map(name => problem('DUPLICATE', duplicateText(name)))
+  const duplicates = groupsWith(c, 'hasDuplicate').map(name => problem('DUPLICATE', duplicateText(name)))
   return [...isolated, ...versions, ...silences, ...duplicates, ...pings, ...differences(c)]
 }
 

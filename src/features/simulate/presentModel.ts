@@ -2,6 +2,7 @@
 
 import type { Model, PresentGroup, PresentState } from '../../common/model.ts'
 import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
+import { fitnessFlags } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Measurements, toModel } from '../../config/toModel.ts'
 import { claimOf } from '../../core/claims.ts'
@@ -87,6 +88,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
     ...(maintenance && { maintenanceMs: maintenance.remainingS * 1000 }),
     failedOn: status.failedOn,
     blockedOn: where(({ state }) => state === 'blocked'),
+    ...Object.fromEntries(fitnessFlags.map(flag => [`${flag}On`, where(claim => claim[flag])])),
     unreadyOn: where(({ unready }) => unready),
     outdatedOn: group.homes.filter(node => status.outdatedOn.includes(node) || isBehind(c, group, node)),
     noCarrierOn: where(({ noCarrier }) => noCarrier),

@@ -3,6 +3,7 @@ import { type Group, isHealthCheck } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { failingOn, hasChecks } from '../../core/health.ts'
 import { learn } from '../../core/learn.ts'
+import { groupsWith } from '../../core/state.ts'
 import type { Host, Manager } from './types.ts'
 
 /** How long a new manager waits for its first verdict. */
@@ -47,12 +48,12 @@ export function beginChecks(host: Host): void {
 /** The first readiness check of a new manager, which finds nothing. If it takes no time, the first report has its result. */
 export function checkReadiness(host: Host, manager: Manager): void {
   const { firstCheckMs } = host.agents
-  for (const group of manager.cluster.unchecked) {
+  for (const group of groupsWith(manager.cluster, 'lacksReadinessCheck')) {
     const result = { type: 'unready', group, is: false } as const
     if (firstCheckMs === 0) manager.cluster = learn(manager.cluster, result, host.localMs)[0]
     else
       host.world.after(firstCheckMs, () => {
-        if (host.manager === manager && manager.cluster.unchecked.has(group)) host.feed(result)
+        if (host.manager === manager && manager.cluster.groups.get(group)!.lacksReadinessCheck) host.feed(result)
       })
   }
 }

@@ -123,7 +123,7 @@ function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect
 function reportLapsed(host: Host, group: Group): void {
   const { manager, machine, world } = host
   const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))
-  if (manager === undefined || manager.cluster.lapsed.has(group.name) === is) return
+  if (manager === undefined || (manager.cluster.groups.get(group.name)?.lapsed ?? false) === is) return
   world.after(
     1,
     () => host.manager === manager && feed(host, { type: 'lapsed', group: group.name, is, isExpired: true }),

@@ -41,7 +41,7 @@ async function asking() {
   client.look(core.cluster())
   await clock.advance(10_000)
   perl.written.length = 0
-  return { core, clock, world, perl, client, told: () => core.cluster().answers.get(db) }
+  return { core, clock, world, perl, client, told: () => core.cluster().groups.get(db)!.answers }
 }
 
 test('the probes of a round are one write', async () => {

@@ -132,7 +132,7 @@ test('an order that moves a group here checks it first, but does not wait long f
   now.hindrances = [cannot('eth0 is down')]
   await looks.checkNow(groups)
   expect(looked).toEqual(['db/0'])
-  expect(core.cluster().unready.has(db)).toBe(true)
+  expect(core.cluster().groups.get(db)!.unready).toBe(true)
   const hanging = startReadinessChecks({
     groups,
     clock,
@@ -163,7 +163,7 @@ test.each([
   expect(looks.problems()).toHaveLength(1)
   now.hindrances = []
   await clock.advance(withinMs)
-  expect([looks.problems(), core.cluster().unready.size]).toEqual([[], 0])
+  expect([looks.problems(), core.cluster().groups.get(db)!.unready]).toEqual([[], false])
   looked.length = 0
   await clock.advance(4 * minute)
   expect(looked).toEqual([])

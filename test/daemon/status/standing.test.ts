@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { standingAtStart } from '../../../src/core/assess.ts'
 import { hostUnchecked } from '../../../src/core/silence.ts'
-import { type Cluster, type Inquiry, initialAssignment, neverAsked } from '../../../src/core/state.ts'
+import { type Cluster, type Inquiry, initialAssignment, neverAsked, withGroup } from '../../../src/core/state.ts'
 import { pingStatus, standingProblems } from '../../../src/daemon/status/standing.ts'
 import { groupStatus } from '../../../src/views/groupStatus.ts'
 import { beta, db, groups, newCore, web } from '../cores.ts'
@@ -113,7 +113,7 @@ test('a peer that cannot be checked is not called alive', () => {
 })
 
 test('a duplicate address is shown with what to do', () => {
-  expect(texts(with_({ duplicateAddresses: new Set([groups[0]!.name]) }))).toEqual([
+  expect(texts(withGroup(with_({}), groups[0]!.name, { hasDuplicate: true }))).toEqual([
     `DUPLICATE: another host also uses an address of ${groups[0]!.name}, which runs here: stop ${groups[0]!.name} on one of the two hosts, then repair the heartbeat links between them`,
   ])
 })

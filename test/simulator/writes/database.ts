@@ -113,7 +113,7 @@ export class SemiSyncDatabase extends Replication {
     const [record, server] = [this.recordOn(copy), this.serverOf(copy)]
     // The agent on each node reads both servers, and the status then says that the replica is no copy yet.
     clusterOn(host).report(this.group.name, 'noHeir', copy.isPartial || this.other(copy).isPartial)
-    const unready = host.manager?.cluster.unready.has(this.group.name)
+    const unready = host.manager?.cluster.groups.get(this.group.name)?.unready
     if (unready !== copy.isPartial) host.feed({ type: 'unready', group: this.group.name, is: copy.isPartial })
     if (record === undefined || copy.start !== undefined) return
     const standing = record.standing()

@@ -54,7 +54,8 @@ export class KeptFolder extends Replication {
       ? this.stamps.has(other)
       : !cluster.isAlive(other.host.node) || cluster.mayHaveRunElsewhere(name)
     const is = this.stamps.get(copy) === undefined && lacks
-    if (copy.host.manager!.cluster.unready.has(name) !== is) copy.host.feed({ type: 'unready', group: name, is })
+    if (copy.host.manager!.cluster.groups.get(name)!.unready !== is)
+      copy.host.feed({ type: 'unready', group: name, is })
     if (!copy.isPrimary || nowMs < this.nextCopyMs || !this.reaches(copy)) return
     this.nextCopyMs = nowMs + between(this.random, 500, 5_000)
     const target = this.other(copy)

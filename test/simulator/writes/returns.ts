@@ -152,7 +152,7 @@ export function checkReturns(world: SimulatedWorld): void {
   function isProtectedAgain(): boolean {
     for (const host of uncleared) {
       const c = host.manager?.cluster
-      const needsClear = c?.groups.get(data.group.name)?.run.failed || c?.inabilities.has(data.group.name)
+      const needsClear = c?.groups.get(data.group.name)?.run.failed || c?.groups.get(data.group.name)?.inability
       if (needsClear && uncleared.delete(host)) host.feed({ type: 'order', id: 1, order: { verb: 'clear' } })
     }
     endSplitBrain(data)

@@ -6,10 +6,11 @@ import type { Group } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
 import { uncheckedText } from '../core/firstCheck.ts'
 import { hasChecks } from '../core/health.ts'
+import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/moveHistory.ts'
 import { isHomeward } from '../core/moves.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
-import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/travels.ts'
+import { groupState } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
 const timesText = (count: number): string => (count === 1 ? 'once' : `${count} times in a row`)
@@ -23,7 +24,7 @@ export function failbackOf(c: Cluster, group: Group, nowMs: number): GroupStatus
   const order = `to move it now, type: tandem move ${shellWord(name)} --to ${home}`
   if (owner !== c.config.self)
     return { why: `waits to go back to ${home}; to see why and how long, type on ${owner}: tandem status` }
-  const { shortStays = 0 } = c.travels.get(name) ?? {}
+  const { shortStays = 0 } = groupState(c, name).moveHistory ?? {}
   const inS = Math.ceil((returnAtMs(c, group) - nowMs) / 1000)
   if (!Number.isFinite(inS)) return undefined
   const { rising, wavering, unchecked } = claimOf(c, group, home)!

@@ -5,7 +5,8 @@
 import type { Assignment, Group } from '../common/types.ts'
 import { isWorse } from './connectivity.ts'
 import { isKnownWell } from './health.ts'
-import type { Cluster, Travels } from './state.ts'
+import type { Cluster, MoveHistory } from './state.ts'
+import { groupState, groupsWith, withGroup } from './state.ts'
 
 /** A stay at home of this length ends the longer waits. Older moves are forgotten too. */
 export const longStayMs = 600_000
@@ -17,14 +18,14 @@ const penaltyMs = (shortStays: number): number =>
   shortStays === 0 ? 0 : Math.min(firstPenaltyMs * 2 ** (shortStays - 1), longStayMs) // rule: short-stay-delays-return
 
 /** For how long the home must be well before the group returns. */
-export function homeWaitMs({ config, travels }: Cluster, { name }: Group): number {
-  const leastMs = Math.max(config.timing.deadtimeMs, config.failbackDelayMs ?? 0) // rule: failback-delay-counts
-  return leastMs + penaltyMs(travels.get(name)?.shortStays ?? 0)
+export function homeWaitMs(c: Cluster, { name }: Group): number {
+  const leastMs = Math.max(c.config.timing.deadtimeMs, c.config.failbackDelayMs ?? 0) // rule: failback-delay-counts
+  return leastMs + penaltyMs(groupState(c, name).moveHistory?.shortStays ?? 0)
 }
 
 /** When the group may return to its home, which is another node; infinity: the home is not well. */
 export function returnAtMs(c: Cluster, group: Group): number {
-  const wellSinceMs = c.travels.get(group.name)?.wellSinceMs ?? Number.POSITIVE_INFINITY
+  const wellSinceMs = groupState(c, group.name).moveHistory?.wellSinceMs ?? Number.POSITIVE_INFINITY
   const upSinceMs = c.members.peers.get(group.homes[0]!)?.upSinceMs ?? Number.POSITIVE_INFINITY
   return Math.max(wellSinceMs, upSinceMs) + homeWaitMs(c, group) // rule: home-must-stay-well
 }
@@ -38,18 +39,17 @@ export const awaitsReturn = (c: Cluster): boolean =>
   })
 
 /** When the group has lately moved by itself. */
-export const recentMoves = ({ travels }: Cluster, { name }: Group, nowMs: number): readonly number[] =>
-  travels.get(name)?.movedAtMs.filter(atMs => nowMs - atMs < longStayMs) ?? []
+export const recentMoves = (c: Cluster, { name }: Group, nowMs: number): readonly number[] =>
+  groupState(c, name).moveHistory?.movedAtMs.filter(atMs => nowMs - atMs < longStayMs) ?? []
 
 /** A new manager first learns where the groups are. That is no move. */
 const isLearning = (c: Cluster): boolean => [...c.members.peers.values()].some(({ health }) => health === 'unseen')
 
-/** False if `updateTravels` changes nothing for any group. */
-export const mayNoteTravels = (c: Cluster): boolean => c.travels.size > 0 || !isLearning(c)
+/** False if `updateMoveHistory` changes nothing for any group. */
+export const mayNoteMoveHistory = (c: Cluster): boolean => !isLearning(c) || groupsWith(c, 'moveHistory').length > 0
 
-export function updateTravels(c: Cluster, group: Group, nowMs: number): Cluster {
-  const { assignment } = c.groups.get(group.name)!
-  const before = c.travels.get(group.name)
+export function updateMoveHistory(c: Cluster, group: Group, nowMs: number): Cluster {
+  const { assignment, moveHistory: before } = groupState(c, group.name)
   if (before === undefined && isLearning(c)) return c
   let next = before ?? {
     owner: assignment.owner,
@@ -61,7 +61,7 @@ export function updateTravels(c: Cluster, group: Group, nowMs: number): Cluster 
   if (next.owner !== assignment.owner) next = moved(next, group, assignment, nowMs)
   const wellSinceMs = isHomeWell(c, group) ? (next.wellSinceMs ?? nowMs) : undefined
   if (wellSinceMs !== next.wellSinceMs) next = { ...next, wellSinceMs }
-  return next === before ? c : { ...c, travels: new Map(c.travels).set(group.name, next) }
+  return next === before ? c : withGroup(c, group.name, { moveHistory: next })
 }
 
 function isHomeWell(c: Cluster, group: Group): boolean {
@@ -70,7 +70,12 @@ function isHomeWell(c: Cluster, group: Group): boolean {
   return isKnownWell(c, group, home.node) && !isWorse(c, group, home.node)
 }
 
-function moved(was: Travels, { homes: [home] }: Group, { owner, by, because }: Assignment, nowMs: number): Travels {
+function moved(
+  was: MoveHistory,
+  { homes: [home] }: Group,
+  { owner, by, because }: Assignment,
+  nowMs: number,
+): MoveHistory {
   const isOrdered = by === 'operator' || because === 'standby' || because === 'failback-order' // rule: order-makes-no-short-stay
   const stayMs = nowMs - (was.returnedAtMs ?? Number.NEGATIVE_INFINITY)
   const isLong = was.owner === home && stayMs >= longStayMs // rule: long-stay-is-forgiven
