@@ -5,7 +5,7 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
-import { isHealthy, isLessSick, isUnchecked, isUnhealthy, sickText } from './health.ts'
+import { isHealthy, isLessSick, isUnhealthy, lacksVerdict, sickText } from './health.ts'
 import { whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
@@ -162,7 +162,7 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   if (because === 'adopted') return `could take it, but it runs on ${owner}`
   if ((isUnhealthy(c, group, node) && !isUnhealthy(c, group, owner)) || isLessSick(c, group, owner, node))
     return sickText(c, group, node)
-  if (isUnchecked(c, group, node) && isHealthy(c, group, owner)) return 'reports no result of its health checks'
+  if (lacksVerdict(c, group, node) && isHealthy(c, group, owner)) return 'reports no result of its health checks'
   if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText
   if (because === 'ping-lost' && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
     return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`

@@ -2,7 +2,7 @@
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimOf } from './claims.ts'
-import { candidates } from './hosting.ts'
+import { candidates, isFit } from './hosting.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { silenceOf } from './silence.ts'
 import type { Cluster } from './state.ts'
@@ -38,8 +38,8 @@ export function nodeToFence(
   if (silenceOf(c, members.peers.get(node)!, nowMs) !== 'not-fenced') return undefined // e.g. fail-over is suspended
   const successorOf = (group: Group): NodeId | undefined => {
     const [best] = candidates(c, group, node)
-    const claim = best && claimOf(c, group, best)
-    return claim?.unready || claim?.noCarrier || (best === config.self && lacking(group.name)) ? undefined : best
+    const isGood = best && isFit(c, group, best, 'failed-stop') && !(best === config.self && lacking(group.name))
+    return isGood ? best : undefined
   }
   const isWanted = ({ name }: Group): boolean => !isStoppedByOperator(c, name)
   const held = config.groups.filter(group => isWanted(group) && claimOf(c, group, node)?.state !== 'stopped')

@@ -15,9 +15,8 @@ import {
   unknown,
   withoutFailedFlag,
 } from '../resources/run.ts'
-import { claimOf } from './claims.ts'
 import type { GroupFailures, Saved } from './events.ts'
-import { successors } from './hosting.ts'
+import { isFit, successors } from './hosting.ts'
 import { leaderOf } from './sharedDevices.ts'
 import { type Cluster, withGroup } from './state.ts'
 
@@ -33,10 +32,8 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
   if (givenUp === undefined || failedOn.length > failureLimitsOf(group.resources[givenUp]!).failoverLimit)
     return undefined
   const [best] = successors(c, group)
-  const claim = best && claimOf(c, group, best)
-  if (live > 0 && claim?.unchecked) return undefined // rule: part-stops-only-for-checked-node
   // Stop the resources that still run here only if the other node is ready to start the group.
-  return live > 0 && (claim?.unready || claim?.outdated) ? undefined : best // rule: part-stops-only-for-ready-node
+  return live > 0 && best && !isFit(c, group, best, 'resource-failed') ? undefined : best
 }
 
 /** Forgets failures here that have expired or were repaired, while another node runs the group. Otherwise see `retries.ts`. */

@@ -13,6 +13,7 @@ import { describesOtherwise } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Effect, Event } from './events.ts'
 import { type Cluster, groupOf, groupState, note, type Verdict, withGroup } from './state.ts'
+import { isLongSilent } from './takeover.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(
@@ -71,12 +72,12 @@ export function failingOn(c: Cluster, group: Group, node: NodeId): readonly stri
 export function isNoSicker(c: Cluster, group: Group, node: NodeId, other: NodeId): boolean {
   if (isKnownWell(c, group, node)) return true
   const [there, here] = [failingOn(c, group, node), failingOn(c, group, other)]
-  return there !== undefined && here !== undefined && there.every(name => here.includes(name)) // rule: refuge-has-no-other-sickness
+  return there !== undefined && here !== undefined && there.every(name => here.includes(name)) // rule: successor-has-no-other-sickness
 }
 
 /** Is `other` sick, and `node` healthy, or sick with only a part of the checks that fail on `other`? */
 export const isLessSick = (c: Cluster, group: Group, node: NodeId, other: NodeId): boolean =>
-  isUnhealthy(c, group, other) && isNoSicker(c, group, node, other) && !isNoSicker(c, group, other, node) // rule: refuge-is-less-sick
+  isUnhealthy(c, group, other) && isNoSicker(c, group, node, other) && !isNoSicker(c, group, other, node) // rule: successor-is-less-sick
 
 /** Two nodes see the repair of what both need at most this far apart, besides the interval of the check. */
 const momentMs = 1_000
@@ -100,6 +101,16 @@ export function learnRecovery(
 export const hasJustRecovered = (c: Cluster, { name }: Group, node: NodeId): boolean =>
   (groupState(c, name).recoveries?.get(node) ?? Number.NEGATIVE_INFINITY) > c.decidedAtMs
 
+/** The last report of a dead node, or of a tandemd that hangs, says nothing about its checks now. */
+export function isCurrent(c: Cluster, node: NodeId): boolean {
+  const { config, members } = c
+  const peer = members.peers.get(node)
+  return (
+    node === config.self ||
+    (peer !== undefined && peer.health !== 'dead' && !peer.unresponsive && !peer.left && !isLongSilent(c, node))
+  )
+}
+
 export const hasChecks = ({ resources }: Group): boolean => resources.some(isHealthCheck)
 
 export const isHealthy = (c: Cluster, group: Group, node: NodeId): boolean => claimOf(c, group, node)?.healthy === true
@@ -108,7 +119,7 @@ export const isUnhealthy = (c: Cluster, group: Group, node: NodeId): boolean =>
   claimOf(c, group, node)?.unhealthy === true
 
 /** True if the group has checks, and that node reports no verdict: it has just started, or is of a release without checks. */
-export const isUnchecked = (c: Cluster, group: Group, node: NodeId): boolean =>
+export const lacksVerdict = (c: Cluster, group: Group, node: NodeId): boolean =>
   hasChecks(group) && !isHealthy(c, group, node) && !isUnhealthy(c, group, node)
 
 /** Would a move to that node keep the group on a node with passing checks? Always true for a group without checks. */

@@ -1,127 +1,105 @@
-/**
- * Which nodes can run a group, the best first, and why the others cannot.
- *
- * Each reason against a node is one entry in `reasons`: when it applies, its text, and what the operator should type. The first
- * entry that applies counts. Automatic moves, orders, `tandem status` and `tandem explain` all use this list. `starting.ts` decides
- * whether the group may start now.
- */
+/** Which nodes can run a group, the best first, and why the others cannot. All answers come from the table in `fitness.ts`. */
 
 import { shellWord } from '../common/shellWord.ts'
-import {
-  type Claim,
-  type Group,
-  type GroupName,
-  type Health,
-  type NodeFlag,
-  type NodeFlags,
-  type NodeId,
-  noNodeFlags,
-} from '../common/types.ts'
+import type { Group, NodeFlags, NodeId } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'
-import { isInvalid } from './copies.ts'
-import { isUnchecked } from './health.ts'
+import { type Candidate, isHard, type Purpose, purposes, type Unfitness, unfit } from './fitness.ts'
 import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
-import { isBehind } from './records.ts'
-import type { Cluster } from './state.ts'
-import { groupState } from './state.ts'
+import { type Cluster, groupState } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
-/** What this node knows about one node of the cluster, and about the state of one group there. */
-interface Host {
-  readonly health: Health
-  readonly left: boolean
-  readonly unresponsive: boolean
-  /** Missing: the node has not reported yet. */
-  readonly flags: NodeFlags | undefined
-  readonly claim: Claim | undefined
-  /** No other node is left to serve, so this one does even if it cannot save that. */
-  readonly isLast: boolean
-  /** By the record of the group, its copy may lack confirmed writes. */
-  readonly isBehind: boolean
-  readonly isInvalid: boolean
+const table = Object.values(unfit)
+const forbidding = new Map(purposes.map(purpose => [purpose, table.filter(row => row.forbids.includes(purpose))]))
+const ranked = table.filter(row => row.rank !== undefined)
+
+/**
+ * All reasons against that node for that purpose, in the order of the table.
+ * @param from the node that the group would leave, if that is not its owner.
+ */
+export function reasonsAgainst(
+  c: Cluster,
+  group: Group,
+  node: NodeId,
+  purpose: Purpose,
+  from?: NodeId,
+): readonly Unfitness[] {
+  const x = candidateOf(c, group, node, purpose === 'order', from)
+  return forbidding.get(purpose)!.filter(row => row.when(x))
 }
 
-interface Reason {
-  readonly when: (host: Host) => boolean | undefined
-  /** The reason in words that follow the name of the node, such as `is in standby`. */
-  readonly says: string
-  /** What to do about it. */
-  readonly fix?: (node: NodeId, group: GroupName) => string
-  /** This reason prevents only automatic moves: an operator can still move the group to the node. */
-  readonly yieldsToOrder?: true
-  /** The group failed on that node. If that is this node, the message also says what failed. */
-  readonly hasCause?: true
-}
-
-const reasons: readonly Reason[] = [
-  { when: host => host.left, says: 'has been shut down' },
-  { when: host => host.health === 'unseen', says: 'has not been seen yet' },
-  { when: host => host.health === 'dead', says: 'is dead' },
-  { when: host => host.flags === undefined, says: 'has not been heard yet' },
-  { when: host => host.flags?.standby, says: 'is in standby', fix: () => 'type there: tandem unstandby' },
-  { when: host => host.flags?.leaving, says: 'is shutting down' },
-  {
-    when: host => host.flags?.unwritable && !host.isLast,
-    says: 'cannot write its state folder',
-    fix: () => 'repair that first',
-  },
-  { when: host => host.flags?.startsNothing, says: 'does not hear all other nodes, and starts nothing' },
-  {
-    when: host => host.flags?.oldFiles,
-    says: 'uses an older copy of its configuration files, because the current ones have errors',
-    yieldsToOrder: true,
-  },
-  { when: host => host.unresponsive, says: 'does not respond: tandemd hangs or is down there' },
-  { when: host => host.claim === undefined, says: 'does not list this group in its haresources' },
-  { when: host => host.claim?.state === 'blocked', says: 'could not stop the group, so it may still run there' },
-  {
-    when: host => host.isInvalid,
-    says: 'has an invalid copy of the data',
-    fix: () => 'to see what to do, type: tandem status',
-  },
-  { when: host => host.isBehind, says: 'may lack confirmed writes, until its copy has caught up' }, // rule: no-move-to-old-copy
-  {
-    when: host => host.claim?.failed,
-    says: 'failed to run it',
-    fix: (node, group) => `repair the cause, then type on ${node}: tandem clear ${shellWord(group)}`,
-    hasCause: true,
-  },
-]
-
-function hostOf(c: Cluster, group: Group, node: NodeId, isOrder: boolean): Host | undefined {
-  const claim = claimOf(c, group, node)
-  if (node === c.config.self) {
-    // This node's own pledge to start no groups does not rule it out here: `starting.ts` checks that for each group.
-    const flags = { ...flagsHere(c), startsNothing: false, oldFiles: leavesToOthers(c, group) }
-    const isLast = flags.unwritable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, node))
-    // An order is refused by `starting.ts`, unless it accepts the loss.
-    return {
-      health: 'up',
-      left: false,
-      unresponsive: false,
-      flags,
-      claim,
-      isLast,
-      isBehind: !isOrder && isBehind(c, group, node),
-      isInvalid: !isOrder && isInvalid(c, group, node),
-    }
-  }
+function candidateOf(c: Cluster, group: Group, node: NodeId, isOrder = false, from?: NodeId): Candidate {
   const peer = c.members.peers.get(node)
-  return (
-    peer && {
-      health: peer.health,
-      left: peer.left,
-      unresponsive: peer.unresponsive,
-      flags: peer.report,
-      claim,
-      isLast: false,
-      isBehind: isBehind(c, group, node),
-      isInvalid: isInvalid(c, group, node),
-    }
-  )
+  return {
+    c,
+    group,
+    node,
+    peer,
+    flags: node === c.config.self ? ownFlags(c, group, isOrder) : peer?.report,
+    claim: claimOf(c, group, node),
+    from: from ?? groupState(c, group.name).assignment.owner,
+    rivals: isOrder ? group.homes.filter(one => canRun(c, group, one)) : undefined,
+  }
+}
+
+/** This node knows better than its flags say which of them matter for one group. */
+function ownFlags(c: Cluster, group: Group, isOrder: boolean): NodeFlags {
+  // If no other node is left to serve, this one does even if it cannot save that.
+  const isLast =
+    !c.disk.writable && (isOrder ? servedBy(c, group) === undefined : takesUnsaved(c, group, c.config.self))
+  // `starting.ts` holds this node to its own pledge to start no groups.
+  return {
+    ...flagsHere(c),
+    startsNothing: false,
+    oldFiles: leavesToOthers(c, group),
+    ...(isLast && { unwritable: false }),
+  }
+}
+
+/** Whether `reasonsAgainst` is empty. The core asks this often, so it ends at the first reason. */
+export function isFit(c: Cluster, group: Group, node: NodeId, purpose: Purpose, from?: NodeId): boolean {
+  const x = candidateOf(c, group, node, purpose === 'order', from)
+  return !forbidding.get(purpose)!.some(row => row.when(x))
+}
+
+export const canRun = (c: Cluster, group: Group, node: NodeId): boolean => isFit(c, group, node, 'take-over')
+
+/** The words of a reason with its detail. They follow the name of the node. */
+export const textOf = (c: Cluster, group: Group, node: NodeId, { says, detail }: Unfitness): string =>
+  says + (detail?.(candidateOf(c, group, node)) ?? '')
+
+/** Why a node cannot run a group, as the end of a sentence that begins with its name; undefined: it can. */
+export function whyUnable(c: Cluster, group: Group, node: NodeId, withCause = true): string | undefined {
+  const [reason] = reasonsAgainst(c, group, node, 'take-over')
+  return reason && (withCause ? textOf(c, group, node, reason) : reason.says)
+}
+
+/** Why an order for that node is refused whether or not the group runs, with what to do about it; undefined: it is not. */
+export function whyNotOrdered(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const reason = reasonsAgainst(c, group, node, 'order').find(isHard)
+  const fix = reason?.fix?.(candidateOf(c, group, node))
+  return reason && `${node} ${textOf(c, group, node, reason)}${fix === undefined ? '' : `; ${fix}`}`
+}
+
+/**
+ * Why an order does not move a running group to that node; undefined: it does.
+ * @param isAccepted the operator accepts that the group may not start there.
+ */
+export function whyNotMoved(c: Cluster, group: Group, to: NodeId, isAccepted = false): string | undefined {
+  const on = holders(c, group)
+  const reason = reasonsAgainst(c, group, to, 'order').find(one => !isHard(one) && (one.fix || !isAccepted))
+  if (reason === undefined || on.length === 0) return undefined
+  const says = textOf(c, group, to, reason)
+  const status = `"tandem status"${to === c.config.self ? '' : ` on ${to}`}`
+  if (reason.fix !== undefined) {
+    const told = to === c.config.self ? '' : ` (${status} says why)`
+    return `${group.name} cannot go to ${to}, which ${says}${told}; ${reason.fix(candidateOf(c, group, to))}`
+  }
+  const anyway = `to try it anyway, type: tandem move ${shellWord(group.name)} --to ${to} --accept-outage --reason WHY`
+  const told = reason.shows === undefined ? '' : ` (${status} shows ${reason.shows})`
+  return `${group.name} runs on ${on.join(' and ')}, and ${to} ${says}${told}; ${reason.passes ? 'try again in a few seconds' : anyway}`
 }
 
 /** The other node that runs the group, or will start it by itself. No order takes it from there to a node that cannot write. */
@@ -135,87 +113,34 @@ export function servedBy(c: Cluster, group: Group): NodeId | undefined {
 }
 
 /** The node that cannot write its state folder, but would take the group once the power switch of `dying` has confirmed "off". */
-export function lastHeir(c: Cluster, group: Group, dying: NodeId): NodeId | undefined {
+export function unwritableSuccessor(c: Cluster, group: Group, dying: NodeId): NodeId | undefined {
   if (!c.config.fencing) return undefined
   return group.homes.find(node => {
-    const host = node === dying ? undefined : hostOf(c, group, node, false)
-    if (!host?.flags?.asksMark || reasons.some(reason => reason.when({ ...host, isLast: true }))) return false
+    if (node === dying || !candidateOf(c, group, node).flags?.asksMark) return false
+    if (reasonsAgainst(c, group, node, 'take-over').some(reason => reason !== unfit.unwritable)) return false
     return takesUnsaved(c, group, node, dying) // rule: no-promise-without-dirty-flag
   })
 }
 
-function reasonAgainst(c: Cluster, group: Group, node: NodeId, isOrder = false): Reason | undefined {
-  const host = hostOf(c, group, node, isOrder)
-  if (host === undefined) return { when: () => true, says: 'is not a node of this cluster' }
-  return reasons.find(reason => !(isOrder && reason.yieldsToOrder) && reason.when(host))
-}
-
-export const canRun = (c: Cluster, group: Group, node: NodeId): boolean => reasonAgainst(c, group, node) === undefined
-
-/** Why a node cannot run a group, as the end of a sentence that begins with its name; undefined: it can. */
-export function whyUnable(c: Cluster, group: Group, node: NodeId, withCause = true): string | undefined {
-  const reason = reasonAgainst(c, group, node)
-  return reason && reason.says + (withCause ? causeOf(c, group, node, reason) : '')
-}
-
-/** Why an order to run a group on that node is refused, as a sentence with what to do about it; undefined: it is not. */
-export function whyNotOrdered(c: Cluster, group: Group, node: NodeId): string | undefined {
-  const reason = reasonAgainst(c, group, node, true)
-  const fix = reason?.fix?.(node, group.name)
-  return reason && `${node} ${reason.says}${causeOf(c, group, node, reason)}${fix === undefined ? '' : `; ${fix}`}`
-}
-
-/** The details of a failure, for a message. They are known only on the node where it happened. */
-function causeOf({ groups, config }: Cluster, { name }: Group, node: NodeId, reason: Reason): string {
-  const { failed } = groups.get(name)!.run
-  return reason.hasCause && node === config.self && failed !== undefined ? `: ${failed}` : ''
-}
-
-/**
- * A node with one of these flags is the last choice for a group, and gets none back by auto_failback. Each text follows the name
- * of the node.
- */
-const shortages: Readonly<Partial<Record<NodeFlag, string>>> = {
-  lowDisk: 'has almost no free disk space',
-  lowMemory: 'has almost no free memory',
-}
-
-export const shortagesOf = (flags: NodeFlags): readonly string[] =>
-  shortageFlags.filter(flag => flags[flag]).map(flag => shortages[flag]!)
-
-const shortageFlags = Object.keys(shortages) as readonly (keyof typeof shortages)[]
-
-export const lacksCapacity = (c: Cluster, node: NodeId): boolean =>
-  shortagesOf(node === c.config.self ? flagsHere(c) : (c.members.peers.get(node)?.report ?? noNodeFlags)).length > 0
-
-/**
- * The nodes that can run a group, the best first. They are in the order of `group.homes`, but some nodes go to the end, in
- * this order: those without a verdict of their health checks, those without carrier, those where a check found that the group could
- * not start, those short of disk space or memory, and sick ones, the sickest last. They stay in the list because these reports
- * may be out of date.
- */
+/** The nodes that can run a group, the best first: by the ranks of the reasons against them, then in the order of `group.homes`. */
 export function candidates(c: Cluster, group: Group, except?: NodeId): readonly NodeId[] {
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
   if (able.length < 2) return able
+  const all = able.map(node => candidateOf(c, group, node))
   // All nodes must rank alike, and one of an earlier release does not count the checks.
-  const claims = able.map(node => claimOf(c, group, node))
-  const areNamed = claims.every(claim => !claim?.unhealthy || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
-  const failing = (node: NodeId): number => (areNamed ? bitCount(claims[able.indexOf(node)]?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
-  const penalty = (node: NodeId): number => {
-    const claim = claims[able.indexOf(node)]
-    const short = lacksCapacity(c, node) ? 4 : 0
-    const sick = claim?.unhealthy ? 8 : isUnchecked(c, group, node) ? 0.5 : 0 // rule: sick-node-is-last-choice
-    return sick + short + (claim?.unready ? 2 : claim?.noCarrier || claim?.mute ? 1 : 0) // rule: prefer-home-with-carrier
-  }
-  const penalties = new Map(able.map(node => [node, penalty(node)]))
-  return able.toSorted((a, b) => penalties.get(a)! - penalties.get(b)! || failing(a) - failing(b))
+  const areNamed = all.every(({ claim }) => !claim?.unhealthy || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
+  const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
+  const places = all.map(x => ({ node: x.node, rank: rankOf(x), failing: failing(x) }))
+  return places.sort((a, b) => a.rank - b.rank || a.failing - b.failing).map(({ node }) => node)
 }
+
+const rankOf = (x: Candidate): number => ranked.reduce((bits, row) => (row.when(x) ? bits | row.rank! : bits), 0)
 
 const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))
 
 /** The nodes that cannot run a group only because it failed there. They try it again if no other node is left. */
 export const lastResorts = (c: Cluster, group: Group): readonly NodeId[] =>
-  group.homes.filter(node => reasonAgainst(c, group, node)?.hasCause)
+  group.homes.filter(node => reasonsAgainst(c, group, node, 'take-over')[0] === unfit.failed)
 
 /** The nodes to which this node can give the group. They must hear this node, or they would not learn of the move. */
 export const successors = (c: Cluster, group: Group): readonly NodeId[] =>

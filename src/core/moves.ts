@@ -6,17 +6,26 @@ import type { Reason } from '../common/reasons.ts'
 import type { Assignment, Group, GroupName, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { forgetFailures, holds, isHere, type Run, waitsAfterKill } from '../resources/run.ts'
-import { describesOtherwise, isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
+import { isOnlyHere, isOnUnlistedNode, otherLines } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
-import { betterThere, isAsGood, isCutOffUnlike, lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { betterThere, isAsGood, pingsReachedBy } from './connectivity.ts'
 import { isInvalid } from './copies.ts'
 import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
-import { uncheckedText } from './firstCheck.ts'
-import { hasJustRecovered, isHealthy, isKnownWell, isLessSick, isNoSicker, isUnhealthy, sickText } from './health.ts'
+import { isHard } from './fitness.ts'
+import { isNoSicker, isUnhealthy } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
-import { candidates, canRun, lacksCapacity, lastResorts, leavesToOthers, successors, whyUnable } from './hosting.ts'
+import {
+  candidates,
+  canRun,
+  isFit,
+  lastResorts,
+  leavesToOthers,
+  reasonsAgainst,
+  successors,
+  textOf,
+} from './hosting.ts'
 import { returnAtMs } from './moveHistory.ts'
 import { mayTakeNewest, startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
@@ -278,14 +287,6 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
   })
 }
 
-/** True if that node could start the group, and lists the same resources for it. Optional moves, such as a failback, need that. */
-function isReady(c: Cluster, group: Group, node: NodeId): boolean {
-  const claim = claimOf(c, group, node)
-  if (claim?.outdated) return false // rule: no-optional-move-to-outdated-data
-  if (claim?.unchecked) return false // rule: no-optional-move-to-unchecked-node
-  return !claim?.unready && !describesOtherwise(c, group, c.members.peers.get(node)!) // rule: no-optional-move-to-other-line
-}
-
 /**
  * A group leaves a sick node for the best one that is healthy or less sick, at once and however often: `rise` and `fall` have done
  * the waiting. That also ends the move of an operator.
@@ -294,29 +295,7 @@ function healthyOne(c: Cluster, group: Group): NodeId | undefined {
   if (!mayGive(c, group) || !isUnhealthy(c, group, c.config.self) || isStoppedByOperator(c, group.name))
     return undefined
   if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
-  return successors(c, group).find(node => whyNoRefuge(c, group, node) === undefined)
-}
-
-/** Why the group of a sick owner would be no better off on that node, as words that follow its name. */
-function whyNoRefuge(c: Cluster, group: Group, node: NodeId): string | undefined {
-  const peer = c.members.peers.get(node)
-  const claim = claimOf(c, group, node)
-  const owner = ownerOf(c, group)
-  if (claim?.unhealthy && !isLessSick(c, group, node, owner)) return sickText(c, group, node) // rule: group-goes-to-less-sick-node
-  if (!claim?.unhealthy && !isHealthy(c, group, node)) return 'reports no result of its health checks' // rule: refuge-must-be-healthy
-  // If what all nodes need has failed, one of them is always the first to notice.
-  if (claim?.wavering) return 'has just failed a health check too' // rule: refuge-must-not-be-undecided
-  const mayRecoverToo = hasJustRecovered(c, group, node) && holds(c.groups.get(group.name)!.run) // rule: shared-repair-moves-nothing
-  if (mayRecoverToo) return `has only just recovered, and ${owner} may do so at its next check`
-  if (peer !== undefined && peer.health !== 'up') return 'is late with its heartbeats'
-  if (claim?.unready) return 'could not start it' // rule: refuge-must-be-ready
-  if (claim?.unchecked) return uncheckedText // rule: refuge-must-be-checked
-  if (claim?.outdated) return 'has an outdated copy of the data'
-  if (peer !== undefined && describesOtherwise(c, group, peer)) return 'has another line for it in haresources'
-  // The carrier counts before the checks, here and in `servedBetter`. Otherwise the two rules would pass the group back and forth.
-  const isCutOff = lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner) // rule: refuge-needs-carrier
-  if (isCutOff) return 'has no carrier for its addresses'
-  return isCutOffUnlike(c, node, owner) && !lacksCarrier(c, group, owner) ? 'reaches no ping node' : undefined
+  return successors(c, group).find(node => isFit(c, group, node, 'unhealthy'))
 }
 
 /** Why a group stays on its owner although that is sick, as a clause; undefined: the owner is not sick, or the group is leaving. */
@@ -327,7 +306,10 @@ export function whyStaysSick(c: Cluster, group: Group): string | undefined {
   if (claimOf(c, group, owner)?.state === 'blocked') return `a stop failed on ${owner}`
   const others = group.homes.filter(node => node !== owner)
   if (others.length === 0) return `only ${owner} may run it`
-  const reasons = others.map(node => whyUnable(c, group, node, false) ?? whyNoRefuge(c, group, node))
+  const reasons = others.map(node => {
+    const [reason] = reasonsAgainst(c, group, node, 'unhealthy')
+    return reason && (isHard(reason) ? reason.says : textOf(c, group, node, reason))
+  })
   return reasons.includes(undefined) ? undefined : reasons.map((why, at) => `${others[at]} ${why}`).join('; ')
 }
 
@@ -342,14 +324,7 @@ function oneThatAnswers(c: Cluster, group: Group): NodeId | undefined {
   )
     return undefined
   if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
-  const canDoBetter = (node: NodeId): boolean =>
-    c.members.peers.get(node)!.health === 'up' &&
-    !isUnableToServe(c, group, node) && // rule: no-move-to-unable-node
-    !lacksCarrier(c, group, node) &&
-    !isCutOffUnlike(c, node, self) &&
-    isReady(c, group, node) &&
-    isNoSicker(c, group, node, self)
-  return successors(c, group).find(canDoBetter)
+  return successors(c, group).find(node => isFit(c, group, node, 'silent-address'))
 }
 
 /**
@@ -362,11 +337,10 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
     if (c.connectivity.differences.size === 0 || !mayGive(c, group)) return undefined
     const better = (node: NodeId) => betterThere(c, group, node)
     const rank = (node: NodeId): number => (claimOf(c, group, node)?.noCarrier ? -1 : pingsReachedBy(c, node))
-    // More ping nodes are no reason to go to a sicker node. A carrier is, unless a better node has one too.
-    const ready = successors(c, group).filter(node => isReady(c, group, node) && better(node) !== undefined)
-    const well = ready.filter(node => isNoSicker(c, group, node, c.config.self)) // rule: shared-sickness-stops-no-hand-over
-    const fit = well.length > 0 || because === 'ping-lost' ? well : ready // rule: no-hand-over-to-sick-node
-    const able = because === 'ping-lost' ? fit.filter(node => !isUnableToServe(c, group, node)) : fit
+    const fit = successors(c, group).filter(node => better(node) !== undefined && isFit(c, group, node, because))
+    // A carrier is a reason to go to a sicker node, unless a better node has one too.
+    const well = fit.filter(node => isNoSicker(c, group, node, c.config.self))
+    const able = well.length > 0 ? well : fit
     const [best, ...others] = able.toSorted((a, b) => rank(b) - rank(a)) // rule: hand-over-to-best-node
     if (best === undefined) return undefined
     const to = better(best)!.is !== 'new' ? best : others.find(node => better(node)!.is === 'old') // rule: wait-for-best-but-not-forever
@@ -374,25 +348,19 @@ function servedBetter(because: 'carrier-lost' | 'ping-lost'): To {
   }
 }
 
-/** True if auto_failback will return the group to its home, and only waits. A group that an operator moved stays. */
+/** True if auto_failback applies to the group, and it is away from its home. A group that an operator moved stays. */
 export function isHomeward(c: Cluster, group: Group): boolean {
-  const home = group.homes[0]!
-  const { owner, by } = c.groups.get(group.name)!.assignment
-  if (!c.config.autoFailback || owner === home) return false
+  const { owner, by } = groupState(c, group.name).assignment
   if (by === 'operator') return false // rule: no-failback-against-order
-  if (!isKnownWell(c, group, home)) return false // rule: failback-only-to-healthy-home
-  if (isUnableToServe(c, group, home)) return false // rule: no-failback-to-unable-home
-  return canRun(c, group, home)
+  return c.config.autoFailback && owner !== group.homes[0]
 }
 
 /** auto_failback: the group returns to its home after the wait of `moveHistory.ts`, if it is served there at least as well as here. */
 function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undefined {
   const home = group.homes[0]!
-  if (!mayGive(c, group) || !isHomeward(c, group)) return undefined
-  const isFit = !lacksCapacity(c, home) && isReady(c, group, home) && isAsGood(c, group, home) // rule: failback-only-to-fit-home
-  const { rising, wavering, assignment } = claimOf(c, group, home)!
+  if (!mayGive(c, group) || !isHomeward(c, group) || nowMs < returnAtMs(c, group)) return undefined
   // A third node may tell of the move before the home tells why it gave the group away.
-  if (assignment.owner === home) return undefined
-  if (rising || wavering) return undefined // rule: failback-waits-for-rise
-  return isFit && nowMs >= returnAtMs(c, group) && successors(c, group).includes(home) ? home : undefined
+  if (claimOf(c, group, home)?.assignment.owner === home) return undefined
+  const isGood = isFit(c, group, home, 'failback') && isAsGood(c, group, home) // rule: failback-only-to-fit-home
+  return isGood && successors(c, group).includes(home) ? home : undefined
 }

@@ -6,27 +6,25 @@ import { listed } from '../common/words.ts'
 import { closestWord } from '../config/problem.ts'
 import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
 import { judge } from './assess.ts'
-import { holders } from './claims.ts'
 import { isAnyInvalid } from './copies.ts'
 import { lossText } from './copyAdvice.ts'
 import { chooseCopies, givesUpPartner } from './copyKeeping.ts'
 import { movesBetween } from './decision.ts'
 import type { Effect, Order, OrderAnswer, Risk, Scope, SuspensionOrder } from './events.ts'
 import { confirmFenced } from './fencing.ts'
-import { isLessSick, isUnhealthy, sickText } from './health.ts'
-import { canRun, servedBy, successors, whyNotOrdered, whyUnable } from './hosting.ts'
+import { servedBy, successors, whyNotMoved, whyNotOrdered, whyUnable } from './hosting.ts'
 import { unsavedText } from './lastNode.ts'
 import { declareLost, isOrAre, isolationText, lostWritesText, silentNodes } from './lostNodes.ts'
 import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator, start, stop } from './operatorStops.ts'
 import {
+  acceptsUnfit,
   give,
   newestHereText,
   noEpoch,
   noGroup,
   refuse,
-  unreadyText,
   type Verdict,
   whyBlocked,
   whyOtherFiles,
@@ -145,8 +143,8 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Verdict {
     const against =
       whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
       (notTaken && `${group.name} cannot be taken: ${notTaken}`) ??
-      (comes ? whyNotToSick(c, group, c.config.self) : undefined) ??
-      (comes ? (whyOtherFiles(c, group) ?? unreadyText(c, group, c.config.self, accept)) : undefined) // rule: no-takeover-with-other-files
+      (comes ? whyOtherFiles(c, group) : undefined) ?? // rule: no-takeover-with-other-files
+      (comes ? whyNotMoved(c, group, c.config.self, acceptsUnfit(c, group, c.config.self, accept)) : undefined)
     if (against !== undefined) return [c, refuse(against)]
   }
   let next: Cluster = { ...c, standby: false, accepted: accepting(c, wanted, accept) }
@@ -234,10 +232,10 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
     const able = successors(c, group)
     const home = scope === 'failback' ? able.find(node => node === group.homes[0]) : undefined
     const successor = home ?? able[0]
-    if (successor === undefined) return [c, refuse(noHeir(c, group))]
+    if (successor === undefined) return [c, refuse(noSuccessorText(c, group))]
     const against = startsHereFirst(c, group)
       ? newestHereText(c, group, successor)
-      : (whyOtherLine(c, group) ?? unfitText(c, group, successor)) // rule: no-give-away-with-other-line
+      : (whyOtherLine(c, group) ?? whyNotMoved(c, group, successor)) // rule: no-give-away-with-other-line
     if (against !== undefined) return [c, refuse(against)]
     const given = give(next, group, successor, home === undefined ? 'give-away' : 'failback-order')
     if (given === undefined) return [c, refuse(noEpoch)]
@@ -246,26 +244,15 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
   return [next, { ok: true, groups: mine.map(group => group.name) }]
 }
 
-/** Why a running group is not moved to a sick node while a less sick one can run it. Nothing overrides that: it would leave at once. */
-function whyNotToSick(c: Cluster, group: Group, to: NodeId): string | undefined {
-  const hasChoice = group.homes.some(node => isLessSick(c, group, node, to) && canRun(c, group, node))
-  if (!isUnhealthy(c, group, to) || !hasChoice || holders(c, group).length === 0) return undefined // rule: no-order-to-sick-node
-  const told = to === c.config.self ? '' : ` ("tandem status" on ${to} says why)`
-  return `${group.name} cannot go to ${to}, which ${sickText(c, group, to)}${told}; repair that first, or stop the group: tandem stop ${shellWord(group.name)}`
-}
-
-const unfitText = (c: Cluster, group: Group, to: NodeId): string | undefined =>
-  whyNotToSick(c, group, to) ?? unreadyText(c, group, to, undefined)
-
 function standby(c: Cluster): Verdict {
   const mine = c.config.groups.filter(group => c.groups.get(group.name)!.assignment.owner === c.config.self)
   const stuck = mine.find(group => holds(c.groups.get(group.name)!.run) && successors(c, group).length === 0)
-  if (stuck !== undefined) return [c, refuse(noHeir(c, stuck))]
+  if (stuck !== undefined) return [c, refuse(noSuccessorText(c, stuck))]
   for (const group of mine) {
     const [successor] = successors(c, group)
     if (successor === undefined) continue
     if (startsHereFirst(c, group)) return [c, refuse(newestHereText(c, group, successor))] // rule: no-standby-before-newest-data-ran
-    const against = unfitText(c, group, successor)
+    const against = whyNotMoved(c, group, successor)
     if (against !== undefined) return [c, refuse(against)]
   }
   if (mine.some(group => nextCounter(c, c.groups.get(group.name)!.assignment) === undefined))
@@ -311,7 +298,7 @@ export function clear(c: Cluster, name: GroupName | undefined): Verdict {
 const blockedThere = (group: GroupName, node: NodeId): string =>
   `${group} is blocked on ${node}, which is dead: once you have checked that it is stopped there, type here: tandem clear ${shellWord(group)}`
 
-function noHeir(c: Cluster, group: Group): string {
+function noSuccessorText(c: Cluster, group: Group): string {
   const others = group.homes.filter(node => node !== c.config.self)
   return `no other node can take ${group.name}: ${others.map(node => `${node} ${whyUnable(c, group, node) ?? 'does not hear this node'}`).join(', ')}`
 }
@@ -345,8 +332,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdi
       ? undefined
       : (whyNotTaken(c, group, order.accept, words) ?? // rule: move-needs-certain-owner
         whyOtherFiles(c, group) ??
-        whyNotToSick(c, group, to) ??
-        unreadyText(c, group, to, order.accept)))
+        whyNotMoved(c, group, to, acceptsUnfit(c, group, to, order.accept))))
   if (against !== undefined) return [c, refuse(against)]
   const comes = to === c.config.self && !isThere
   const chosen = comes && order.accept === 'stale-disk' ? withSharers(c, group) : []

@@ -4,10 +4,8 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, NodeId } from '../common/types.ts'
 import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
-import { claimOf, holders } from './claims.ts'
 import { isInvalid, isPartial } from './copies.ts'
 import type { OrderAnswer, Risk } from './events.ts'
-import { awaitsFirstCheck, uncheckedText } from './firstCheck.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
 export type Verdict = readonly [Cluster, OrderAnswer]
@@ -70,20 +68,9 @@ export function noGroup({ config }: Cluster, name: string): string {
 export const choosesInvalid = (c: Cluster, group: Group, to: NodeId, accept: string | undefined): boolean =>
   accept === 'stale-disk' && isInvalid(c, group, to) && !isPartial(c, group, to)
 
-/**
- * Why a running group is not moved to a node where it could not start, or that does not know that yet. Undefined: it may move, for
- * example because the operator accepts the outage.
- */
-export function unreadyText(c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): string | undefined {
-  const { self } = c.config
-  if (choosesInvalid(c, group, to, accept)) return undefined
-  const mustWait = accept !== 'outage' && awaitsFirstCheck(c, group, to) // rule: no-order-to-unchecked-node
-  if (mustWait)
-    return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} ${uncheckedText}; try again in a few seconds`
-  if (accept === 'outage' || !claimOf(c, group, to)?.unready || holders(c, group).length === 0) return undefined // rule: no-order-to-unready-node
-  const told = `"tandem status"${to === self ? '' : ` on ${to}`} shows what is missing`
-  return `${group.name} runs on ${holders(c, group).join(' and ')}, and ${to} could not start it (${told}); to try it anyway, type: tandem move ${shellWord(group.name)} --to ${to} --accept-outage --reason WHY`
-}
+/** Whether an order accepts that the group may not start on that node. */
+export const acceptsUnfit = (c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): boolean =>
+  accept === 'outage' || choosesInvalid(c, group, to, accept)
 
 /** Why this node does not give a group away: it has the newest data, and the group has not started here yet. */
 export const newestHereText = ({ config }: Cluster, { name }: Group, to: NodeId): string =>

@@ -18,7 +18,7 @@ import { isAnyInvalid, isInvalid } from './copies.ts'
 import { invalidText, lossText, whyNotAloneWith } from './copyAdvice.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
-import { hasChecks, isUnchecked, isUnhealthy } from './health.ts'
+import { hasChecks, isUnhealthy, lacksVerdict } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
 import { declareLost, lacksQuorum, lostAdvice, refusesAlone } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
@@ -261,7 +261,7 @@ const constraints: readonly Constraint[] = [
     of: 'alive',
     when: ({ c, group, peer }) => awaitsVerdict(c, group, peer),
     says: (c, node, group) =>
-      `waits for the first result of the health checks ${isUnchecked(c, group, c.config.self) ? 'here' : `on ${node}`}`,
+      `waits for the first result of the health checks ${lacksVerdict(c, group, c.config.self) ? 'here' : `on ${node}`}`,
     passes: true,
   },
 ]
@@ -376,10 +376,10 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   const { self, timing } = c.config
   if (!hasChecks(group) || c.groups.get(group.name)!.run.live > 0) return false
   if (!group.homes.includes(peer.node) || !canRun(c, group, peer.node)) return false
-  if (isUnchecked(c, group, self)) return true // rule: start-waits-for-verdict
+  if (lacksVerdict(c, group, self)) return true // rule: start-waits-for-verdict
   const isNew = c.members.readMarkAtMs - peer.upSinceMs < timing.deadtimeMs
   const isOpen = (node: NodeId): boolean => claimOf(c, group, node)?.wavering === true && isUnhealthy(c, group, node) // rule: start-waits-for-all-checks
-  const isUndecided = isUnchecked(c, group, peer.node) || isOpen(peer.node) || isOpen(self)
+  const isUndecided = lacksVerdict(c, group, peer.node) || isOpen(peer.node) || isOpen(self)
   return isNew && isUnhealthy(c, group, self) && isUndecided // rule: sick-node-waits-for-peer
 }
 

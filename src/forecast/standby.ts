@@ -1,8 +1,7 @@
 /** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
 import type { ModelGroup } from '../common/model.ts'
 import type { NodeId } from '../common/types.ts'
-import { claimOf } from '../core/claims.ts'
-import { successors, whyUnable } from '../core/hosting.ts'
+import { reasonsAgainst, successors, whyUnable } from '../core/hosting.ts'
 import { outlookOf } from '../core/takeover.ts'
 import { byQuorum, isPair, quorumOf } from '../core/votes.ts'
 import { failingCheck } from './hosts/checks.ts'
@@ -18,15 +17,14 @@ export function standbyOf(world: ForecastWorld, group: ModelGroup, active: strin
   const able = successors(c, line)
   const reasons: string[] = []
   for (const node of new Set([...able, ...line.homes.filter(one => one !== active)])) {
-    const claim = claimOf(c, line, node)
+    const reason = reasonsAgainst(c, line, node, 'promise').find(one => !one.startsAnyway)
     const isUp = world.working.includes(world.host(node))
     const isUnheard = isUp && c.members.peers.get(node)?.health !== 'up'
     let why: string | undefined
     if (isUnheard) why = `${active} does not hear ${node}`
     else if (!isUp || !able.includes(node)) why = `${node} ${whyUnable(c, line, node, false) ?? 'does not answer'}`
     else if (failingCheck(world.host(node), line)) why = `${node} is sick`
-    else if (claim?.outdated || claim?.unready)
-      why = `${node} ${claim.outdated ? 'has outdated data' : 'could not start it'}`
+    else if (reason !== undefined) why = `${node} ${reason.says}`
     else why = whyNot(world, group, active as NodeId, node)
     if (why === undefined) return { node }
     reasons.push(why)

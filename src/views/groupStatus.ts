@@ -7,8 +7,9 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
 import { isInvalid } from '../core/copies.ts'
+import { isHard, unfit } from '../core/fitness.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
-import { candidates, lastHeir, lastResorts, successors, whyUnable } from '../core/hosting.ts'
+import { candidates, lastResorts, reasonsAgainst, successors, unwritableSuccessor, whyUnable } from '../core/hosting.ts'
 import { isolationAdvice, isolationText, lostAdvice, refusesAlone, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
@@ -27,7 +28,7 @@ import { hasData } from '../resources/safetyClass.ts'
 import { standstillOf } from './copies.ts'
 import { failbackOf } from './moveHistory.ts'
 import { runsHere } from './runsHere.ts'
-import { healthOf, isSickFor, whyUnproven } from './sickness.ts'
+import { healthOf, isSickFor } from './sickness.ts'
 import { answersOf } from './silentAddresses.ts'
 import { disarmedMeaning, maintenanceMeaning } from './suspended.ts'
 
@@ -143,27 +144,33 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
 /** The node that takes over the group if the node `active` dies. */
 const nextNode = (c: Cluster, group: Group, active: NodeId): NodeId | undefined =>
   takerAmong(c, group, active === c.config.self ? successors(c, group) : candidates(c, group, active)) ??
-  lastHeir(c, group, active)
+  unwritableSuccessor(c, group, active)
 
 /**
  * Why `node` could not start the group, for example because its data are outdated; undefined: no obstacle is known.
  * @param noData what this node knows to be wrong with the data. It says more than the flag in the heartbeats of `node`.
  */
 function whyNot(c: Cluster, group: Group, node: NodeId, noData?: string): string | undefined {
-  const claim = claimOf(c, group, node)
   const { witness } = c.config
   if (witness !== undefined && c.members.peers.get(witness)?.health === 'dead')
     return `the witness ${witness} is not reachable, and ${node} needs its vote to take over`
-  if (claim?.outdated === true) return `${node} has an outdated copy of the data`
-  return claim?.unready === true
-    ? (noData ?? `${node} could not start it; to see what is missing, type there: tandem status`)
-    : undefined
+  const reason = reasonsAgainst(c, group, node, 'promise').find(one => !isHard(one) && !one.startsAnyway)
+  if (reason?.shows === undefined) return reason && `${node} ${reason.says}`
+  return (
+    (reason === unfit.unready && noData) || `${node} ${reason.says}; to see ${reason.shows}, type there: tandem status`
+  )
+}
+
+/** Why it is not known that the group would work on that node; undefined: nothing speaks against it. */
+function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined {
+  const reason = reasonsAgainst(c, group, node, 'promise').find(one => one.startsAnyway)
+  return reason && `${node} ${reason.says}`
 }
 
 /** Each node sees only its own end of the replication, so the worse view counts. */
 function lackingThere(c: Cluster, group: Group, nodes: readonly NodeId[]): string | undefined {
   const node = nodes.find(one => one !== c.config.self && claimOf(c, group, one)?.noHeir)
-  return node && `${node} reports a problem with the copies of the data${seeThere(c, node)}`
+  return node && `${node} ${unfit.noSuccessor.says}${seeThere(c, node)}`
 }
 
 const seeThere = (c: Cluster, node: NodeId): string =>

@@ -5,23 +5,10 @@
 import { advise, toType } from '../common/advice.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
-import { lacksCarrier } from '../core/connectivity.ts'
-import { checksOf, failingText } from '../core/health.ts'
+import { checksOf, failingText, isCurrent } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
-import { isUnableToServe } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
-import { isLongSilent } from '../core/takeover.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
-
-/** The last report of a dead node, or of a tandemd that hangs, says nothing about its checks now. */
-function isCurrent(c: Cluster, node: NodeId): boolean {
-  const { config, members } = c
-  const peer = members.peers.get(node)
-  return (
-    node === config.self ||
-    (peer !== undefined && peer.health !== 'dead' && !peer.unresponsive && !peer.left && !isLongSilent(c, node))
-  )
-}
 
 const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'unhealthy'): boolean =>
   claimOf(c, group, node)?.[flag] === true && isCurrent(c, node)
@@ -36,15 +23,6 @@ export function healthOf(c: Cluster, group: Group): Pick<GroupStatus, 'healthyOn
   const sickOn = where('unhealthy')
   // While the files differ, only another node may have the check.
   return checksOf(group).length + sickOn.length === 0 ? {} : { healthyOn: where('healthy'), sickOn }
-}
-
-/** Why it is not known that the group would work on that node; undefined: nothing speaks against it. */
-export function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined {
-  if (isSickFor(c, group, node)) return `${node} is sick`
-  if (isUnableToServe(c, group, node)) return `${node} could not keep its address answering`
-  if (lacksCarrier(c, group, node)) return `${node} has no carrier for its address`
-  const isProven = checksOf(group).length === 0 || isFlagged(c, group, node, 'healthy')
-  return isProven ? undefined : `${node} has no result of its health checks yet`
 }
 
 /** An operator has taken the node or the group out of service, probably to work on what the check tests. */

@@ -43,7 +43,7 @@ describe('a sick node', () => {
 
   test.each([
     [{ unhealthy: true }, 'beta is sick: healthy::proxy fails there'],
-    [{}, 'beta reports no result of its health checks'],
+    [{}, 'beta has no result of its health checks yet'],
     [{ healthy: true, wavering: true }, 'beta has just failed a health check too'],
     [{ healthy: true, unready: true }, 'beta could not start it'],
     [{ healthy: true, outdated: true }, 'beta has an outdated copy of the data'],

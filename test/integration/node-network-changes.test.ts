@@ -103,7 +103,7 @@ describe('a node whose switch port forwards nothing', () => {
     await untilStatus(alpha, 'the return', runs('lb', 'alpha'), 3 * limitMs)
   })
 
-  test('is no refuge from a failed check', async () => {
+  test('does not get the group of a sick node', async () => {
     await start(
       `${address}/24/eth1 healthy::ok`,
       undefined,

@@ -1,29 +1,34 @@
 import type { Mutant } from './list.ts'
 
 export const healthMutants: readonly Mutant[] = [
-  { name: 'a group moves when all nodes fall sick together', rule: 'refuge-must-not-be-undecided', becomes: '' },
+  {
+    name: 'a group moves when all nodes fall sick together',
+    rule: 'successor-must-not-be-undecided',
+    part: '],',
+    becomes: "].filter(one => !['unhealthy'].includes(one)),",
+  },
   {
     name: 'a group stays on the sicker node',
     rule: 'group-goes-to-less-sick-node',
-    part: ' && !isLessSick(c, group, node, owner)',
+    part: ' && !isLessSick(x.c, x.group, x.node, x.from)',
     becomes: '',
   },
   {
     name: 'a group goes to a node with another sickness',
-    rule: 'refuge-has-no-other-sickness',
+    rule: 'successor-has-no-other-sickness',
     part: 'there.every(name => here.includes(name))',
     becomes: 'there.length <= here.length',
   },
   {
     name: 'a group goes to a node that is as sick',
-    rule: 'refuge-is-less-sick',
+    rule: 'successor-is-less-sick',
     part: ' && !isNoSicker(c, group, other, node)',
     becomes: '',
   },
   {
     name: 'a group moves when all nodes recover together',
     rule: 'shared-repair-moves-nothing',
-    becomes: 'const mayRecoverToo = false',
+    becomes: 'when: () => false,',
   },
   { name: 'the sicker node takes over', rule: 'less-sick-node-takes-over', becomes: 'const failing = () => 0' },
   {
@@ -39,10 +44,14 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'a check that fails everywhere keeps a group on a node without ping nodes',
     rule: 'shared-sickness-stops-no-hand-over',
-    part: 'isNoSicker(c, group, node, c.config.self)',
-    becomes: 'isKnownWell(c, group, node)',
+    part: ' && !isNoSicker(x.c, x.group, x.node, x.from)',
+    becomes: '',
   },
-  { name: 'a group returns before "rise" passes in a row', rule: 'failback-waits-for-rise', becomes: '' },
+  {
+    name: 'a group returns before "rise" passes in a row',
+    rule: 'failback-waits-for-rise',
+    becomes: 'when: () => false,',
+  },
   { name: 'a short stay makes the next return no later', rule: 'short-stay-delays-return', becomes: '0' },
   {
     name: 'failback_delay has no effect',
@@ -76,25 +85,36 @@ export const healthMutants: readonly Mutant[] = [
     becomes: 'false &&',
   },
   { name: 'a group stays on a sick node', rule: 'group-leaves-sick-node', becomes: '' },
-  { name: 'a group leaves a sick node for one without a verdict', rule: 'refuge-must-be-healthy', becomes: '' },
-  { name: 'a group leaves a sick node for one that cannot start it', rule: 'refuge-must-be-ready', becomes: '' },
+  {
+    name: 'a group leaves a sick node for one without a verdict',
+    rule: 'successor-must-be-healthy',
+    part: '],',
+    becomes: "].filter(one => !['unhealthy'].includes(one)),",
+  },
+  {
+    name: 'a group leaves a sick node for one that cannot start it',
+    rule: 'no-move-to-unready-node',
+    part: '],',
+    becomes: "].filter(one => !['unhealthy'].includes(one)),",
+  },
   {
     name: 'a group leaves a sick node for one without carrier',
-    rule: 'refuge-needs-carrier',
-    becomes: 'const isCutOff = false',
+    rule: 'successor-needs-carrier',
+    becomes: 'when: () => false,',
   },
-  { name: 'a sick node takes over before a healthy one', rule: 'sick-node-is-last-choice', becomes: 'const sick = 0' },
+  { name: 'a sick node takes over before a healthy one', rule: 'sick-node-is-last-choice', becomes: '' },
   {
     name: 'more ping nodes draw a group to a sick node',
-    rule: 'no-hand-over-to-sick-node',
-    becomes: 'const fit = ready',
+    rule: 'shared-sickness-stops-no-hand-over',
+    becomes: 'when: () => false,',
   },
-  { name: 'a group returns to a sick home', rule: 'failback-only-to-healthy-home', becomes: '' },
   {
-    name: 'an order moves a group to a sick node',
-    rule: 'no-order-to-sick-node',
-    becomes: 'if (true) return undefined',
+    name: 'a group returns to a sick home',
+    rule: 'failback-only-to-healthy-home',
+    part: '],',
+    becomes: "].filter(one => !['failback'].includes(one)),",
   },
+  { name: 'an order moves a group to a sick node', rule: 'no-order-to-sick-node', becomes: 'when: () => false,' },
   {
     name: 'a group starts before the first verdict',
     rule: 'start-waits-for-verdict',

@@ -383,9 +383,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'what still runs of a group stops for a node that cannot start it',
-    rule: 'part-stops-only-for-ready-node',
-    part: 'live > 0 && (claim?.unready || claim?.outdated)',
-    becomes: 'false',
+    rule: 'no-move-to-unready-node',
+    part: '],',
+    becomes: "].filter(one => !['resource-failed'].includes(one)),",
   },
   {
     name: 'a failed restart stops the whole group although no other node can run it',
@@ -647,15 +647,15 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'failback to a home that is not ready',
-    rule: 'failback-only-to-fit-home',
-    part: 'isReady(c, group, home)',
-    becomes: 'true',
+    rule: 'no-move-to-unready-node',
+    part: '],',
+    becomes: "].filter(one => !['failback'].includes(one)),",
   },
   {
     name: 'an order moves a running group to a node that is not ready',
-    rule: 'no-order-to-unready-node',
-    part: "accept === 'outage' || !claimOf(c, group, to)?.unready",
-    becomes: 'accept !== undefined || claimOf(c, group, to)?.unready',
+    rule: 'no-move-to-unready-node',
+    part: '],',
+    becomes: "].filter(one => !['order'].includes(one)),",
   },
   {
     name: 'the newest-data claim is forgotten before the group starts',
@@ -1345,12 +1345,7 @@ export const mutants: readonly Mutant[] = [
     rule: 'wait-for-best-but-not-forever',
     becomes: "const to = better(best)!.is !== 'new' ? best : undefined",
   },
-  {
-    name: 'a home without carrier is preferred',
-    rule: 'prefer-home-with-carrier',
-    part: 'claim?.noCarrier || ',
-    becomes: '',
-  },
+  { name: 'a home without carrier is preferred', rule: 'prefer-home-with-carrier', becomes: '' },
   {
     name: 'a node that lists only the old pair is treated like one of three',
     rule: 'unheard-peer-may-have-other-nodes',
@@ -1421,7 +1416,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'failback goes to a node with another line for the group',
     rule: 'no-optional-move-to-other-line',
-    becomes: 'return !claim?.unready',
+    becomes: 'when: () => false,',
   },
   {
     name: 'a service runs on while one before it is started',
@@ -1430,13 +1425,14 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: 'failback goes to a node with outdated data',
-    rule: 'no-optional-move-to-outdated-data',
-    becomes: '',
+    rule: 'no-move-to-outdated-data',
+    part: '],',
+    becomes: "].filter(one => !['failback'].includes(one)),",
   },
   {
     name: 'a takeover stops a group that another line keeps from starting',
     rule: 'no-takeover-with-other-files',
-    part: 'whyOtherFiles(c, group) ?? ',
-    becomes: '',
+    part: 'whyOtherFiles(c, group)',
+    becomes: 'undefined',
   },
 ]

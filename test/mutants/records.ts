@@ -186,8 +186,7 @@ export const recordMutants: readonly Mutant[] = [
   {
     name: 'a group is given to a copy that the record leaves out',
     rule: 'no-move-to-old-copy',
-    part: 'host.isBehind',
-    becomes: 'false',
+    becomes: 'when: () => false,',
   },
   {
     name: 'a group stays with a copy that the record leaves out',

@@ -15,8 +15,18 @@ export const silentAddressMutants: readonly Mutant[] = [
     becomes: '>= 0',
   },
   { name: 'a silent address stays on a node that knows its fault', rule: 'group-leaves-unable-node', becomes: '' },
-  { name: 'a silent address goes to a node with the same fault', rule: 'no-move-to-unable-node', becomes: '' },
-  { name: 'a group returns to a home where its address was silent', rule: 'no-failback-to-unable-home', becomes: '' },
+  {
+    name: 'a silent address goes to a node with the same fault',
+    rule: 'no-move-to-unable-node',
+    part: '],',
+    becomes: "].filter(one => !['silent-address'].includes(one)),",
+  },
+  {
+    name: 'a group returns to a home where its address was silent',
+    rule: 'no-move-to-unable-node',
+    part: '],',
+    becomes: "].filter(one => !['failback'].includes(one)),",
+  },
   { name: 'the ban after a silent address never ends', rule: 'ban-ends', part: 'nowMs >= untilMs', becomes: 'false' },
   { name: 'a reload ends a ban', rule: 'ban-survives-reload', becomes: 'inability: undefined,' },
   {

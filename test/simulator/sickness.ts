@@ -110,10 +110,10 @@ function wrongPlaceOf(world: SimulatedWorld, group: Group): string | undefined {
     return (failed ?? blocked ?? job) === undefined && !manager!.cluster.standing.startsNothing
   }
   if (holder === undefined || !isIdle(holder)) return undefined
-  const refuge = able.find(
+  const successor = able.find(
     host => isLessSick(host, holder, group) && isIdle(host) && hears(host, holder) && hears(holder, host),
   )
-  return refuge && `${group.name} stays on ${holder.node}, which is sick, although ${refuge.node} is less so`
+  return successor && `${group.name} stays on ${holder.node}, which is sick, although ${successor.node} is less so`
 }
 
 /** Rule L10 in a cluster without other faults: in each round, chance decides on which nodes the checks fail. */

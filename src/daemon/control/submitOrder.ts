@@ -2,10 +2,10 @@
 import { becauseOf } from '../../common/reasons.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
-import { claimOf, holders } from '../../core/claims.ts'
+import { holders } from '../../core/claims.ts'
 import { movesBetween } from '../../core/decision.ts'
 import type { Order } from '../../core/events.ts'
-import { successors } from '../../core/hosting.ts'
+import { reasonsAgainst, successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { groupsOf } from '../../core/orders.ts'
 import { choosesInvalid } from '../../core/refusals.ts'
@@ -66,7 +66,9 @@ function movesMeant(c: Cluster, order: Order, nowMs: number): readonly { group: 
     )
   return groupsArriving(c, order).flatMap(group => {
     const to = order.verb === 'move' ? order.to : order.verb === 'takeover' ? c.config.self : successors(c, group)[0]
-    return to !== undefined && claimOf(c, group, to)?.unready ? { group: group.name, to } : []
+    return to !== undefined && reasonsAgainst(c, group, to, 'order').some(({ shows }) => shows)
+      ? { group: group.name, to }
+      : []
   })
 }
 

@@ -7,7 +7,7 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { claimOf } from '../../core/claims.ts'
 import { copyIdOf, copyOn, isPartnersInvalid, mayConnect } from '../../core/copies.ts'
 import type { Event } from '../../core/events.ts'
-import { successors } from '../../core/hosting.ts'
+import { isFit, successors } from '../../core/hosting.ts'
 import { aloneAnswer, isBehind, recordOf, whyNotSaving } from '../../core/records.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
@@ -179,8 +179,7 @@ function successorAfter(c: Cluster, name: GroupName, afterMs: number): NodeId | 
   const group = groupOf(c, name)
   const [successor] = successors(c, group)
   if (successor === undefined || c.members.traces.get(successor)!.saidAtMs <= afterMs) return undefined
-  const claim = claimOf(c, group, successor)
-  return claim === undefined || claim.noHeir || claim.outdated || claim.unready ? undefined : successor
+  return isFit(c, group, successor, 'frozen-disk') ? successor : undefined
 }
 
 /**

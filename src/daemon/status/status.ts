@@ -10,7 +10,7 @@ import { type ShortNames, withShortNames } from '../../config/shortNames.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
 import { otherLines } from '../../core/changedFiles.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
-import { shortagesOf } from '../../core/hosting.ts'
+import { unfit } from '../../core/fitness.ts'
 import { differing } from '../../core/learn.ts'
 import { differsText } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
@@ -336,7 +336,7 @@ function liveProblems(c: Cluster, around: StatusFacts): StatusProblem[] {
     })
   for (const { node, health, report } of c.members.peers.values()) {
     if (health !== 'up' || report === undefined) continue
-    for (const says of shortagesOf(report))
+    for (const { says } of (['lowDisk', 'lowMemory'] as const).filter(flag => report[flag]).map(flag => unfit[flag]))
       found.push({
         level: 'warning',
         code: 'ROOM',

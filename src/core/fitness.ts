@@ -1,0 +1,294 @@
+/**
+ * The table of fitness: each reason against a node as the place for a group, with its test, its sentence, its rank, and what it
+ * forbids. Everybody asks it through `reasonsAgainst` in `hosting.ts`, so that moves, orders, `tandem status`, `tandem explain`,
+ * the forecasts and the agents agree. `starting.ts` decides whether the chosen node may start the group now.
+ */
+
+import { shellWord } from '../common/shellWord.ts'
+import type { Claim, Group, NodeFlags, NodeId } from '../common/types.ts'
+import type { Peer } from '../membership/membership.ts'
+import { holds } from '../resources/run.ts'
+import { describesOtherwise } from './changedFiles.ts'
+import { claimOf, holders } from './claims.ts'
+import { isCutOffUnlike, lacksCarrier } from './connectivity.ts'
+import { isInvalid } from './copies.ts'
+import { failingText, hasChecks, hasJustRecovered, isCurrent, isLessSick, isNoSicker, lacksVerdict } from './health.ts'
+import { isBehind } from './records.ts'
+import { type Cluster, groupState } from './state.ts'
+
+/** The moves of `moves.ts` that leave a node on which the group could stay. */
+const betterPlace = ['failback', 'unhealthy', 'silent-address', 'carrier-lost', 'ping-lost'] as const
+
+/**
+ * The moves that could wait, because they give up something for the other node. resource-failed: what still runs of a group stops.
+ * failed-stop: its node is switched off. frozen-disk: the writes that wait for its disk fail.
+ */
+const anyMove = [...betterPlace, 'resource-failed', 'failed-stop', 'frozen-disk'] as const
+
+/**
+ * What a node may be wanted for. take-over: the group cannot stay where it is, as after a death, a shutdown or a failed start.
+ * order: an operator names the node, or leaves the choice to Tandem. promise: `tandem status` says that the node would take over.
+ */
+export const purposes = ['take-over', 'order', 'promise', ...anyMove] as const
+export type Purpose = (typeof purposes)[number]
+
+const allBut = (list: readonly Purpose[], ...left: readonly Purpose[]): readonly Purpose[] =>
+  list.filter(one => !left.includes(one))
+
+/** A node that is wanted for a group, and what this node knows about it. */
+export interface Candidate {
+  readonly c: Cluster
+  readonly group: Group
+  readonly node: NodeId
+  /** Missing: it is this node. */
+  readonly peer: Peer | undefined
+  /** Missing: it has not reported yet. */
+  readonly flags: NodeFlags | undefined
+  readonly claim: Claim | undefined
+  /** The node that the group would leave. */
+  readonly from: NodeId
+  /** Only for an order: the nodes that could take the group instead. */
+  readonly rivals: readonly NodeId[] | undefined
+}
+
+export interface Unfitness {
+  readonly when: (x: Candidate) => boolean | undefined
+  /** Words that follow the name of the node. */
+  readonly says: string
+  /** A reason that allows a take-over forbids an order only while the group runs, and `--accept-outage` overrides it. */
+  readonly forbids: readonly Purpose[]
+  /** Among the nodes that can take over, one with a higher rank comes later. All nodes must rank alike: see `candidates`. */
+  readonly rank?: number
+  /** Follows `says`, where there is room. */
+  readonly detail?: (x: Candidate) => string
+  /** What `tandem status` on that node shows about it. */
+  readonly shows?: string
+  /** What an order that is refused for it advises instead of `--accept-outage`, which then overrides nothing. */
+  readonly fix?: (x: Candidate) => string
+  /** The group would start there, but might not work. */
+  readonly startsAnyway?: true
+  /** It ends by itself within seconds. */
+  readonly passes?: true
+}
+
+/** An order for this node may accept the loss of data, so `starting.ts` judges its copy. */
+const isOrderedHere = ({ peer, rivals }: Candidate): boolean => peer === undefined && rivals !== undefined
+
+/** Must an order wait before it moves the group to that node? The owner makes no readiness check, and has the group already. */
+export const awaitsFirstCheck = (c: Cluster, group: Group, node: NodeId): boolean =>
+  claimOf(c, group, node)?.unchecked === true &&
+  groupState(c, group.name).assignment.owner !== node &&
+  holders(c, group).some(one => one !== node)
+
+const sick = { says: 'is sick', detail: x => `: ${failingText(x.c, x.group, x.node)}` } satisfies Partial<Unfitness>
+const noVerdict = 'has no result of its health checks yet'
+const noCarrier = 'has no carrier for its address'
+
+/** Where several reasons apply, the first one is named. */
+const rows = {
+  // The node cannot run the group at all.
+  stranger: {
+    when: x => !x.peer && x.node !== x.c.config.self,
+    says: 'is not a node of this cluster',
+    forbids: purposes,
+  },
+  left: { when: x => x.peer?.left, says: 'has been shut down', forbids: purposes },
+  unseen: { when: x => x.peer?.health === 'unseen', says: 'has not been seen yet', forbids: purposes },
+  dead: { when: x => x.peer?.health === 'dead', says: 'is dead', forbids: purposes },
+  unheard: { when: x => x.flags === undefined, says: 'has not been heard yet', forbids: purposes },
+  standby: {
+    when: x => x.flags?.standby,
+    says: 'is in standby',
+    forbids: purposes,
+    fix: () => 'type there: tandem unstandby',
+  },
+  leaving: { when: x => x.flags?.leaving, says: 'is shutting down', forbids: purposes },
+  unwritable: {
+    when: x => x.flags?.unwritable,
+    says: 'cannot write its state folder',
+    forbids: purposes,
+    fix: () => 'repair that first',
+  },
+  startsNothing: {
+    when: x => x.flags?.startsNothing,
+    says: 'does not hear all other nodes, and starts nothing',
+    forbids: purposes,
+  },
+  oldFiles: {
+    when: x => x.flags?.oldFiles,
+    says: 'uses an older copy of its configuration files, because the current ones have errors',
+    forbids: allBut(purposes, 'order'),
+  },
+  unresponsive: {
+    when: x => x.peer?.unresponsive,
+    says: 'does not respond: tandemd hangs or is down there',
+    forbids: purposes,
+  },
+  unlisted: {
+    when: x => x.claim === undefined,
+    says: 'does not list this group in its haresources',
+    forbids: purposes,
+  },
+  blocked: {
+    when: x => x.claim?.state === 'blocked',
+    says: 'could not stop the group, so it may still run there',
+    forbids: purposes,
+  },
+  invalid: {
+    when: x => !isOrderedHere(x) && isInvalid(x.c, x.group, x.node),
+    says: 'has an invalid copy of the data',
+    forbids: purposes,
+    fix: () => 'to see what to do, type: tandem status',
+  },
+  behind: {
+    when: x => !isOrderedHere(x) && isBehind(x.c, x.group, x.node), // rule: no-move-to-old-copy
+    says: 'may lack confirmed writes, until its copy has caught up',
+    forbids: purposes,
+  },
+  failed: {
+    when: x => x.claim?.failed,
+    says: 'failed to run it',
+    detail: x => (x.peer ? '' : `: ${groupState(x.c, x.group.name).run.failed}`),
+    forbids: purposes,
+    fix: x => `repair the cause, then type on ${x.node}: tandem clear ${shellWord(x.group.name)}`,
+  },
+
+  // No reason below forbids a take-over: the service is down anyway, and the report may be out of date.
+  notLessSick: {
+    ...sick,
+    when: x => x.claim?.unhealthy && !isLessSick(x.c, x.group, x.node, x.from), // rule: group-goes-to-less-sick-node
+    forbids: ['unhealthy'],
+  },
+  // A check that fails on both nodes must not keep a group where clients cannot reach it.
+  sicker: {
+    ...sick,
+    when: x => x.claim?.unhealthy && !isNoSicker(x.c, x.group, x.node, x.from), // rule: shared-sickness-stops-no-hand-over
+    forbids: ['silent-address', 'ping-lost'],
+  },
+  // The group would leave again at once.
+  sickerThanRival: {
+    ...sick,
+    when: x => x.rivals?.some(rival => isLessSick(x.c, x.group, rival, x.node)), // rule: no-order-to-sick-node
+    forbids: ['order'],
+    fix: x => `repair that first, or stop the group: tandem stop ${shellWord(x.group.name)}`,
+  },
+  // The last report of a tandemd that hangs says nothing about its checks now.
+  oldVerdict: {
+    when: x => hasChecks(x.group) && !isCurrent(x.c, x.node),
+    says: noVerdict,
+    forbids: ['promise'],
+    startsAnyway: true,
+  },
+  sick: {
+    ...sick,
+    when: x => x.claim?.unhealthy,
+    forbids: ['promise', 'failback'], // rule: failback-only-to-healthy-home
+    rank: 16, // rule: sick-node-is-last-choice
+    startsAnyway: true,
+  },
+  // A group of a sick node, or without carrier, serves nobody where it is.
+  unableToServe: {
+    when: x => x.claim?.mute,
+    says: 'could not keep its address answering',
+    forbids: ['promise', 'failback', 'silent-address', 'ping-lost'], // rule: no-move-to-unable-node
+    rank: 2,
+    startsAnyway: true,
+  },
+  // For the other moves, `connectivity.ts` compares the carriers over time.
+  noCarrier: {
+    when: x => x.claim?.noCarrier,
+    says: noCarrier,
+    forbids: ['promise', 'silent-address', 'failed-stop'],
+    rank: 2, // rule: prefer-home-with-carrier
+    startsAnyway: true,
+  },
+  // The carrier counts before the checks. Otherwise a sick node with carrier and a healthy one without would pass the group to and fro.
+  onlyOneWithoutCarrier: {
+    when: x => x.claim?.noCarrier && !lacksCarrier(x.c, x.group, x.from), // rule: successor-needs-carrier
+    says: noCarrier,
+    forbids: ['unhealthy'],
+  },
+  noVerdict: {
+    when: x => lacksVerdict(x.c, x.group, x.node),
+    says: noVerdict,
+    forbids: ['promise', ...allBut(betterPlace, 'carrier-lost')], // rule: successor-must-be-healthy
+    rank: 1,
+    startsAnyway: true,
+  },
+  // If what all nodes need has failed, one of them is always the first to notice.
+  undecided: {
+    when: x => x.claim?.wavering,
+    says: 'has just failed a health check too',
+    forbids: ['failback', 'unhealthy'], // rule: successor-must-not-be-undecided
+    passes: true,
+  },
+  // And if that is repaired, one of them is the first to notice that too.
+  justRecovered: {
+    when: x => hasJustRecovered(x.c, x.group, x.node) && holds(groupState(x.c, x.group.name).run), // rule: shared-repair-moves-nothing
+    says: 'has only just recovered',
+    detail: x => `, and ${x.from} may do so at its next check`,
+    forbids: ['unhealthy'],
+    passes: true,
+  },
+  rising: {
+    when: x => x.claim?.rising, // rule: failback-waits-for-rise
+    says: 'has not yet passed its checks "rise" times in a row',
+    forbids: ['failback'],
+    passes: true,
+  },
+  // A failback has waited for a deadtime of heartbeats, and `connectivity.ts` asks for them itself.
+  late: {
+    when: x => x.peer?.health === 'late',
+    says: 'is late with its heartbeats',
+    forbids: ['unhealthy', 'silent-address'],
+    passes: true,
+  },
+  // The node may have been reinstalled. A take-over does not wait for the check, so the promise holds.
+  noReadinessCheck: {
+    when: x => x.claim?.unchecked && (!x.rivals || awaitsFirstCheck(x.c, x.group, x.node)),
+    says: 'has not yet checked its copy of the data',
+    forbids: ['order', ...allBut(anyMove, 'failed-stop', 'frozen-disk')], // rule: first-check-before-move
+    passes: true,
+  },
+  outdated: {
+    when: x => x.claim?.outdated,
+    says: 'has an outdated copy of the data',
+    forbids: ['promise', ...allBut(anyMove, 'failed-stop')], // rule: no-move-to-outdated-data
+  },
+  unready: {
+    when: x => x.claim?.unready,
+    says: 'could not start it',
+    shows: 'what is missing',
+    forbids: ['order', 'promise', ...anyMove], // rule: no-move-to-unready-node
+    rank: 6,
+  },
+  // Its own disk may have lost the quorum too. Then the freeze is better: it ends without an error.
+  noSuccessor: {
+    when: x => x.claim?.noHeir,
+    says: 'reports a problem with the copies of the data',
+    forbids: ['frozen-disk'],
+  },
+  // After a failure, the other line may be the one that works.
+  otherLine: {
+    when: x => x.peer && describesOtherwise(x.c, x.group, x.peer), // rule: no-optional-move-to-other-line
+    says: 'has another line for it in haresources',
+    forbids: betterPlace,
+  },
+  cutOff: {
+    when: x => isCutOffUnlike(x.c, x.node, x.from),
+    says: 'reaches no ping node',
+    forbids: ['silent-address'],
+  },
+  cutOffBesideCarrier: {
+    when: x => isCutOffUnlike(x.c, x.node, x.from) && !lacksCarrier(x.c, x.group, x.from),
+    says: 'reaches no ping node',
+    forbids: ['unhealthy'],
+  },
+  lowDisk: { when: x => x.flags?.lowDisk, says: 'has almost no free disk space', forbids: ['failback'], rank: 8 },
+  lowMemory: { when: x => x.flags?.lowMemory, says: 'has almost no free memory', forbids: ['failback'], rank: 8 },
+} satisfies Record<string, Unfitness>
+
+export const unfit: Readonly<Record<keyof typeof rows, Unfitness>> = rows
+
+/** With such a reason the node cannot run the group at all. */
+export const isHard = ({ forbids }: Unfitness): boolean => forbids.includes('take-over')
