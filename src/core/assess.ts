@@ -88,7 +88,8 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
 
 /**
  * What this node may do when its manager starts. The previous manager may have pledged the peers to start no groups, and they may
- * still rely on that. So, if the settings allow such a pledge, it counts as having lasted until now.
+ * still rely on that. So, if the settings allow such a pledge, it counts as having lasted until now
+ * (test/stories/pledge-over-new-files.txt).
  */
 export function standingAtStart(config: ClusterConfig, known: Known, nowMs: number): Standing {
   const hasPledged = mayPledge(config) || known.mayPledge // rule: pledge-outlives-changed-files
@@ -245,7 +246,8 @@ function isPeerTakingOver(c: Cluster, peer: Peer, listeningMs: number): boolean 
   if ((peer.health !== 'up' && peer.health !== 'late') || isSilent(c, peer)) return false
   if (![...c.groups.values()].some(({ run }) => run.live > 0)) return false
   const timing = holdingTimes(c)
-  // The latest heartbeat must show that ours are missing. If it does not, the peer has only fallen silent.
+  // The latest heartbeat of the peer must show that ours are missing. Otherwise the peer has only died, and this node must keep its
+  // groups (test/stories/dead-peer-is-not-deaf.txt).
   const { heardAtMs, countedAtMs } = members.traces.get(peer.node)!
   if (heardAtMs - countedAtMs < 1.5 * config.timing.keepaliveMs) return false // rule: silent-peer-is-not-deaf
   // A peer that has paused counts our silence anew, and needs a moment before it acknowledges our heartbeats again.

@@ -52,11 +52,11 @@ export const isPartial = (c: Cluster, group: Group, node: NodeId): boolean =>
 export const invalidGroups = (c: Cluster): readonly GroupName[] =>
   c.copies.length === 0 ? [] : c.config.groups.flatMap(group => (isInvalid(c, group, c.config.self) ? group.name : []))
 
-/** An order of this node that gives the copy up counts at once, although the partner may not know of it yet. */
+/** An order on this node that gives up the copy of the partner counts at once, although the partner may not know of it yet. */
 export const isPartnersInvalid = (c: Cluster, id: number): boolean =>
   copyOn(c, id, c.config.self)?.order === 'gives-up' || copyOn(c, id, partners(c)[0]!.node)?.invalid !== undefined
 
-/** True while it is open whether this host or that peer has gone back. */
+/** True until the counters show that neither this host nor that peer has gone back in time unnoticed. */
 export const isUncompared = (c: Cluster, peer: Peer): boolean =>
   owesCounters(peer) || knowsBetter(c, peer) || lagsBehind(c, peer)
 

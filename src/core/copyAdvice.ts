@@ -10,7 +10,7 @@ import { groupState } from './state.ts'
 
 export const otherHome = ({ homes }: Group, node: NodeId): NodeId => homes.find(one => one !== node)!
 
-/** Each follows the name of the node. */
+/** Each text follows the name of the node. */
 export const invalidityTexts: Readonly<Record<Invalidity, string>> = {
   restored: 'has gone back in time, as after a restore from a backup or a snapshot',
   'no-state': 'has lost its state, so it may have been restored from a backup',
@@ -56,7 +56,7 @@ function betterNode(c: Cluster, group: Group): NodeId {
   return group.homes.toSorted((a, b) => rank(b) - rank(a))[0]!
 }
 
-/** Only the operator knows why a node has lost its state. Undefined: the choice of that node does not depend on it. */
+/** What the operator must check before choosing that node: only a person knows why a state is lost. Undefined: nothing. */
 function conditionFor(c: Cluster, group: Group, node: NodeId): string | undefined {
   const other = otherHome(group, node)
   const isOpen = (one: NodeId): boolean =>

@@ -1,8 +1,9 @@
 /**
  * Makes copies invalid, and valid again; see `copies.ts`. `test/model/counters.pml` is the model.
  *
- * Each order that accepts a loss gets a number, the *choice*, which both nodes save. By it a node that finds that it has gone back
- * tells a new order, which its partner does not know, from one that came with the backup.
+ * Each order that accepts a loss gets a number, the *choice*, which both nodes save. A restored node may find such an order in its
+ * state. If the partner knows the number, the order came with the backup, and does not excuse the restore
+ * (test/stories/restore-order-in-backup.txt). Otherwise it was given since, and stands (test/stories/restore-order-before-notice.txt).
  */
 import type { CopyState, Epoch, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -68,7 +69,8 @@ function goneBack(before: Cluster, peer: Peer, effects: Effect[]): Cluster {
   const isPartner = peer.node !== witness && self !== witness
   const isNewOrder = ({ id, order, choice }: CopyState): boolean =>
     isPartner && order !== undefined && compareChoices(choice, copyOn(before, id, peer.node)?.choice) > 0 // rule: known-order-excuses-no-restore
-  // Only a partner that was heard after the backup has what this copy has.
+  // A partner that has counted on since the backup has all that this copy has. Without a state, or if only the witness tells of the
+  // restore, this copy may be the only complete one (test/stories/restore-without-proof.txt).
   const surplus = hasState && isPartner ? undefined : 'perhaps' // rule: no-state-is-no-proof
   let c = caughtUp(before, peer)
   for (const group of groups)
@@ -82,13 +84,13 @@ function goneBack(before: Cluster, peer: Peer, effects: Effect[]): Cluster {
             order: undefined,
           },
     )
-  // The witness would tell of the same restore again, perhaps after the copy is made anew.
+  // A witness that returns later would report the same restore, and make the new copy invalid (test/stories/restore-told-once.txt).
   if (isPartner && witness !== undefined) c = withCount(c, witness, undefined) // rule: restore-is-noticed-once
   effects.push(note({ code: 'gone-back', node: peer.node, hasState }))
   return withLostRecords(c, group => !isInvalid(c, group, self)) // rule: restored-host-loses-records
 }
 
-/** Learns of the orders of the partner, and of what it has made of those of this node. */
+/** Learns the orders that were given on the partner, and whether the partner has saved those of this node. */
 function besidePartner(c: Cluster, group: Group): Cluster {
   const partner = partners(c)[0]!
   if (partner.report?.counters === undefined || isUncompared(c, partner)) return c // rule: order-is-learned-after-counters
@@ -116,7 +118,10 @@ function withoutSpentChoice(c: Cluster, group: Group): Cluster {
   return withGroup(c, group.name, { chosen: false })
 }
 
-/** A start before the partner was heard may be that of a restored copy. Its writes must then not be dropped without an order. */
+/**
+ * A node that has not heard its partner cannot know whether it was restored. If it serves, and its copy turns out invalid, only an
+ * order may drop those writes (test/stories/restore-served-alone.txt).
+ */
 export function noteStart(c: Cluster, group: Group): Cluster {
   if (!hasCopies(c, group) || partners(c)[0]!.report !== undefined) return c
   return changed(c, group, copy => ({ ...copy, surplus: 'served' })) // rule: lone-start-is-saved

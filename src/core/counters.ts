@@ -17,8 +17,8 @@ import { isPair, partners } from './votes.ts'
 export const countEveryMs = 5_000
 
 /**
- * A host without a state counts from zero, so it is behind everybody who knows it. A counter that the state lacks, as after an
- * upgrade, is taken from the peer.
+ * A host without a state counts from zero, so each peer that has counted with it shows that it has gone back. If the state only lacks
+ * a counter, as after an upgrade, the number is taken from the peer.
  */
 export function countersAtStart(config: ClusterConfig, { counters, epochCeiling }: Saved): Counters | undefined {
   if (!isPair(config)) return undefined
@@ -65,8 +65,9 @@ function agreesWithPartner(c: Cluster): boolean {
 }
 
 /**
- * While `isUnbroken`, the witness cannot know more than the two nodes. News of a restore or a record that only it has may be made up,
- * and would stop the groups. So such news waits for a break, as a vote does. That is as safe as any delay of a heartbeat.
+ * While the two nodes hear each other without a *break* (`isUnbroken`), the witness cannot know more than they do. A false witness could
+ * make up a restore or a record, and so stop the groups. So news that only the witness has waits for a break, as its vote does
+ * (test/stories/witness-harm.txt). That is as safe as any delay of a heartbeat.
  */
 export function updateUnbroken(c: Cluster, nowMs: number): Cluster {
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
@@ -78,8 +79,8 @@ export function updateUnbroken(c: Cluster, nowMs: number): Cluster {
 }
 
 /**
- * A reload of the same hosts is no break: the process and its memory go on. A restart is one, because only then do two nodes that were
- * rolled back with their memory hear the witness out.
+ * A reload with the same hosts is no break, or each `tandem push` would let a false witness in. A restart is a break: two nodes that were
+ * rolled back together with their memory agree with each other, and only the witness can tell them of the restore.
  */
 export const staysUnbroken = (c: Cluster, { nodes, witness }: Pick<ClusterConfig, 'nodes' | 'witness'>): boolean =>
   c.isUnbroken && witness === c.config.witness && String(nodes.toSorted()) === String(c.config.nodes.toSorted())
@@ -91,7 +92,7 @@ export function withCount(c: Cluster, node: NodeId, count: number | undefined): 
   return { ...c, counters: { ...c.counters!, list: count === undefined ? others : [...others, { node, count }] } }
 }
 
-/** Goes one beyond the number of the peer, which may still answer a number from before the restore. */
+/** Counts one beyond the number of the peer. After a restore, the peer may still answer a number that this host sent before it. */
 export const caughtUp = (c: Cluster, peer: Peer): Cluster => withCount(c, peer.node, (toldCount(c, peer) ?? -1) + 1) // rule: catch-up-counts-on
 
 /** One host begins each round, and the other answers at once. */
@@ -106,7 +107,7 @@ function isTurnHere(c: Cluster, peer: Peer): boolean {
   return hasCopies && told >= own // rule: count-needs-answer
 }
 
-/** A peer that falls silent may be restored before the next round is due. */
+/** Count at once if the peer has fallen silent: it may be restored before the next round is due. */
 const turnAtMs = (c: Cluster, { node, health }: Peer): number =>
   leads(c, node) && health === 'up' ? c.roundAtMs + countEveryMs : Number.NEGATIVE_INFINITY
 
@@ -127,7 +128,7 @@ export function nextCountMs(c: Cluster): number {
   return atMs
 }
 
-/** A new host tells its zeros before it has saved them. */
+/** Only saved counters are reported. A host without a state reports zeros at once, so that its peers see that it has gone back. */
 export function countersToReport({ counters, disk: { saved } }: Cluster): Report['counters'] {
   if (counters === undefined) return undefined
   const isOurs = saved.counters?.self === counters.self && saved.epochCeiling > 0

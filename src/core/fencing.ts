@@ -112,7 +112,8 @@ function contactMs({ members }: Cluster, { node }: Peer): number {
  *
  * If a group moved just before the nodes lost contact, both might think that they go first. So this node takes the third or fourth
  * turn if the peer has not confirmed every move. It does the same after a restart of this manager, which may have forgotten a move,
- * and in place of the first turn if the peer may count on a short turn that this node does not use.
+ * and in place of the first turn if the peer may count on a short turn that this node does not use. The scenes are
+ * test/stories/fencing-moved-before-cut.txt and test/stories/fencing-restarted-after-move.txt.
  */
 export function firstTurn(c: Cluster, peer: Peer): number {
   const { node, report } = peer

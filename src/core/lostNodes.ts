@@ -32,7 +32,7 @@ export function declareLost(c: Cluster, reason: string): Cluster {
   return applied({ ...c, lost })
 }
 
-/** Ends the order for the nodes that are back, and applies it to the others: a pause or a restart of this node undoes its marks. */
+/** Ends the order for the nodes that are back. Applies it to the others again, because a pause or a restart forgets who is fenced. */
 export function keepLost(before: Cluster, c: Cluster): Cluster {
   if (c.lost.size === 0) return c
   let next = c
@@ -49,7 +49,7 @@ export function keepLost(before: Cluster, c: Cluster): Cluster {
 function isBack(before: Membership, m: Membership, node: NodeId, { sinceMs }: Lost): boolean {
   const { seq, heartbeatAtMs, unprovenAtMs } = m.traces.get(node)!
   const isNews = seq !== before.traces.get(node)!.seq || m.peers.get(node)!.boot !== before.peers.get(node)!.boot
-  // A new manager is also given the last heartbeat from before the order.
+  // After a restart, `tandem-beat` repeats the last heartbeat of the lost node. It is older than the order, and must not end it.
   const hasSent = isNews && heartbeatAtMs > sinceMs // rule: old-heartbeat-ends-no-order
   return hasSent || unprovenAtMs > sinceMs // rule: deaf-node-is-not-lost
 }
@@ -85,8 +85,9 @@ function applied(c: Cluster): Cluster {
 const risks = ['two-holders', 'stale-disk'] as const
 
 /**
- * A lost node counts as if it had acknowledged the newest heartbeat. So its support outlasts the order by the time that a node which
- * returns needs for a real acknowledgement. And if it was never heard, it is dead after deadtime, not after initdead.
+ * A lost node counts as if it had acknowledged the newest heartbeat. So when it returns and the order ends, this node keeps its quorum
+ * until a real acknowledgement arrives (test/stories/lost-nodes-return.txt). A lost node that was never heard is dead after deadtime,
+ * not after initdead.
  */
 function withTrace(m: Membership, { node, health }: Peer, votes: boolean): Membership {
   const trace = m.traces.get(node)!

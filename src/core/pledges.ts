@@ -143,8 +143,9 @@ export const owesPledge = ({ disk, pledges }: Cluster): boolean =>
   disk.writable && [...pledges.keys()].some(node => !disk.saved.pledgedTo?.includes(node)) // rule: pledge-before-leaving
 
 /**
- * The other side: remembers which peers have given the pledge to this node. Only a pledge from a very recent heartbeat is taken up,
- * so that its giver hears of that before the pledge can end. An earlier release would not wait for this node to forget it.
+ * The other side: remembers which peers have given the pledge to this node. New daemons cannot hear it again from a witness
+ * that is off (test/stories/witness-pledge-remembered.txt). Only a very recent heartbeat counts, so that the giver hears `reliesOnPledge`
+ * before its pledge can end. An earlier release would not wait for that flag, so its pledge is not remembered.
  */
 export function updatePledgedBy(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c

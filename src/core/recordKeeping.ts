@@ -48,7 +48,7 @@ export function learnFinding(c: Cluster, { group, is, atMs }: Extract<Event, { t
 export function updateRecords(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (before.records === undefined) return before
   const peers = [...before.members.peers.values()]
-  // An earlier release moves groups without a record. So a record from before its time would be wrong after it.
+  // An earlier release moves groups without changing their records. After its upgrade, those records would name the wrong node.
   if (peers.some(({ report }) => report !== undefined && !report.keepsRecords)) return forgotten(before, false) // rule: earlier-release-voids-records
   let c = withoutUnused(copied(learnedAnew(before, peers)))
   for (const group of c.config.groups)
@@ -69,7 +69,7 @@ export function updateRecords(before: Cluster, nowMs: number, effects: Effect[])
   return doubtedSinceMs === c.doubtedSinceMs ? c : { ...c, doubtedSinceMs }
 }
 
-/** A true record may come through the witness first. But then the partner has it in each report that it writes later. */
+/** A true record of the partner may reach this node through the witness first. It is false if a later report of the partner lacks it. */
 export const tellsFalseRecord = (c: Cluster): boolean =>
   c.doubtedSinceMs !== undefined && c.members.traces.get(partners(c)[0]!.node)!.saidAtMs > c.doubtedSinceMs
 
@@ -88,12 +88,12 @@ const keepers = (c: Cluster): readonly Peer[] =>
     peer => peer.report?.records !== undefined && !isOtherList(c, peer.report.nodes) && !isAheadOfBoth(c, peer),
   )
 
-/** True if that peer is the witness, and tells of a ballot that neither node has made. See `updateUnbroken`. */
+/** True if that peer is the witness, and tells of a ballot that neither node has made. It is ignored until a break; see `updateUnbroken`. */
 function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
   if (node !== c.config.witness || !c.records!.isWhole || !c.isUnbroken) return false
   const partner = partners(c)[0]!
   const theirs = partner.report === undefined ? [] : partner.report.records
-  // A node that has lost the replication has had its break.
+  // The loss of the replication counts as a break: this node now needs the witness as its second host.
   if (theirs === undefined || [...c.groups.values()].some(({ finding }) => finding?.is === 'alone')) return false
   return report!.records!.some(told => {
     const own = withId(c.records!.list, told.id)
@@ -135,8 +135,9 @@ export function withLostRecords(c: Cluster, isOrdered: (group: Group) => boolean
 }
 
 /**
- * A host without its records counts only after it has heard both others. If two hosts have lost them, the third cannot tell whether
- * its own are still true, so all begin anew.
+ * A host that has lost its records is no second host until it has heard both others. A rebuilt witness that hears only the node with
+ * the old copy would otherwise let that node go on (test/stories/record-witness-rebuilt.txt). If two hosts have lost their records,
+ * the third cannot tell whether its own are still true, so all begin anew.
  */
 function learnedAnew(c: Cluster, peers: readonly Peer[]): Cluster {
   const isFresh = (peer: Peer): boolean =>
@@ -147,7 +148,7 @@ function learnedAnew(c: Cluster, peers: readonly Peer[]): Cluster {
   if (records.isWhole) return lacking === 2 ? forgotten(c, true) : c
   const told = peers.flatMap(({ report }) => (report!.records === undefined ? [] : [report!.records]))
   if (told.length + lacking < 2 || (lacking > 0 && told.flat().length > 0)) return c
-  // The heartbeats tell what is on disk, so that must not be from before the loss.
+  // Heartbeats carry the saved records. So wait until those from before the loss are off the disk.
   if (c.disk.saved.records?.isWhole || c.disk.asked?.records?.isWhole) return c
   return { ...c, records: { ...records, isWhole: true, list: records.list.filter(({ isSafe }) => isSafe) } }
 }
@@ -192,7 +193,7 @@ function withoutUnused(c: Cluster): Cluster {
   )
 }
 
-/** Has a second host saved the record, and does neither know a higher ballot? */
+/** True if this node and a second host have saved the record, and neither knows a higher ballot. */
 function isConfirmed(c: Cluster, { id, ballot, highestBallot }: KeptRecord): boolean {
   const has = (list: readonly DataRecord[] | undefined): boolean => {
     const one = withId(list, id)
@@ -202,10 +203,13 @@ function isConfirmed(c: Cluster, { id, ballot, highestBallot }: KeptRecord): boo
   return has(savedList(c)) && keepers(c).some(({ report }) => has(report!.records)) // rule: second-host-confirms-record
 }
 
-/** More than the ballots of the silent hosts can have grown. */
+/** An order raises the ballot by this much, so that it beats any ballot that the silent hosts have reached meanwhile. */
 const orderedStep = 2 ** 20
 
-/** The order of an operator who gives up the data of the partner takes the place of the second host. It counts once. */
+/**
+ * `--accept-stale-disk` takes the place of the second host. The order counts once: it does not cover the writes that a paused partner
+ * confirms later (test/stories/record-loss-counts-once.txt).
+ */
 function overruled(c: Cluster, group: Group): Cluster {
   const { self } = c.config
   const partner = partners(c)[0]!
@@ -238,18 +242,21 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   const runs = run.live > 0
   const partner = partners(c)[0]!
   const theirs = isHeard(partner) ? partner.report?.claims.get(group.name)?.state : undefined
-  // After a pause, the handler of DRBD may still ask for a node that has been replaced. A record for it would stop its successor.
+  // This node was paused and replaced, and DRBD's handler still asks to write alone. A record for this node would stop the group on
+  // the partner (test/stories/record-late-handler.txt).
   const isReplaced = assignment.owner === partner.node && (theirs === 'running' || theirs === 'starting')
   if (finding.is === 'alone' && isReplaced) return undefined // rule: replaced-node-takes-no-record
   if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
   if (c.lost.has(partner.node)) return undefined
-  // One host is away, or of no use. If the other one goes too, no second host could save a new record.
+  // One host is away or cannot save. If the other one went too, no second host could save a record, and writes would wait. So this
+  // node gets its record now (test/stories/record-last-node.txt).
   const lacksWitness = whyNotSaving(c, witness!) !== undefined
   if (runs && (hasPledge(c, self) || (lacksWitness && isHeard(c.members.peers.get(witness!)!)))) return { only: self } // rule: last-node-gets-record-beforehand
   const isSuccessor = theirs === 'stopped' && !partner.report!.leaving
   if (!runs && c.leaving !== undefined && lacksWitness && isSuccessor) return { only: partner.node } // rule: leaving-node-hands-record-over
   const record = recordOf(c, group)
-  // The look may be from before the partner went silent. Without a second host, that change would also never end.
+  // A silent partner does not return into the record: the in-sync check may be older than its silence. After an order for this node,
+  // that change would find no second host, and the group would never start (test/stories/record-order-without-second-host.txt).
   const isBack = record?.only === self && isHeard(partner) // rule: silent-partner-does-not-return
   return (record === undefined ? runs : isBack) ? { only: undefined } : undefined
 }
@@ -284,7 +291,7 @@ function propose(c: Cluster, group: Group, nowMs: number): Cluster {
   return withList({ ...c, proposals }, replaced(list, { ...record, highestBallot }))
 }
 
-/** True while a host that shuts down is still needed as the second one: it leaves a node alone that has no record for that yet. */
+/** True while a shutdown must wait, because the last node still needs this host as the second one for its record. */
 export function owesRecord(c: Cluster, nowMs: number): boolean {
   if (c.records === undefined) return false
   const saved = savedList(c) ?? []

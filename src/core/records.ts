@@ -48,7 +48,7 @@ export function isLeftOut(c: Facts, group: Group, node: NodeId): boolean {
   return only !== undefined && only !== node
 }
 
-/** True if the copy on that node is invalid. Or the node is left out, and its partner does not say that it has every write again. */
+/** True if the copy on that node is invalid, or if the record leaves the node out and its partner does not report it in sync. */
 export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
   if (isInvalid(c, group, node)) return true // rule: invalid-copy-is-behind
   if (!isLeftOut(c, group, node)) return false
@@ -61,7 +61,7 @@ export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
 export function mayWriteAlone(c: Cluster, group: Group): boolean {
   const record = recordOf(c, group)
   if (record?.only !== c.config.self) return false // rule: alone-needs-record
-  // The manager before a reload may have been saving the change for which it had begun that ballot.
+  // This node has begun a higher ballot. Before a reload, the former manager may have been saving a new record with it.
   const isChanging = record.highestBallot.minter === c.config.self && !sameEpoch(record.highestBallot, record.ballot)
   return record.isSafe && !isChanging // rule: record-is-safe-on-two-hosts
 }
@@ -132,7 +132,7 @@ export function recordsToReport(c: Cluster): Report['records'] {
   }))
 }
 
-/** For a way back to an earlier release, these are saved in its terms too: as dirty flags, and on the witness as pledges. */
+/** An earlier release knows no records. For a downgrade, these are also saved as dirty flags, and on the witness as pledges. */
 export const leftOutGroups = (c: Cluster): readonly GroupName[] =>
   c.config.groups.filter(group => isLeftOut(c, group, c.config.self)).map(({ name }) => name)
 

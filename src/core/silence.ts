@@ -125,8 +125,8 @@ const verdictOn = (c: Cluster, peer: Peer, nowMs: number): Silence =>
   })
 
 /**
- * Do recent heartbeats show that the peer lives, but does not hear this node? After a boot the first ones always do, so a later
- * proper heartbeat outdates them. The peer is then dead no earlier than they would have expired.
+ * Do recent heartbeats show that the peer lives, but does not hear this node? The first heartbeats after a boot always show that, so
+ * they stop counting at the first one with an acknowledgement. That is safe: the peer is not dead until a deadtime after that one.
  */
 export function isUnproven({ members }: Cluster, peer: Peer): boolean {
   const { unprovenAtMs, heardAtMs } = members.traces.get(peer.node)!
@@ -222,8 +222,9 @@ const leaseOf = (c: Cluster, peer: Peer): number =>
   leaseMs({ ...c.config.timing, deadtimeMs: deadtimeOf(c.members, peer) })
 
 /**
- * Whether the silent peer has only leased addresses, and these have answered no longer than they do without a manager. A later answer
- * shows a node that renews them, or addresses without a lease.
+ * True if the answers of the silent peer may come from its *last lease*: its daemons have died, and its addresses answer until their
+ * lease ends (test/stories/exact-lease-all-killed.txt). An answer more than a deadtime after its last heartbeat rules that out: then
+ * the peer renews its addresses, or they have no lease.
  */
 function isLastLease(c: Cluster, peer: Peer): boolean {
   const { groups, timing, fencing } = c.config
@@ -233,8 +234,8 @@ function isLastLease(c: Cluster, peer: Peer): boolean {
 }
 
 /**
- * Whether that last lease seems to be over: the probe after its last answer has had none for half a keepalive. That allows no take-over. It
- * only ends the pledge to start nothing, which binds for a deadtime more.
+ * True if the last lease seems to be over: the next probe after the last answer has waited half a keepalive in vain. That allows no
+ * take-over. It only ends the pledge to start nothing, which binds for a deadtime more.
  */
 export function hasStoppedAnswering(c: Cluster, peer: Peer): boolean {
   const { answeredAtMs } = c.outside.inquiries.get(peer.node) ?? neverAsked
@@ -258,7 +259,7 @@ export function takeoverGoesOn(c: Cluster, { node }: Peer): boolean {
 const isAsking = ({ members, config }: Cluster, { askedAtMs }: Inquiry): boolean =>
   members.readMarkAtMs - askedAtMs <= answerAgeMs(config.timing)
 
-/** Programs that start late send their probes late. So the result of a slow round is newer than the beginning of that round. */
+/** On a busy host the probes leave late, so a result is newer than the beginning of its round (test/stories/probe-slow.txt). */
 function delayMs({ tookMs = 0 }: Inquiry): number {
   return tookMs > longestRoundMs ? 0 : Math.max(0, tookMs - 1_000) // rule: slow-round-counts
 }

@@ -164,7 +164,7 @@ export interface Cluster {
   readonly fencing: ReadonlyMap<NodeId, PendingFence>
   /** The pledges of this host not to call a peer dead. A peer in the state `none` has no entry. */
   readonly pledges: ReadonlyMap<NodeId, Pledge>
-  /** Peers that have given this node such a pledge; undefined: none. New daemons cannot hear it again from a peer that is off. */
+  /** Peers that have given this node such a pledge; undefined: none. */
   readonly pledgedBy: readonly NodeId[] | undefined
   /** Groups that an operator has declared stopped on a dead node, where a stop had failed. Each key is `group/node/boot`. */
   readonly declaredStopped: ReadonlySet<string>

@@ -2,14 +2,13 @@
  * Operators can suspend take-overs (`tandem disarm`), or everything that Tandem does to some groups (`tandem maintenance`). Here
  * each node finds out how long it may rely on such a suspension; `suspensionMerge.ts` says how the nodes agree on it.
  *
- * Each node saves the suspension, and then reports it in its heartbeats.
- * A heartbeat contains the remaining time, but may arrive late. So the receiver counts that
- * time from an earlier moment: when it sent its own heartbeat that the sender acknowledges. That way the suspension never ends
- * later for the receiver than for the sender.
+ * Each node saves the suspension, and then pledges it in its heartbeats. A heartbeat contains the remaining time, but may arrive late.
+ * So the receiver counts that time from an earlier moment: when it sent its own heartbeat that the sender acknowledges. That way the
+ * suspension never ends later for the receiver than for the sender.
  *
  * Until a suspension ends, no node takes groups from a silent node. If operators end it early, a silent node that has not confirmed
  * the early end is still protected until the planned end. So a node that is cut off may keep its groups until the earliest end that
- * another node has reported, minus the time that it needs to stop them. A witness takes nothing over, so its word does not count.
+ * another node has reported, minus the time that it needs to stop them. A witness takes nothing over, so its report does not count.
  */
 import { stopMarginMs } from '../common/lease.ts'
 import { disarmOf, maintainedAt, maintenanceOf, maintenancesOf, withEnds } from '../common/suspension.ts'
@@ -242,7 +241,7 @@ export function suspensionNotes(was: Cluster, c: Cluster): readonly Effect[] {
 function endedBy({ suspension: before }: Cluster, c: Cluster, endMs: number): { readonly by?: NodeId } {
   const { epoch, details } = c.suspension!
   if (endMs <= c.members.readMarkAtMs || sameEpoch(before!.epoch, epoch)) return {}
-  // This node gives its name also to an epoch that merges the order of another node.
+  // A merge gets an epoch of this node too. Then the order was ended on the node whose epoch is new in `seen`.
   const isNew = (one: Epoch): boolean => before!.details?.seen.every(old => !sameEpoch(old, one)) === true
   const other = details?.seen.find(one => one.minter !== epoch.minter && isNew(one))
   return { by: (epoch.minter === c.config.self && other?.minter) || epoch.minter }

@@ -78,7 +78,7 @@ export function following(c: Cluster, epoch: Epoch, subjects: Subjects, heard?: 
   }
 }
 
-/** A witness only repeats what it hears. The nodes would not learn of an epoch that it has made, and number theirs below it. */
+/** A witness makes no epoch. The nodes ignore its suspension, so their next order could get a lower number than such an epoch. */
 const isWitness = ({ config }: Cluster): boolean => config.self === config.witness
 
 /** The same orders under a new epoch, without those that are over. */
@@ -86,8 +86,8 @@ const repeated = (c: Cluster, nowMs: number): Cluster =>
   isWitness(c) ? c : { ...c, suspension: following(c, nextEpoch(c), subjectsOf(c.suspension, nowMs)) }
 
 /**
- * A node without the details takes the latest end for that of all groups. So an earlier end must reach it like an order: until it
- * confirms that, it is protected.
+ * An earlier release has one end for all groups: the latest. When the maintenance of one group ends sooner, such a peer would still rely
+ * on it. So that end gets a new epoch, like an order, and the peer keeps its groups until it confirms that epoch.
  */
 export function announceEnds(c: Cluster): Cluster {
   const { suspension, members } = c
@@ -126,7 +126,7 @@ export function learnSuspension(c: Cluster, { report, echoedSentAtMs: sentMs, at
 }
 
 function mayBeNews(own: Suspension, reported: Suspension): boolean {
-  // An earlier release merges nothing: its order would be lost to ours with the same number.
+  // An earlier release does not merge. If both nodes give an order at once, with the same number, this node must merge them.
   if (reported.details === undefined) return reported.epoch.counter >= own.epoch.counter // rule: order-of-earlier-release-is-merged
   return compareEpochs(reported.epoch, own.epoch) > (own.isGuess ? -1 : 0)
 }
@@ -208,7 +208,7 @@ function winner(
   if (our === undefined) return isEndedHere && !(own.isGuess && isListed(own, their)) ? undefined : their // rule: ended-order-stays-ended
   const isKnownThere = hasSeen(c, theirs, our.epoch)
   if (their === undefined) return isKnownThere ? undefined : our // rule: unheard-order-survives
-  // Each passing on makes an end a little earlier, so a node keeps the end that it has.
+  // An end gets a little earlier with each heartbeat that carries it. So for the same order, a node keeps its own end.
   if (isSame(c, told, our, their)) return our
   if (sameEpoch(our.epoch, their.epoch)) return theirs.isGuess && !own.isGuess ? our : their
   if (isEndedHere && !isKnownThere) return our
@@ -219,6 +219,9 @@ function winner(
 const isListed = (own: Suspension, { epoch }: SuspendingOrder): boolean =>
   ordersOf(own).some(order => sameEpoch(order.epoch, epoch))
 
-/** On an earlier release, an order for one group sets the end for all. So a shorter end counts only if it can mean nothing else. */
+/**
+ * On an earlier release, an order for one group sets the end of all groups in maintenance. So a shorter end counts only if the report
+ * has one group, and is the very next order (test/stories/maintenance-beside-older.txt).
+ */
 const isMeant = (own: Suspension, theirs: Suspension, order: SuspendingOrder): boolean =>
   isDisarm(order) || (order.groups.length === 1 && theirs.epoch.counter === own.epoch.counter + 1) // rule: earlier-release-shortens-no-other-group

@@ -52,7 +52,7 @@ function changeOf(c: Cluster, order: SuspensionOrder, nowMs: number): OwnSuspens
   const isForAll = order.verb.startsWith('maintenance') && groupsIn(order).length === 0
   if ('forMs' in order) {
     const given = { epoch, endMs: nowMs + order.forMs, groups: [], ...(order.reason && { why: order.reason }) }
-    // An order without a group shortens only an order for all groups. Any other one was given for other work.
+    // An order for all groups may shorten only another such order. The maintenance of one group was ordered for other work.
     const mayShorten = !isForAll || new Set(named.map(group => subjects.get(group))).size === 1
     for (const subject of named)
       if (mayShorten || (subjects.get(subject)?.endMs ?? 0) < given.endMs) subjects.set(subject, given) // rule: order-for-all-shortens-no-group

@@ -13,7 +13,7 @@ export { quorumOf }
 /**
  * A vote (a peer's report that a node is dead) counts for 4 keepalives: 2 for heartbeats in transit, 1 for a lost one, 1 for the
  * manager. That must be less than a deadtime. If the voter hears the node again, the node assumes that it is safe for a deadtime,
- * so the old vote must not lead to a take-over.
+ * so the old vote must not lead to a take-over (test/stories/quorum-old-vote.txt).
  */
 export const voteAgeMs = ({ keepaliveMs }: Timing): number => 4 * keepaliveMs
 

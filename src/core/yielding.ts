@@ -1,9 +1,10 @@
 /**
  * When two living nodes do not hear each other, one of them leaves a group to the other for a while.
  *
- * Both then judge by probes alone, and a silent address tells both the same. So the node that has been out of the race waits for
- * longer than the other one needs to take the group. A node that cannot serve a group stops it for that time, because it has no
- * other way to say so. If nobody has taken the group by then, the usual rules apply again.
+ * Both then judge by probes alone. If the address of a group is silent, both would start the group. So a node that has just been
+ * paused, restarted or without its lease waits for longer than the other one needs to take it (test/stories/yield-after-lapse.txt).
+ * A node that has lost the carrier cannot tell its peer, so it stops the group for that time (test/stories/yield-without-carrier.txt).
+ * If the peer has not taken the group by then, the usual rules apply again.
  */
 import { type Group, type GroupName, holdsNothing } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
@@ -29,7 +30,10 @@ function probedPeer(c: Cluster): Peer | undefined {
 const peerNeedsMs = (c: Cluster, peer: Peer): number =>
   deadtimeOf(c.members, peer) + 3 * c.config.timing.keepaliveMs + longestRoundMs
 
-/** Addresses wait for a port that renegotiates. A service must have stopped by deadtime, so it waits only for the silence of the peer. */
+/**
+ * When to stop a group after the loss of its carrier. Addresses wait, because the port may only be renegotiating. A service does not:
+ * the peer starts it after deadtime, so it must have stopped by then (test/stories/yield-with-service.txt).
+ */
 function releaseAtMs({ config: { timing } }: Cluster, { resources }: Group, { sinceMs }: Yield): number {
   if (resources.some(one => !one.address && !holdsNothing(one))) return sinceMs // rule: service-is-released-in-time
   return sinceMs + Math.min(carrierWaitMs(timing), timing.deadtimeMs)
@@ -79,7 +83,8 @@ function withoutCarrier(c: Cluster, group: Group, peer: Peer, was: Yield | undef
   }
   if (was.untilMs === never) return was
   if (!isSilent(c, peer)) {
-    // A peer that has heard of it for so long gets the group in the usual way, or cannot do better.
+    // The peer has long known of the lost carrier, so it has taken the group if it could do better. Its later silence is no reason
+    // to stop the group (test/stories/yield-not-for-old-fault.txt).
     const hasHeard = c.members.traces.get(peer.node)!.saidAtMs - was.sinceMs > carrierWaitMs(timing) + voteAgeMs(timing)
     return hasHeard || was.untilMs !== undefined ? over : was // rule: old-fault-releases-nothing
   }
