@@ -149,7 +149,7 @@ const isRecord = hasFields<ToldRecord>({
   highestBallot: isEpoch,
   ballot: isEpoch,
   only: isMissingOr(isText),
-  isInStep: isBoolean,
+  isInSync: isBoolean,
 })
 
 const isCopy = hasFields<ToldCopy>({

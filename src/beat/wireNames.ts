@@ -13,6 +13,8 @@ const fields = {
   hiddenPledge: 'hiddenPromise',
   reliesOnPledge: 'reliesOnPromise',
   highestBallot: 'promised',
+  isInSync: 'isInStep',
+  noSuccessor: 'noHeir',
   mayBatch: 'calm',
   skipUntilMs: 'restUntilMs',
   peerRequest: 'aside',

@@ -212,7 +212,7 @@ export const claimFlags = [
   /** The manager of this node has seen the group run. Reported only where a dirty flag makes that matter. */
   'recalls',
   /** By what this node sees of the copies of the data, no other copy could take over from the one in use. */
-  'noHeir',
+  'noSuccessor',
   /** The group runs here, but its disk is frozen, so its programs hang. */
   'frozen',
   ...addressFlags,
@@ -220,14 +220,14 @@ export const claimFlags = [
   'unchecked',
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
-export type CopyFlag = 'outdated' | 'noHeir' | 'frozen' | 'noQuorum'
+export type CopyFlag = 'outdated' | 'noSuccessor' | 'frozen' | 'noDiskQuorum'
 /** The claim flags that the daemon measures, and that speak against its node in `core/fitness.ts`. A forecast begins with them. */
 export const fitnessFlags = ['unready', 'outdated'] as const
 /**
- * The daemon tells the core each of these with an event of that name. noQuorum: the replicated disk lacks a quorum of its own here;
+ * The daemon tells the core each of these with an event of that name. noDiskQuorum: the replicated disk lacks a quorum of its own here;
  * only advice depends on it. lapsed: the group runs here without one of its addresses.
  */
-export const groupFlags = [...fitnessFlags, 'noHeir', 'frozen', 'noQuorum', 'lapsed'] as const
+export const groupFlags = [...fitnessFlags, 'noSuccessor', 'frozen', 'noDiskQuorum', 'lapsed'] as const
 export type GroupFlag = (typeof groupFlags)[number]
 export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 
@@ -302,7 +302,7 @@ export interface DataRecord {
 
 export interface ToldRecord extends DataRecord {
   /** The sender is that only node, and its agent has found that the partner has every write again. */
-  readonly isInStep: boolean
+  readonly isInSync: boolean
 }
 
 /** How far a host has counted together with one peer; see `core/counters.ts`. */
@@ -343,14 +343,14 @@ export interface ToldCopy extends CopyState {
  * What an agent has found of its own copy. empty: nothing of the former data can pass for valid, and only a full copy can follow.
  * copied: it has just got such a copy. partial: it cannot serve now, as during any resync. whole: none of these.
  */
-export type CopyFinding = 'empty' | 'copied' | 'partial' | 'whole'
+export type CopyCondition = 'empty' | 'copied' | 'partial' | 'whole'
 
 /**
- * What an agent has found about the copies of a group. alone: this node confirms writes without its partner, or waits to do so.
- * in-step: writes wait for the partner, and it has all of them. `atMs`: when that look began.
+ * What an agent reports about the copies of a group. alone: the request to write alone; this node confirms writes without its partner,
+ * or waits to do so. in-sync: writes wait for the partner, and it has all of them. `atMs`: when the in-sync check began.
  */
-export interface Finding {
-  readonly is: 'alone' | 'in-step'
+export interface SyncReport {
+  readonly is: 'alone' | 'in-sync'
   readonly atMs: number
 }
 

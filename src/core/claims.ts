@@ -66,7 +66,7 @@ export function claimHere(c: Cluster, group: Group): Claim {
     marked: c.dirtyFlags.dirty.has(name),
     markSaved: isDirtyFlagSaved(c, name),
     recalls: c.dirtyFlags.recalled.has(name),
-    noHeir: state.noHeir,
+    noSuccessor: state.noSuccessor,
     frozen: state.frozen,
     ...state.found,
     halts: halt.count,

@@ -56,8 +56,8 @@ export function updateCopies(before: Cluster, nowMs: number, effects: Effect[]):
     const cause = invalidityOn(c, group, c.config.self)
     if (cause !== undefined && !isInvalid(before, group, c.config.self))
       effects.push(note({ code: 'copy-invalid', group: group.name, cause }))
-    if (groupState(c, group.name).finding?.is === 'in-step' && isAnyInvalid(c, group))
-      c = withGroup(c, group.name, { finding: undefined }) // rule: invalid-copy-is-not-in-step
+    if (groupState(c, group.name).syncReport?.is === 'in-sync' && isAnyInvalid(c, group))
+      c = withGroup(c, group.name, { syncReport: undefined }) // rule: invalid-copy-is-not-in-sync
   }
   return countOn(c, nowMs)
 }

@@ -7,12 +7,11 @@ import type { InabilityCause } from '../common/reasons.ts'
 import type {
   AddressFlag,
   Assignment,
-  CopyFinding,
+  CopyCondition,
   CopyState,
   Counter,
   DataRecord,
   Epoch,
-  Finding,
   Group,
   GroupFlag,
   GroupName,
@@ -26,6 +25,7 @@ import type {
   Retry,
   SplitPolicy,
   Suspension,
+  SyncReport,
   Timing,
 } from '../common/types.ts'
 import type { Heard } from '../membership/membership.ts'
@@ -291,10 +291,10 @@ export type Event =
   | { readonly type: 'unready'; readonly group: GroupName; readonly is: boolean }
   /** Another fact that the daemon measures for the group, such as that its copy of the data is outdated. */
   | { readonly type: Exclude<GroupFlag, 'unready' | 'lapsed'>; readonly group: GroupName; readonly is: boolean }
-  | ({ readonly type: 'finding'; readonly group: GroupName } & Finding)
-  | { readonly type: 'copy'; readonly resource: string; readonly is: CopyFinding }
-  /** The agent no longer vouches for its last finding. */
-  | { readonly type: 'no-finding'; readonly group: GroupName }
+  | ({ readonly type: 'sync-report'; readonly group: GroupName } & SyncReport)
+  | { readonly type: 'copy'; readonly resource: string; readonly is: CopyCondition }
+  /** The agent no longer vouches for its last sync report. */
+  | { readonly type: 'no-sync-report'; readonly group: GroupName }
   /**
    * The verdict of the `healthy::` checks of the group on this node. `why`: the check that fails, and what it found; undefined: all
    * pass. A new core knows no verdict, and needs the first one soon: it may put off the start of the group until then.

@@ -264,7 +264,7 @@ const rows = {
   },
   // Its own disk may have lost the quorum too. Then the freeze is better: it ends without an error.
   noSuccessor: {
-    when: x => x.claim?.noHeir,
+    when: x => x.claim?.noSuccessor,
     says: 'reports a problem with the copies of the data',
     forbids: ['frozen-disk'],
   },

@@ -24,7 +24,7 @@ import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
-import { learnFinding } from './recordKeeping.ts'
+import { learnSyncReport } from './recordKeeping.ts'
 import { afterGoodCheck, withReturn, withStopsDue } from './retries.ts'
 import { admitted, isOtherList } from './silence.ts'
 import { learnAnswers, learnFound, learnLapse, learnLook } from './silentAddresses.ts'
@@ -108,14 +108,14 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
       const next = withFlag(c, event)
       return next !== c && event.is && event.isExpired ? learnLapse(next, event.group, nowMs) : [next, []]
     }
-    case 'finding':
-      return [learnFinding(c, event), []]
+    case 'sync-report':
+      return [learnSyncReport(c, event), []]
     case 'copy': {
       const effects: Effect[] = []
       return [learnCopy(c, event, effects), effects]
     }
-    case 'no-finding':
-      return [c.groups.has(event.group) ? withGroup(c, event.group, { finding: undefined }) : c, []]
+    case 'no-sync-report':
+      return [c.groups.has(event.group) ? withGroup(c, event.group, { syncReport: undefined }) : c, []]
     case 'found':
       return [learnFound(c, event), []]
     case 'answers':

@@ -121,7 +121,7 @@ export const lacksQuorum = (c: Cluster): boolean =>
 
 /** Do the replicated data on this node refuse a start without their peer? Only the order for lost nodes overrides that. */
 export const refusesAlone = (c: Cluster, { name }: Group): boolean =>
-  groupState(c, name).outdated || groupState(c, name).noQuorum
+  groupState(c, name).outdated || groupState(c, name).noDiskQuorum
 
 export const isOrAre = (nodes: readonly NodeId[]): string => `${listed(nodes)} ${nodes.length > 1 ? 'are' : 'is'}`
 

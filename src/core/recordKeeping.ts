@@ -37,12 +37,15 @@ export function recordsAtStart({ nodes, witness }: ClusterConfig, { records }: S
   return records?.pair.join() === pair.join() ? records : { pair, isWhole: false, list: [] } // rule: records-survive-restart
 }
 
-/** Stores what an agent has found. A look that began before the last wish to write alone may not show what came of that wish. */
-export function learnFinding(c: Cluster, { group, is, atMs }: Extract<Event, { type: 'finding' }>): Cluster {
+/**
+ * Stores the sync report of an agent. An in-sync check that began before the last request to write alone does not count: the link may
+ * have failed during the check, and this node has confirmed writes alone since (test/stories/record-late-check.txt).
+ */
+export function learnSyncReport(c: Cluster, { group, is, atMs }: Extract<Event, { type: 'sync-report' }>): Cluster {
   if (c.records === undefined || !c.groups.has(group)) return c
-  const before = groupState(c, group).finding
-  if (is === 'in-step' && before !== undefined && atMs <= before.atMs) return c // rule: question-ends-look
-  return withGroup(c, group, { finding: { is, atMs } })
+  const before = groupState(c, group).syncReport
+  if (is === 'in-sync' && before !== undefined && atMs <= before.atMs) return c // rule: request-voids-in-sync-check
+  return withGroup(c, group, { syncReport: { is, atMs } })
 }
 
 export function updateRecords(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
@@ -94,7 +97,7 @@ function isAheadOfBoth(c: Cluster, { node, report }: Peer): boolean {
   const partner = partners(c)[0]!
   const theirs = partner.report === undefined ? [] : partner.report.records
   // The loss of the replication counts as a break: this node now needs the witness as its second host.
-  if (theirs === undefined || [...c.groups.values()].some(({ finding }) => finding?.is === 'alone')) return false
+  if (theirs === undefined || [...c.groups.values()].some(({ syncReport }) => syncReport?.is === 'alone')) return false
   return report!.records!.some(told => {
     const own = withId(c.records!.list, told.id)
     if (own === undefined || own.ballot.counter === 0) return false
@@ -229,14 +232,14 @@ function overruled(c: Cluster, group: Group): Cluster {
   return { ...next, accepted: new Set([...c.accepted].filter(one => one !== key)) } // rule: accepted-loss-counts-once
 }
 
-/** A wish to write alone counts for this long without a start of the group, as for `drbdadm primary` by hand. */
-const wishMs = 2_000
+/** A request to write alone counts for this long without a start of the group, as for `drbdadm primary` by hand. */
+const requestMs = 2_000
 
-/** What this node wants the record to say; undefined: it has no wish. */
-function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeId | undefined } | undefined {
+/** What this node wants the record to say; undefined: it wants no change. */
+function wantedRecord(c: Cluster, group: Group, nowMs: number): { readonly only: NodeId | undefined } | undefined {
   const { self, witness } = c.config
-  const finding = groupState(c, group.name).finding
-  if (finding === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
+  const syncReport = groupState(c, group.name).syncReport
+  if (syncReport === undefined || isLeftOut(c, group, self)) return undefined // rule: only-complete-copy-changes-record
   if (isInvalid(c, group, self)) return undefined // rule: invalid-copy-changes-no-record
   const { run, assignment } = c.groups.get(group.name)!
   const runs = run.live > 0
@@ -245,8 +248,8 @@ function wishOf(c: Cluster, group: Group, nowMs: number): { readonly only: NodeI
   // This node was paused and replaced, and DRBD's handler still asks to write alone. A record for this node would stop the group on
   // the partner (test/stories/record-late-handler.txt).
   const isReplaced = assignment.owner === partner.node && (theirs === 'running' || theirs === 'starting')
-  if (finding.is === 'alone' && isReplaced) return undefined // rule: replaced-node-takes-no-record
-  if (finding.is === 'alone') return runs || nowMs - finding.atMs < wishMs ? { only: self } : undefined // rule: return-needs-look
+  if (syncReport.is === 'alone' && isReplaced) return undefined // rule: replaced-node-takes-no-record
+  if (syncReport.is === 'alone') return runs || nowMs - syncReport.atMs < requestMs ? { only: self } : undefined // rule: return-needs-in-sync-check
   if (c.lost.has(partner.node)) return undefined
   // One host is away or cannot save. If the other one went too, no second host could save a record, and writes would wait. So this
   // node gets its record now (test/stories/record-last-node.txt).
@@ -267,12 +270,12 @@ function propose(c: Cluster, group: Group, nowMs: number): Cluster {
   const id = recordIdOf(group)!
   const { list, isWhole } = c.records!
   const record = withId(list, id) ?? blank(c, id)
-  const wish = wishOf(c, group, nowMs)
+  const wanted = wantedRecord(c, group, nowMs)
   const hosts = keepers(c).filter(isHeard)
   const isFirst = record.ballot.counter === 0
-  if (wish === undefined || !isWhole || (isFirst && hosts.length < 2)) return c
+  if (wanted === undefined || !isWhole || (isFirst && hosts.length < 2)) return c
   const isUnderWay = sameEpoch(record.highestBallot, record.ballot)
-  if (!isFirst && record.only === wish.only && (isUnderWay || mayWriteAlone(c, group))) return c
+  if (!isFirst && record.only === wanted.only && (isUnderWay || mayWriteAlone(c, group))) return c
   const proposal = c.proposals.get(id)
   const proposals = new Map(c.proposals)
   if (proposal !== undefined && sameEpoch(proposal.ballot, record.highestBallot)) {
@@ -281,7 +284,7 @@ function propose(c: Cluster, group: Group, nowMs: number): Cluster {
       sameEpoch(withId(report!.records, id)?.highestBallot ?? noBallot(c), ballot)
     if (!keepers(c).some(knowsBallot)) return c // rule: change-waits-for-second-host
     proposals.delete(id) // rule: ballot-is-used-once
-    return withList({ ...c, proposals }, replaced(list, { ...record, ballot, only: wish.only, isSafe: false }))
+    return withList({ ...c, proposals }, replaced(list, { ...record, ballot, only: wanted.only, isSafe: false }))
   }
   if (hosts.length === 0 || !c.disk.writable) return c
   // The partner has a later ballot. It gets time to finish, or the two would outbid each other without end.
@@ -296,7 +299,7 @@ export function owesRecord(c: Cluster, nowMs: number): boolean {
   if (c.records === undefined) return false
   const saved = savedList(c) ?? []
   const isHandedOver = (group: Group): boolean => {
-    const successor = wishOf(c, group, nowMs)?.only ?? recordOf(c, group)?.only
+    const successor = wantedRecord(c, group, nowMs)?.only ?? recordOf(c, group)?.only
     return (
       successor === undefined || successor === c.config.self || withId(saved, recordIdOf(group))?.only === successor
     )

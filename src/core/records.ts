@@ -52,9 +52,9 @@ export function isLeftOut(c: Facts, group: Group, node: NodeId): boolean {
 export function isBehind(c: Cluster, group: Group, node: NodeId): boolean {
   if (isInvalid(c, group, node)) return true // rule: invalid-copy-is-behind
   if (!isLeftOut(c, group, node)) return false
-  if (node !== c.config.self) return groupState(c, group.name).finding?.is !== 'in-step'
+  if (node !== c.config.self) return groupState(c, group.name).syncReport?.is !== 'in-sync'
   const [partner] = partners(c)
-  return !isHeard(partner!) || withId(partner!.report?.records, recordIdOf(group))?.isInStep !== true
+  return !isHeard(partner!) || withId(partner!.report?.records, recordIdOf(group))?.isInSync !== true
 }
 
 /** True if this node may confirm writes without its partner. */
@@ -95,9 +95,11 @@ export const leftUnreplicated = ({ left, report }: Peer): boolean => left && rep
 export const leavesUnreplicated = (c: Cluster): boolean =>
   c.leaving !== undefined &&
   c.records !== undefined &&
-  c.config.groups.some(group => groupState(c, group.name).finding?.is === 'alone' && recordOf(c, group) === undefined)
+  c.config.groups.some(
+    group => groupState(c, group.name).syncReport?.is === 'alone' && recordOf(c, group) === undefined,
+  )
 
-/** May this node confirm writes of the group without its partner? First tell the core of the wish, with the finding `alone`. */
+/** May this node confirm writes of the group without its partner? First give the core the request to write alone: the sync report `alone`. */
 export function aloneAnswer(c: Cluster, group: Group): AloneAnswer {
   const { self, witness } = c.config
   const [partner] = partners(c)
@@ -122,13 +124,13 @@ export const lacksRecords = (c: Cluster): boolean => c.records !== undefined && 
 
 /** The records for the heartbeats of this node. */
 export function recordsToReport(c: Cluster): Report['records'] {
-  const inStep = c.config.groups.filter(({ name }) => groupState(c, name).finding?.is === 'in-step').map(recordIdOf)
+  const inSync = c.config.groups.filter(({ name }) => groupState(c, name).syncReport?.is === 'in-sync').map(recordIdOf)
   return savedList(c)?.map(({ id, highestBallot, ballot, only }) => ({
     id,
     highestBallot,
     ballot,
     only,
-    isInStep: only === c.config.self && inStep.includes(id),
+    isInSync: only === c.config.self && inSync.includes(id),
   }))
 }
 

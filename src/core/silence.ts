@@ -336,7 +336,7 @@ type SilenceText = Text & { readonly says: (c: Cluster, node: NodeId) => string 
 
 const foundBy = (c: Cluster, node: NodeId, otherwise: string): string => c.outside.inquiries.get(node)?.by ?? otherwise
 
-/** The finding that counts like an answer of the host, although there was none. */
+/** The result of the probes that counts like an answer of the host, although there was none. */
 export const hostUnchecked =
   'no service address answers, but the node itself cannot be checked: add its address on the network of the clients to /etc/hosts'
 

@@ -6,13 +6,13 @@ import type {
   Claim,
   CopyState,
   Epoch,
-  Finding,
   Group,
   GroupFlag,
   GroupName,
   NodeFlag,
   NodeId,
   Report,
+  SyncReport,
 } from '../common/types.ts'
 import { addressFlags, groupFlags } from '../common/types.ts'
 import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
@@ -50,7 +50,7 @@ export interface GroupState extends Readonly<Record<GroupFlag, boolean>> {
   readonly noData: boolean
   /** An order is to start it here beside an invalid copy, whatever its replication thinks of that. */
   readonly chosen: boolean
-  readonly finding: Finding | undefined
+  readonly syncReport: SyncReport | undefined
   /** The verdict of its `healthy::` checks on this node. */
   readonly verdict: Verdict | undefined
   /** A check that fails here has just begun to pass on that peer. By this time it will pass here too, if it has one cause. */
@@ -74,7 +74,7 @@ const allFalse = <Flag extends string>(flags: readonly Flag[]): Record<Flag, boo
 export const noFacts = {
   ...allFalse(groupFlags),
   chosen: false,
-  finding: undefined,
+  syncReport: undefined,
   verdict: undefined,
   recoveries: undefined,
   moveHistory: undefined,

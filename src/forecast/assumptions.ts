@@ -28,7 +28,7 @@ export function assumptionsOf(model: Model, actions: readonly Action[], first: F
     fences.length > 0 &&
       `The power switches are reached over ${networks[0]!.name}, and still answer when their node has no power.`,
     resources.some(({ drbd }) => drbd) &&
-      'DRBD is in step whenever the nodes reach each other. Its own refusals are not simulated.',
+      'DRBD is in sync whenever the nodes reach each other. Its own refusals are not simulated.',
     watchdog && 'The reset of a host by its watchdog is not simulated.',
     does('on') && `A host boots in ${seconds(bootMs)}.`,
     present?.dead.length &&

@@ -156,9 +156,9 @@ export class ForecastWorld extends VirtualTime implements World {
       )
       const writes = groups.get(group)!.run.up > at
       isUnreplicated ||= writes && linked.length === 0
-      const is = linked.some(node => !outdatedOn.includes(node)) ? 'in-step' : writes ? 'alone' : undefined
-      if (is !== undefined && is !== groups.get(group)!.finding?.is && homes.length > 1)
-        this.after(1, () => host.feed({ type: 'finding', group, is, atMs: host.localMs }))
+      const is = linked.some(node => !outdatedOn.includes(node)) ? 'in-sync' : writes ? 'alone' : undefined
+      if (is !== undefined && is !== groups.get(group)!.syncReport?.is && homes.length > 1)
+        this.after(1, () => host.feed({ type: 'sync-report', group, is, atMs: host.localMs }))
     }
     if (isUnreplicated !== flags.has('unreplicated'))
       this.after(1, () => host.feed({ type: 'flags', flags: isUnreplicated ? ['unreplicated'] : [] }))

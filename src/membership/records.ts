@@ -11,9 +11,9 @@ export const longestRecordsBytes = 1 + mostRecords * (4 + 7 + 7 + 1)
 /** Has the sender records? It says that also in version 1 of the heartbeats, which cannot carry them. */
 export const hasRecords = (report: Report | undefined): boolean => report?.keepsRecords === true && !report.lacksRecords
 
-/** One byte has three nodes of two bits each, and `isInStep`. A cluster with a witness has three hosts, so the fourth value is free. */
+/** One byte has three nodes of two bits each, and `isInSync`. A cluster with a witness has three hosts, so the fourth value is free. */
 const bothNodes = 3
-const inStepFlag = 64
+const inSyncFlag = 64
 
 /** Skips the records that name a node which a reload has just removed: the manager is about to send new ones. */
 export function writeRecords(to: Writer, book: Codebook, records: readonly ToldRecord[]): void {
@@ -22,10 +22,10 @@ export function writeRecords(to: Writer, book: Codebook, records: readonly ToldR
     [highestBallot.minter, ballot.minter, only ?? ballot.minter].every(node => indexOf(node) < bothNodes)
   const written = records.filter(fits)
   writeUint(to, 1, written.length)
-  for (const { id, highestBallot, ballot, only, isInStep } of written) {
+  for (const { id, highestBallot, ballot, only, isInSync } of written) {
     writeUint(to, 4, id)
     const nodes = indexOf(highestBallot.minter) + 4 * indexOf(ballot.minter) + 16 * (only ? indexOf(only) : bothNodes)
-    writeUint(to, 1, nodes + (isInStep ? inStepFlag : 0))
+    writeUint(to, 1, nodes + (isInSync ? inSyncFlag : 0))
     writeVarint(to, highestBallot.counter)
     writeVarint(to, ballot.counter)
   }
@@ -43,8 +43,8 @@ export function readRecords(from: Reader, nodes: readonly NodeId[]): readonly To
     const ballot = { minter: nodeAt(from, nodes, (word >> 2) % 4), counter: readCounter(from) }
     const index = (word >> 4) % 4
     const only = index === bothNodes ? undefined : nodeAt(from, nodes, index)
-    if (word >= 2 * inStepFlag || ballot.counter > highestBallot.counter) from.fault ??= 'malformed'
-    records.push({ id, highestBallot, ballot, only, isInStep: word >= inStepFlag })
+    if (word >= 2 * inSyncFlag || ballot.counter > highestBallot.counter) from.fault ??= 'malformed'
+    records.push({ id, highestBallot, ballot, only, isInSync: word >= inSyncFlag })
   }
   return records
 }
@@ -54,7 +54,7 @@ const sameBallot = (a: Epoch, b: Epoch): boolean => a.counter === b.counter && a
 const sameRecord = (a: ToldRecord, b: ToldRecord): boolean =>
   a.id === b.id &&
   a.only === b.only &&
-  a.isInStep === b.isInStep &&
+  a.isInSync === b.isInSync &&
   sameBallot(a.highestBallot, b.highestBallot) &&
   sameBallot(a.ballot, b.ballot)
 

@@ -28,7 +28,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     dead: told.dead,
     pledgedTo: told.pledgedTo,
     hiddenPledge: told.hiddenPledge,
-    records: told.records?.filter(isCopy).map(record => ({ ...record, isInStep: false })),
+    records: told.records?.filter(isCopy).map(record => ({ ...record, isInSync: false })),
     counters: told.counters?.filter(isCount),
     // Whether it can vote.
     leaving: told.leaving,

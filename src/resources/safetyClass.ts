@@ -54,7 +54,7 @@ function isHarmless(resource: Resource): boolean {
 export const isFreeOfData = (group: Pick<Group, 'resources' | 'noData'>): boolean =>
   group.noData === true || group.resources.every(isHarmless)
 
-/** What has the record of the group: its first replicated device, or else its only database. One finding could not speak for two. */
+/** What has the record of the group: its first replicated device, or else its only database. One sync report could not speak for two. */
 export function recordedResource({ homes, resources }: Group): Resource | undefined {
   if (homes.length !== 2) return undefined
   const [database, second] = resources.filter(({ facts }) => facts?.isDatabase)

@@ -169,7 +169,7 @@ function whyUnproven(c: Cluster, group: Group, node: NodeId): string | undefined
 
 /** Each node sees only its own end of the replication, so the worse view counts. */
 function lackingThere(c: Cluster, group: Group, nodes: readonly NodeId[]): string | undefined {
-  const node = nodes.find(one => one !== c.config.self && claimOf(c, group, one)?.noHeir)
+  const node = nodes.find(one => one !== c.config.self && claimOf(c, group, one)?.noSuccessor)
   return node && `${node} ${unfit.noSuccessor.says}${seeThere(c, node)}`
 }
 

@@ -41,7 +41,7 @@ function writesWait(c: Cluster, group: Group, hearsAll: boolean): StatusProblem 
   const runs = c.groups.get(group.name)!.run.live > 0 && !isLeftOut(c, group, self)
   const why = runs ? whyNoRecordFor(c, group, self) : undefined
   if (why === undefined) return undefined
-  if (groupState(c, group.name).finding?.is === 'alone') {
+  if (groupState(c, group.name).syncReport?.is === 'alone') {
     const isPartnerSilent = partners(c).some(({ node }) => silentNodes(c).includes(node))
     const text = `${group.name} may confirm no write without its replication: ${why}`
     return { level: 'error', code: 'RECORD', text, ...(isPartnerSilent && lostAdvice(c)) }

@@ -56,18 +56,18 @@ test('a node that has let its partner back needs a second host again', () => {
   const { primary, secondary, witness, talk } = threeHosts()
   primary.goAlone()
   talk(primary, witness)
-  primary.foundInStep()
+  primary.foundInSync()
   talk(primary, secondary, witness)
   expect([primary, secondary, witness].map(host => host.record())).toEqual(['both', 'both', 'both'])
   expect(primary.goAlone()).toBe('pending')
 })
 
-test('a look that began before the question of the handler does not let the partner back', () => {
+test('an in-sync check that began before the request to write alone does not let the partner back', () => {
   const { primary, secondary, witness, clock, talk } = threeHosts()
-  const lookedAtMs = clock.nowMs
+  const checkedAtMs = clock.nowMs
   primary.goAlone()
   talk(primary, witness)
-  primary.foundInStep(lookedAtMs)
+  primary.foundInSync(checkedAtMs)
   talk(primary, secondary, witness)
   expect(secondary.record()).toBe(alpha)
 })
@@ -76,7 +76,7 @@ test('a new manager that was saving the return of the partner does not rely on t
   const { primary, witness, talk, restarted } = threeHosts()
   primary.goAlone()
   talk(primary, witness)
-  primary.foundInStep()
+  primary.foundInSync()
   const next = restarted(primary)
   expect([next.record(), next.goAlone()]).toEqual([alpha, 'pending'])
   talk(next, witness)

@@ -55,7 +55,7 @@ function newHost(self: NodeId, group: Group, clock: { nowMs: number }, gen: numb
         () => clock.nowMs,
       ),
     goAlone: () => host.view().records!.goAlone(web).is,
-    foundInStep: (atMs = ++clock.nowMs) => host.view().records!.foundInStep(web, atMs),
+    foundInSync: (atMs = ++clock.nowMs) => host.view().records!.foundInSync(web, atMs),
     /** Who has all data, as far as this host knows. */
     record(): string {
       const record = recordOf(host.c, group)
@@ -70,7 +70,7 @@ function newHost(self: NodeId, group: Group, clock: { nowMs: number }, gen: numb
 
 export type Host = ReturnType<typeof newHost>
 
-/** web runs on `home`, the copies are in step, and the record says so. */
+/** web runs on `home`, the copies are in sync, and the record says so. */
 export function threeHosts(home = alpha, resource: Resource = disk) {
   const clock = { nowMs: 100_000 }
   const group: Group = { name: web, homes: [home, home === alpha ? beta : alpha], resources: [resource] }
@@ -92,8 +92,8 @@ export function threeHosts(home = alpha, resource: Resource = disk) {
   }
   const [primary, secondary, witness] = [started(home), started(group.homes[1]!), started(gamma)]
   pass(1, primary, secondary, witness)
-  primary.foundInStep()
-  secondary.foundInStep()
+  primary.foundInSync()
+  secondary.foundInSync()
   pass(5, primary, secondary, witness)
   return {
     ...{ primary, secondary, witness, group, clock, talk, pass },

@@ -5,7 +5,7 @@
  * as part of the event before, and of the other usual events only the first in the list happens. Each fault, and each end of one, is
  * still tried between any two events, and a stall puts an event off for any time.
  */
-import { care, connect, endLook, mayConnect, serve } from './copies.ts'
+import { care, connect, endSyncCheck, mayConnect, serve } from './copies.ts'
 import { check } from './law.ts'
 import { type At, type Bounds, hostsOf, nodes, other, pair, type Setting, trio } from './setting.ts'
 import { Transition } from './transition.ts'
@@ -234,9 +234,9 @@ const withWitness = (at: At): readonly Choice[] => {
   })
   return [
     {
-      words: `${self}: the agent reports the copies in step`,
-      may: world => isRunning(side(world)) && side(world).look !== undefined && !isStalled(world, at, 'look'),
-      happen: t => endLook(t, at),
+      words: `${self}: the agent reports the copies in sync`,
+      may: world => isRunning(side(world)) && side(world).syncCheck !== undefined && !isStalled(world, at, 'syncCheck'),
+      happen: t => endSyncCheck(t, at),
     },
     {
       words: `${self}: begins to shut down`,
@@ -255,7 +255,7 @@ const withWitness = (at: At): readonly Choice[] => {
       fault: 'blackouts',
     },
     stall('disk', 'the disk stalls', world => side(world).saving !== undefined),
-    stall('look', 'the look of the agent stalls', world => side(world).look !== undefined),
+    stall('syncCheck', 'the in-sync check stalls', world => side(world).syncCheck !== undefined),
     stall('datagrams', 'its datagrams are held up', () => true),
     cutOf(`${self}: is cut off`, bothWays(waysFrom(at))),
     ...(at === 2 ? [] : [cutOf(`${self}: is cut off from the witness`, bothWays([[at, 2]]))]),

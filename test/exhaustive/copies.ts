@@ -55,33 +55,33 @@ export function serve(t: Transition, at: At): void {
 function askHandler(t: Transition, at: At): 'allowed' | 'pending' | 'refused' {
   const side = t.side(at)
   if (side.cluster === undefined) return 'pending'
-  const finding = side.cluster.groups.get(groupName)!.finding
-  if (finding?.is !== 'alone' || finding.atMs < t.nowMs) tellAlone(t, at)
+  const syncReport = side.cluster.groups.get(groupName)!.syncReport
+  if (syncReport?.is !== 'alone' || syncReport.atMs < t.nowMs) tellAlone(t, at)
   const { is } = aloneAnswer(side.cluster, t.setting.group)
   if (is !== 'unrecorded') return is
   return side.cluster.members.peers.get(nodes[other(at)])!.health === 'dead' ? 'allowed' : 'pending'
 }
 
 const tellAlone = (t: Transition, at: At): void =>
-  t.feed(at, { type: 'finding', group: groupName, is: 'alone', atMs: t.nowMs })
+  t.feed(at, { type: 'sync-report', group: groupName, is: 'alone', atMs: t.nowMs })
 
-/** The round of the agent, once per quantum; see `agents/drbd/care.ts`. It waits for a look that has not ended. */
+/** The round of the agent, once per quantum; see `agents/drbd/care.ts`. It waits for an in-sync check that has not ended. */
 export function care(t: Transition, at: At): void {
-  const { cluster, look } = t.side(at)
-  if (cluster === undefined || look !== undefined) return
+  const { cluster, syncCheck } = t.side(at)
+  if (cluster === undefined || syncCheck !== undefined) return
   const { isLinked } = t.world
   const isApart = !isLinked && isPrimary(t.world, at)
-  const finding = cluster.groups.get(groupName)!.finding?.is
+  const syncReport = cluster.groups.get(groupName)!.syncReport?.is
   if (cluster.groups.get(groupName)!.lacksReadinessCheck) t.feed(at, { type: 'unready', group: groupName, is: false })
   if (isApart !== cluster.flags.has('unreplicated'))
     t.feed(at, { type: 'flags', flags: isApart ? ['unreplicated'] : [] })
-  if (isApart && finding !== 'alone') tellAlone(t, at)
-  if (isLinked && finding !== 'in-step') t.side(at).look = { atMs: t.nowMs }
+  if (isApart && syncReport !== 'alone') tellAlone(t, at)
+  if (isLinked && syncReport !== 'in-sync') t.side(at).syncCheck = { atMs: t.nowMs }
 }
 
-/** The manager learns that the copies were in step when the look began. */
-export function endLook(t: Transition, at: At): void {
-  const { atMs } = t.side(at).look!
-  t.side(at).look = undefined
-  t.feed(at, { type: 'finding', group: groupName, is: 'in-step', atMs })
+/** The manager learns that the copies were in sync when the in-sync check began. */
+export function endSyncCheck(t: Transition, at: At): void {
+  const { atMs } = t.side(at).syncCheck!
+  t.side(at).syncCheck = undefined
+  t.feed(at, { type: 'sync-report', group: groupName, is: 'in-sync', atMs })
 }

@@ -54,7 +54,7 @@ describe('the search finds a lost write without a rule of the record', () => {
   const missing: readonly (readonly [mutant: string, setting: string])[] = [
     ['a node writes alone before a second host has the record', 'broken link and crash'],
     ['a host reports a record that it has not saved', 'broken link and blackout'],
-    ['a look from before the question of the handler counts', 'late look'],
+    ['an in-sync check from before the request to write alone counts', 'late check'],
   ]
 
   for (const [mutant, setting] of missing) test(mutant, () => expectViolation(mutant, setting, /^D[12]: /))

@@ -27,7 +27,7 @@ test('the hash table stores each hash once, and grows when it is full', () => {
 })
 
 test.each(['disk', 'witness'])(
-  'the hash tells apart states that differ in records, findings or lost nodes: %s',
+  'the hash tells apart states that differ in records, sync reports or lost nodes: %s',
   name => {
     const setting = settings.find(one => one.name === name)!
     const { world } = rootsOf(setting)[0]!
@@ -45,7 +45,7 @@ test.each(['disk', 'witness'])(
     const kept = [{}, { id: 2 }, { only: alpha }, { isSafe: false }, { highestBallot: later }, { ballot: later }].map(
       fields => records(fields),
     )
-    const reported = [{ records: [{ ...record, isInStep: true }] }, { records: [{ ...record, isInStep: false }] }]
+    const reported = [{ records: [{ ...record, isInSync: true }] }, { records: [{ ...record, isInSync: false }] }]
     const changes = [
       {},
       { records: records({}, false) },
@@ -53,7 +53,9 @@ test.each(['disk', 'witness'])(
       ...kept.map(records => ({ disk: { ...cluster.disk, saved: { ...cluster.disk.saved, records } } })),
       ...[...reported, { lacksRecords: true }].map(fields => ({ lastReport: { ...cluster.lastReport, ...fields } })),
       ...[nowMs, nowMs - 1_000].flatMap(atMs => [
-        ...['alone', 'in-step'].map(is => ({ findings: new Map([['web', { is, atMs }]]) })),
+        ...['alone', 'in-sync'].map(is => ({
+          groups: new Map([...cluster.groups].map(([name, one]) => [name, { ...one, syncReport: { is, atMs } }])),
+        })),
         ...[ballot, later].map(ballot => ({ proposals: new Map([[1, { ballot, atMs }]]) })),
         ...[true, false].map(votes => ({ lost: new Map([[beta, { sinceMs: atMs, reason: '', votes }]]) })),
         { pledges: new Map([[beta, { is: 'withdrawn', atMs }]]) },

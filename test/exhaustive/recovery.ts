@@ -15,7 +15,7 @@ const actionsWithoutFaults = [
     `${node}: the state is on disk`,
     `${node}: a datagram arrives`,
     `${node}: the agent succeeds`,
-    `${node}: the agent reports the copies in step`,
+    `${node}: the agent reports the copies in sync`,
   ]),
   'alpha: is switched off by beta',
   'beta: is switched off by alpha',

@@ -72,7 +72,7 @@ export function rootsOf(setting: Setting): readonly Root[] {
   if (setting.witness) {
     const { opening = [] } = setting
     const world = opening.reduce((before, word) => (word === rests ? atRest(setting, before) : run(before, word)), home)
-    return [{ name: ['alpha runs the group, the copies are in step', ...opening].join('; '), world }]
+    return [{ name: ['alpha runs the group, the copies are in sync', ...opening].join('; '), world }]
   }
   const away = settled(settled(run(home, 'alpha: power off'), false), true)
   return [

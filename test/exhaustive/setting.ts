@@ -42,7 +42,7 @@ export interface Bounds {
   // The others need a witness.
   /** Breaks of only the link between the copies. They can connect again at any time. */
   readonly breaks: number
-  /** The disk, the agent's look or the datagrams of one host are held up, for any time. */
+  /** The disk, the in-sync check or the datagrams of one host are held up, for any time. */
   readonly stalls: number
   /** Orderly shutdowns of a host. It can return at any time. */
   readonly shutdowns: number
@@ -179,13 +179,13 @@ export const settings: readonly Setting[] = [
   { ...witness, name: 'shutdowns', bounds: { ...none, shutdowns: 3 }, share: 1 },
   {
     ...witness,
-    name: 'late look',
+    name: 'late check',
     opening: [
       breaks,
       rests,
       'the copies connect',
       'time passes',
-      'alpha: the look of the agent stalls',
+      'alpha: the in-sync check stalls',
       rests,
       breaks,
       rests,

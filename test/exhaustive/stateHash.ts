@@ -189,8 +189,8 @@ export class StateHash {
     if (side.saving !== undefined && this.hosts.length > 2)
       this.put(Math.max(0, nextSaveMs(side.cluster!) - this.nowMs))
     // Both may be older than `longestMs`.
-    if (side.look !== undefined)
-      this.put(side.look.atMs <= (side.cluster!.groups.get(groupName)!.finding?.atMs ?? 0) ? 1 : 0)
+    if (side.syncCheck !== undefined)
+      this.put(side.syncCheck.atMs <= (side.cluster!.groups.get(groupName)!.syncReport?.atMs ?? 0) ? 1 : 0)
   }
 
   /** The instants that votes and pledges depend on. */

@@ -101,7 +101,7 @@ export class Transition {
       gen,
       noCarrierSinceMs,
       copy,
-      look: undefined,
+      syncCheck: undefined,
       downAtMs: this.nowMs,
       overdue: false,
     }
@@ -113,7 +113,7 @@ export class Transition {
   killManager(at: At): void {
     const side = this.side(at)
     if (side.work?.job.op === 'start' && !this.setting.witness) this.act(at)
-    side.look = undefined
+    side.syncCheck = undefined
     side.work = undefined
     side.saving = undefined
     side.allowedMs = Number.NEGATIVE_INFINITY

@@ -46,7 +46,7 @@ export type Way = readonly [from: At, to: At]
 /** What is held up on a host. */
 export interface Stall {
   readonly at: At
-  readonly what: 'disk' | 'look' | 'datagrams'
+  readonly what: 'disk' | 'syncCheck' | 'datagrams'
 }
 
 /** One of the hosts. */
@@ -75,8 +75,8 @@ export interface Side {
   /** When its service cable was pulled out; undefined: it is plugged in. */
   noCarrierSinceMs: number | undefined
   copy: Copy
-  /** The agent has seen the copies in step at that time, and has not told the manager yet. */
-  look: { readonly atMs: number } | undefined
+  /** The agent has seen the copies in sync at that time, and has not told the manager yet. */
+  syncCheck: { readonly atMs: number } | undefined
 
   // Records for the rule checks.
   /** When it last accepted a datagram of the other node, and when one that showed a working manager. */
@@ -143,7 +143,7 @@ function newSide(setting: Setting): Side {
     fenceRequested: false,
     noCarrierSinceMs: undefined,
     copy: { isComplete: true, isAlone: false },
-    look: undefined,
+    syncCheck: undefined,
     heardAtMs: Number.NEGATIVE_INFINITY,
     provedAtMs: Number.NEGATIVE_INFINITY,
     bornAtMs: Number.NEGATIVE_INFINITY,

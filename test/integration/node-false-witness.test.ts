@@ -94,7 +94,7 @@ const claiming = (more: object): Partial<Report> => {
 }
 
 const notices = { 'taken-back': ['1', '1', '2', 'FALSE'], errors: ['FALSE'] }
-const record = { id: 1, highestBallot: epoch, ballot: epoch, only: nodes[1], isInStep: true }
+const record = { id: 1, highestBallot: epoch, ballot: epoch, only: nodes[1], isInSync: true }
 
 /** Each field of a report. The type makes the compiler ask for a new one. */
 const lies: Record<Exclude<keyof Report, (typeof nodeFlags)[number]>, readonly Partial<Report>[]> = {

@@ -62,9 +62,9 @@ async function takeDiskOfOtherPair(pair: Pair): Promise<void> {
   const anew = 'drbdadm down r0 && drbdadm create-md --force r0 </dev/null && drbdadm up r0 && drbdadm disconnect r0'
   const used =
     'drbdadm primary --force r0 && dd if=/dev/urandom of=/dev/drbd0 bs=1M count=30 oflag=direct && drbdadm secondary r0'
-  const inStep = 'for minor in 0 1; do drbdsetup new-current-uuid --clear-bitmap $minor; done'
+  const inSync = 'for minor in 0 1; do drbdsetup new-current-uuid --clear-bitmap $minor; done'
   await pair.lab.control('cut', spare, 1)
-  await pair.lab.sh(spare, `systemctl stop tandemd && ${anew} && ${used} && ${inStep} && drbdadm down r0`)
+  await pair.lab.sh(spare, `systemctl stop tandemd && ${anew} && ${used} && ${inSync} && drbdadm down r0`)
   await pair.lab.control('heal', spare, 1)
   await pair.lab.sh(spare, 'systemctl start tandemd')
 }

@@ -249,7 +249,7 @@ describe('encoding', () => {
   })
 
   test('keeps further flags clear of the failing checks', () => {
-    const claims = new Map([[web, { ...report.claims.get(web)!, noHeir: true, frozen: true }]])
+    const claims = new Map([[web, { ...report.claims.get(web)!, noSuccessor: true, frozen: true }]])
     const bytes = encode(book, 1, { ...sample, report: { ...report, claims } })
     expect(hex(bytes)).toMatch(/228d80c0808001$/) // the bits 20 and 35
     expect(decode(book, bytes)).toEqual({ ...sample, report: { ...report, claims } })

@@ -19,7 +19,7 @@ const groups = Array.from({ length: mostGroups }, (_, at) => `group-${at}` as Gr
 const book = codebook('tandem', nodes, groups, fnv1a)
 
 const ballot = { counter: 2, minter: bob }
-const record = { id: 0x01020304, highestBallot: { counter: 300, minter: alice }, ballot, only: bob, isInStep: true }
+const record = { id: 0x01020304, highestBallot: { counter: 300, minter: alice }, ballot, only: bob, isInSync: true }
 const heartbeat = (more: Partial<Report>): Datagram => ({
   ...{ version: 2, reads: 2, from: alice, gen: 5, boot: '00'.repeat(16), seq: 1, managerAgeMs: 0, realtime: true },
   ...{ deadtimeMs: 10_000, keepaliveMs: 1_000, echoes: [] },
@@ -34,8 +34,8 @@ const node = fc.constantFrom(...nodes)
 const counter = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: highestCounter }))
 const anyRecord = fc
   .tuple(fc.nat(2 ** 32 - 1), node, node, counter, counter, fc.option(node, { nil: undefined }), fc.boolean())
-  .map(([id, minterOfHighest, minter, a, b, only, isInStep]) => ({
-    ...{ id, only, isInStep },
+  .map(([id, minterOfHighest, minter, a, b, only, isInSync]) => ({
+    ...{ id, only, isInSync },
     highestBallot: { minter: minterOfHighest, counter: Math.max(a, b) },
     ballot: { minter, counter: Math.min(a, b) },
   }))
@@ -103,7 +103,7 @@ describe('the encoding', () => {
 test.each([
   { id: 1 },
   { only: undefined },
-  { isInStep: false },
+  { isInSync: false },
   { ballot: { ...ballot, counter: 3 } },
   { highestBallot: { counter: 300, minter: bob } },
 ])('a report is new if a record differs by %o', change => {

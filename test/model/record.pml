@@ -25,10 +25,10 @@
 #define ALONE_NEEDS_RECORD   (WITHOUT != 1)  /* a node confirms a write alone only if the record names it alone */
 #define SAFE_ON_TWO_HOSTS    (WITHOUT != 2)  /* and only after a second host has saved that record */
 #define ONLY_COMPLETE_COPY   (WITHOUT != 3)  /* a node that the record leaves out cannot change it */
-#define RETURN_NEEDS_LOOK    (WITHOUT != 4)  /* the partner returns into the record only after a look has found its copy complete */
-#define LOOK_NEEDS_WAITING   (WITHOUT != 5)  /* that look counts only if writes wait for the partner again */
-#define QUESTION_ENDS_LOOK   (WITHOUT != 6)  /* and only if the node has not asked to write alone since the look began */
-#define HAND_OVER_NEEDS_LOOK (WITHOUT != 7)  /* a node agrees to a record without itself only after such a look */
+#define RETURN_NEEDS_CHECK   (WITHOUT != 4)  /* the partner returns into the record only after an in-sync check has found its copy complete */
+#define CHECK_NEEDS_WAITING  (WITHOUT != 5)  /* that check counts only if writes wait for the partner again */
+#define REQUEST_VOIDS_CHECK  (WITHOUT != 6)  /* and only if the node has not asked to write alone since the check began */
+#define LEAVING_NEEDS_CHECK  (WITHOUT != 7)  /* a node agrees to a record without itself only after such a check */
 #define BALLOT_BINDS         (WITHOUT != 8)  /* a host that knows a higher ballot does not count as one that has saved the record */
 #define PROPOSER_READS       (WITHOUT != 9)  /* a change waits until a second host has saved its ballot, and told its record */
 #define BALLOT_IS_USED_ONCE  (WITHOUT != 10) /* each change has a new ballot */
@@ -55,7 +55,7 @@ byte sent[3 * SIDE * SIDE];
 
 /* What a manager has in memory. */
 bit isProposing[3], isPrepared[3];
-bit isInStep[2] = 1; /* its agent has found that the partner has every write */
+bit isInSync[2] = 1; /* its agent has found that the partner has every write */
 
 /* The host that has lost its state, and the hosts that it has learned from since. */
 byte newcomer = NOBODY;
@@ -130,16 +130,16 @@ inline learn(teacher) {
 
 inline lose(n) { hasLost = 1; setHighest(n, 0); accept(n, 0, BOTH) }
 
-/* The agents look after each step of the world, and no restart ends their finding. That allows all that slower agents could do.
+/* The agents check the copies after each step of the world, and no restart ends their sync report. That allows all that slower agents could do.
  * They take an invalid copy for equal. */
-#define findsInStep(n) (isInStep[n] || ((hasAll[other(n)] || isInvalid[0] || isInvalid[1]) && (!isAlone[n] || !LOOK_NEEDS_WAITING)))
-inline look() { isInStep[0] = findsInStep(0); isInStep[1] = findsInStep(1) }
+#define findsInSync(n) (isInSync[n] || ((hasAll[other(n)] || isInvalid[0] || isInvalid[1]) && (!isAlone[n] || !CHECK_NEEDS_WAITING)))
+inline checkSync() { isInSync[0] = findsInSync(0); isInSync[1] = findsInSync(1) }
 
 /* The state of the backup is the first one. With the rule, no other would make a difference. */
 inline restore(n) {
   lose(n);
   if :: RESTORE_LOSES_STATE -> newcomer = n :: else fi;
-  if :: n != WITNESS -> hasAll[n % 2] = 0; isAlone[n % 2] = 0; isInvalid[n % 2] = 1; look() :: else fi;
+  if :: n != WITNESS -> hasAll[n % 2] = 0; isAlone[n % 2] = 0; isInvalid[n % 2] = 1; checkSync() :: else fi;
   send()
 }
 
@@ -148,14 +148,14 @@ inline stepOfNode(n) {
   /* The manager. It may make any change that the rules allow. */
   :: d_step { n != newcomer && nextBallot(n) <= BALLOTS -> setHighest(n, nextBallot(n)); isProposing[n] = 1; send() }
   :: d_step { mayChange(n) -> change(n, n) }
-  :: d_step { mayChange(n) && (isInStep[n] || !RETURN_NEEDS_LOOK) -> change(n, BOTH) }
-  :: d_step { mayChange(n) && (isInStep[n] || !HAND_OVER_NEEDS_LOOK) -> change(n, other(n)) }
+  :: d_step { mayChange(n) && (isInSync[n] || !RETURN_NEEDS_CHECK) -> change(n, BOTH) }
+  :: d_step { mayChange(n) && (isInSync[n] || !LEAVING_NEEDS_CHECK) -> change(n, other(n)) }
   :: d_step { isProposing[n] -> setHighest(n, highestBallot[n]); send() } /* it restarts */
   /* DRBD's handler, or the agent of a database, asks the core: for a primary that has lost its partner, or for a take-over. */
-  :: d_step { mayWriteAlone(n) -> isInStep[n] = isInStep[n] && !QUESTION_ENDS_LOOK; isAlone[n] = 1; assert(hasAll[n]); look() }
+  :: d_step { mayWriteAlone(n) -> isInSync[n] = isInSync[n] && !REQUEST_VOIDS_CHECK; isAlone[n] = 1; assert(hasAll[n]); checkSync() }
   /* The replication makes writes wait for the partner again, or brings the partner up to date. */
-  :: d_step { isAlone[n] -> isAlone[n] = 0; look() }
-  :: d_step { hasAll[n] && !hasAll[other(n)] -> hasAll[other(n)] = 1; isInvalid[other(n)] = 0; look() }
+  :: d_step { isAlone[n] -> isAlone[n] = 0; checkSync() }
+  :: d_step { hasAll[n] && !hasAll[other(n)] -> hasAll[other(n)] = 1; isInvalid[other(n)] = 0; checkSync() }
   :: d_step { isInvalid[n] && !INVALID_IS_NO_SOURCE -> hasAll[other(n)] = 0 }
   /* The client. */
   :: d_step { isAlone[n] -> assert(hasAll[n]); hasAll[other(n)] = 0 }

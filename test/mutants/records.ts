@@ -118,8 +118,8 @@ export const recordMutants: readonly Mutant[] = [
   },
   { name: 'a take-over does not wait for a node that can stop', rule: 'take-over-passes-frozen-node', becomes: '' },
   {
-    name: 'the partner returns into the record without a look',
-    rule: 'return-needs-look',
+    name: 'the partner returns into the record without an in-sync check',
+    rule: 'return-needs-in-sync-check',
     part: ': undefined',
     becomes: ': { only: undefined }',
   },
@@ -130,8 +130,8 @@ export const recordMutants: readonly Mutant[] = [
     becomes: '',
   },
   {
-    name: 'a look from before the question of the handler counts',
-    rule: 'question-ends-look',
+    name: 'an in-sync check from before the request to write alone counts',
+    rule: 'request-voids-in-sync-check',
     becomes: '',
   },
   {

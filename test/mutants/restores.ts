@@ -67,8 +67,8 @@ export const restoreMutants: readonly Mutant[] = [
     becomes: 'caughtUp(c, peer)',
   },
   {
-    name: 'a finding from before the restore puts an invalid copy into the record',
-    rule: 'invalid-copy-is-not-in-step',
+    name: 'a sync report from before the restore puts an invalid copy into the record',
+    rule: 'invalid-copy-is-not-in-sync',
     becomes: 'c = { ...c }',
   },
   {

@@ -373,7 +373,7 @@ const actions: Readonly<Record<string, Action>> = {
   /** `handler NODE GROUP`: the handler of DRBD asks whether the node may go on alone. */
   handler(world, [name, group]) {
     const host = world.host(name as NodeId)
-    host.feed({ type: 'finding', group: group as GroupName, is: 'alone', atMs: host.localMs })
+    host.feed({ type: 'sync-report', group: group as GroupName, is: 'alone', atMs: host.localMs })
     return host.manager !== undefined
   },
   /** `frozen NODE GROUP`: the agent reports that DRBD has frozen the disk. */

@@ -1,5 +1,5 @@
 /** What the manager tells agents about the cluster. */
-import type { AloneAnswer, CopyFinding, Epoch, Finding, GroupName, NodeId } from '../../common/types.ts'
+import type { AloneAnswer, CopyCondition, Epoch, GroupName, NodeId, SyncReport } from '../../common/types.ts'
 
 export interface ClusterView {
   /** The epoch of the group; undefined if this node is not its owner. */
@@ -36,7 +36,7 @@ export interface OwnCopy {
   /** An order has accepted the loss of all that this copy lacks, so its start overrides the objections of the replication. */
   isChosen(): boolean
   /** Call this at each check. Only `empty` and `copied` make an invalid copy valid. */
-  found(is: CopyFinding): void
+  found(is: CopyCondition): void
 }
 
 /** One short text of a resource for its agent on the other nodes. The heartbeats carry it for as long as it stands. */
@@ -47,7 +47,7 @@ export interface AgentNotices {
 
 /**
  * Who has all confirmed writes, by the record: `both`, or only this node (`self`) or its `partner`. Without a record: `due` if a
- * finding would make the first one now, else `none`.
+ * sync report would make the first one now, else `none`.
  */
 export type RecordStanding = 'none' | 'due' | 'both' | 'self' | 'partner'
 
@@ -59,9 +59,9 @@ export const isInRecord = (cluster: ClusterView | undefined, resource: string): 
 export interface OwnRecord {
   standing(): RecordStanding
   goAlone(): AloneAnswer
-  foundInStep(atMs: number): void
-  finding(): Finding['is'] | undefined
-  /** Takes back the last finding. */
+  foundInSync(atMs: number): void
+  syncReport(): SyncReport['is'] | undefined
+  /** Takes back the last sync report. */
   withdraw(): void
   /** The partner is dead, or has shut down. */
   isPartnerGone(): boolean

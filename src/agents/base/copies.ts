@@ -2,7 +2,7 @@
  * Local copies of data that something else than Tandem replicates between the nodes. An agent that works with such copies tells the
  * manager about them through this interface.
  */
-import type { AloneAnswer, CopyFlag, Finding, GroupName, NodeId } from '../../common/types.ts'
+import type { AloneAnswer, CopyFlag, GroupName, NodeId, SyncReport } from '../../common/types.ts'
 import type { Status, StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 
@@ -58,15 +58,15 @@ export interface CopiesInCluster {
 export interface RecordAccess {
   /**
    * Tells the manager that this node confirms writes of the group without its partner, or waits to do so, and asks whether it may.
-   * The first answer is usually `pending`. An answer `allowed` holds until `foundInStep` is called.
+   * The first answer is usually `pending`. An answer `allowed` holds until `foundInSync` is called.
    */
   goAlone(group: GroupName): AloneAnswer
-  /** A look that began at this time has found that writes wait for the partner, and that the partner has all of them. */
-  foundInStep(group: GroupName, atMs: number): void
-  /** Takes the finding back. Without one, this node asks for no record. */
+  /** An in-sync check that began at this time has found that writes wait for the partner, and that the partner has all of them. */
+  foundInSync(group: GroupName, atMs: number): void
+  /** Takes the sync report back. Without one, this node asks for no record. */
   withdraw(group: GroupName): void
   /** Which of the two counts now; undefined: this manager has been told neither. */
-  finding(group: GroupName): Finding['is'] | undefined
+  syncReport(group: GroupName): SyncReport['is'] | undefined
 }
 
 /** The copies of several agents as one. */

@@ -183,7 +183,7 @@ export const reconnectedTo = (host: Files, name: string): string | undefined => 
 /** True if DRBD says that this copy is equal to that of the primary. */
 export function followsPrimary(state: DrbdState): boolean {
   const primary = primaryPeer(state)
-  return primary !== undefined && diskOf(state) === 'UpToDate' && isInStep(primary)
+  return primary !== undefined && diskOf(state) === 'UpToDate' && isInSync(primary)
 }
 
 /** True if an operator has chosen this copy, DRBD itself refuses it, or it has caught up. */
@@ -192,7 +192,7 @@ function isSettled(state: DrbdState): boolean {
   if (isStale(state)) return true
   if (diskOf(state) !== 'UpToDate') return false
   const primary = primaryPeer(state)
-  return primary ? isInStep(primary) : reachesAllCopies(state) && copiesOf(state).every(isInStep)
+  return primary ? isInSync(primary) : reachesAllCopies(state) && copiesOf(state).every(isInSync)
 }
 
 const isStale = ({ volumes }: DrbdState): boolean =>
@@ -203,4 +203,4 @@ const beginsFullResync = (state: DrbdState, word = /^StartingSyncT$/): boolean =
   copiesOf(state).some(({ volumes }) => [...volumes.values()].some(({ replication }) => word.test(replication)))
 
 /** Just after a connect, both disks can still be `UpToDate` although a resync is due. */
-export const isInStep = (one: Connection): boolean => isGood(one) && isEstablished(one)
+export const isInSync = (one: Connection): boolean => isGood(one) && isEstablished(one)

@@ -1,7 +1,7 @@
 /** What Tandem does about this node's DRBD copies: it outdates those that miss writes, ends freezes, and tells the other nodes. */
 import type { Group, GroupName, NodeId, Outcome } from '../../common/types.ts'
 import type { CopiesInCluster, CopyWatcher } from '../base/copies.ts'
-import { followsPrimary, isInStep } from './behind.ts'
+import { followsPrimary, isInSync } from './behind.ts'
 import { isSameHost, type Options } from './config.ts'
 import { votesNeeded } from './quorum.ts'
 import { peerTimeoutMs } from './readiness.ts'
@@ -119,7 +119,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
   const checks = new Map<string, { readonly occasion: string; readonly atMs: number; readonly isDone: boolean }>()
   /** For each copy with an open verify: when it was last checked. */
   const verified = new Map<string, number>()
-  /** For each group: when to ask the kernel again whether the copies are in step. */
+  /** For each group: when to ask the kernel again whether the copies are in sync. */
   const nextReads = new Map<GroupName, number>()
   /** For each barred copy: when to try again to mark it as outdated. */
   const nextMarks = new Map<string, number>()
@@ -136,11 +136,11 @@ export function watchCopies(options: CopyCareOptions): () => void {
     for (const one of options.groups) {
       const { name: group } = one
       const copies = options.copies(group)
-      cluster.report(group, 'noHeir', options.hasNoSuccessor(group))
+      cluster.report(group, 'noSuccessor', options.hasNoSuccessor(group))
       const states = copies.flatMap(([, state]) => state ?? [])
       cluster.report(group, 'frozen', states.some(isFrozen))
-      cluster.report(group, 'noQuorum', states.some(lacksDiskQuorum))
-      await tellFinding(one, copies)
+      cluster.report(group, 'noDiskQuorum', states.some(lacksDiskQuorum))
+      await reportSync(one, copies)
       for (const [name, state] of copies) {
         await judge(group, name, state)
         await resume(one, name, state)
@@ -156,31 +156,35 @@ export function watchCopies(options: CopyCareOptions): () => void {
     if (!ended) cancel = clock.after(lookEveryMs, look)
   }
 
-  async function tellFinding(
+  async function reportSync(
     { name: group, homes }: Group,
     copies: ReturnType<CopyCareOptions['copies']>,
   ): Promise<void> {
     const { records } = cluster
     if (records === undefined || copies.length === 0) return
-    const finding = records.finding(group)
+    const syncReport = records.syncReport(group)
     const isAlone = (state: DrbdState | undefined): boolean =>
       state?.role === 'Primary' && !lacksDiskQuorum(state) && !copiesOn(state, homes).some(isGood)
     const hasAll = (state: DrbdState | undefined): boolean =>
-      state !== undefined && copiesOn(state, homes).length > 0 && copiesOn(state, homes).every(isInStep)
-    if (copies.some(([, state]) => isAlone(state)) && finding !== 'alone') records.goAlone(group)
+      state !== undefined && copiesOn(state, homes).length > 0 && copiesOn(state, homes).every(isInSync)
+    if (copies.some(([, state]) => isAlone(state)) && syncReport !== 'alone') records.goAlone(group)
     if (copies.some(([name, state]) => options.isBarred(name, state))) {
-      if (finding === 'in-step') records.withdraw(group)
+      if (syncReport === 'in-sync') records.withdraw(group)
       return
     }
     const atMs = clock.nowMs()
-    if (finding === 'in-step' || !copies.every(([, state]) => hasAll(state)) || atMs < (nextReads.get(group) ?? atMs))
+    if (
+      syncReport === 'in-sync' ||
+      !copies.every(([, state]) => hasAll(state)) ||
+      atMs < (nextReads.get(group) ?? atMs)
+    )
       return
     for (const [name] of copies) {
       const state = await options.readNow(name)
       if (state === undefined) nextReads.set(group, clock.nowMs() + retryMs)
       if (!hasAll(state)) return
     }
-    records.foundInStep(group, atMs)
+    records.foundInSync(group, atMs)
   }
 
   async function judge(group: GroupName, name: string, state: DrbdState | undefined, isUnknown = false): Promise<void> {
@@ -278,7 +282,7 @@ export function watchCopies(options: CopyCareOptions): () => void {
     const hasReconnected = options.hasReconnected(name)
     const follows = followsPrimary(state)
     if (!follows && (!hasReconnected || primaryPeer(state))) return void checks.delete(name)
-    const occasion = follows ? `follows ${hasReconnected}` : copiesOf(state).map(isInStep).join()
+    const occasion = follows ? `follows ${hasReconnected}` : copiesOf(state).map(isInSync).join()
     // A primary that has died at once has told nothing, and seems to be connected until DRBD notices its death.
     const noticeMs = hasReconnected ? peerTimeoutMs(key => options.optionsOf(name)?.get(`net.${key}`)) : 0
     const last = checks.get(name)

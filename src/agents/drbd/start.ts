@@ -13,7 +13,7 @@ import {
   followsPrimary,
   forgetBehind,
   forgetCause,
-  isInStep,
+  isInSync,
   reconnectedTo,
   rememberBehind,
   whyBehind,
@@ -421,7 +421,7 @@ export async function checkCopy(operation: DrbdOperation, name: string): Promise
   // The count outlasts the connection, but not the next resync.
   const former = connectionsOf(state).find(({ peer }) => peer === reconnectedTo(host, name))
   const primary = followsPrimary(state) ? primaryPeer(state) : former
-  if (primary === undefined || (isLinked(primary) && !isInStep(primary))) return done
+  if (primary === undefined || (isLinked(primary) && !isInSync(primary))) return done
   if (!isOfVerify && [...primary.volumes.values()].some(({ differsKib }) => differsKib)) {
     const why = `DRBD has counted blocks that differ from those of ${primary.peer}, and does not copy them`
     if (await rememberBehind(host, name, 'differs', why))

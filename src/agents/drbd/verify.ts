@@ -3,7 +3,7 @@
  * damaged. It keeps that count also if a later verify finds them equal.
  */
 import type { Host } from '../base/host.ts'
-import { forgetCause, hasMismatch, isInStep, reconnectedTo, rememberBehind } from './behind.ts'
+import { forgetCause, hasMismatch, isInSync, reconnectedTo, rememberBehind } from './behind.ts'
 import { type DrbdOperation, runCommand } from './commands.ts'
 import { linesAbout } from './kernelLog.ts'
 import { type Connection, copiesOf, type DrbdState, isGood, isLinked, isNine, isUp, primaryPeer } from './state.ts'
@@ -69,7 +69,7 @@ export async function judgeVerify(operation: DrbdOperation, name: string, state:
   const serves = state.role === 'Primary' || part === 'serves'
   // The count outlasts the connection. During a resync it means something else.
   const peers = copiesOf(state).filter(
-    one => (isGood(one) && (isInStep(one) || verifies(one))) || (isOpen && !isLinked(one)),
+    one => (isGood(one) && (isInSync(one) || verifies(one))) || (isOpen && !isLinked(one)),
   )
   const kib = peers
     .flatMap(({ volumes }) => [...volumes.values()])
@@ -78,7 +78,7 @@ export async function judgeVerify(operation: DrbdOperation, name: string, state:
   const ran = kib > 0 || (isOpen && isBarred) ? await runCommand(operation, 'dmesg', []) : undefined
   const result = ran?.ok ? lastVerify(ran.output, name, state) : undefined
   // DRBD 8.4 ends its count only by copying the blocks. DRBD 9 may forget it at a reconnect.
-  const isCopied = kib === 0 && !isNine(state) && peers.some(isInStep)
+  const isCopied = kib === 0 && !isNine(state) && peers.some(isInSync)
   if (result === 'equal' || isCopied) forgetCause(host, name, 'mismatch')
   if (result === 'equal') await host.sinceBoot.write(voidFile(name), `${kib}`)
   else if (result === 'differs' || kib === 0) host.sinceBoot.remove(voidFile(name))

@@ -71,7 +71,7 @@ export const copiesInCluster = (
   writesAlone: node => state().members.peers.get(node)?.report?.unreplicated === true,
   knowsNoSuccessor: group =>
     [...state().members.peers.values()].some(
-      ({ health, report }) => health === 'up' && report?.claims.get(group)?.noHeir,
+      ({ health, report }) => health === 'up' && report?.claims.get(group)?.noSuccessor,
     ),
   isFenced: node => state().members.peers.get(node)?.fenced !== undefined,
   silenceOfPartner: group => silenceOfPartner(state(), group),
@@ -90,14 +90,14 @@ export const recordAccess = (
   nowMs: () => number,
 ): RecordAccess => ({
   goAlone(group) {
-    post({ type: 'finding', group, is: 'alone', atMs: nowMs() })
+    post({ type: 'sync-report', group, is: 'alone', atMs: nowMs() })
     return aloneAnswer(state(), groupOf(state(), group))
   },
-  foundInStep: (group, atMs) => post({ type: 'finding', group, is: 'in-step', atMs }),
+  foundInSync: (group, atMs) => post({ type: 'sync-report', group, is: 'in-sync', atMs }),
   withdraw(group) {
-    if (state().groups.get(group)?.finding) post({ type: 'no-finding', group })
+    if (state().groups.get(group)?.syncReport) post({ type: 'no-sync-report', group })
   },
-  finding: group => state().groups.get(group)?.finding?.is,
+  syncReport: group => state().groups.get(group)?.syncReport?.is,
 })
 
 export const ownCopies =
@@ -132,8 +132,8 @@ export const ownRecords =
     return {
       standing: () => standingOf(state(), group),
       goAlone: () => access.goAlone(name),
-      foundInStep: atMs => access.foundInStep(name, atMs),
-      finding: () => access.finding(name),
+      foundInSync: atMs => access.foundInSync(name, atMs),
+      syncReport: () => access.syncReport(name),
       withdraw: () => access.withdraw(name),
       isPartnerGone: () => partner().left || partner().health === 'dead',
       mayRunOnPartner: () => clusterView(state).mayRun(partner().node, name),

@@ -238,7 +238,7 @@ describe('a copy that could not be outdated', () => {
 
 describe('a copy that has connected again', () => {
   const missed = recorded('statistics-missed-writes', 'drbdsetup events2 --now --statistics r0').output
-  const inStep = missed.replace(/ out-of-sync:\d+/g, '')
+  const inSync = missed.replace(/ out-of-sync:\d+/g, '')
   const apart = eventsIn('three-successor-of-frozen-primary')
   const barred = /lacks data although DRBD calls it UpToDate/
 
@@ -259,7 +259,7 @@ describe('a copy that has connected again', () => {
     const watch = () => node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} })
     const end = watch()
     await node.clock.advance(1_000)
-    show(inStep)
+    show(inSync)
     await node.clock.advance(15_000)
     end()
     /** As after a restart of the daemon. */
@@ -289,7 +289,7 @@ describe('a copy that has connected again', () => {
     ['StartingSyncT', /^it succeeded$/],
   ])('is free again only after a full resync: %s', async (replication, start) => {
     const node = await afterReconnect(missed)
-    node.show(inStep.replaceAll('replication:Established', `replication:${replication}`))
+    node.show(inSync.replaceAll('replication:Established', `replication:${replication}`))
     node.show(apart)
     expect(await node.start()).toMatch(start)
   })
@@ -314,9 +314,9 @@ describe('a copy that has connected again', () => {
   })
 
   test.each([
-    ['a verify', inStep.replaceAll('replication:Established', 'replication:VerifyT')],
-    ['the promotion of the other copy', inStep.replaceAll('role:Primary', 'role:Secondary')],
-    ['the start of the daemon', inStep],
+    ['a verify', inSync.replaceAll('replication:Established', 'replication:VerifyT')],
+    ['the promotion of the other copy', inSync.replaceAll('role:Primary', 'role:Secondary')],
+    ['the start of the daemon', inSync],
   ])('is also checked after %s', async (_what, before) =>
     expect((await afterReconnect(missed, before)).copies.lacking(web)).toMatch(barred),
   )
@@ -352,15 +352,15 @@ describe('a copy that has just connected to the primary', () => {
       node.show(shown())
     }
     for (const state of states) show(state)
-    let finding: string | undefined
+    let syncReport: string | undefined
     const records = {
-      finding: () => finding,
-      foundInStep: () => (finding = 'in-step'),
-      withdraw: () => (finding = undefined),
+      syncReport: () => syncReport,
+      foundInSync: () => (syncReport = 'in-sync'),
+      withdraw: () => (syncReport = undefined),
     }
     const cluster = { report: () => {}, holderAfter: () => undefined, knowsNoSuccessor: () => false, records } as never
     onTestFinished(node.copies.watch({ clock: node.clock, cluster, say: () => {}, unreplicated: () => {} }))
-    return { ...node, show, finding: records.finding }
+    return { ...node, show, syncReport: records.syncReport }
   }
 
   // DRBD copies from an UpToDate disk to a primary that has crashed.
@@ -391,10 +391,10 @@ describe('a copy that has just connected to the primary', () => {
   test('does not count as having all data while it is barred', async () => {
     const node = seeing(equal)
     await node.clock.advance(20_000)
-    expect(node.finding()).toBe('in-step')
+    expect(node.syncReport()).toBe('in-sync')
     for (const state of [apart(equal), missed]) node.show(state)
     await node.clock.advance(20_000)
-    expect(node.finding()).toBeUndefined()
+    expect(node.syncReport()).toBeUndefined()
   })
 
   test('promises no take-over until it is checked', async () => {

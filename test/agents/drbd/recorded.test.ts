@@ -189,12 +189,12 @@ describe('what a node tells the others, and does', () => {
   }
 
   test.each([
-    ['three-one-standalone', ['noHeir']],
-    ['three-diskless-away', ['noHeir']],
+    ['three-one-standalone', ['noSuccessor']],
+    ['three-diskless-away', ['noSuccessor']],
     ['three-successor-of-frozen-primary', []],
-    ['three-no-quorum-suspend-io', ['noHeir', 'frozen', 'noQuorum']],
-    ['two-frozen-by-fencing', ['noHeir', 'frozen']],
-    ['three-replaced-after-suspend', ['noHeir', 'noQuorum', 'outdated']],
+    ['three-no-quorum-suspend-io', ['noSuccessor', 'frozen', 'noDiskQuorum']],
+    ['two-frozen-by-fencing', ['noSuccessor', 'frozen']],
+    ['three-replaced-after-suspend', ['noSuccessor', 'noDiskQuorum', 'outdated']],
   ])('%s: %j', async (name, flags) => expect((await watch(name)).flags).toEqual(flags))
 
   test('while all is well: nothing, and no program runs', async () =>

@@ -15,7 +15,7 @@ test('on both nodes, they wait until the record of a database has followed', () 
   const nodes = [primary, secondary]
   for (const [order, find] of [
     [on, primary.goAlone],
-    [off, primary.foundInStep],
+    [off, primary.foundInSync],
   ] as const) {
     secondary.post({ type: 'order', id: 1, order })
     talk(primary, secondary, witness)

@@ -405,7 +405,7 @@ describe('a frozen primary', () => {
   )
 
   test.each<[string, string, 'stopped' | undefined, Partial<Claim>]>([
-    ['the other node has no quorum either', 'three-no-quorum-suspend-io', 'stopped', { noHeir: true }],
+    ['the other node has no quorum either', 'three-no-quorum-suspend-io', 'stopped', { noSuccessor: true }],
     ['its copy is outdated', 'three-no-quorum-suspend-io', 'stopped', { outdated: true }],
     ['it could not start the group', 'three-no-quorum-suspend-io', 'stopped', { unready: true }],
     ['the group has failed there', 'three-no-quorum-suspend-io', 'stopped', { failed: true }],

@@ -56,7 +56,7 @@ describe('the state file', () => {
     expect(await earlier(primary)).toMatchObject({ readableBy: 1, newestData: [web], marked: [] })
     expect(await earlier(secondary)).toMatchObject({ newestData: [], marked: [web], exempt: [alpha] })
     expect(await earlier(witness)).toMatchObject({ exempt: [alpha] })
-    primary.foundInStep()
+    primary.foundInSync()
     talk(primary, secondary, witness)
     for (const host of folders.keys())
       expect(await earlier(host)).toEqual({ readableBy: 1, newestData: [], marked: [], exempt: [] })
@@ -85,7 +85,7 @@ describe('the state file', () => {
   test('does not turn the dirty flag for version 3 into one that outlasts the record', () => {
     const { primary, secondary, witness, pass, restarted } = withLonePrimary()
     const next = restarted(secondary)
-    primary.foundInStep()
+    primary.foundInSync()
     pass(6, primary, next, witness)
     expect([next.record(), next.onDisk.marked ?? []]).toEqual(['both', []])
   })

@@ -102,7 +102,7 @@ describe('DRBD under a group', () => {
 
   test.each([web, db])('what the other node says about the copies of %s counts too, until it takes that back', name => {
     const core = wellCore()
-    core.hear({ [name]: { noHeir: true } })
+    core.hear({ [name]: { noSuccessor: true } })
     expect(statusFrom(core).headline).toBe(`DEGRADED: ${name} runs, but no other node could take it`)
     expect(group(statusFrom(core), name).takeover).toEqual({
       promised: false,

@@ -40,12 +40,12 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
   world.unreplicated.set(host, lone)
   lone[writes && copy.link === undefined ? 'add' : 'delete'](data)
   const cluster = clusterOn(host).records
-  const finding = cluster?.finding(data.group.name)
-  if (!data.isInStep(copy) && writes && finding !== 'alone') cluster?.goAlone(data.group.name)
+  const syncReport = cluster?.syncReport(data.group.name)
+  if (!data.isInSync(copy) && writes && syncReport !== 'alone') cluster?.goAlone(data.group.name)
   // The answer of the kernel takes a moment, and the handler may ask meanwhile.
   const { localMs, manager } = host
-  if (cluster !== undefined && data.isInStep(copy) && finding !== 'in-step')
-    world.after(data.lookMs(), () => host.manager === manager && cluster.foundInStep(data.group.name, localMs))
+  if (cluster !== undefined && data.isInSync(copy) && syncReport !== 'in-sync')
+    world.after(data.syncCheckMs(), () => host.manager === manager && cluster.foundInSync(data.group.name, localMs))
   if (host.manager !== undefined && lone.size > 0 !== host.manager.cluster.flags.has('unreplicated'))
     host.feed({ type: 'flags', flags: lone.size > 0 ? ['unreplicated'] : [] })
 }

@@ -112,25 +112,25 @@ export class SemiSyncDatabase extends Replication {
     const { host } = copy
     const [record, server] = [this.recordOn(copy), this.serverOf(copy)]
     // The agent on each node reads both servers, and the status then says that the replica is no copy yet.
-    clusterOn(host).report(this.group.name, 'noHeir', copy.isPartial || this.other(copy).isPartial)
+    clusterOn(host).report(this.group.name, 'noSuccessor', copy.isPartial || this.other(copy).isPartial)
     const unready = host.manager?.cluster.groups.get(this.group.name)?.unready
     if (unready !== copy.isPartial) host.feed({ type: 'unready', group: this.group.name, is: copy.isPartial })
     if (record === undefined || copy.start !== undefined) return
     const standing = record.standing()
     server.isEndless = standing !== 'none'
     if (standing === 'none') return record.withdraw()
-    if (!copy.isPrimary && (record.finding() === 'alone' || record.mayRunOnPartner())) record.withdraw()
+    if (!copy.isPrimary && (record.syncReport() === 'alone' || record.mayRunOnPartner())) record.withdraw()
     if (copy.isPrimary && (copy.isAlone || record.isPartnerGone() || this.isOverdue(copy))) {
       if (!this.goAlone(copy)) copy.isAlone = false
       return
     }
     const other = this.other(copy)
     const hasAll = !this.isCut && this.passes(host, other.host) && !other.isPartial && other.history === copy.history
-    const mayTell = copy.isPrimary ? this.isInStep(copy) : standing === 'self' && !record.isPartnerGone()
-    if (!hasAll || !mayTell || record.finding() === 'in-step') return
+    const mayTell = copy.isPrimary ? this.isInSync(copy) : standing === 'self' && !record.isPartnerGone()
+    if (!hasAll || !mayTell || record.syncReport() === 'in-sync') return
     const { localMs, manager } = host
-    this.world.after(this.lookMs(), () => {
-      if (host.manager === manager && server.isEndless && !copy.isAlone) record.foundInStep(localMs)
+    this.world.after(this.syncCheckMs(), () => {
+      if (host.manager === manager && server.isEndless && !copy.isAlone) record.foundInSync(localMs)
     })
   }
 }

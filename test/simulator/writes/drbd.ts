@@ -135,8 +135,8 @@ abstract class Drbd extends Replication {
     const holder = marks.apartSinceMs === undefined ? undefined : cluster.holderAfter(name, marks.apartSinceMs + 1_000)
     if (holder !== undefined && !copy.isPartial && !this.mayBeSuccessor(copy)) marks.isOutdated = true
     cluster.report(name, 'outdated', marks.isOutdated && !copy.isPartial)
-    cluster.report(name, 'noHeir', !this.isInStep(copy) || copy.isPartial || !this.hasThird(copy))
-    cluster.report(name, 'noQuorum', this.lacksDiskQuorum(copy))
+    cluster.report(name, 'noSuccessor', !this.isInSync(copy) || copy.isPartial || !this.hasThird(copy))
+    cluster.report(name, 'noDiskQuorum', this.lacksDiskQuorum(copy))
     reportCopy(this, copy, copy.isPrimary && this.mayWrite(copy))
   }
 

@@ -113,12 +113,12 @@ export abstract class Replication {
   }
 
   /** The other copy has every write, and writes wait for it; as far as this side can see. */
-  isInStep(copy: Copy): boolean {
+  isInSync(copy: Copy): boolean {
     return copy.link !== undefined && !copy.isAlone && !this.other(copy).isPartial
   }
 
-  /** How long the agent needs for a look at the copies. */
-  lookMs(): number {
+  /** How long the agent needs for an in-sync check. */
+  syncCheckMs(): number {
     return between(this.random, 5, pick(this.random, [50, 50, 50, 400, 8_000]))
   }
 
@@ -262,7 +262,7 @@ export abstract class Replication {
     const isLinked = a.link !== undefined && a.link === b.link
     const source =
       passes && (isLinked || (a.link === b.link && a.seeksPeer && b.seeksPeer)) ? this.sourceOf(a, b) : undefined
-    if (source === undefined || (isLinked && this.isInStep(a) && this.isInStep(b))) {
+    if (source === undefined || (isLinked && this.isInSync(a) && this.isInSync(b))) {
       this.dueMs = undefined
       return
     }

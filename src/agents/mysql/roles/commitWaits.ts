@@ -31,7 +31,7 @@ export function semiSyncOfPrimary(pair: Pair, semiSync: SemiSyncNames, on: boole
 /** Asks whether the database of this node may confirm commits without its replica. Returns why not. */
 export function whyNotAlone(pair: Pair): string | undefined {
   const record = recordOf(pair)
-  if (!hasRecord(pair)) return void record?.withdraw() // or a first record might say that the replica is in step
+  if (!hasRecord(pair)) return void record?.withdraw() // or a first record might say that the replica is in sync
   const answer = record!.goAlone()
   return 'why' in answer ? answer.why : undefined
 }

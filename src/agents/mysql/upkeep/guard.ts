@@ -1,6 +1,6 @@
 /**
  * Keeps the record of who has the data true: lets commits go on without a missing replica, and reports its return. The regular check
- * is too slow for that, because it waits for a dead server. One step follows another, so no wait ends during a look at the replica.
+ * is too slow for that, because it waits for a dead server. One step follows another, so no wait ends during an in-sync check of the replica.
  * Without a record, it tells the node of the replica when commits may be missing there.
  */
 import { exactSeconds } from '../../../common/duration.ts'
@@ -99,7 +99,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     if (stand() === 'not-held') watch.wasHeldUp = false
     const tells = usesNotice() && (hasSaidAlone || stand() !== 'not-held')
     if (!mayBeEndless && !tells) return void close()
-    if (stand() === 'not-held' && standingOf(pair) !== 'none') return void (await lookWhileStopped())
+    if (stand() === 'not-held' && standingOf(pair) !== 'none') return void (await checkWhileStopped())
     const [beganAtMs, wasHeld] = [host.clock.nowMs(), stand() === 'held']
     const waits = (await readWaits(await open(), settings)).filter(({ cause }) => cause === 'replica')
     const own = await readState(await open())
@@ -130,13 +130,13 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     const hasSlipped = hasUnacknowledged(pair, own)
     if (hasSlipped && isHeldUp) return endWait(semiSync, 'the server has confirmed some without it, as after a KILL')
     const differs = mayDiffer()
-    if ((hasSlipped || differs) && record!.finding() !== 'alone') reportAlone()
+    if ((hasSlipped || differs) && record!.syncReport() !== 'alone') reportAlone()
     if (!semiSync.isEndless) {
       await execute(await open(), ...semiSyncOfPrimary(pair, semiSync.names, true))
       raisedAtMs = host.clock.nowMs()
       return undefined
     }
-    if (record!.finding() === 'in-step' && semiSync.clients > 0) return undefined
+    if (record!.syncReport() === 'in-sync' && semiSync.clients > 0) return undefined
     const theirs = await readPartner()
     if (theirs === undefined || isEnded) return undefined
     // A former primary that will soon be a replica has semi-sync on as a source.
@@ -145,7 +145,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
     const mayTimeOut = runsMs !== undefined && beganAtMs - runsMs - secondMs < raisedAtMs
     if (differs || mayTimeOut || !confirmsFor(pair, theirs) || !(await hasReceived(theirs, own))) return undefined
     if (!wasHeld || stand() !== 'held') return undefined
-    record!.foundInStep(beganAtMs)
+    record!.foundInSync(beganAtMs)
     await settleUnacknowledged(pair, own)
     return undefined
   }
@@ -197,15 +197,15 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
   }
 
   /** A stopped group confirms nothing. If the partner has all its commits, the group may start there. */
-  async function lookWhileStopped(): Promise<void> {
+  async function checkWhileStopped(): Promise<void> {
     const record = recordOf(pair)!
-    if (record.finding() === 'alone' || record.mayRunOnPartner()) record.withdraw()
-    if (standingOf(pair) !== 'self' || record.isPartnerGone() || record.finding() !== undefined) return close()
+    if (record.syncReport() === 'alone' || record.mayRunOnPartner()) record.withdraw()
+    if (standingOf(pair) !== 'self' || record.isPartnerGone() || record.syncReport() !== undefined) return close()
     const beganAtMs = host.clock.nowMs()
     const own = await readState(await open())
     const theirs = own.readOnly ? await readPartner() : undefined
     if (theirs === undefined || isEnded || stand() !== 'not-held' || mayDiffer()) return
-    if (includesAll(theirs.gtids, own.gtids) || hasReceivedAll(theirs, own)) record.foundInStep(beganAtMs)
+    if (includesAll(theirs.gtids, own.gtids) || hasReceivedAll(theirs, own)) record.foundInSync(beganAtMs)
   }
 
   return {

@@ -32,7 +32,7 @@ let world: {
   stand: GroupPresence
   isAllowed: boolean
   isGone: boolean
-  finding?: 'alone' | 'in-step' | undefined
+  syncReport?: 'alone' | 'in-sync' | undefined
   isMaintained?: boolean
   /** The commits that alpha has confirmed without an acknowledgement. */
   slips?: number
@@ -40,14 +40,14 @@ let world: {
   betaSaysAlone?: boolean
 }
 let stored: Map<string, string>
-/** Changes of alpha's server and of the finding, in order. */
+/** Changes of alpha's server and of the sync report, in order. */
 let events: string[]
 
 beforeEach(() => {
   alpha = { ...goodVariables, ...at('0-1-50'), read_only: 'OFF', [enabled]: 'ON', [timeout]: String(endlessMs) }
   beta = { ...goodVariables, ...at('0-1-50'), server_id: '2', read_only: 'ON' }
   replica = { ...healthyRow, Master_Host: 'a' }
-  world = { nowMs: 1_000_000, standing: 'both', stand: 'held', isAllowed: false, isGone: false, finding: 'in-step' }
+  world = { nowMs: 1_000_000, standing: 'both', stand: 'held', isAllowed: false, isGone: false, syncReport: 'in-sync' }
   events = []
   stored = new Map()
 })
@@ -81,9 +81,9 @@ const openDatabase: OpenDatabase = async ({ socket }) => ({
   },
 })
 
-function find(finding: typeof world.finding): void {
-  if (world.finding !== finding) events.push(finding ?? 'withdrawn')
-  world.finding = finding
+function find(syncReport: typeof world.syncReport): void {
+  if (world.syncReport !== syncReport) events.push(syncReport ?? 'withdrawn')
+  world.syncReport = syncReport
 }
 
 const record: OwnRecord = {
@@ -92,8 +92,8 @@ const record: OwnRecord = {
     find('alone')
     return world.isAllowed ? { is: 'allowed' } : { is: 'pending', why: 'the witness is away' }
   },
-  foundInStep: () => find('in-step'),
-  finding: () => world.finding,
+  foundInSync: () => find('in-sync'),
+  syncReport: () => world.syncReport,
   withdraw: () => find(undefined),
   isPartnerGone: () => world.isGone,
   mayRunOnPartner: () => false,
@@ -200,20 +200,20 @@ describe('a commit that the server has confirmed without the replica', () => {
     expect(events).toEqual(['alone'])
     catchUp()
     await run(5_000)
-    expect(events).toEqual(['alone', 'in-step'])
+    expect(events).toEqual(['alone', 'in-sync'])
   })
 
   test('counts once, also after a restart of tandemd, and is not forgotten by one', async () => {
     slip()
     catchUp()
     await agent().run(2_000)
-    ;[events, world.finding] = [[], undefined]
+    ;[events, world.syncReport] = [[], undefined]
     await agent().run(2_000)
-    expect(events).toEqual(['in-step'])
-    ;[world.finding, replica] = [undefined, undefined]
+    expect(events).toEqual(['in-sync'])
+    ;[world.syncReport, replica] = [undefined, undefined]
     slip()
     await agent().run(2_000)
-    expect(events).toEqual(['in-step', 'alone'])
+    expect(events).toEqual(['in-sync', 'alone'])
   })
 
   test('ends the wait of the next ones, which their driver would kill too', async () => {
@@ -250,7 +250,7 @@ describe('a commit that the server has confirmed without the replica', () => {
 
 describe('without a record', () => {
   beforeEach(() => {
-    Object.assign(world, { standing: 'none', finding: undefined })
+    Object.assign(world, { standing: 'none', syncReport: undefined })
     alpha[timeout] = '10000'
   })
 
@@ -281,29 +281,32 @@ describe('without a record', () => {
   })
 })
 
-test.for([false, true])('in maintenance the primary is alone until a look after it (server down: %s)', async isDown => {
-  Object.assign(world, { stand: 'leave-alone', isMaintained: true, isAllowed: true, isDown })
-  const { run } = agent()
-  await run(5_000)
-  expect(events).toEqual(['alone'])
-  Object.assign(world, { stand: 'held', isMaintained: false, isDown: false })
-  Object.assign(alpha, at('0-1-51'))
-  await run(5_000)
-  expect(events).toEqual(['alone'])
-  catchUp()
-  await run(1)
-  expect(events).toEqual(['alone', 'in-step'])
-})
+test.for([false, true])(
+  'in maintenance the primary is alone until an in-sync check after it (server down: %s)',
+  async isDown => {
+    Object.assign(world, { stand: 'leave-alone', isMaintained: true, isAllowed: true, isDown })
+    const { run } = agent()
+    await run(5_000)
+    expect(events).toEqual(['alone'])
+    Object.assign(world, { stand: 'held', isMaintained: false, isDown: false })
+    Object.assign(alpha, at('0-1-51'))
+    await run(5_000)
+    expect(events).toEqual(['alone'])
+    catchUp()
+    await run(1)
+    expect(events).toEqual(['alone', 'in-sync'])
+  },
+)
 
 test('the first record comes after the endless timeout, and after the replica has received everything', async () => {
-  Object.assign(world, { standing: 'due', finding: undefined })
+  Object.assign(world, { standing: 'due', syncReport: undefined })
   Object.assign(alpha, { [timeout]: '10000' }, at('0-1-51'))
   const { run } = agent()
   await run(5_000)
   expect(events).toEqual([`timeout=${endlessMs}`])
   replica = { ...replica, Gtid_IO_Pos: '0-1-51' }
   await run(1)
-  expect(events).toEqual([`timeout=${endlessMs}`, 'in-step'])
+  expect(events).toEqual([`timeout=${endlessMs}`, 'in-sync'])
 })
 
 test('without the record the timeout is finite again, and a commit that waited before is let go', async () => {
@@ -316,14 +319,14 @@ test('without the record the timeout is finite again, and a commit that waited b
 })
 
 test('a stopped primary reports a partner that has all its commits', async () => {
-  Object.assign(world, { standing: 'self', stand: 'not-held', finding: 'alone' })
+  Object.assign(world, { standing: 'self', stand: 'not-held', syncReport: 'alone' })
   Object.assign(alpha, { read_only: 'ON' }, at('0-1-51'))
   const { run } = agent()
   await run(2_000)
   expect(events).toEqual(['withdrawn'])
   Object.assign(beta, at('0-1-51'))
   await run(1)
-  expect(events).toEqual(['withdrawn', 'in-step'])
+  expect(events).toEqual(['withdrawn', 'in-sync'])
 })
 
 test('a promotion without a replica makes the server writable only when allowed', async () => {
@@ -368,5 +371,5 @@ test('a replica with all GTIDs leaves the record while it may lack rows, and ret
   expect(events).toEqual(['alone'])
   stored.delete(file)
   await run(1_000)
-  expect(events).toEqual(['alone', 'in-step'])
+  expect(events).toEqual(['alone', 'in-sync'])
 })
