@@ -115,7 +115,7 @@ const isClaim = hasFields<Claim>({
   state: isOneOf(claimStates),
   ...areFlags(claimFlags, 5),
   failing: isMissingOr(isWhole(2 ** mostNamedChecks - 1)),
-  halts: isCounter,
+  stopOrders: isCounter,
   contents: isMissingOr(isDigest),
 })
 

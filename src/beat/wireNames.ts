@@ -19,6 +19,14 @@ const fields = {
   skipUntilMs: 'restUntilMs',
   peerRequest: 'aside',
   readsPeerRequests: 'readsAsides',
+  sick: 'unhealthy',
+  undecided: 'wavering',
+  unableToServe: 'mute',
+  dirty: 'marked',
+  dirtySaved: 'markSaved',
+  asksDirtyFlag: 'asksMark',
+  lacksReadinessCheck: 'unchecked',
+  stopOrders: 'halts',
 }
 /** The same for the `type` of a line. */
 const types = { readMark: 'turn' }

@@ -148,7 +148,7 @@ export interface Assignment {
  * How many `tandem stop` and `tandem start` orders a group has had. They alternate, so an odd number means that the group must stay
  * stopped. If nodes know different numbers, all adopt the highest. A move of the group does not change the number.
  */
-export type Halts = number
+export type StopOrders = number
 
 /**
  * The state of a group on one node, as that node reports it. In all states but `stopped`, the group may run there. Heartbeats
@@ -189,26 +189,26 @@ export const claimFlags = [
   'unready',
   /** The copy of the group's data on this node is outdated, so DRBD refuses to make it writable. Or it is invalid. */
   'outdated',
-  /** A `healthy::` check of the group fails on this node. Users read that the node is "sick". */
-  'unhealthy',
+  /** A `healthy::` check of the group fails on this node. */
+  'sick',
   /** All `healthy::` checks of the group pass on this node. With neither flag there is no result yet, or the node runs no checks. */
   'healthy',
   /** haresources of this node has the word `data=none` for the group. */
   'noData',
-  /** Undecided: a check that does not count as failing may do so soon. Its latest run has failed, or it has no verdict yet. */
-  'wavering',
+  /** A check that does not count as failing may do so soon. Its latest run has failed, or it has no verdict yet. */
+  'undecided',
   /** The node is healthy, but a check has not yet passed `rise` times in a row, as after a start of the node. */
   'rising',
   /** When this node was waiting, all addresses of the group that it can ask have answered it. */
   'answered',
   /** One of them is silent now, although the owner runs the group. */
   'unanswered',
-  /** Unable to serve, or banned: this node has found that it cannot keep the addresses answering, now or when it last had the group. */
-  'mute',
+  /** This node has found that it cannot keep the addresses answering, now or when it last had the group (a ban). */
+  'unableToServe',
   /** The dirty flag: the other node of the pair may run the group, or have run it, without a record; see `core/dirtyFlags.ts`. */
-  'marked',
+  'dirty',
   /** That dirty flag is on disk. */
-  'markSaved',
+  'dirtySaved',
   /** The manager of this node has seen the group run. Reported only where a dirty flag makes that matter. */
   'recalls',
   /** By what this node sees of the copies of the data, no other copy could take over from the one in use. */
@@ -217,7 +217,7 @@ export const claimFlags = [
   'frozen',
   ...addressFlags,
   /** The group has data, and the manager has not yet checked whether it could start here. Earlier releases never say so. */
-  'unchecked',
+  'lacksReadinessCheck',
 ] as const
 /** The flags that tell what a node knows about the copies of the data. */
 export type CopyFlag = 'outdated' | 'noSuccessor' | 'frozen' | 'noDiskQuorum'
@@ -234,8 +234,8 @@ export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 export interface Claim extends ClaimFlags {
   readonly assignment: Assignment
   readonly state: ClaimState
-  /** Whether an operator has stopped the group; see `Halts`. */
-  readonly halts: Halts
+  /** Whether an operator has stopped the group; see `StopOrders`. */
+  readonly stopOrders: StopOrders
   /** A hash of the resources of the group. Reported only while the configuration files of the nodes differ. */
   readonly contents?: number | undefined
   /**
@@ -410,7 +410,7 @@ export const nodeFlags = [
   /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
   'poorPings',
   /** Beside `unwritable`, which earlier releases send alone: the node asks for dirty flags, to take over as the last one; see `core/dirtyFlags.ts`. */
-  'asksMark',
+  'asksDirtyFlag',
   /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
   'longGrace',
   /** The node has a pledge not to call a peer dead that `pledgedTo` does not list: it is not saved yet, or is being withdrawn. */

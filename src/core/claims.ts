@@ -26,7 +26,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   leaving: c.leaving !== undefined,
   left: c.leaving?.leftAtMs !== undefined && ![...c.groups.values()].some(group => holds(group.run)),
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
-  asksMark: !c.disk.writable,
+  asksDirtyFlag: !c.disk.writable,
   longGrace: true,
   hiddenPledge: hasHiddenPledge(c),
   reliesOnPledge: reliesOnPledge(c),
@@ -45,7 +45,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
 export function claimHere(c: Cluster, group: Group): Claim {
   const { name, resources, noData } = group
   const state = groupState(c, name)
-  const { assignment, run, halt, verdict, answers } = state
+  const { assignment, run, operatorStop, verdict, answers } = state
   return {
     assignment,
     state: claimState(run, resources.length),
@@ -53,23 +53,23 @@ export function claimHere(c: Cluster, group: Group): Claim {
     noCarrier: c.connectivity.noCarrier.has(name),
     newest: state.newest,
     unready: state.unready || (run.live === 0 && isPartial(c, group, c.config.self)), // rule: new-copy-is-not-ready
-    unchecked: state.lacksReadinessCheck,
+    lacksReadinessCheck: state.lacksReadinessCheck,
     outdated: state.outdated || isInvalid(c, group, c.config.self), // rule: invalid-copy-is-outdated
-    unhealthy: verdict?.why !== undefined,
+    sick: verdict?.why !== undefined,
     healthy: verdict !== undefined && verdict.why === undefined,
     noData: noData === true,
-    wavering: verdict?.undecided === true,
+    undecided: verdict?.undecided === true,
     rising: verdict?.rising === true,
     answered: answers?.answered === true,
     unanswered: answers?.silentIn !== undefined && sameEpoch(answers.silentIn, assignment.epoch), // rule: silence-is-of-one-owner
-    mute: state.inability?.cause !== undefined,
-    marked: c.dirtyFlags.dirty.has(name),
-    markSaved: isDirtyFlagSaved(c, name),
+    unableToServe: state.inability?.cause !== undefined,
+    dirty: c.dirtyFlags.dirty.has(name),
+    dirtySaved: isDirtyFlagSaved(c, name),
     recalls: c.dirtyFlags.recalled.has(name),
     noSuccessor: state.noSuccessor,
     frozen: state.frozen,
     ...state.found,
-    halts: halt.count,
+    stopOrders: operatorStop.count,
     ...(verdict?.failing !== undefined && { failing: verdict.failing }),
   }
 }

@@ -22,7 +22,7 @@ export const hasServed = (c: Cluster, group: Group, node: NodeId): boolean =>
 
 function isKnownOld(c: Cluster, group: Group, node: NodeId): boolean {
   const claim = claimOf(c, group, node)
-  return isLeftOut(c, group, node) || claim?.outdated === true || (claim?.marked === true && !claim.newest)
+  return isLeftOut(c, group, node) || claim?.outdated === true || (claim?.dirty === true && !claim.newest)
 }
 
 /** Undefined: the copy on that node is valid. */

@@ -157,11 +157,11 @@ export function learnCopy(c: Cluster, { resource, is }: Extract<Event, { type: '
   if (group === undefined || c.counters === undefined) return c
   const isPartial = is === 'empty' || is === 'partial'
   const partial = new Set([...c.partial].filter(one => one !== id).concat(isPartial ? id : []))
-  const marked = partial.size === c.partial.size ? c : { ...c, partial }
-  if (is !== 'empty' && is !== 'copied') return marked // rule: only-new-copy-is-valid
-  const next = changed(marked, group, copy =>
+  const noted = partial.size === c.partial.size ? c : { ...c, partial }
+  if (is !== 'empty' && is !== 'copied') return noted // rule: only-new-copy-is-valid
+  const next = changed(noted, group, copy =>
     copy.id === id && copy.invalid !== undefined ? { id, choice: copy.choice } : copy,
   )
-  if (next !== marked) effects.push(note({ code: 'copy-new', group: group.name, resource }))
+  if (next !== noted) effects.push(note({ code: 'copy-new', group: group.name, resource }))
   return next
 }

@@ -223,14 +223,14 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     standby: c.standby,
     newestData: newestToSave(c),
     ...(noData && { noData }),
-    ...(dirty && { marked: dirty }),
+    ...(dirty && { dirty }),
     ...(lost && { lost }),
     ...(bans && { bans }),
     ...(c.pledgedBy && { pledgedBy: c.pledgedBy }),
     ...(c.records && { records: c.records }),
     ...(c.counters && { counters: c.counters }),
     ...(copies && { copies }),
-    halts: stopsToSave(c),
+    operatorStops: stopsToSave(c),
     failures: failuresToSave(c),
     moves: movesToSave(c),
     ...(pledgedTo === undefined ? {} : { pledgedTo }),
@@ -242,13 +242,13 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
     want.standby !== disk.saved.standby ||
     want.newestData !== disk.saved.newestData ||
     noData !== disk.saved.noData ||
-    dirty !== disk.saved.marked ||
+    dirty !== disk.saved.dirty ||
     lost !== disk.saved.lost ||
     bans !== disk.saved.bans ||
     c.records !== disk.saved.records ||
     copies !== disk.saved.copies ||
     c.pledgedBy !== disk.saved.pledgedBy ||
-    want.halts !== disk.saved.halts ||
+    want.operatorStops !== disk.saved.operatorStops ||
     want.failures !== disk.saved.failures ||
     want.moves !== disk.saved.moves ||
     pledgedTo !== disk.saved.pledgedTo ||

@@ -5,7 +5,7 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
-import { isHealthy, isLessSick, isUnhealthy, lacksVerdict, sickText } from './health.ts'
+import { isHealthy, isLessSick, isSick, lacksVerdict, sickText } from './health.ts'
 import { whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
@@ -67,7 +67,7 @@ function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
 }
 
 function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[] {
-  if (isUnhealthy(c, group, node)) return [sickText(c, group, node)]
+  if (isSick(c, group, node)) return [sickText(c, group, node)]
   return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
 
@@ -160,7 +160,7 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   if (why !== undefined) return why
   if (because === 'takeover' || because === 'moved') return `could take it, but an operator moved it to ${owner}`
   if (because === 'adopted') return `could take it, but it runs on ${owner}`
-  if ((isUnhealthy(c, group, node) && !isUnhealthy(c, group, owner)) || isLessSick(c, group, owner, node))
+  if ((isSick(c, group, node) && !isSick(c, group, owner)) || isLessSick(c, group, owner, node))
     return sickText(c, group, node)
   if (lacksVerdict(c, group, node) && isHealthy(c, group, owner)) return 'reports no result of its health checks'
   if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText

@@ -5,32 +5,28 @@
  * other node may run this group without a record". A node does not start a dirty group by itself, unless the other node *recalls* it:
  * its manager has seen the group run, so nothing that it did is forgotten. After a reboot of that node, only an operator knows.
  *
- * In state.json, claims and obstacles, the flag has the name `marked`.
+ * In state.json and in the code of the obstacle, the flag has the name `marked`.
  */
 import type { Group, GroupName } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { Saved } from './events.ts'
 import { type Cluster, type DirtyFlags, groupState, isSameSet } from './state.ts'
 
-export const dirtyFlagsAtStart = ({ marked }: Saved): DirtyFlags => ({
-  dirty: new Set(marked), // rule: dirty-flag-survives-reboot
+export const dirtyFlagsAtStart = ({ dirty }: Saved): DirtyFlags => ({
+  dirty: new Set(dirty), // rule: dirty-flag-survives-reboot
   seen: new Set(),
   recalled: new Set(),
 })
 
 /** The dirty groups and `more`, to be saved; the saved list itself if nothing changed. */
-export function dirtyFlagsToSave(
-  { dirtyFlags, disk: { saved } }: Cluster,
-  more: readonly GroupName[],
-): Saved['marked'] {
+export function dirtyFlagsToSave({ dirtyFlags, disk: { saved } }: Cluster, more: readonly GroupName[]): Saved['dirty'] {
   const dirty = more.length === 0 ? dirtyFlags.dirty : new Set([...dirtyFlags.dirty, ...more])
-  return isSameSet(dirty, saved.marked ?? []) ? saved.marked : [...dirty]
+  return isSameSet(dirty, saved.dirty ?? []) ? saved.dirty : [...dirty]
 }
 
 /** Would the dirty flag hold this node back after a reboot? Its own record of the newest data would outweigh it. */
 export function isDirtyFlagSaved({ dirtyFlags, disk }: Cluster, name: GroupName): boolean {
-  const holds = ({ marked, newestData }: Saved): boolean =>
-    marked?.includes(name) === true && !newestData.includes(name)
+  const holds = ({ dirty, newestData }: Saved): boolean => dirty?.includes(name) === true && !newestData.includes(name)
   return dirtyFlags.dirty.has(name) && holds(disk.saved) && holds(disk.asked ?? disk.saved) // rule: dirty-flag-is-saved-first
 }
 
@@ -46,5 +42,5 @@ export function mayHaveForgotten(c: Cluster, { name }: Group, { node, report, le
 /** Both nodes claim the newest data, but the peer knows that this node could not take an old claim off its disk. */
 export function hasOldRecord(c: Cluster, { name }: Group, { report }: Peer): boolean {
   const claim = report?.claims.get(name)
-  return claim?.newest === true && claim.marked && !c.dirtyFlags.seen.has(name) && c.groups.get(name)!.run.up === 0
+  return claim?.newest === true && claim.dirty && !c.dirtyFlags.seen.has(name) && c.groups.get(name)!.run.up === 0
 }

@@ -15,7 +15,6 @@ import type {
   Group,
   GroupFlag,
   GroupName,
-  Halts,
   Job,
   LinkName,
   NodeFlag,
@@ -24,6 +23,7 @@ import type {
   Report,
   Retry,
   SplitPolicy,
+  StopOrders,
   Suspension,
   SyncReport,
   Timing,
@@ -113,8 +113,8 @@ export interface OwnSuspension extends Suspension {
 }
 
 /** Whether operators have stopped a group. The reason is known on the node where the order was given. */
-export interface Halt {
-  readonly count: Halts
+export interface OperatorStop {
+  readonly count: StopOrders
   readonly why?: string
 }
 
@@ -194,9 +194,9 @@ export interface Saved {
   /** Groups with the word `data=none` on all nodes, as far as this node has last heard. Missing: none. */
   readonly noData?: readonly GroupName[]
   /** The dirty flags: groups that the other node of the pair may run without a record; see `dirtyFlags.ts`. Missing: none. */
-  readonly marked?: readonly GroupName[]
+  readonly dirty?: readonly GroupName[]
   /** For each group that an operator has ever stopped: how many `tandem stop` and `tandem start` orders it has had. */
-  readonly halts: ReadonlyMap<GroupName, Halt>
+  readonly operatorStops: ReadonlyMap<GroupName, OperatorStop>
   /** Failures since the last reboot. The daemon drops older ones. */
   readonly failures: ReadonlyMap<GroupName, GroupFailures>
   /** For each group of this node: the move that brought it here. Saved only while no other node is up, and void after a reboot. */

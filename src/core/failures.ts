@@ -46,7 +46,7 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   const owner = c.members.peers.get(state.assignment.owner)
   const there = owner?.report?.claims.get(group.name)
   // On a sick node, a start may wait for its check until its time is up.
-  const waitsThere = repaired && there?.state === 'starting' && there.unhealthy // rule: repair-counts-beside-sick-start
+  const waitsThere = repaired && there?.state === 'starting' && there.sick // rule: repair-counts-beside-sick-start
   if (owner?.health !== 'up' || !(there?.state === 'running' || waitsThere)) return c
   return withGroup(c, group.name, {
     run: repaired ? withoutFailedFlag(state.run) : forgetFailures(state.run),

@@ -76,7 +76,7 @@ const isOrderedHere = ({ peer, rivals }: Candidate): boolean => peer === undefin
 
 /** Must an order wait before it moves the group to that node? The owner makes no readiness check, and has the group already. */
 export const awaitsFirstCheck = (c: Cluster, group: Group, node: NodeId): boolean =>
-  claimOf(c, group, node)?.unchecked === true &&
+  claimOf(c, group, node)?.lacksReadinessCheck === true &&
   groupState(c, group.name).assignment.owner !== node &&
   holders(c, group).some(one => one !== node)
 
@@ -156,13 +156,13 @@ const rows = {
   // No reason below forbids a take-over: the service is down anyway, and the report may be out of date.
   notLessSick: {
     ...sick,
-    when: x => x.claim?.unhealthy && !isLessSick(x.c, x.group, x.node, x.from), // rule: group-goes-to-less-sick-node
+    when: x => x.claim?.sick && !isLessSick(x.c, x.group, x.node, x.from), // rule: group-goes-to-less-sick-node
     forbids: ['unhealthy'],
   },
   // A check that fails on both nodes must not keep a group where clients cannot reach it.
   sicker: {
     ...sick,
-    when: x => x.claim?.unhealthy && !isNoSicker(x.c, x.group, x.node, x.from), // rule: shared-sickness-stops-no-hand-over
+    when: x => x.claim?.sick && !isNoSicker(x.c, x.group, x.node, x.from), // rule: shared-sickness-stops-no-hand-over
     forbids: ['silent-address', 'ping-lost'],
   },
   // The group would leave again at once.
@@ -181,14 +181,14 @@ const rows = {
   },
   sick: {
     ...sick,
-    when: x => x.claim?.unhealthy,
+    when: x => x.claim?.sick,
     forbids: ['promise', 'failback'], // rule: failback-only-to-healthy-home
     rank: 16, // rule: sick-node-is-last-choice
     startsAnyway: true,
   },
   // A group of a sick node, or without carrier, serves nobody where it is.
   unableToServe: {
-    when: x => x.claim?.mute,
+    when: x => x.claim?.unableToServe,
     says: 'could not keep its address answering',
     forbids: ['promise', 'failback', 'silent-address', 'ping-lost'], // rule: no-move-to-unable-node
     rank: 2,
@@ -217,7 +217,7 @@ const rows = {
   },
   // If what all nodes need has failed, one of them is always the first to notice.
   undecided: {
-    when: x => x.claim?.wavering,
+    when: x => x.claim?.undecided,
     says: 'has just failed a health check too',
     forbids: ['failback', 'unhealthy'], // rule: successor-must-not-be-undecided
     passes: true,
@@ -245,7 +245,7 @@ const rows = {
   },
   // The node may have been reinstalled. A take-over does not wait for the check, so the promise holds.
   noReadinessCheck: {
-    when: x => x.claim?.unchecked && (!x.rivals || awaitsFirstCheck(x.c, x.group, x.node)),
+    when: x => x.claim?.lacksReadinessCheck && (!x.rivals || awaitsFirstCheck(x.c, x.group, x.node)),
     says: 'has not yet checked its copy of the data',
     forbids: ['order', ...allBut(anyMove, 'failed-stop', 'frozen-disk')], // rule: first-check-before-move
     passes: true,

@@ -59,8 +59,8 @@ function bitsOf(group: Group, names: readonly string[] = []): number | undefined
 
 /** The checks that fail on that node; undefined: that is not known. A node with another line numbers other checks. */
 export function failingOn(c: Cluster, group: Group, node: NodeId): readonly string[] | undefined {
-  const { healthy, unhealthy, failing } = claimOf(c, group, node) ?? {}
-  if (!unhealthy) return healthy ? [] : undefined
+  const { healthy, sick, failing } = claimOf(c, group, node) ?? {}
+  if (!sick) return healthy ? [] : undefined
   const peer = c.members.peers.get(node)
   if (peer !== undefined && describesOtherwise(c, group, peer)) return undefined
   const checks = checksOf(group)
@@ -77,7 +77,7 @@ export function isNoSicker(c: Cluster, group: Group, node: NodeId, other: NodeId
 
 /** Is `other` sick, and `node` healthy, or sick with only a part of the checks that fail on `other`? */
 export const isLessSick = (c: Cluster, group: Group, node: NodeId, other: NodeId): boolean =>
-  isUnhealthy(c, group, other) && isNoSicker(c, group, node, other) && !isNoSicker(c, group, other, node) // rule: successor-is-less-sick
+  isSick(c, group, other) && isNoSicker(c, group, node, other) && !isNoSicker(c, group, other, node) // rule: successor-is-less-sick
 
 /** Two nodes see the repair of what both need at most this far apart, besides the interval of the check. */
 const momentMs = 1_000
@@ -92,7 +92,7 @@ export function learnRecovery(
   nowMs: number,
 ): Cluster {
   const { verdict: here, recoveries } = groupState(c, name)
-  if (!was?.unhealthy || here?.why === undefined || !(now.healthy || now.unhealthy)) return c
+  if (!was?.sick || here?.why === undefined || !(now.healthy || now.sick)) return c
   const all = -1
   if (((was.failing ?? all) & ~(now.healthy ? 0 : (now.failing ?? all)) & (here.failing ?? all)) === 0) return c
   return withGroup(c, name, { recoveries: new Map(recoveries).set(node, nowMs + here.everyMs + momentMs) })
@@ -115,12 +115,11 @@ export const hasChecks = ({ resources }: Group): boolean => resources.some(isHea
 
 export const isHealthy = (c: Cluster, group: Group, node: NodeId): boolean => claimOf(c, group, node)?.healthy === true
 
-export const isUnhealthy = (c: Cluster, group: Group, node: NodeId): boolean =>
-  claimOf(c, group, node)?.unhealthy === true
+export const isSick = (c: Cluster, group: Group, node: NodeId): boolean => claimOf(c, group, node)?.sick === true
 
 /** True if the group has checks, and that node reports no verdict: it has just started, or is of a release without checks. */
 export const lacksVerdict = (c: Cluster, group: Group, node: NodeId): boolean =>
-  hasChecks(group) && !isHealthy(c, group, node) && !isUnhealthy(c, group, node)
+  hasChecks(group) && !isHealthy(c, group, node) && !isSick(c, group, node)
 
 /** Would a move to that node keep the group on a node with passing checks? Always true for a group without checks. */
 export const isKnownWell = (c: Cluster, group: Group, node: NodeId): boolean =>

@@ -107,7 +107,7 @@ export function servedBy(c: Cluster, group: Group): NodeId | undefined {
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
   const waits =
-    groupState(c, group.name).newest || (claimOf(c, group, owner)?.marked && !c.dirtyFlags.seen.has(group.name))
+    groupState(c, group.name).newest || (claimOf(c, group, owner)?.dirty && !c.dirtyFlags.seen.has(group.name))
   const starter = owner !== self && !waits && canRun(c, group, owner) ? owner : undefined
   return holders(c, group).find(node => node !== self) ?? starter // rule: unwritable-node-takes-no-served-group
 }
@@ -116,7 +116,7 @@ export function servedBy(c: Cluster, group: Group): NodeId | undefined {
 export function unwritableSuccessor(c: Cluster, group: Group, dying: NodeId): NodeId | undefined {
   if (!c.config.fencing) return undefined
   return group.homes.find(node => {
-    if (node === dying || !candidateOf(c, group, node).flags?.asksMark) return false
+    if (node === dying || !candidateOf(c, group, node).flags?.asksDirtyFlag) return false
     if (reasonsAgainst(c, group, node, 'take-over').some(reason => reason !== unfit.unwritable)) return false
     return takesUnsaved(c, group, node, dying) // rule: no-promise-without-dirty-flag
   })
@@ -128,7 +128,7 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
   if (able.length < 2) return able
   const all = able.map(node => candidateOf(c, group, node))
   // All nodes must rank alike, and one of an earlier release does not count the checks.
-  const areNamed = all.every(({ claim }) => !claim?.unhealthy || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
+  const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
   const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
   const places = all.map(x => ({ node: x.node, rank: rankOf(x), failing: failing(x) }))
   return places.sort((a, b) => a.rank - b.rank || a.failing - b.failing).map(({ node }) => node)

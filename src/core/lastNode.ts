@@ -21,14 +21,14 @@ export function updateDirtyFlags(c: Cluster): Cluster {
   const isDirty = (group: Group): boolean => {
     if (isInvalid(c, group, c.config.self)) return false // it is barred anyway, and saved as dirty only for an earlier release
     if (!isInContact(peer)) return dirtyFlags.dirty.has(group.name)
-    if (peer.report?.asksMark) return true // rule: partner-saves-dirty-flag
+    if (peer.report?.asksDirtyFlag) return true // rule: partner-saves-dirty-flag
     return dirtyFlags.dirty.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: dirty-flag-outlives-repair
   }
   const groups = withData(c)
   // A new manager that finds a group running, and hears no peer, cannot tell whether it has run alone.
   const isSure = ({ name }: Group): boolean => isInContact(peer) || groupState(c, name).newest
   const seen = groups.filter(group => dirtyFlags.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
-  const recalled = seen.filter(group => !disk.writable || there(group)?.marked) // rule: node-tells-what-it-recalls
+  const recalled = seen.filter(group => !disk.writable || there(group)?.dirty) // rule: node-tells-what-it-recalls
   const set = (was: ReadonlySet<GroupName>, now: readonly Group[]): ReadonlySet<GroupName> => {
     const names = now.map(({ name }) => name)
     return isSameSet(was, names) ? was : new Set(names)
@@ -48,7 +48,7 @@ function isCovered(c: Cluster, group: Group, from: NodeId, to: NodeId): boolean 
   if (!withData(c).includes(group)) return recordOf(c, group) === undefined
   // A report from before this fault may be of a dirty flag that has been removed since.
   const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: dirty-flag-must-be-current
-  return isCurrent && claimOf(c, group, from)?.markSaved === true // rule: no-unsaved-takeover-without-dirty-flag
+  return isCurrent && claimOf(c, group, from)?.dirtySaved === true // rule: no-unsaved-takeover-without-dirty-flag
 }
 
 /**

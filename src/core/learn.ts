@@ -241,7 +241,7 @@ function merge(
       next = withGroup(next, name, { assignment })
     }
     next = learnRecovery(next, name, from, merged?.get(name), claim, nowMs)
-    next = learnHalt(next, name, from, claim, effects)
+    next = learnStop(next, name, from, claim, effects)
     next = updateRunningTwice(next, name, from, before?.report, report, effects)
   }
   return [next, effects]
@@ -252,11 +252,11 @@ const isListed = ({ config: { nodes } }: Cluster, { assignment: { owner, epoch }
   nodes.includes(owner) && nodes.includes(epoch.minter)
 
 /** Adopts a `tandem stop` or `tandem start` order for the group from the report of a peer, if the order is new to this node. */
-function learnHalt(c: Cluster, group: GroupName, node: NodeId, claim: Claim, effects: Effect[]): Cluster {
+function learnStop(c: Cluster, group: GroupName, node: NodeId, claim: Claim, effects: Effect[]): Cluster {
   const state = c.groups.get(group)!
-  const halt = newerStop(state.halt, claim)
-  if (halt === state.halt) return c
-  const next = withGroup(c, group, { halt })
+  const operatorStop = newerStop(state.operatorStop, claim)
+  if (operatorStop === state.operatorStop) return c
+  const next = withGroup(c, group, { operatorStop })
   const is = isStoppedByOperator(next, group)
   if (is !== isStoppedByOperator(c, group)) effects.push(note({ code: is ? 'halted' : 'halt-over', group, node }))
   return next

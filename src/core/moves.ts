@@ -14,7 +14,7 @@ import { decisionOf } from './decision.ts'
 import type { Saved } from './events.ts'
 import { successorAfterFailures } from './failures.ts'
 import { isHard } from './fitness.ts'
-import { isNoSicker, isUnhealthy } from './health.ts'
+import { isNoSicker, isSick } from './health.ts'
 import { homeOfDuplicate } from './heldAddresses.ts'
 import {
   candidates,
@@ -292,8 +292,7 @@ function runsOtherLines(c: Cluster, group: Group): NodeId | undefined {
  * the waiting. That also ends the move of an operator.
  */
 function healthyOne(c: Cluster, group: Group): NodeId | undefined {
-  if (!mayGive(c, group) || !isUnhealthy(c, group, c.config.self) || isStoppedByOperator(c, group.name))
-    return undefined
+  if (!mayGive(c, group) || !isSick(c, group, c.config.self) || isStoppedByOperator(c, group.name)) return undefined
   if (c.groups.get(group.name)!.run.blocked !== undefined) return undefined
   return successors(c, group).find(node => isFit(c, group, node, 'unhealthy'))
 }
@@ -301,7 +300,7 @@ function healthyOne(c: Cluster, group: Group): NodeId | undefined {
 /** Why a group stays on its owner although that is sick, as a clause; undefined: the owner is not sick, or the group is leaving. */
 export function whyStaysSick(c: Cluster, group: Group): string | undefined {
   const owner = ownerOf(c, group)
-  if (!isUnhealthy(c, group, owner)) return undefined
+  if (!isSick(c, group, owner)) return undefined
   if (isInMaintenance(c, group.name)) return 'it is in maintenance'
   if (claimOf(c, group, owner)?.state === 'blocked') return `a stop failed on ${owner}`
   const others = group.homes.filter(node => node !== owner)

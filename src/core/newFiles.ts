@@ -108,9 +108,9 @@ function whyNotRearranged(c: Cluster, group: Group, related: readonly Relation[]
   const line = keptLine(name)
   if (line === undefined) {
     // The nodes know by its name where a group runs.
-    const heir = related.find(({ former, is }) => former === group && is === 'moved')?.line
-    if (heir === undefined || keptLine(heir.name) !== undefined) return undefined
-    return `the resources of ${name} would get the name ${heir.name}, which another group has now; first rename or remove that group, and reload`
+    const moved = related.find(({ former, is }) => former === group && is === 'moved')?.line
+    if (moved === undefined || keptLine(moved.name) !== undefined) return undefined
+    return `the resources of ${name} would get the name ${moved.name}, which another group has now; first rename or remove that group, and reload`
   }
   const orderIn = (one: Group, other: Group): string =>
     one.resources
@@ -142,23 +142,23 @@ interface Standstill {
   readonly is: string
   /** The command that permits the start. */
   readonly type: string
-  readonly isHalt?: boolean
+  readonly isStopOrder?: boolean
   readonly isMaintenance?: boolean
 }
 
-export const stopsInForce = (halts: Saved['halts']): Saved['halts'] =>
-  new Map([...halts].filter(([, { count }]) => count % 2 === 1))
+export const stopsInForce = (stops: Saved['operatorStops']): Saved['operatorStops'] =>
+  new Map([...stops].filter(([, { count }]) => count % 2 === 1))
 
-function standstills({ halts, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
-  const halted = [...stopsInForce(halts).keys()]
+function standstills({ operatorStops, failures, suspension }: Saved, nowMs: number): readonly Standstill[] {
+  const stopped = [...stopsInForce(operatorStops).keys()]
   const blocked = [...failures].filter(([, one]) => one.blocked !== undefined).map(([name]) => name)
   const maintained = maintainedAt(suspension, nowMs)
   return [
-    ...halted.map(name => ({
+    ...stopped.map(name => ({
       name,
       is: 'was stopped by an operator',
       type: `tandem start ${shellWord(name)}`,
-      isHalt: true,
+      isStopOrder: true,
     })),
     ...blocked.map(name => ({ name, is: 'could not be stopped', type: `tandem clear ${shellWord(name)}` })),
     ...maintained.map(name => ({
@@ -176,13 +176,17 @@ function standstills({ halts, failures, suspension }: Saved, nowMs: number): rea
  *
  * @param was the groups of the present files.
  */
-export function carriedHalts(halts: Saved['halts'], was: readonly Group[], next: readonly Group[]): Saved['halts'] {
-  if (halts.size === 0) return halts
+export function carriedStops(
+  stops: Saved['operatorStops'],
+  was: readonly Group[],
+  next: readonly Group[],
+): Saved['operatorStops'] {
+  if (stops.size === 0) return stops
   const carried = relations(was, next).flatMap(one => {
-    const halt = one.is === 'renamed' && !hasOtherServices(one) ? halts.get(one.former.name) : undefined
-    return halt === undefined ? [] : [[one.line.name, halt] as const]
+    const stop = one.is === 'renamed' && !hasOtherServices(one) ? stops.get(one.former.name) : undefined
+    return stop === undefined ? [] : [[one.line.name, stop] as const]
   })
-  return carried.length === 0 ? halts : new Map([...halts, ...carried])
+  return carried.length === 0 ? stops : new Map([...stops, ...carried])
 }
 
 /**
@@ -197,13 +201,13 @@ export function wouldStart(
   next: readonly Group[],
   nowMs: number,
 ): string | undefined {
-  const still = standstills({ ...saved, halts: carriedHalts(saved.halts, was, next) }, nowMs)
+  const still = standstills({ ...saved, operatorStops: carriedStops(saved.operatorStops, was, next) }, nowMs)
   const related = relations(was, next)
-  for (const { name, is, type, isHalt, isMaintenance } of still)
+  for (const { name, is, type, isStopOrder, isMaintenance } of still)
     for (const relation of related.filter(({ former }) => former.name === name)) {
       const { line, shared } = relation
       const [resource] = shared
-      if (isHalt && !next.some(one => one.name === name) && hasOtherServices(relation)) continue
+      if (isStopOrder && !next.some(one => one.name === name) && hasOtherServices(relation)) continue
       const there = still.filter(one => one.name === line.name)
       if (resource === undefined || there.some(one => one.isMaintenance || !isMaintenance)) continue
       return `${name} ${is}, and the new haresources lists ${resource.name} in the line of ${line.name}, so Tandem would ${there.length > 0 ? 'stop' : 'start'} it; leave ${resource.name} in the line of ${name}, or type first: ${type}`

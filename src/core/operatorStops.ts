@@ -5,17 +5,18 @@
  * The owner waits until `tandem start` is on its own disk: otherwise a restart of its manager would find the old `tandem stop`
  * there, and stop the group again.
  */
-import { type Claim, claimFlags, type Group, type GroupName, type Halts, mostGroups } from '../common/types.ts'
+import { type Claim, claimFlags, type Group, type GroupName, mostGroups, type StopOrders } from '../common/types.ts'
 import { isPlausible } from '../resources/epoch.ts'
-import type { Halt, Order, Saved } from './events.ts'
+import type { OperatorStop, Order, Saved } from './events.ts'
 import { noGroup, refuse, type Verdict, whyBlocked } from './refusals.ts'
 import { type Cluster, withGroup } from './state.ts'
 
-export const neverStopped: Halt = { count: 0 }
+export const neverStopped: OperatorStop = { count: 0 }
 
-const isOdd = (halts: Halts): boolean => halts % 2 === 1
+const isOdd = (count: StopOrders): boolean => count % 2 === 1
 
-export const isStoppedByOperator = (c: Cluster, name: GroupName): boolean => isOdd(c.groups.get(name)!.halt.count)
+export const isStoppedByOperator = (c: Cluster, name: GroupName): boolean =>
+  isOdd(c.groups.get(name)!.operatorStop.count)
 
 /** `tandem stop GROUP`. */
 export function stop(c: Cluster, { group: name, reason }: Extract<Order, { verb: 'stop' }>): Verdict {
@@ -38,7 +39,9 @@ export function start(c: Cluster, { group: name, reason }: Extract<Order, { verb
 
 function turned(c: Cluster, name: GroupName, why: string | undefined): Cluster {
   const state = c.groups.get(name)!
-  return withGroup(c, name, { halt: { count: state.halt.count + 1, ...(why === undefined ? {} : { why }) } })
+  return withGroup(c, name, {
+    operatorStop: { count: state.operatorStop.count + 1, ...(why === undefined ? {} : { why }) },
+  })
 }
 
 const whyUnwritable = ({ disk }: Cluster): string | undefined =>
@@ -50,8 +53,8 @@ const whyUnwritable = ({ disk }: Cluster): string | undefined =>
  * The newest stop or start order for a group: that of this node, or the one that another node reports. The reason is known only
  * on the node where the order was given.
  */
-export const newerStop = (ours: Halt, { halts }: Claim): Halt =>
-  halts > ours.count && isPlausible(ours.count, halts) ? { count: halts } : ours // rule: learn-operator-stops-from-peers
+export const newerStop = (ours: OperatorStop, { stopOrders }: Claim): OperatorStop =>
+  stopOrders > ours.count && isPlausible(ours.count, stopOrders) ? { count: stopOrders } : ours // rule: learn-operator-stops-from-peers
 
 /**
  * True if the last `tandem start` for the group is saved on this node. Before that the group does not start, because a restarted
@@ -59,17 +62,19 @@ export const newerStop = (ours: Halt, { halts }: Claim): Halt =>
  * later is better than an outage now.
  */
 export const mayStartByDisk = ({ disk, groups }: Cluster, { name }: Group): boolean =>
-  !disk.writable || (disk.saved.halts.get(name) ?? neverStopped).count === groups.get(name)!.halt.count // rule: full-disk-prevents-no-start
+  !disk.writable || (disk.saved.operatorStops.get(name) ?? neverStopped).count === groups.get(name)!.operatorStop.count // rule: full-disk-prevents-no-start
 
 /** The `tandem stop` and `tandem start` orders to save. Returns the map that is on disk if nothing has changed. */
-export function stopsToSave(c: Cluster): Saved['halts'] {
+export function stopsToSave(c: Cluster): Saved['operatorStops'] {
   const { disk, groups } = c
-  const { halts } = disk.saved
-  if (halts.size === 0 && [...groups.values()].every(({ halt }) => halt.count === 0)) return halts
-  const listed = [...groups].flatMap(([name, { halt }]) => (halt.count > 0 ? [[name, halt] as const] : []))
+  const saved = disk.saved.operatorStops
+  if (saved.size === 0 && [...groups.values()].every(({ operatorStop }) => operatorStop.count === 0)) return saved
+  const listed = [...groups].flatMap(([name, { operatorStop: stop }]) =>
+    stop.count > 0 ? [[name, stop] as const] : [],
+  )
   const wanted = [...listed, ...(haveAllOurGroups(c) ? [] : stopsOfFormerGroups(c))] // rule: stop-outlives-its-line
-  const same = wanted.length === halts.size && wanted.every(([name, halt]) => halts.get(name) === halt)
-  return same ? halts : new Map(wanted)
+  const same = wanted.length === saved.size && wanted.every(([name, stop]) => saved.get(name) === stop)
+  return same ? saved : new Map(wanted)
 }
 
 const haveAllOurGroups = ({ members, config }: Cluster): boolean =>
@@ -79,8 +84,8 @@ const haveAllOurGroups = ({ members, config }: Cluster): boolean =>
   )
 
 /** The stops of groups that have left haresources here. A node that was off may still list them, and would start them. */
-const stopsOfFormerGroups = ({ disk, groups }: Cluster): readonly (readonly [GroupName, Halt])[] =>
-  [...disk.saved.halts].filter(([name, { count }]) => isOdd(count) && !groups.has(name))
+const stopsOfFormerGroups = ({ disk, groups }: Cluster): readonly (readonly [GroupName, OperatorStop])[] =>
+  [...disk.saved.operatorStops].filter(([name, { count }]) => isOdd(count) && !groups.has(name))
 
 /** The claims that pass such stops on. Their assignment is the oldest that there can be, so it replaces none. */
 export function claimsOfFormerGroups(c: Cluster): ReadonlyMap<GroupName, Claim> {
@@ -92,12 +97,15 @@ export function claimsOfFormerGroups(c: Cluster): ReadonlyMap<GroupName, Claim> 
     boolean
   >
   return new Map(
-    stops.map(([name, { count }]) => [name, { ...flags, assignment, state: 'stopped', halts: count, contents: 0 }]),
+    stops.map(([name, { count }]) => [
+      name,
+      { ...flags, assignment, state: 'stopped', stopOrders: count, contents: 0 },
+    ]),
   )
 }
 
 /** The message for a group that an operator has stopped, with the reason if one was given. */
 export function stoppedText({ groups }: Cluster, name: GroupName): string {
-  const { why } = groups.get(name)!.halt
+  const { why } = groups.get(name)!.operatorStop
   return `${name} was stopped by an operator${why === undefined ? '' : ` (${why})`}`
 }

@@ -72,7 +72,7 @@ function claimsOf(c: Cluster, mayDiffer: (group: GroupName) => boolean = () => t
 }
 
 function withFormerGroups(c: Cluster, claims: Report['claims']): Report['claims'] {
-  if (c.disk.saved.halts.size === 0 && claims.size === c.groups.size) return claims
+  if (c.disk.saved.operatorStops.size === 0 && claims.size === c.groups.size) return claims
   const former = claimsOfFormerGroups(c)
   if (claims.size === c.groups.size + former.size && [...former.keys()].every(name => claims.has(name))) return claims
   return new Map([...[...claims].filter(([name]) => c.groups.has(name)), ...former])

@@ -64,10 +64,14 @@ function movesThere(c: Cluster, order: Order, node: NodeId): string | undefined 
 }
 
 /** What `tandem clear` ends on the node that reports it. */
-function toClear({ state, failed, mute, unanswered }: Claim, group: GroupName, node: NodeId): string | undefined {
+function toClear(
+  { state, failed, unableToServe, unanswered }: Claim,
+  group: GroupName,
+  node: NodeId,
+): string | undefined {
   if (state === 'blocked') return `${group} is blocked on ${node}`
   if (failed) return `${group} has failed on ${node}`
-  if (mute) return `${node} could not keep an address of ${group} answering`
+  if (unableToServe) return `${node} could not keep an address of ${group} answering`
   return unanswered ? `${node} gets no answer from an address of ${group}` : undefined
 }
 

@@ -337,7 +337,7 @@ type SilenceText = Text & { readonly says: (c: Cluster, node: NodeId) => string 
 const foundBy = (c: Cluster, node: NodeId, otherwise: string): string => c.outside.inquiries.get(node)?.by ?? otherwise
 
 /** The result of the probes that counts like an answer of the host, although there was none. */
-export const hostUnchecked =
+export const hostNotProbed =
   'no service address answers, but the node itself cannot be checked: add its address on the network of the clients to /etc/hosts'
 
 const mayLive: SilenceText = {
@@ -399,7 +399,7 @@ export const silences: Readonly<Record<Exclude<Silence, 'free'>, SilenceText>> =
   answers: {
     says(c, node) {
       const by = foundBy(c, node, 'something answers')
-      const life = by === hostUnchecked ? 'its host may be alive' : 'it is alive'
+      const life = by === hostNotProbed ? 'its host may be alive' : 'it is alive'
       return `${node} is silent, but ${life}: ${by}; ${silentAlive}`
     },
     override: 'two-holders',

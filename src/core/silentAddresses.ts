@@ -4,7 +4,7 @@
  * The waiting node asks them as a client does, and reports a silence. That alone moves nothing, because the fault may be its own.
  * The owner then looks at its side. If it finds the fault there, it is *unable to serve* the group, and gives the group to a node
  * that can do better. So it does if its lease keeps lapsing. A *ban* outlasts the move, so that the group does not simply come back.
- * Claims and notes call both `mute`.
+ * The claim flag `unableToServe` stands for both.
  */
 import { hasShortLease } from '../common/lease.ts'
 import type { AddressFlag, Group, GroupName, Next, NodeId } from '../common/types.ts'
@@ -34,7 +34,7 @@ const withInability = (c: Cluster, name: GroupName, change: Partial<Inability>):
   withGroup(c, name, { inability: { ...inabilityOf(c, name), ...change } })
 
 export const isUnableToServe = (c: Cluster, group: Group, node: NodeId): boolean =>
-  claimOf(c, group, node)?.mute === true
+  claimOf(c, group, node)?.unableToServe === true
 
 /** The nodes that get no answer from an address of the group, although its owner says that it runs. */
 export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {

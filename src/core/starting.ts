@@ -18,7 +18,7 @@ import { isAnyInvalid, isInvalid } from './copies.ts'
 import { invalidText, lossText, whyNotAloneWith } from './copyAdvice.ts'
 import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
-import { hasChecks, isUnhealthy, lacksVerdict } from './health.ts'
+import { hasChecks, isSick, lacksVerdict } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
 import { declareLost, lacksQuorum, lostAdvice, refusesAlone } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
@@ -378,9 +378,9 @@ function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   if (!group.homes.includes(peer.node) || !canRun(c, group, peer.node)) return false
   if (lacksVerdict(c, group, self)) return true // rule: start-waits-for-verdict
   const isNew = c.members.readMarkAtMs - peer.upSinceMs < timing.deadtimeMs
-  const isOpen = (node: NodeId): boolean => claimOf(c, group, node)?.wavering === true && isUnhealthy(c, group, node) // rule: start-waits-for-all-checks
+  const isOpen = (node: NodeId): boolean => claimOf(c, group, node)?.undecided === true && isSick(c, group, node) // rule: start-waits-for-all-checks
   const isUndecided = lacksVerdict(c, group, peer.node) || isOpen(peer.node) || isOpen(self)
-  return isNew && isUnhealthy(c, group, self) && isUndecided // rule: sick-node-waits-for-peer
+  return isNew && isSick(c, group, self) && isUndecided // rule: sick-node-waits-for-peer
 }
 
 /** Might the peer have newer data? After both nodes of a pair were off, the peer may be the one that ran last. */

@@ -24,9 +24,9 @@ import type {
   ClusterConfig,
   Counters,
   Effect,
-  Halt,
   Known,
   Lost,
+  OperatorStop,
   OwnSuspension,
   Records,
   Risk,
@@ -41,7 +41,7 @@ import type { Note } from './note.ts'
 export interface GroupState extends Readonly<Record<GroupFlag, boolean>> {
   readonly assignment: Assignment
   readonly run: Run
-  readonly halt: Halt
+  readonly operatorStop: OperatorStop
   /** It has data, and has neither run here nor had a readiness check since this manager started. The node may have been reinstalled. */
   readonly lacksReadinessCheck: boolean
   /** This node has its newest data, as far as it knows, and it has not started since. */
@@ -369,7 +369,7 @@ export const nothingSaved: Saved = {
   epochCeiling: 0,
   standby: false,
   newestData: [],
-  halts: new Map(),
+  operatorStops: new Map(),
   failures: new Map(),
   moves: new Map(),
 }

@@ -111,7 +111,7 @@ function groupAtStart(config: ClusterConfig, saved: Saved, records: Cluster['rec
     ...noFacts,
     assignment: initialAssignment(group),
     run: withTrial(runAtStart(group, saved), config.onTrial?.get(name)), // rule: fail-counts-survive-restart
-    halt: saved.halts.get(name) ?? neverStopped, // rule: operator-stops-survive-restart
+    operatorStop: saved.operatorStops.get(name) ?? neverStopped, // rule: operator-stops-survive-restart
     lacksReadinessCheck: group.homes.includes(config.self) && needsCopy(group), // rule: new-manager-is-unchecked
     noData,
     newest: saved.newestData.includes(name) && !noData && followsNewestData({ config, records }, group),

@@ -35,7 +35,7 @@ export interface InForce {
   readonly fileWarnings: FileWarnings
   readonly hasOldFiles: boolean
   /** Only on a way back: the stops of operators before the change. Those of the groups that it has removed count again. */
-  readonly formerHalts?: Saved['halts']
+  readonly formerStops?: Saved['operatorStops']
 }
 
 /** All that a node gets from the one that it replaces, beside the saved state. */
@@ -172,7 +172,7 @@ export function startChange(
     for (const endMs = node.clock.nowMs() + fencingLimitMs; node.fencingUnderWay?.() && node.clock.nowMs() < endMs; )
       await pause(node.clock, 100)
     await untilSettled(node)
-    const former = { ...to.settings, formerHalts: to.formerHalts, isWayBack: true }
+    const former = { ...to.settings, formerStops: to.formerStops, isWayBack: true }
     const reached = reachedNow(node.state(), running.trial.reached, hasFailedHere)
     const onOtherStorage = (group: Group): string | undefined => serviceOnOtherStorage(group, reached, former.groups)
     const service = present.settings.groups.map(onOtherStorage).find(Boolean)

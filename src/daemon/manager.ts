@@ -95,7 +95,7 @@ export async function openManager(
     next: Pick<Handover, 'fileWarnings' | 'hasOldFiles'> & Partial<Handover>,
   ): void {
     const { settings } = present
-    const { fileWarnings, hasOldFiles, onTrial, formerHalts } = next
+    const { fileWarnings, hasOldFiles, onTrial, formerStops } = next
     if (settings.timing.exactLease) raisePriority()
     const aboutLease = leaseLine(settings, fileWarnings.list())
     if (aboutLease !== undefined) journal.say(...aboutLease)
@@ -112,7 +112,7 @@ export async function openManager(
       saved: savedForNext(
         savedOf(stateFile.kept, clocks()),
         was,
-        formerHalts ? { ...settings, formerHalts } : settings,
+        formerStops ? { ...settings, formerStops } : settings,
       ),
       features,
       groupHistory,

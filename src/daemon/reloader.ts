@@ -205,7 +205,7 @@ export function newReloader(
     const { settings, files, fileWarnings } = present
     const now = { settings, files, fileWarnings: fileWarnings!, hasOldFiles: c.config.oldFiles === true }
     const others = earlier.filter(one => one.settings.groupsDigest !== settings.groupsDigest)
-    return [{ ...now, formerHalts: stopsToSave(c) }, ...others].slice(0, mostWaysBack)
+    return [{ ...now, formerStops: stopsToSave(c) }, ...others].slice(0, mostWaysBack)
   }
 
   function followPeers(): void {

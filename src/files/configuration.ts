@@ -12,7 +12,7 @@ import { checkSettings, type Reading, readSettings } from '../config/readSetting
 import { type Keys, keysAsBefore, type Settings } from '../config/settings.ts'
 import { hiderOfFiles } from '../config/writtenSecrets.ts'
 import type { Saved } from '../core/events.ts'
-import { carriedHalts, stopsInForce, wouldStart } from '../core/newFiles.ts'
+import { carriedStops, stopsInForce, wouldStart } from '../core/newFiles.ts'
 import { carriedFailures } from '../core/newLines.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -102,14 +102,14 @@ export function settingsAtStart(
   if (older.settings === undefined) return present
   const was = older.settings.groups
   // A stop that still holds must be on disk under its new name before the files are used. A reload sees to that.
-  const stops = stopsInForce(saved.halts)
+  const stops = stopsInForce(saved.operatorStops)
   const isHarmless = ({ groups }: Settings): boolean =>
     !holdsResources &&
     wouldStart(saved, was, groups, nowMs()) === undefined &&
-    carriedHalts(stops, was, groups) === stops
+    carriedStops(stops, was, groups) === stops
   const takenBack = kept.takenBack?.files === filesHash(files) ? kept.takenBack.why : undefined
   if (present !== undefined && takenBack === undefined && isHarmless(present.settings))
-    return carriedHalts(saved.halts, was, present.settings.groups) === saved.halts &&
+    return carriedStops(saved.operatorStops, was, present.settings.groups) === saved.operatorStops &&
       carriedFailures(saved.failures, was, present.settings.groups) === saved.failures
       ? present
       : { ...present, formerGroups: was }

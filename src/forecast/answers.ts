@@ -71,10 +71,10 @@ function outcomeOf(
   nodes: readonly string[],
   before: readonly string[],
   isServed: boolean,
-  isHalted: boolean,
+  isStopped: boolean,
 ): ForecastAnswer['outcome'] {
   if (nodes.length > 1) return 'both'
-  if (!isServed) return isHalted && nodes.length === 0 ? 'stopped' : 'out'
+  if (!isServed) return isStopped && nodes.length === 0 ? 'stopped' : 'out'
   return before.includes(nodes[0]!) ? 'stays' : 'moves'
 }
 

@@ -17,14 +17,14 @@ import { flagsIn, type Reader, readByte, readUint, readVarint, type Writer, writ
 import { type Codebook, groupAt, nodeAt } from './codebook.ts'
 
 /**
- * The flags of a claim. The first seven fit into one byte; the others are rarely set. If `halts` or `contents` is set, its value
+ * The flags of a claim. The first seven fit into one byte; the others are rarely set. If `stopOrders` or `contents` is set, its value
  * follows the flags.
  */
 const flags = [
   'operator',
   'maintained',
   ...claimFlags.slice(0, 5),
-  'halts',
+  'stopOrders',
   'contents',
   ...claimFlags.slice(5),
 ] as const
@@ -67,18 +67,18 @@ const knownFlags = new WeakMap<Claim, number>()
 function flagsOf(claim: Claim): number {
   const known = knownFlags.get(claim)
   if (known !== undefined) return known
-  const { assignment, halts, contents } = claim
+  const { assignment, stopOrders, contents } = claim
   const bits =
     claimFlags.reduce((sum, flag) => sum + (claim[flag] ? flagValue[flag] : 0), 0) +
     (assignment.by === 'operator' ? flagValue.operator : 0) +
-    (halts > 0 ? flagValue.halts : 0) +
+    (stopOrders > 0 ? flagValue.stopOrders : 0) +
     (contents === undefined ? 0 : flagValue.contents)
   knownFlags.set(claim, bits)
   return bits
 }
 
 /** The sender no longer lists the group, and only passes on that an operator has stopped it. */
-export const isOfFormerGroup = ({ contents, halts }: Claim): boolean => contents === 0 && halts > 0
+export const isOfFormerGroup = ({ contents, stopOrders }: Claim): boolean => contents === 0 && stopOrders > 0
 
 export interface Claims {
   readonly claims: ReadonlyMap<GroupName, Claim>
@@ -102,7 +102,7 @@ export function writeClaims(
   let count = 0
   writeUint(to, 1, 0)
   for (const [group, claim] of claims) {
-    const { assignment, state, halts, contents, failing = 0 } = claim
+    const { assignment, state, stopOrders, contents, failing = 0 } = claim
     const { epoch, because } = assignment
     const hash = book.groupHash.get(group) ?? (isOfFormerGroup(claim) ? book.hash(group) >>> 0 : undefined)
     const owner = book.indexOf.get(assignment.owner)
@@ -116,7 +116,7 @@ export function writeClaims(
     let bits = flagsOf(claim) + (maintained.has(group) ? flagValue.maintained : 0)
     for (const flag of omits) if (claim[flag]) bits -= flagValue[flag]
     writeVarint(to, (bits + failing * failingScale) % flagsBelow)
-    if (halts > 0) writeVarint(to, halts)
+    if (stopOrders > 0) writeVarint(to, stopOrders)
     if (contents !== undefined) writeUint(to, 4, contents)
   }
   to.bytes[countAt] = count
@@ -178,19 +178,25 @@ function readClaim(
   const because: Reason = reasons[word >> 3] ?? 'unknown'
   const bits = readVarint(from)
   // The usual claim ends with its flags, and is as it was.
-  if (was !== undefined && bits === flagsOf(was) && was.halts === 0 && was.contents === undefined && !was.failing) {
+  if (
+    was !== undefined &&
+    bits === flagsOf(was) &&
+    was.stopOrders === 0 &&
+    was.contents === undefined &&
+    !was.failing
+  ) {
     const { assignment: known } = was
     const isSameMove = known.owner === owner && known.epoch.minter === minter && known.epoch.counter === counter
     if (isSameMove && known.because === because && was.state === state) return { claim: was, maintained: false }
   }
   const onlyFlags = (bits % failingScale) + Math.floor(bits / laterScale) * failingScale
-  const { operator, maintained, halts, contents, ...otherFlags } = flagsIn(onlyFlags, flags)
+  const { operator, maintained, stopOrders, contents, ...otherFlags } = flagsIn(onlyFlags, flags)
   const failing = Math.floor(bits / failingScale) % 2 ** mostNamedChecks
   const claim: Claim = {
     assignment: { owner, epoch: { counter, minter }, by: operator ? 'operator' : 'policy', because },
     state: state ?? 'unknown',
     ...otherFlags,
-    halts: halts ? readCounter(from) : 0,
+    stopOrders: stopOrders ? readCounter(from) : 0,
     contents: contents ? readUint(from, 4) : undefined,
     ...(failing > 0 && { failing }),
   }
@@ -217,7 +223,7 @@ export function sameClaim(a: Claim, b: Claim | undefined): boolean {
   return (
     a.state === b.state &&
     claimFlags.every(flag => a[flag] === b[flag]) &&
-    a.halts === b.halts &&
+    a.stopOrders === b.stopOrders &&
     a.contents === b.contents &&
     a.failing === b.failing &&
     one.owner === other.owner &&

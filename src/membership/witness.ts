@@ -64,7 +64,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     missesPeer: false,
     sharesTurn: false,
     poorPings: false,
-    asksMark: false,
+    asksDirtyFlag: false,
     reliesOnPledge: false,
     // Without these, the nodes would hold back starts and peer requests, and shorten their grace.
     unlistedSettled: true, // rule: witness-holds-back-no-start

@@ -10,17 +10,17 @@ import { isStoppedByOperator } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
-const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'unhealthy'): boolean =>
+const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'sick'): boolean =>
   claimOf(c, group, node)?.[flag] === true && isCurrent(c, node)
 
-export const isSickFor = (c: Cluster, group: Group, node: NodeId): boolean => isFlagged(c, group, node, 'unhealthy')
+export const isSickFor = (c: Cluster, group: Group, node: NodeId): boolean => isFlagged(c, group, node, 'sick')
 
 export const groupsSickOn = (c: Cluster, node: NodeId): readonly Group[] =>
   c.config.groups.filter(group => isSickFor(c, group, node))
 
 export function healthOf(c: Cluster, group: Group): Pick<GroupStatus, 'healthyOn' | 'sickOn'> {
-  const where = (flag: 'healthy' | 'unhealthy') => group.homes.filter(node => isFlagged(c, group, node, flag))
-  const sickOn = where('unhealthy')
+  const where = (flag: 'healthy' | 'sick') => group.homes.filter(node => isFlagged(c, group, node, flag))
+  const sickOn = where('sick')
   // While the files differ, only another node may have the check.
   return checksOf(group).length + sickOn.length === 0 ? {} : { healthyOn: where('healthy'), sickOn }
 }

@@ -30,7 +30,7 @@ const claim: Claim = {
   newest: false,
   unready: false,
   outdated: false,
-  halts: 0,
+  stopOrders: 0,
 }
 const report: Report = {
   ...noNodeFlags,

@@ -151,7 +151,7 @@ describe('invalid lines from the heartbeat process', () => {
     ['heard: report is {', { type: 'heard', heard: { ...heard, report: { ...report, claims: [['web', null]] } } }],
     ['heard: report is {', withEpoch(2 ** 48)],
     ['heard: report is {', withEpoch(-1)],
-    ['heard: report is {', withClaim({ halts: 2 ** 53 })],
+    ['heard: report is {', withClaim({ stopOrders: 2 ** 53 })],
     ['readMark: atMs is 1e+300', { type: 'readMark', atMs: 1e300, lateMs: 0 }],
     ['readMark: lateMs is null', { type: 'readMark', atMs: 1, lateMs: null }],
     ['trouble: text is 5', { type: 'trouble', code: 'version', text: 5 }],

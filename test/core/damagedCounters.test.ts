@@ -17,7 +17,7 @@ test('a heartbeat with the last possible move counter does not move a group', ()
 test('a heartbeat with the last possible number of orders does not stop a group for good', () => {
   const core = newCore()
   core.obey()
-  core.hear({ web: { halts: last } })
+  core.hear({ web: { stopOrders: last } })
   expect(isStoppedByOperator(core.cluster(), web)).toBe(false)
 })
 
@@ -32,7 +32,7 @@ test('a heartbeat with the last possible number of suspensions does not prevent 
 test('high counters of a cluster that often moved its groups are accepted', () => {
   const core = newCore()
   core.obey()
-  core.hear({ web: { assignment: moved(100_000), halts: 3 } })
+  core.hear({ web: { assignment: moved(100_000), stopOrders: 3 } })
   expect(core.cluster().groups.get(web)!.assignment.owner).toBe(beta)
   expect(isStoppedByOperator(core.cluster(), web)).toBe(true)
 })

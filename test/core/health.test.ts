@@ -42,9 +42,9 @@ describe('a sick node', () => {
   })
 
   test.each([
-    [{ unhealthy: true }, 'beta is sick: healthy::proxy fails there'],
+    [{ sick: true }, 'beta is sick: healthy::proxy fails there'],
     [{}, 'beta has no result of its health checks yet'],
-    [{ healthy: true, wavering: true }, 'beta has just failed a health check too'],
+    [{ healthy: true, undecided: true }, 'beta has just failed a health check too'],
     [{ healthy: true, unready: true }, 'beta could not start it'],
     [{ healthy: true, outdated: true }, 'beta has an outdated copy of the data'],
     [{ healthy: true, failed: true }, 'beta failed to run it'],
@@ -69,7 +69,7 @@ describe('a sick node', () => {
   })
 
   test('is told once, whatever the check finds meanwhile', () => {
-    const core = met({ unhealthy: true }, undefined)
+    const core = met({ sick: true }, undefined)
     for (const why of ['refused', 'timed out', 'refused', undefined, undefined])
       core.post({ type: 'health', group: web, why })
     const codes = core.effects.flatMap(effect => (effect.type === 'note' ? effect.note.code : []))
@@ -77,7 +77,7 @@ describe('a sick node', () => {
   })
 
   test('may get the group by an order if all nodes are sick', () => {
-    const core = met({ unhealthy: true }, 'down')
+    const core = met({ sick: true }, 'down')
     core.order({ verb: 'move', group: web, to: beta })
     expect(state(core).assignment.owner).toBe(beta)
   })

@@ -15,7 +15,10 @@ describe('tandem stop and start', () => {
     const core = newCore()
     core.obey()
     core.order({ verb: 'stop', group: web, reason: 'anna, 2026-11-21 14:05: new schema' })
-    expect(core.cluster().disk.saved.halts.get(web)).toEqual({ count: 1, why: 'anna, 2026-11-21 14:05: new schema' })
+    expect(core.cluster().disk.saved.operatorStops.get(web)).toEqual({
+      count: 1,
+      why: 'anna, 2026-11-21 14:05: new schema',
+    })
     expect(answerTo(core, { verb: 'stop', group: web })).toEqual({
       ok: true,
       groups: [],

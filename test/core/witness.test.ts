@@ -31,7 +31,7 @@ const claiming = (host: Host, more: object): Partial<Report> => ({
 })
 
 test.each<[string, (host: Host) => Partial<Report>]>([
-  ['a stop order', host => claiming(host, { state: 'stopped', halts: 1 })],
+  ['a stop order', host => claiming(host, { state: 'stopped', stopOrders: 1 })],
   [
     'a move',
     host =>

@@ -84,23 +84,25 @@ test('a stop that an operator has ended does not keep the former files, and its 
   write('resource.d/db', '#!/bin/sh\n', 0o755)
   write('haresources', 'alpha 10.0.0.9/24/lo db\n')
   await keep()
-  const saved = { ...nothingSaved, halts: new Map([['10.0.0.9/24/lo' as GroupName, { count: 2 }]]) }
+  const saved = { ...nothingSaved, operatorStops: new Map([['10.0.0.9/24/lo' as GroupName, { count: 2 }]]) }
   write('haresources', 'alpha db 10.0.0.9/24/lo\n')
   const { from, settings, formerGroups } = start('alpha', false, saved)!
   expect(from).toBe('new')
-  expect(savedForNext(saved, { groups: formerGroups! }, settings).halts.get('db' as GroupName)).toEqual({ count: 2 })
+  expect(savedForNext(saved, { groups: formerGroups! }, settings).operatorStops.get('db' as GroupName)).toEqual({
+    count: 2,
+  })
 })
 
 test('changed files must wait if they would start a group that an operator has stopped', async () => {
   write('resource.d/db', '#!/bin/sh\n', 0o755)
   write('haresources', 'alpha 10.0.0.9/24/lo db\n')
   await keep()
-  const halts = new Map([['10.0.0.9/24/lo' as GroupName, { count: 1 }]])
+  const operatorStops = new Map([['10.0.0.9/24/lo' as GroupName, { count: 1 }]])
   write('haresources', 'alpha IPaddr2::10.0.0.9/24/lo db\n')
   expect(start('alpha')).toMatchObject({ from: 'new' })
-  expect(start('alpha', false, { ...nothingSaved, halts })).toMatchObject({ from: 'changed' })
+  expect(start('alpha', false, { ...nothingSaved, operatorStops })).toMatchObject({ from: 'changed' })
   write('haresources', 'alpha 10.0.0.9/24/lo db web\n')
-  expect(start('alpha', false, { ...nothingSaved, halts })).toMatchObject({ from: 'new' })
+  expect(start('alpha', false, { ...nothingSaved, operatorStops })).toMatchObject({ from: 'new' })
 })
 
 test('of two copies the later one stays; after a crash between two renames the former one', async () => {

@@ -135,13 +135,13 @@ function startDaemon(world: AwaitingWorld, host: SimulatedHost, machine: Machine
     }
   }
 
-  function replace({ settings, files, onTrial, formerHalts, takenBack }: Handover): void {
+  function replace({ settings, files, onTrial, formerStops, takenBack }: Handover): void {
     const was = present.settings
     present.node!.detach()
     const problem = takenBack && takenBackProblem(takenBack)
     disk.takenBack = problem && { text: present.files!.haResources.text, settings, problem }
     Object.assign(present, { settings, files, notInForce: problem })
-    runNode(was, onTrial, { ...settings, formerHalts })
+    runNode(was, onTrial, { ...settings, formerStops })
   }
 
   const startup = {

@@ -90,7 +90,7 @@ async function takeOverWitness() {
 const claiming = (more: object): Partial<Report> => {
   const flags = Object.fromEntries(claimFlags.map(flag => [flag, false]))
   const assignment = { owner: 'alpha', epoch: { counter: 0, minter: 'alpha' }, by: 'policy', because: 'moved' }
-  return { claims: new Map([[web, { ...flags, assignment, state: 'stopped', halts: 0, ...more } as never]]) }
+  return { claims: new Map([[web, { ...flags, assignment, state: 'stopped', stopOrders: 0, ...more } as never]]) }
 }
 
 const notices = { 'taken-back': ['1', '1', '2', 'FALSE'], errors: ['FALSE'] }
@@ -99,7 +99,7 @@ const record = { id: 1, highestBallot: epoch, ballot: epoch, only: nodes[1], isI
 /** Each field of a report. The type makes the compiler ask for a new one. */
 const lies: Record<Exclude<keyof Report, (typeof nodeFlags)[number]>, readonly Partial<Report>[]> = {
   claims: [
-    claiming({ halts: 1 }),
+    claiming({ stopOrders: 1 }),
     claiming({ assignment: { owner: 'beta', epoch, by: 'operator', because: 'moved' } }),
     claiming({ assignment: { owner: 'gamma', epoch, by: 'operator', because: 'moved' }, state: 'running' }),
     claiming(Object.fromEntries(claimFlags.map(flag => [flag, true]))),
@@ -222,7 +222,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     await untilStatus(gamma, 'the death of beta', seen => peer(seen, 'beta').state === 'dead')
     await outlast([alpha, gamma], 1_000)
     const { say } = await takeOverWitness()
-    return more => say(claiming({ halts: 1 }), { self: nodes[1]!, witness: nodes[1], ...more })
+    return more => say(claiming({ stopOrders: 1 }), { self: nodes[1]!, witness: nodes[1], ...more })
   }
 
   test('with the key of the nodes can pretend to be one', async () => {

@@ -35,7 +35,7 @@ export const plainClaim: Omit<Claim, 'assignment' | 'state'> = {
   newest: false,
   unready: false,
   outdated: false,
-  halts: 0,
+  stopOrders: 0,
 }
 
 /** A datagram in flight. */

@@ -55,7 +55,7 @@ const report: Report = {
         ...noFlags,
         failed: true,
         noCarrier: true,
-        halts: 0,
+        stopOrders: 0,
       },
     ],
   ]),
@@ -103,7 +103,7 @@ describe('encoding', () => {
     expect(hex(encode(book, 3, sample))).toBe(parts.join(''))
     expect(decode(book, Buffer.from(parts.join(''), 'hex'))).toEqual(sample)
     expect(keyIdOf(Buffer.from(parts.join(''), 'hex'))).toBe(3)
-    const more = { unready: true, outdated: true, halts: 300, contents: 0xdeadbeef }
+    const more = { unready: true, outdated: true, stopOrders: 300, contents: 0xdeadbeef }
     const halted = new Map([[web, { ...report.claims.get(web)!, ...more }]])
     const stopped = parts.join('').replace('10ac02220d', '10ac0222ed03ac02deadbeef') // and stopped or started 300 times
     expect(hex(encode(book, 3, { ...sample, report: { ...report, claims: halted } }))).toBe(stopped)
@@ -127,7 +127,7 @@ describe('encoding', () => {
     ['an Ethernet frame over IPv6, with the tag', 0, undefined, 1452],
     ['the longest accepted datagram, even if operators have stopped each group', 500, undefined, longestBytes],
     ['the longest accepted datagram, even if the files of the nodes also differ', 500, 0xdeadbeef, longestBytes],
-  ])('16 nodes and 100 groups fit into %s', (_what, halts, contents, most) => {
+  ])('16 nodes and 100 groups fit into %s', (_what, stopOrders, contents, most) => {
     const nodes = Array.from({ length: 16 }, (_, index) => `node-${index}.example.org` as NodeId)
     const groups = Array.from({ length: 100 }, (_, index) => `IPaddr2::10.0.${index}.1/24/eth0` as GroupName)
     const full = codebook('tandem', nodes, groups, hash)
@@ -144,10 +144,10 @@ describe('encoding', () => {
       noCarrier: true,
       unready: true,
       outdated: true,
-      unhealthy: halts > 0,
-      noData: halts > 0,
-      wavering: halts > 0,
-      halts,
+      sick: stopOrders > 0,
+      noData: stopOrders > 0,
+      undecided: stopOrders > 0,
+      stopOrders,
       contents,
     })
     const datagram: Datagram = {
@@ -237,7 +237,7 @@ describe('encoding', () => {
   })
 
   test('names the failing checks where an earlier release sees unknown flags, unless the heartbeat is full', () => {
-    const claim = { ...report.claims.get(web)!, unhealthy: true, rising: true, answered: true, failing: 2 ** 13 + 1 }
+    const claim = { ...report.claims.get(web)!, sick: true, rising: true, answered: true, failing: 2 ** 13 + 1 }
     const datagram = { ...sample, report: { ...report, claims: new Map([[web, claim]]) } }
     expect(decode(book, encode(book, 1, datagram))).toEqual(datagram)
     const written = (size: number): unknown => {
@@ -256,7 +256,7 @@ describe('encoding', () => {
   })
 
   test('leaves out the flags about addresses before all others if the heartbeat is full', () => {
-    const claim = { ...report.claims.get(web)!, marked: true, confirmed: true, strictFilter: true }
+    const claim = { ...report.claims.get(web)!, dirty: true, confirmed: true, strictFilter: true }
     const written = (size: number): unknown => {
       const to = writer(size)
       writeClaims(to, book, new Map([[web, claim]]), new Set())
@@ -415,7 +415,7 @@ describe('refused', () => {
     const write = (more: Partial<Report>) =>
       decode(book, encode(book, 1, { ...sample, report: { ...report, ...more } }))
     expect(write({ claims: new Map([[web, highest]]) })).toEqual({ refused: 'malformed' })
-    expect(write({ claims: new Map([[web, { ...claim, halts: 2 ** 48 }]]) })).toEqual({ refused: 'malformed' })
+    expect(write({ claims: new Map([[web, { ...claim, stopOrders: 2 ** 48 }]]) })).toEqual({ refused: 'malformed' })
     const suspension = { epoch: { counter: 1, minter: bob }, disarmedEndMs: 2 ** 40, maintainedEndMs: 0, groups: [] }
     expect(write({ suspension })).toEqual({ refused: 'malformed' })
   })
@@ -452,7 +452,7 @@ const claim: fc.Arbitrary<Claim> = fc.record({
   }),
   state: fc.constantFrom(...claimStates),
   ...anyOf(claimFlags),
-  halts: fc.nat(1_000_000),
+  stopOrders: fc.nat(1_000_000),
   contents: fc.option(digest, { nil: undefined }),
 })
 const datagrams: fc.Arbitrary<Datagram> = fc.record({

@@ -86,7 +86,7 @@ describe('the encoding', () => {
       by: 'operator',
       because: 'takeover',
     } as const
-    const claim: Claim = { ...plainClaim, assignment, state: 'running', halts: 500, contents: 0xdeadbeef }
+    const claim: Claim = { ...plainClaim, assignment, state: 'running', stopOrders: 500, contents: 0xdeadbeef }
     const records = Array.from({ length: mostRecords }, (_, id) => ({
       ...record,
       id,

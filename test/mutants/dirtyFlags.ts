@@ -1,7 +1,7 @@
 import type { Mutant } from './list.ts'
 
 export const dirtyFlagMutants: readonly Mutant[] = [
-  { name: 'a reboot removes the dirty flags', rule: 'dirty-flag-survives-reboot', part: '(marked)', becomes: '()' },
+  { name: 'a reboot removes the dirty flags', rule: 'dirty-flag-survives-reboot', part: '(dirty)', becomes: '()' },
   { name: 'the partner saves no dirty flag', rule: 'partner-saves-dirty-flag', becomes: '' },
   {
     name: 'a repaired folder ends the dirty flag at once',
@@ -16,7 +16,7 @@ export const dirtyFlagMutants: readonly Mutant[] = [
   {
     name: 'a node does not tell what it recalls',
     rule: 'node-tells-what-it-recalls',
-    part: '!disk.writable || there(group)?.marked',
+    part: '!disk.writable || there(group)?.dirty',
     becomes: 'false',
   },
   {

@@ -625,13 +625,13 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a restarted manager forgets what an operator stopped',
     rule: 'operator-stops-survive-restart',
-    becomes: 'halt: neverStopped,',
+    becomes: 'operatorStop: neverStopped,',
   },
   {
     name: 'a stop order of another node is not learned',
     rule: 'learn-operator-stops-from-peers',
-    part: 'halts > ours.count',
-    becomes: 'halts > ours.count + 1',
+    part: 'stopOrders > ours.count',
+    becomes: 'stopOrders > ours.count + 1',
   },
   {
     name: 'a restarted manager forgets failures',

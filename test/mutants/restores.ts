@@ -131,7 +131,7 @@ export const restoreMutants: readonly Mutant[] = [
   {
     name: 'a copy that was restored in the middle of a resync counts as new',
     rule: 'only-new-copy-is-valid',
-    becomes: "if (is === 'whole') return marked",
+    becomes: "if (is === 'whole') return noted",
   },
   {
     name: 'a node starts without the writes that its restored partner has confirmed',

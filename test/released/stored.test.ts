@@ -41,7 +41,10 @@ describe.each(releases)('of %s', release => {
     const saved = savedOf(kept, kept.suspension!.writtenAt)
     expect(saved.newestData).toContain('svc::web')
     expect(saved.suspension).toMatchObject({ groups: ['svc::db'], maintainedWhy: 'backup' })
-    expect(saved.halts.get('svc::extra' as GroupName)).toEqual({ count: 1, why: expect.stringMatching(/audit$/) })
+    expect(saved.operatorStops.get('svc::extra' as GroupName)).toEqual({
+      count: 1,
+      why: expect.stringMatching(/audit$/),
+    })
     expect(saved.failures.get('svc::broken' as GroupName)?.failed).toContain('no luck with broken')
     expect(saved.failures.get('svc::weak' as GroupName)?.givenUp).toBe('svc::weak')
   })

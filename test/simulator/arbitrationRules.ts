@@ -20,7 +20,9 @@ function isTakingOver({ manager }: Host, node: NodeId): boolean {
   if (manager === undefined || manager.paused) return false
   const { standing, groups, members, outside, config } = manager.cluster
   const askedMs = members.readMarkAtMs - (outside.inquiries.get(node)?.askedAtMs ?? Number.NEGATIVE_INFINITY)
-  const starts = [...groups.values()].some(({ run, halt }) => run.job?.op === 'start' && halt.count % 2 === 0)
+  const starts = [...groups.values()].some(
+    ({ run, operatorStop }) => run.job?.op === 'start' && operatorStop.count % 2 === 0,
+  )
   return standing.silences.get(node) === 'free' && starts && askedMs <= 2 * config.timing.keepaliveMs
 }
 

@@ -168,7 +168,7 @@ export class Law extends DataHistory {
     this.noteMeeting(after)
     this.noteHistory(host)
     if (before.groups === after.groups) return
-    this.checkHaltCount(host, before, after)
+    this.checkStopOrders(host, before, after)
     for (const [name, state] of after.groups) {
       const was = before.groups.get(name)!
       if (was === state || was.assignment === state.assignment) continue

@@ -18,7 +18,7 @@ const withBallot = (counter: number, by?: NodeId): Lie =>
 
 export const lies = {
   stop: saying((_, { claims }) => ({
-    claims: new Map([...claims].map(([group, claim]) => [group, { ...claim, state: 'stopped', halts: 1 }])),
+    claims: new Map([...claims].map(([group, claim]) => [group, { ...claim, state: 'stopped', stopOrders: 1 }])),
   })),
   disarm: saying(({ from }) => ({
     suspension: { epoch: { counter: 9, minter: from }, disarmedEndMs: 3_600_000, maintainedEndMs: 0, groups: [] },

@@ -22,9 +22,9 @@ import { ArbitrationRules } from './arbitrationRules.ts'
 class StopOrderRules extends ArbitrationRules {
   override managerStarted(host: Host): void {
     super.managerStarted(host)
-    this.recordOf(host).reportedHalts.clear()
+    this.recordOf(host).reportedStopOrders.clear()
     for (const { name } of host.files.groups) {
-      const known = host.manager!.cluster.groups.get(name)?.halt.count
+      const known = host.manager!.cluster.groups.get(name)?.operatorStop.count
       this.check(
         known === onDisk(host, name),
         'S18',
@@ -35,18 +35,19 @@ class StopOrderRules extends ArbitrationRules {
 
   override datagramAccepted(host: Host, datagram: Datagram): void {
     super.datagramAccepted(host, datagram)
-    const { reportedHalts } = this.recordOf(host)
-    for (const [name, { halts }] of datagram.report?.claims ?? [])
-      if (halts > (reportedHalts.get(name) ?? 0)) reportedHalts.set(name, halts)
+    const { reportedStopOrders } = this.recordOf(host)
+    for (const [name, { stopOrders }] of datagram.report?.claims ?? [])
+      if (stopOrders > (reportedStopOrders.get(name) ?? 0)) reportedStopOrders.set(name, stopOrders)
   }
 
-  protected checkHaltCount(host: Host, before: Cluster, after: Cluster): void {
-    for (const [name, { halt }] of after.groups) {
-      const was = before.groups.get(name)!.halt
+  protected checkStopOrders(host: Host, before: Cluster, after: Cluster): void {
+    for (const [name, { operatorStop }] of after.groups) {
+      const was = before.groups.get(name)!.operatorStop
       this.check(
-        halt.count >= was.count,
+        operatorStop.count >= was.count,
         'S18',
-        () => `${host.node} reduced the number of stop and start orders for ${name} from ${was.count} to ${halt.count}`,
+        () =>
+          `${host.node} reduced the number of stop and start orders for ${name} from ${was.count} to ${operatorStop.count}`,
       )
     }
   }
@@ -56,11 +57,11 @@ class StopOrderRules extends ArbitrationRules {
    * state, from peers, or from its disk. `count` is the number of stop and start commands so far: an odd number means stopped.
    */
   protected checkNotHalted(host: Host, { group }: Job): void {
-    const { count } = host.manager!.cluster.groups.get(group)!.halt
+    const { count } = host.manager!.cluster.groups.get(group)!.operatorStop
     const record = this.recordOf(host)
     const unread = record.resumedMs === this.world.nowMs
     this.check(
-      count % 2 === 0 && (unread || (record.reportedHalts.get(group) ?? 0) <= count),
+      count % 2 === 0 && (unread || (record.reportedStopOrders.get(group) ?? 0) <= count),
       'S18',
       () => `${host.node} starts ${group}, which an operator stopped`,
     )
@@ -72,7 +73,7 @@ class StopOrderRules extends ArbitrationRules {
   }
 }
 
-const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.halts.get(name)?.count ?? 0
+const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.operatorStops.get(name)?.count ?? 0
 
 /** Rule S20: after all nodes were off, the node with the newest data of a group is the first to start it. */
 class ColdStartRules extends StopOrderRules {

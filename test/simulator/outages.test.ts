@@ -37,7 +37,7 @@ test('a record of the newest data excuses the other node only if its owner has b
 test('a dirty flag excuses the nodes after a restart of a node that could not write, but not by itself', () => {
   expect(mustRun(play('state beta full', 40, 'crash all', 'state beta ok', 'start all', 5))).toEqual([])
   const world = play('crash all', 'start all', 5)
-  change(world.host('alpha'), { marked: ['db'] })
+  change(world.host('alpha'), { dirty: ['db'] })
   expect(mustRun(world)).toEqual(['alpha', 'beta'])
 })
 
@@ -45,9 +45,9 @@ test('it also excuses them if that node has not seen the group run since its sta
   const stopped = ['order alpha stop db', 5]
   const fullAndRepaired = ['state beta full', 40, 'state beta ok', 40, 'order alpha start db', 20]
   const unseen = play(...stopped, 'kill manager beta', 10, ...fullAndRepaired)
-  expect(unseen.host('alpha').disk.saved.marked).toEqual(['db'])
+  expect(unseen.host('alpha').disk.saved.dirty).toEqual(['db'])
   expect(mustRun(unseen)).toEqual([])
   const seen = play(...stopped, ...fullAndRepaired)
-  change(seen.host('alpha'), { marked: ['db'] })
+  change(seen.host('alpha'), { dirty: ['db'] })
   expect(mustRun(seen)).toContain('alpha')
 })

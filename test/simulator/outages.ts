@@ -43,7 +43,7 @@ const allowed: readonly Outage[] = [
   {
     endedBy: 'person',
     reason: 'An operator has stopped the group.',
-    when: ({ c, group }) => c.groups.get(group.name)!.halt.count % 2 === 1,
+    when: ({ c, group }) => c.groups.get(group.name)!.operatorStop.count % 2 === 1,
   },
   {
     endedBy: 'person',
@@ -282,7 +282,7 @@ function isNewestUnknown(x: Case): boolean {
   return (
     pair.some(
       one => world.rules.wasRestartedAfter('unwritable', one, name) || world.rules.hasFailedBeforeRun(one, name),
-    ) && pair.some(({ disk }) => disk.saved?.marked?.includes(name))
+    ) && pair.some(({ disk }) => disk.saved?.dirty?.includes(name))
   )
 }
 

@@ -37,7 +37,7 @@ export interface HostRecord {
   /** The groups whose last start on this host was killed at its time limit. */
   readonly killed: Set<string>
   /** For each group: the highest count of operator stop and start commands that a peer has reported to the running manager. */
-  readonly reportedHalts: Map<GroupName, number>
+  readonly reportedStopOrders: Map<GroupName, number>
   /**
    * The boot IDs that the peers had when an operator typed `tandem clear` on this host. If a peer with one of these IDs still
    * reports a failed stop, the rule checks ignore that report.
@@ -104,7 +104,7 @@ export const newHostRecord = (): HostRecord => ({
   silentAtStart: new Map(),
   knowsBlocked: new Set(),
   killed: new Set(),
-  reportedHalts: new Map(),
+  reportedStopOrders: new Map(),
   clearedBoots: new Set(),
   blocked: new Set(),
   cutFrom: new Set(),

@@ -204,11 +204,13 @@ function clearByOrders(world: SimulatedWorld): void {
 }
 
 const isHaltedAnywhere = (world: SimulatedWorld, { name }: Group): boolean =>
-  world.members.some(host => (clusterOf(host)?.groups.get(name)?.halt.count ?? 0) % 2 === 1)
+  world.members.some(host => (clusterOf(host)?.groups.get(name)?.operatorStop.count ?? 0) % 2 === 1)
 
 /** Rule L8: all connected nodes know that an operator stopped the group, and none of them runs it. */
 function checkHalted(world: SimulatedWorld, group: Group): void {
-  const counts = new Set(world.members.flatMap(host => clusterOf(host)?.groups.get(group.name)?.halt.count ?? []))
+  const counts = new Set(
+    world.members.flatMap(host => clusterOf(host)?.groups.get(group.name)?.operatorStop.count ?? []),
+  )
   const holders = holdersOf(world, group)
   if (counts.size > 1 || holders.length > 0)
     world.rules.violated(

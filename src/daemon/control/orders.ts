@@ -166,10 +166,10 @@ export class Orders {
       if (wrong !== undefined) return waiting.end({ code: 1, text: wrong, moved: [] })
       if (held !== undefined) return
     }
-    const halted = groups.filter(group => isStoppedByOperator(c, group))
-    const text = halted.length > 0 ? halted.map(group => haltedSummary(c, group)).join('\n') : undefined
+    const stopped = groups.filter(group => isStoppedByOperator(c, group))
+    const text = stopped.length > 0 ? stopped.map(group => stoppedSummary(c, group)).join('\n') : undefined
     const moved = groups
-      .filter(group => !halted.includes(group))
+      .filter(group => !stopped.includes(group))
       .map(group => ({
         group,
         owner: ownerOf(c, group),
@@ -262,7 +262,7 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
     : undefined
 }
 
-const haltedSummary = (c: Cluster, group: GroupName): string =>
+const stoppedSummary = (c: Cluster, group: GroupName): string =>
   `${group} is stopped everywhere${unheard(c)}; to start it on ${ownerOf(c, group)}, type: tandem start ${shellWord(group)}`
 
 /**

@@ -195,15 +195,15 @@ function changesOf(before: Cluster, after: Cluster): readonly string[] {
     after.declaredStopped.size > before.declaredStopped.size
       ? ['the group counts as stopped on the dead node that could not stop it']
       : []
-  const halts = before.config.groups.flatMap(({ name }) => {
+  const stopOrders = before.config.groups.flatMap(({ name }) => {
     const [was, now] = [isStoppedByOperator(before, name), isStoppedByOperator(after, name)]
     if (was === now) return []
-    return now ? haltSteps(before, name) : [`${name} is started by ${after.groups.get(name)!.assignment.owner}`]
+    return now ? stopSteps(before, name) : [`${name} is started by ${after.groups.get(name)!.assignment.owner}`]
   })
-  return [...standby, ...halts, ...cleared, ...declaredStopped, ...suspensionChanges(before, after)]
+  return [...standby, ...stopOrders, ...cleared, ...declaredStopped, ...suspensionChanges(before, after)]
 }
 
-const haltSteps = (c: Cluster, name: GroupName): readonly string[] => [
+const stopSteps = (c: Cluster, name: GroupName): readonly string[] => [
   `${name} is stopped, and no node starts it until you type: tandem start ${shellWord(name)}`,
   ...holders(c, groupOf(c, name)).map(node => `  ${node} stops ${stopOrder(c, name)}`),
 ]

@@ -3,7 +3,7 @@
  * The code calls such a probe a question.
  */
 import { type Interface, interfaceNamed, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
-import { hostUnchecked, listenMs, longestRoundMs } from '../../core/silence.ts'
+import { hostNotProbed, listenMs, longestRoundMs } from '../../core/silence.ts'
 import { atDeadline, type Clock, ownTime } from '../../system/clock.ts'
 import { type StartProbe, sshPort, type TryConnect } from '../../system/probe.ts'
 import { isRunning, listNetwork } from './interfaces.ts'
@@ -260,7 +260,7 @@ export function judge(
     // If a probe of the node's own address did not end in time, this node cannot tell whether that node is alive.
     const late = ofHost.find(one => !findings.has(one))
     if (late !== undefined) return unfinished(late)
-    return { is: 'alive', by: hostUnchecked }
+    return { is: 'alive', by: hostNotProbed }
   }
   const asked = questions.map(one => findings.get(one)).flatMap(found => (found?.is === 'silent' ? found.by : []))
   return { is: 'silent', by: `nothing answered: ${asked.join(', ')}` }

@@ -9,7 +9,7 @@ import type { GroupName, Job, LinkName, NodeId, Outcome, Resource } from '../../
 import type { Settings } from '../../config/settings.ts'
 import type { Saved } from '../../core/events.ts'
 import { failuresToSave } from '../../core/failures.ts'
-import { carriedHalts, whyRefused } from '../../core/newFiles.ts'
+import { carriedStops, whyRefused } from '../../core/newFiles.ts'
 import { carriedFailures, failuresAfter, removals } from '../../core/newLines.ts'
 import { stopsToSave } from '../../core/operatorStops.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
@@ -24,7 +24,7 @@ export interface NextSettings extends Settings {
   /** See `NewFiles` in core/newFiles.ts. */
   readonly isWayBack?: boolean
   /** See `InForce` in ../change.ts. */
-  readonly formerHalts?: Saved['halts'] | undefined
+  readonly formerStops?: Saved['operatorStops'] | undefined
   /** The operator has checked by hand that the resources which leave the files are stopped. */
   readonly assumesStopped?: boolean
 }
@@ -103,10 +103,11 @@ export async function whyRefusedWhenIdle(
 }
 
 /** What keeps a renamed group from starting, under both names; undefined: nothing. It includes what is still being saved. */
-export function underNewNames(c: Cluster, next: NextSettings): Pick<Saved, 'halts' | 'failures'> | undefined {
+export function underNewNames(c: Cluster, next: NextSettings): Pick<Saved, 'operatorStops' | 'failures'> | undefined {
   const [stops, failed] = [stopsToSave(c), failuresToSave(c)]
-  const [halts, failures] = [haltsFor(stops, c.config, next), carriedFailures(failed, c.config.groups, next.groups)]
-  return halts === stops && failures === failed ? undefined : { halts, failures }
+  const operatorStops = stopsFor(stops, c.config, next)
+  const failures = carriedFailures(failed, c.config.groups, next.groups)
+  return operatorStops === stops && failures === failed ? undefined : { operatorStops, failures }
 }
 
 /** Returns an error text if that cannot be saved. */
@@ -124,12 +125,12 @@ async function saveUnderNewNames(
   )
 }
 
-type Lines = Pick<NextSettings, 'groups' | 'formerHalts'>
+type Lines = Pick<NextSettings, 'groups' | 'formerStops'>
 
-function haltsFor(present: Saved['halts'], was: Lines, { groups, formerHalts }: Lines): Saved['halts'] {
-  const halts = carriedHalts(present, was.groups, groups)
-  const lost = [...(formerHalts ?? [])].filter(([name]) => !halts.has(name))
-  return lost.length === 0 ? halts : new Map([...halts, ...lost])
+function stopsFor(present: Saved['operatorStops'], was: Lines, { groups, formerStops }: Lines): Saved['operatorStops'] {
+  const stops = carriedStops(present, was.groups, groups)
+  const lost = [...(formerStops ?? [])].filter(([name]) => !stops.has(name))
+  return lost.length === 0 ? stops : new Map([...stops, ...lost])
 }
 
 /**
@@ -139,7 +140,7 @@ function haltsFor(present: Saved['halts'], was: Lines, { groups, formerHalts }: 
 export function savedForNext(saved: Saved, was: Lines, next: Lines): Saved {
   return {
     ...saved,
-    halts: haltsFor(saved.halts, was, next),
+    operatorStops: stopsFor(saved.operatorStops, was, next),
     failures: was === next ? saved.failures : failuresAfter(saved.failures, was.groups, next.groups),
   }
 }

@@ -27,7 +27,7 @@ export const clusterView = (state: () => Cluster): ClusterView => ({
     // A reinstalled home cannot know that it has run the group. But a peer without a copy would not have called itself ready.
     const hasCopy = ({ report }: Peer): boolean => {
       const claim = report?.claims.get(group)
-      return claim !== undefined && !claim.unchecked && !claim.unready
+      return claim !== undefined && !claim.lacksReadinessCheck && !claim.unready
     }
     const hasRun = assignment.epoch.counter > 0 || partners(c).some(hasCopy)
     return assignment.owner !== c.config.self || (hasRun && run.trial === undefined)

@@ -21,7 +21,7 @@ import {
   splitPolicies,
   surpluses,
 } from '../../common/types.ts'
-import type { Ban, Counters, GroupFailures, Halt, OwnSuspension, Records, Saved } from '../../core/events.ts'
+import type { Ban, Counters, GroupFailures, OperatorStop, OwnSuspension, Records, Saved } from '../../core/events.ts'
 import { loneNodes } from '../../core/records.ts'
 import type { Clocks } from '../../system/clock.ts'
 
@@ -199,7 +199,7 @@ const Kept = v.object(savedSchema)
 export type StoredSaved = v.InferOutput<typeof Kept>
 
 export function storedOf(saved: Saved, now: Clocks): StoredSaved {
-  const { known, epochCeiling, standby, newestData, noData, marked, halts, failures, moves } = saved
+  const { known, epochCeiling, standby, newestData, noData, dirty, operatorStops, failures, moves } = saved
   const { pledgedTo, pledgedBy, records, counters, copies, suspension, lost, bans } = saved
   return {
     ...(known && { known: renamed(known, 'mayPledge', 'promises') }),
@@ -207,8 +207,8 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     standby,
     newestData: [...newestData],
     ...(noData && { noData: [...noData] }),
-    ...(marked && { marked: [...marked] }),
-    halts: storedHalts(halts),
+    ...(dirty && { marked: [...dirty] }),
+    halts: storedStops(operatorStops),
     failures: { boot: now.boot, groups: [...failures].map(([group, one]) => ({ group, ...failuresToKeep(one) })) },
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
     ...(suspension && { suspension: storedSuspension(suspension, now) }),
@@ -234,8 +234,8 @@ function renamed<Value extends object, From extends keyof Value, To extends stri
   return Object.fromEntries(entries) as Omit<Value, From> & Record<To, Value[From]>
 }
 
-const storedHalts = (halts: Saved['halts']): StoredSaved['halts'] =>
-  [...halts].map(([group, { count, why }]) => ({ group, count, ...(why === undefined ? {} : { why }) }))
+const storedStops = (stops: Saved['operatorStops']): StoredSaved['halts'] =>
+  [...stops].map(([group, { count, why }]) => ({ group, count, ...(why === undefined ? {} : { why }) }))
 
 const failuresToKeep = ({ failed, blocked, givenUp, failures, retry }: GroupFailures) => ({
   ...(failed === undefined ? {} : { failed }),
@@ -280,9 +280,9 @@ export function savedOf(
     standby,
     newestData: newestData as GroupName[],
     ...(noData && { noData: noData as GroupName[] }),
-    ...(marked && { marked: marked as GroupName[] }),
-    halts: new Map(
-      halts.map(({ group, count, why }): [GroupName, Halt] => [
+    ...(marked && { dirty: marked as GroupName[] }),
+    operatorStops: new Map(
+      halts.map(({ group, count, why }): [GroupName, OperatorStop] => [
         group as GroupName,
         { count, ...(why === undefined ? {} : { why }) },
       ]),

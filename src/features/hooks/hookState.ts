@@ -18,11 +18,11 @@ export interface SeenState {
  * @param before the last result of this tandemd.
  */
 export function seenIn(c: Cluster, group: Group, before: HookState | undefined): SeenState | undefined {
-  const { state, healthy, unhealthy, noCarrier } = claimHere(c, group)
+  const { state, healthy, sick, noCarrier } = claimHere(c, group)
   if (state === 'running') return { state: 'active', isAdopted: before === undefined }
   const isFirstStart = before === undefined && state === 'starting' && c.groups.get(group.name)!.run.had === 0
   if (isFirstStart) return { state: 'waiting' }
   if (state !== 'stopped' || c.leaving !== undefined) return undefined
-  if (unhealthy || noCarrier) return { state: 'sick' }
+  if (sick || noCarrier) return { state: 'sick' }
   return healthy || !hasChecks(group) || before === 'active' ? { state: 'waiting' } : undefined
 }

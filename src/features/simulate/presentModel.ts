@@ -78,7 +78,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
       const claim = claimOf(c, group, node)
       return claim !== undefined && holds(claim)
     })
-  const sickOn = where(({ unhealthy }) => unhealthy)
+  const sickOn = where(({ sick }) => sick)
   const isOnSilentNode = signsOfLife.includes(c.standing.silences.get(status.owner as NodeId))
   return {
     owner: status.owner,

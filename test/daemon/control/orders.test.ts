@@ -295,7 +295,7 @@ describe('an order on the wrong node names the right one', () => {
   test.each([
     [{ failed: true }, 'web has failed on beta'],
     [{ state: 'blocked' }, 'web is blocked on beta'],
-    [{ mute: true }, 'beta could not keep an address of web answering'],
+    [{ unableToServe: true }, 'beta could not keep an address of web answering'],
     [{ unanswered: true }, 'beta gets no answer from an address of web'],
   ])('clear, if the other node reports %j', async (claim, what) => {
     for (const order of [{ verb: 'clear' }, { verb: 'clear', group: web }])

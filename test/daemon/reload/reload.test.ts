@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Group, Job, LinkName, Outcome } from '../../../src/common/types.ts'
 import type { Link, Settings } from '../../../src/config/settings.ts'
 import type { Saved } from '../../../src/core/events.ts'
-import { carriedHalts, whyRefused, wouldStart } from '../../../src/core/newFiles.ts'
+import { carriedStops, whyRefused, wouldStart } from '../../../src/core/newFiles.ts'
 import { removals } from '../../../src/core/newLines.ts'
 import { nothingSaved } from '../../../src/core/state.ts'
 import { mustPause, peersLostBy, trialMs } from '../../../src/daemon/reload/connectionTrial.ts'
@@ -99,9 +99,9 @@ test('a group that an operator has stopped keeps that under a new name, and is n
   const taken = { ...groups[1]!, resources: [...groups[1]!.resources, disk!] }
   core.order({ verb: 'stop', group: web })
   core.obey()
-  const { halts } = core.cluster().disk.saved
-  expect([...carriedHalts(halts, groups, [renamed, groups[1]!]).keys()]).toEqual([web, renamed.name])
-  expect(carriedHalts(halts, groups, groups)).toBe(halts)
+  const { operatorStops } = core.cluster().disk.saved
+  expect([...carriedStops(operatorStops, groups, [renamed, groups[1]!]).keys()]).toEqual([web, renamed.name])
+  expect(carriedStops(operatorStops, groups, groups)).toBe(operatorStops)
   expect(next(core, { groups: [renamed, groups[1]!] })).toBeUndefined()
   expect(next(core, { groups: groups.slice(1) })).toBeUndefined()
   expect(next(core, { groups: [{ ...groups[0]!, resources: rest }, taken] })).toBe(
@@ -300,10 +300,10 @@ describe('a stopped line is removed, and a new line has its address', () => {
     name: name as typeof web,
     resources: names.map(one => ({ name: one, agent: one, args: [], address: /^\d/.test(one) })),
   })
-  const halts = new Map([['lb' as typeof web, { count: 1, by: alpha }]]) as unknown as Saved['halts']
+  const operatorStops = new Map([['lb' as typeof web, { count: 1, by: alpha }]]) as unknown as Saved['operatorStops']
   const fate = (was: Group[], next: Group[]) => ({
-    stopped: [...carriedHalts(halts, was, next).keys()].filter(name => name !== 'lb'),
-    refused: wouldStart({ ...nothingSaved, halts }, was, next, 0) !== undefined,
+    stopped: [...carriedStops(operatorStops, was, next).keys()].filter(name => name !== 'lb'),
+    refused: wouldStart({ ...nothingSaved, operatorStops }, was, next, 0) !== undefined,
   })
   const lb = line('lb', '10.0.0.9', 'haproxy')
 

@@ -196,10 +196,10 @@ describe('a group with a kept folder', () => {
   ])('is reported as unchecked until its owner is heard, and checked at once then: %s', async (_, found, unready) => {
     const { core, clock, looks, told } = started([found])
     await clock.advance(5_000)
-    expect(told()).toMatchObject({ unchecked: true, unready: false })
+    expect(told()).toMatchObject({ lacksReadinessCheck: true, unready: false })
     core.hear()
     await clock.advance(250)
-    expect(told()).toMatchObject({ unchecked: false, unready })
+    expect(told()).toMatchObject({ lacksReadinessCheck: false, unready })
     expect(looks.problems()).toHaveLength(unready ? 1 : 0)
     await clock.advance(30_000)
     expect(looks.problems()).toHaveLength(1)
@@ -208,13 +208,13 @@ describe('a group with a kept folder', () => {
   test('is not reported as unchecked if it runs here', () => {
     const core = newCore([], { groups: withData })
     core.finish(db, { ok: true, statuses: ['running'] })
-    expect(core.cluster().lastReport?.claims.get(db)?.unchecked).toBe(false)
+    expect(core.cluster().lastReport?.claims.get(db)?.lacksReadinessCheck).toBe(false)
   })
 })
 
 test('an order waits for the first check of another node', async () => {
   const { core, clock, looks } = around()
-  core.hear({ web: { unchecked: true } })
+  core.hear({ web: { lacksReadinessCheck: true } })
   let over = false
   void looks.checkNow([groups[0]!]).then(() => {
     over = true

@@ -87,7 +87,7 @@ describe('the state file', () => {
     const next = restarted(secondary)
     primary.foundInSync()
     pass(6, primary, next, witness)
-    expect([next.record(), next.onDisk.marked ?? []]).toEqual(['both', []])
+    expect([next.record(), next.onDisk.dirty ?? []]).toEqual(['both', []])
   })
 })
 

@@ -99,7 +99,7 @@ describe('the state file', () => {
     const epoch = { counter: 2 ** 47, minter: beta }
     const suspension = { epoch, disarmedEndMs: Number.MAX_VALUE, maintainedEndMs: Number.MAX_VALUE, groups: [web] }
     const assignment = { owner: beta, epoch, by: 'operator', because: 'moved' } as const
-    core.hear({ web: { assignment, halts: 2 ** 47 } }, { suspension })
+    core.hear({ web: { assignment, stopOrders: 2 ** 47 } }, { suspension })
     const heard = {
       from: beta,
       gen: 3,
@@ -116,11 +116,11 @@ describe('the state file', () => {
     const report = toWire({
       ...quiet,
       suspension,
-      claims: new Map([[web, { ...plainClaim, assignment, state: 'running', halts: 2 ** 47 }]]),
+      claims: new Map([[web, { ...plainClaim, assignment, state: 'running', stopOrders: 2 ** 47 }]]),
     })
     expect(readFromBeat({ type: 'heard', heard: { ...heard, report } })).not.toHaveProperty('problem')
     const saved = core.effects.filter(effect => effect.type === 'save').at(-1)!.saved
-    expect(saved.halts.get(web)?.count).toBe(2 ** 47)
+    expect(saved.operatorStops.get(web)?.count).toBe(2 ** 47)
     expect(saved.suspension?.disarmedEndMs).toBe(Number.MAX_VALUE)
     await disk.save({ generation: 2 ** 48 - 1, ...storedOf(saved, clocks()) })
     const again = await openStateFile(path)

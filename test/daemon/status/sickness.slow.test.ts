@@ -48,7 +48,7 @@ function newPair({ line = ['IPaddr::10.0.0.9', 'healthy::proxy'], noData = false
     },
     hear() {
       const waits = holders(core.cluster(), own).includes(alpha) && { state: 'stopped' as const }
-      const claim = { ...waits, healthy: pair.there === 'healthy', unhealthy: pair.there === 'sick', ...pair.claim }
+      const claim = { ...waits, healthy: pair.there === 'healthy', sick: pair.there === 'sick', ...pair.claim }
       core.hear({ [web]: claim }, pair.report)
     },
     status() {

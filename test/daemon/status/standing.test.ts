@@ -1,7 +1,7 @@
 /** What status tells of ping nodes, isolation, and peers that are silent and may live. */
 import { describe, expect, test } from 'vitest'
 import { standingAtStart } from '../../../src/core/assess.ts'
-import { hostUnchecked } from '../../../src/core/silence.ts'
+import { hostNotProbed } from '../../../src/core/silence.ts'
 import { type Cluster, type Inquiry, initialAssignment, neverAsked, withGroup } from '../../../src/core/state.ts'
 import { pingStatus, standingProblems } from '../../../src/daemon/status/standing.ts'
 import { groupStatus } from '../../../src/views/groupStatus.ts'
@@ -104,7 +104,7 @@ test('a node that waits for a person does not say that it waits for deadtime', (
 })
 
 test('a peer that cannot be checked is not called alive', () => {
-  const inquiry: Inquiry = { ...neverAsked, outcome: 'alive', by: hostUnchecked }
+  const inquiry: Inquiry = { ...neverAsked, outcome: 'alive', by: hostNotProbed }
   const c = with_({
     standing: { ...atStart, silences: new Map([[beta, 'answers']]) },
     outside: { ...core.cluster().outside, inquiries: new Map([[beta, inquiry]]) },

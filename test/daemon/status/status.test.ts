@@ -604,7 +604,7 @@ describe('an address that does not answer', () => {
   })
 
   test.each([
-    ['mute', 'beta could not keep its address answering'],
+    ['unableToServe', 'beta could not keep its address answering'],
     ['noCarrier', 'beta has no carrier for its address'],
   ])('is expected on a node that reports %s, so no take-over is promised', (flag, why) => {
     const core = wellCore()

@@ -97,7 +97,8 @@ export function endOrders(world: SimulatedWorld): void {
     for (const host of world.hosts) {
       const c = host.manager?.cluster
       if (c?.standby) order(host, { verb: 'unstandby' })
-      for (const [group, { halt }] of c?.groups ?? []) if (halt.count % 2 === 1) order(host, { verb: 'start', group })
+      for (const [group, { operatorStop }] of c?.groups ?? [])
+        if (operatorStop.count % 2 === 1) order(host, { verb: 'start', group })
     }
     world.after(1_000, repeat)
   }

@@ -159,19 +159,19 @@ const plannedCodes = ['MAINTENANCE', 'DISARMED', 'UNCONFIRMED']
 const suspended: Rule = ({ status }) => {
   const { maintenance, disarmed } = status.suspended ?? {}
   const order = maintenance ?? disarmed
-  const halted = status.groups.filter(({ state }) => state === 'halted')
+  const stopped = status.groups.filter(({ state }) => state === 'halted')
   const errors = status.problems.filter(({ level }) => level === 'error')
   const isAlone = (group: GroupStatus): boolean => group.state === 'alone' && !disarmed && !isMaintained(status, group)
   if (errors.some(({ code }) => !plannedCodes.includes(code))) return undefined
-  if ((order === undefined && halted.length === 0) || status.nodes.some(isTroubled) || status.groups.some(isAlone))
+  if ((order === undefined && stopped.length === 0) || status.nodes.some(isTroubled) || status.groups.some(isAlone))
     return undefined
   const end = order && `It ends by itself on ${momentOf(order.until, status.time)}.`
   const title = maintenance
     ? 'Maintenance'
     : disarmed
       ? 'Fail-over is disarmed'
-      : subject(halted, 'is stopped', 'are stopped')
-  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: fixesOf(status, [], halted) })
+      : subject(stopped, 'is stopped', 'are stopped')
+  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: fixesOf(status, [], stopped) })
   return { ...band, reasons: [...band.reasons, ...(end ? [end] : [])] }
 }
 
