@@ -11,7 +11,7 @@ import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Effect, Event, Order } from './events.ts'
 import { isTurnUnsettled, shortTurnMs } from './fenceTurn.ts'
-import { refuse, type Verdict } from './refusals.ts'
+import { type Ruling, refuse } from './refusals.ts'
 import { otherNodes } from './rightNode.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
 import { type Cluster, note, type Silence } from './state.ts'
@@ -183,7 +183,7 @@ export function foundOff(
 }
 
 /** `tandem fence confirm NODE`: an operator declares that the node is off. It counts as fenced until it is heard again. */
-export function confirmFenced(c: Cluster, { node, reason }: Extract<Order, { verb: 'fence-confirm' }>): Verdict {
+export function confirmFenced(c: Cluster, { node, reason }: Extract<Order, { verb: 'fence-confirm' }>): Ruling {
   const peer = c.members.peers.get(node)
   const against = whyNotConfirmed(c, node, peer)
   if (against !== undefined) return [c, refuse(against)]

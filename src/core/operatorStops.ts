@@ -8,7 +8,7 @@
 import { type Claim, claimFlags, type Group, type GroupName, mostGroups, type StopOrders } from '../common/types.ts'
 import { isPlausible } from '../resources/epoch.ts'
 import type { OperatorStop, Order, Saved } from './events.ts'
-import { noGroup, refuse, type Verdict, whyBlocked } from './refusals.ts'
+import { noGroup, type Ruling, refuse, whyBlocked } from './refusals.ts'
 import { type Cluster, withGroup } from './state.ts'
 
 export const neverStopped: OperatorStop = { count: 0 }
@@ -19,7 +19,7 @@ export const isStoppedByOperator = (c: Cluster, name: GroupName): boolean =>
   isOdd(c.groups.get(name)!.operatorStop.count)
 
 /** `tandem stop GROUP`. */
-export function stop(c: Cluster, { group: name, reason }: Extract<Order, { verb: 'stop' }>): Verdict {
+export function stop(c: Cluster, { group: name, reason }: Extract<Order, { verb: 'stop' }>): Ruling {
   const group = c.config.groups.find(one => one.name === name)
   const against = group === undefined ? noGroup(c, name) : (whyBlocked(c, group) ?? whyUnwritable(c))
   if (against !== undefined) return [c, refuse(against)]
@@ -28,7 +28,7 @@ export function stop(c: Cluster, { group: name, reason }: Extract<Order, { verb:
 }
 
 /** `tandem start GROUP`. */
-export function start(c: Cluster, { group: name, reason }: Extract<Order, { verb: 'start' }>): Verdict {
+export function start(c: Cluster, { group: name, reason }: Extract<Order, { verb: 'start' }>): Ruling {
   const group = c.config.groups.find(one => one.name === name)
   const against = group === undefined ? noGroup(c, name) : whyUnwritable(c)
   if (against !== undefined) return [c, refuse(against)]

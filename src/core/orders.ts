@@ -24,8 +24,8 @@ import {
   newestHereText,
   noEpoch,
   noGroup,
+  type Ruling,
   refuse,
-  type Verdict,
   whyBlocked,
   whyOtherFiles,
   whyOtherLine,
@@ -72,7 +72,7 @@ function wordsOf(order: Exclude<Order, SuspensionOrder>): string {
   return 'scope' in order ? `${order.verb} ${order.scope}${accepting}${reason}` : order.verb
 }
 
-function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Verdict {
+function carryOut(c: Cluster, order: Exclude<Order, SuspensionOrder>): Ruling {
   const suspended = maintainedText(c, groupsOf(c, order))
   if (suspended !== undefined) return [c, refuse(suspended)] // rule: no-orders-in-maintenance
   switch (order.verb) {
@@ -126,7 +126,7 @@ export function groupsOf(c: Cluster, order: Exclude<Order, SuspensionOrder>): re
 }
 
 /** Handles the order that this node takes groups. With the scope `failback`, it takes those that have this node as their home. */
-function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Verdict {
+function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Ruling {
   const isolated = isolationText(c)
   if (isolated !== undefined) return [c, refuse(isolated)]
   const wanted = c.config.groups.filter(
@@ -167,7 +167,7 @@ const runsHere = ({ groups }: Cluster, { name, resources }: Group): boolean =>
   groups.get(name)!.run.up === resources.length
 
 /** Handles `--accept-lost-nodes`. It is a statement about nodes, so it cannot be limited to some of the groups. */
-function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Order, { verb: 'takeover' }>): Verdict {
+function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Order, { verb: 'takeover' }>): Ruling {
   if (scope !== 'all')
     return [
       c,
@@ -223,7 +223,7 @@ const givenUpLines = (c: Cluster, chosen: readonly Group[]): readonly string[] =
     )
 
 /** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
-function giveAway(c: Cluster, scope: Scope): Verdict {
+function giveAway(c: Cluster, scope: Scope): Ruling {
   const mine = c.config.groups.filter(
     group => c.groups.get(group.name)!.assignment.owner === c.config.self && inScope(c, group, scope),
   )
@@ -244,7 +244,7 @@ function giveAway(c: Cluster, scope: Scope): Verdict {
   return [next, { ok: true, groups: mine.map(group => group.name) }]
 }
 
-function standby(c: Cluster): Verdict {
+function standby(c: Cluster): Ruling {
   const mine = c.config.groups.filter(group => c.groups.get(group.name)!.assignment.owner === c.config.self)
   const stuck = mine.find(group => holds(c.groups.get(group.name)!.run) && successors(c, group).length === 0)
   if (stuck !== undefined) return [c, refuse(noSuccessorText(c, stuck))]
@@ -263,7 +263,7 @@ function standby(c: Cluster): Verdict {
   ]
 }
 
-export function clear(c: Cluster, name: GroupName | undefined): Verdict {
+export function clear(c: Cluster, name: GroupName | undefined): Ruling {
   const wanted = c.config.groups.filter(group => name === undefined || group.name === name)
   if (wanted.length === 0) return [c, refuse(noGroup(c, name ?? ''))]
   let next = c
@@ -307,7 +307,7 @@ function noSuccessorText(c: Cluster, group: Group): string {
  * Handles `tandem move`. This only assigns the group to the new node: the present owner then stops it, and the new node starts it
  * when that is safe. So the new node must be alive.
  */
-export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Verdict {
+export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Ruling {
   const group = c.config.groups.find(({ name }) => name === order.group)
   if (group === undefined) return [c, refuse(noGroup(c, order.group))]
   const to = c.config.nodes.find(node => node === order.to)

@@ -8,7 +8,7 @@ import { isInvalid, isPartial } from './copies.ts'
 import type { OrderAnswer, Risk } from './events.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
-export type Verdict = readonly [Cluster, OrderAnswer]
+export type Ruling = readonly [Cluster, OrderAnswer]
 
 export const refuse = (why: string): OrderAnswer => ({ ok: false, why })
 

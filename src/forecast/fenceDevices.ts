@@ -7,18 +7,18 @@ import type { Model, ModelFence } from '../common/model.ts'
 import type { NodeId } from '../common/types.ts'
 import { failedStopWords, nodeToFence } from '../core/failedStops.ts'
 import { askAfterMs, mayFence } from '../core/fencing.ts'
-import type { Host, Manager, World } from './hosts/types.ts'
+import type { Manager, SimHost, World } from './hosts/types.ts'
 import type { FencingFrame } from './types.ts'
 import type { Wiring } from './wiring.ts'
 
 interface FencedWorld extends World {
   readonly model: Model
   readonly booting: Map<string, number>
-  host(node: NodeId): Host & { powerOff(): void }
+  host(node: NodeId): SimHost & { powerOff(): void }
 }
 
 interface Attempt {
-  readonly by: Host
+  readonly by: SimHost
   readonly manager: Manager
   readonly node: NodeId
   /** When the turn of `by` begins. Infinity: it only asks. */
@@ -69,7 +69,7 @@ export class FenceDevices {
   }
 
   /** The core repeats this call in each turn, until the node is off. */
-  fence(by: Host, node: NodeId, holdOffMs: number, shortMs?: number, isOrdered?: true): void {
+  fence(by: SimHost, node: NodeId, holdOffMs: number, shortMs?: number, isOrdered?: true): void {
     const orderAtMs = this.world.nowMs + holdOffMs
     const before = this.attempts.get(`${by.node} ${node}`)
     if (before !== undefined && this.goesOn(before) && before.shortMs === shortMs) {
@@ -92,7 +92,7 @@ export class FenceDevices {
   }
 
   /** Called after each step of a manager. */
-  look(by: Host): void {
+  look(by: SimHost): void {
     const { fences, fencesFailedStop } = this.world.model
     if (fences.length === 2) for (const { node, isBoard } of fences) if (isBoard) this.watchLate(by, node as NodeId)
     if (fencesFailedStop && by.manager!.cluster.config.fencing) this.watchFailedStop(by)
@@ -170,7 +170,7 @@ export class FenceDevices {
   }
 
   /** Asks the management board of a silent node before deadtime. If it says "off", the take-over begins at warntime. */
-  private watchLate(by: Host, node: NodeId): void {
+  private watchLate(by: SimHost, node: NodeId): void {
     const { members } = by.manager!.cluster
     const peer = members.peers.get(node)
     if (peer === undefined || by.node === this.world.model.witness) return
@@ -198,7 +198,7 @@ export class FenceDevices {
   }
 
   /** `failed_stop fence`: switches a node off when its stop has been failed for a deadtime. */
-  private watchFailedStop(by: Host): void {
+  private watchFailedStop(by: SimHost): void {
     const { model, nowMs } = this.world
     const node = nodeToFence(by.manager!.cluster, () => undefined, by.localMs)
     if (node === undefined) return void this.plans.delete(by.node)

@@ -8,7 +8,7 @@ import { nextAttempt } from '../core/retries.ts'
 import { answersOf } from './answers.ts'
 import { assumptionsOf } from './assumptions.ts'
 import { choiceOf } from './choices.ts'
-import type { Host } from './hosts/types.ts'
+import type { SimHost } from './hosts/types.ts'
 import { perform } from './perform.ts'
 import { Recording } from './recording.ts'
 import { setUp } from './setUp.ts'
@@ -58,7 +58,7 @@ const quietMs = ({ timing, deadpingMs }: Model): number =>
   2 * Math.max(timing.deadtimeMs, deadpingMs) + 4 * timing.keepaliveMs
 
 /** Does the host pause before a new attempt that will succeed, because nothing in the group is broken any more? */
-const willHeal = ({ files, manager }: Host, broken: readonly string[]): boolean =>
+const willHeal = ({ files, manager }: SimHost, broken: readonly string[]): boolean =>
   files.groups.some(
     group =>
       nextAttempt(manager!.cluster, group) !== undefined && !group.resources.some(({ name }) => broken.includes(name)),

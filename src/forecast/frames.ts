@@ -4,7 +4,7 @@ import type { GroupName } from '../common/types.ts'
 import { claimHere } from '../core/claims.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import { failingCheck } from './hosts/checks.ts'
-import type { Host } from './hosts/types.ts'
+import type { SimHost } from './hosts/types.ts'
 import { partId } from './parts.ts'
 import { standbyOf } from './standby.ts'
 import type { Frame, GroupFrame, GroupOnNode, NodeFrame } from './types.ts'
@@ -23,7 +23,7 @@ export function frameOf(world: ForecastWorld, timeOf: (ms: number) => number): O
 /** True if every resource of the group works on that node. Clients might still be unable to reach the node. */
 const runsWhole = ({ resources }: GroupOnNode): boolean => resources.every(state => state === 'running')
 
-function nodeFrame({ booting, wiring }: ForecastWorld, host: Host, timeOf: (ms: number) => number): NodeFrame {
+function nodeFrame({ booting, wiring }: ForecastWorld, host: SimHost, timeOf: (ms: number) => number): NodeFrame {
   const { node: name, powered, manager, disk } = host
   const c = manager?.cluster
   const upAtMs = booting.get(name)

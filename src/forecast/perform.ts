@@ -2,7 +2,7 @@
 import type { GroupName, NodeId } from '../common/types.ts'
 import type { Order } from '../core/events.ts'
 import { bootMs } from './assumptions.ts'
-import type { Host } from './hosts/types.ts'
+import type { SimHost } from './hosts/types.ts'
 import { partId } from './parts.ts'
 import type { Action } from './types.ts'
 import type { ForecastWorld } from './world.ts'
@@ -10,7 +10,7 @@ import type { ForecastWorld } from './world.ts'
 const maintenanceMs = 3_600_000
 
 /** Types an order on each of these hosts. */
-export function order(hosts: readonly Host[], order: Order): void {
+export function order(hosts: readonly SimHost[], order: Order): void {
   for (const host of hosts) host.feed({ type: 'order', id: 1, order })
 }
 

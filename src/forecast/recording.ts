@@ -2,7 +2,7 @@
 import type { Move, Note } from '../core/note.ts'
 import { type DecisionLine, linesOf, movesOf, waitsOf } from './decisions.ts'
 import { frameOf } from './frames.ts'
-import type { Host } from './hosts/types.ts'
+import type { SimHost } from './hosts/types.ts'
 import type { Frame, Heartbeat, TimelineLine } from './types.ts'
 import type { ForecastWorld, Watcher } from './world.ts'
 
@@ -42,7 +42,7 @@ export class Recording implements Watcher {
     this.world.after(0, () => this.look())
   }
 
-  noted(host: Host, note: Note): void {
+  noted(host: SimHost, note: Note): void {
     const peer = 'node' in note ? host.manager?.cluster.members.peers.get(note.node) : undefined
     // When a node falls silent, all its links do. Report a dead link only if the node is still heard.
     if (note.code === 'link-dead' && peer?.health !== 'up') return
@@ -51,9 +51,9 @@ export class Recording implements Watcher {
     this.changed()
   }
 
-  sent({ node: from }: Host): void {
+  sent({ node: from }: SimHost): void {
     const { hosts, network } = this.world
-    const hears = ({ node, beat }: Host): boolean =>
+    const hears = ({ node, beat }: SimHost): boolean =>
       node !== from && beat !== undefined && network.links.some(link => !network.isCut(from, node, link))
     this.heartbeats.push({ atMs: this.nowMs, from, heardBy: hosts.filter(hears).map(({ node }) => node) })
   }

@@ -4,7 +4,7 @@ import { type GroupName, isHealthCheck, type Job, type NodeId } from '../common/
 import { isInMaintenance } from '../core/suspension.ts'
 import { judgeLater, undecidedLater } from './hosts/checks.ts'
 import { end, type Instance, instancesOf, isLive } from './hosts/machine.ts'
-import type { Host, World } from './hosts/types.ts'
+import type { SimHost, World } from './hosts/types.ts'
 import { groupWith } from './parts.ts'
 import type { Action, ResourceState } from './types.ts'
 
@@ -54,7 +54,7 @@ export class Services {
   }
 
   /** Sets how the agents of the host behave in the job that begins now. */
-  prepare(host: Host, { group, op, first }: Job): void {
+  prepare(host: SimHost, { group, op, first }: Job): void {
     const faults = this.faultsOn(host, host.groupOf(group).resources[first]!.name)
     const failure = op === 'start' ? 'start-fails' : 'stop-fails'
     const fails = op !== 'probe' && faults?.has(failure)
@@ -100,13 +100,13 @@ export class Services {
     }
   }
 
-  addFaults({ node }: Host, resource: string, faults: readonly Fault[]): void {
+  addFaults({ node }: SimHost, resource: string, faults: readonly Fault[]): void {
     const nodes = this.faults.get(resource) ?? new Map<string, Set<Fault>>()
     this.faults.set(resource, nodes.set(node, new Set([...(nodes.get(node) ?? []), ...faults])))
   }
 
   /** The true state of each resource of the group on that host. */
-  statesOn(host: Host, name: GroupName): readonly ResourceState[] {
+  statesOn(host: SimHost, name: GroupName): readonly ResourceState[] {
     const group = this.world.groupOf(name)
     const job = host.agents.jobs.get(name)
     const run = host.manager?.cluster.groups.get(name)?.run
@@ -127,7 +127,7 @@ export class Services {
   }
 
   /** The kernel reports a removed address at once, and the agent adds it again. The core takes no part in that. */
-  private removeAddress(host: Host, group: GroupName, at: number, afterMs: number): void {
+  private removeAddress(host: SimHost, group: GroupName, at: number, afterMs: number): void {
     const { manager, agents, machine } = host
     const instance = instancesOf(machine, this.world.groupOf(group))[at]!
     const { untilMs } = instance
@@ -144,12 +144,12 @@ export class Services {
     })
   }
 
-  private faultsOn({ node }: Host, resource: string): Set<Fault> | undefined {
+  private faultsOn({ node }: SimHost, resource: string): Set<Fault> | undefined {
     return this.faults.get(resource)?.get(node)
   }
 
   /** Simulates the check that finds a failed resource, like `src/daemon/resources/monitors.ts`. */
-  private check(host: Host, group: GroupName, at: number, afterMs: number | undefined, isFirst = true): void {
+  private check(host: SimHost, group: GroupName, at: number, afterMs: number | undefined, isFirst = true): void {
     if (afterMs === undefined) return
     if (isFirst) this.unnoticed++
     this.world.after(afterMs, () => {

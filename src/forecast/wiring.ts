@@ -2,7 +2,7 @@
 import type { Model, ModelGroup, ModelNetwork } from '../common/model.ts'
 import type { GroupName } from '../common/types.ts'
 import type { ServiceNetwork } from './hosts/serviceNetwork.ts'
-import type { Host, World } from './hosts/types.ts'
+import type { SimHost, World } from './hosts/types.ts'
 import { isDirectCable, partId } from './parts.ts'
 
 type WiredWorld = World & { readonly model: Model; readonly serviceNetwork: ServiceNetwork }
@@ -64,7 +64,7 @@ export class Wiring {
   }
 
   /** Tells the manager of the host about each interface with service addresses that has lost its carrier, or has it again. */
-  tellCarrier(host: Host): void {
+  tellCarrier(host: SimHost): void {
     const { networks, groups } = this.world.model
     for (const network of networks) {
       const device = network.name

@@ -14,7 +14,7 @@ import { SimulatedHost } from './hosts/host.ts'
 import { Network } from './hosts/network.ts'
 import { ServiceNetwork } from './hosts/serviceNetwork.ts'
 import type { Setting } from './hosts/setting.ts'
-import type { Host, Observer, OutsideEffect, SentDatagram, World } from './hosts/types.ts'
+import type { Observer, OutsideEffect, SentDatagram, SimHost, World } from './hosts/types.ts'
 import { VirtualTime } from './hosts/virtualTime.ts'
 import { Services } from './services.ts'
 import { Wiring } from './wiring.ts'
@@ -23,8 +23,8 @@ import { Wiring } from './wiring.ts'
 export interface Watcher {
   /** Something may have changed that a frame shows. */
   changed(): void
-  noted(host: Host, note: Note): void
-  sent(host: Host): void
+  noted(host: SimHost, note: Note): void
+  sent(host: SimHost): void
 }
 
 const nothing = (): void => {}
@@ -100,7 +100,7 @@ export class ForecastWorld extends VirtualTime implements World {
     return this.serviceNetwork.isUnplugged(node)
   }
 
-  request(host: Host, effect: OutsideEffect): void {
+  request(host: SimHost, effect: OutsideEffect): void {
     if (effect.type === 'note') this.watcher.noted(host, effect.note)
     else if (effect.type === 'fence') this.powerSwitches.fence(host, effect.node, effect.holdOffMs, effect.shortMs)
     else if (effect.type === 'ask') this.ask(host, effect.node, effect.groups)
@@ -109,7 +109,7 @@ export class ForecastWorld extends VirtualTime implements World {
 
   log(): void {}
 
-  private ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
+  private ask(host: SimHost, node: NodeId, groups: readonly GroupName[]): void {
     const { present } = this.model
     const has = (flag: keyof NonNullable<PresentState['rehearsed']>) => present?.rehearsed?.[flag].includes(host.node)
     const isUnknown = present?.seenBy === host.node && !present.rehearsed && present.withoutAddress?.includes(node)
@@ -126,7 +126,7 @@ export class ForecastWorld extends VirtualTime implements World {
     else this.serviceNetwork.ask(host, node, groups)
   }
 
-  private stepped(host: Host, before: Cluster, after: Cluster): void {
+  private stepped(host: SimHost, before: Cluster, after: Cluster): void {
     const isSame = before.groups === after.groups && before.standing === after.standing
     if (!isSame || before.members.peers !== after.members.peers) this.watcher.changed()
     this.tellCopies(host, after)
@@ -135,7 +135,7 @@ export class ForecastWorld extends VirtualTime implements World {
   }
 
   /** Tells a new manager what the checks of the real daemon would find. */
-  private tellFacts(host: Host): void {
+  private tellFacts(host: SimHost): void {
     this.wiring.tellCarrier(host)
     for (const group of this.model.present?.groups ?? [])
       for (const type of fitnessFlags)
@@ -143,7 +143,7 @@ export class ForecastWorld extends VirtualTime implements World {
   }
 
   /** Tells the manager what its agent would find about the copies on DRBD. A pair with a witness acts on that. */
-  private tellCopies(host: Host, { groups, flags }: Cluster): void {
+  private tellCopies(host: SimHost, { groups, flags }: Cluster): void {
     const { witness, present } = this.model
     if (witness === undefined || host.node === witness) return
     let isUnreplicated = false

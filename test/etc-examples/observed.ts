@@ -6,7 +6,7 @@ import { linkStatus } from '../../src/daemon/heartbeat/linkStatus.ts'
 import { type GroupHistory, newGroupHistory } from '../../src/daemon/status/groupHistory.ts'
 import { statusOf } from '../../src/daemon/status/status.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
-import type { Host, Manager } from '../../src/forecast/hosts/types.ts'
+import type { Manager, SimHost } from '../../src/forecast/hosts/types.ts'
 import { beatStats } from '../../src/membership/beatStats.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
@@ -102,7 +102,7 @@ function withFences(status: Status, isBroken: boolean): Status {
   return { ...status, nodes: status.nodes.map(node => ({ ...node, fence })) }
 }
 
-function statusOfHost(host: Host, history: GroupHistory): Status {
+function statusOfHost(host: SimHost, history: GroupHistory): Status {
   const { beat, localMs, world } = host
   const stats = beat && (beatStats(beat.state, localMs) as unknown as BeatStats)
   const links = setting.links.map(name => ({ kind: 'bcast', name: name as LinkName, device: name, port: 694 }) as const)

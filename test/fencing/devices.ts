@@ -5,7 +5,7 @@ import type { FenceWay } from '../../src/config/settings.ts'
 import type { CallDevice } from '../../src/daemon/fencing/fenceProgram.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { between, pick, type Random, randomFor } from '../../src/forecast/hosts/random.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import { act } from '../simulator/faults.ts'
 import type { SimulatedWorld } from '../simulator/world.ts'
 
@@ -29,7 +29,7 @@ export interface Device {
 
 /** The process that starts fence programs. */
 export interface Caller {
-  readonly host: Host
+  readonly host: SimHost
   /** False after a loss of power, or when the next manager has ended the programs of this one. */
   hasPrograms(): boolean
   after(delayMs: number, call: () => void): void
@@ -59,7 +59,7 @@ export class Devices {
   /** Since the last repair: two nodes have switched each other off, because a late order took effect after the turn of its sender. */
   areBothOff = false
   /** For each host that was switched off: the sender of the order. */
-  private readonly shots = new Map<Host, { readonly by: Host; readonly isLate: boolean }>()
+  private readonly shots = new Map<SimHost, { readonly by: SimHost; readonly isLate: boolean }>()
   /** The time limit of the last order of one node against another one, by `SENDER TARGET`. */
   private readonly orderEndMs = new Map<string, number>()
   private generation = 0
@@ -120,12 +120,12 @@ export class Devices {
   }
 
   /** Does a line of `target` obey `by` in time, and tell it the truth? */
-  works(by: Host, target: Host): boolean {
+  works(by: SimHost, target: SimHost): boolean {
     const obeys = ({ fault, side }: Device) => fault === undefined || fault === 'fails but did it' || side === by.node
     return this.lines.get(target.node)!.some(line => line.every(obeys))
   }
 
-  hasSupply(host: Host): boolean {
+  hasSupply(host: SimHost): boolean {
     const sockets = this.all.filter(device => device.host === host && !device.isBoard)
     return sockets.length === 0 || sockets.some(({ isRelayOn }) => isRelayOn)
   }
@@ -160,7 +160,7 @@ export class Devices {
   }
 
   /** Returns the exit code, if the program ever ends, and its delay. */
-  private answer(by: Host, device: Device, action: string): readonly [code?: number, afterMs?: number] {
+  private answer(by: SimHost, device: Device, action: string): readonly [code?: number, afterMs?: number] {
     const { random, generation, world } = this
     const { fault, host, side } = device
     const faulty = (...result: [code?: number, afterMs?: number]) => {
@@ -188,7 +188,7 @@ export class Devices {
     }
   }
 
-  private checkOrder({ manager, node }: Host, target: Host, endMs: number): void {
+  private checkOrder({ manager, node }: SimHost, target: SimHost, endMs: number): void {
     if (manager === undefined || manager.paused) return // it cannot end its programs
     if (manager.cluster.members.peers.get(target.node)!.health !== 'dead')
       this.world.rules.violated('needless order', `${node} orders to switch off ${target.node}, which is not dead`)
@@ -198,7 +198,7 @@ export class Devices {
       rules.violated('race', `${node} gives an order while one of ${target.node} may still take effect`)
   }
 
-  private switchOff(by: Host, device: Device, isLate: boolean): void {
+  private switchOff(by: SimHost, device: Device, isLate: boolean): void {
     const { host } = device
     device.isRelayOn = false
     if (!host.powered || (!device.isBoard && this.hasSupply(host))) return

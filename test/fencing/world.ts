@@ -3,7 +3,7 @@
 import type { NodeId } from '../../src/common/types.ts'
 import { type Fencer, openFencer } from '../../src/daemon/fencing/fencer.ts'
 import type { ProvenFile } from '../../src/daemon/fencing/powerSwitch.ts'
-import type { Host, Manager } from '../../src/forecast/hosts/types.ts'
+import type { Manager, SimHost } from '../../src/forecast/hosts/types.ts'
 import { PowerSwitches } from '../simulator/powerSwitches.ts'
 import { SimulatedWorld } from '../simulator/world.ts'
 import { Devices } from './devices.ts'
@@ -47,9 +47,9 @@ interface Process {
 /** Connects fencers and cores as `src/daemon/nodeParts.ts` does. */
 class Fencers extends PowerSwitches {
   private readonly fenced: FencedWorld
-  private readonly processes = new Map<Host, Process>()
-  private readonly files = new Map<Host, ProvenFile>()
-  private readonly stepped: Host[] = []
+  private readonly processes = new Map<SimHost, Process>()
+  private readonly files = new Map<SimHost, ProvenFile>()
+  private readonly stepped: SimHost[] = []
   private hasRun = false
 
   constructor(world: FencedWorld) {
@@ -57,11 +57,11 @@ class Fencers extends PowerSwitches {
     this.fenced = world
   }
 
-  override look(by: Host): void {
+  override look(by: SimHost): void {
     if (by.node !== by.files.witness && !this.stepped.includes(by)) this.stepped.push(by)
   }
 
-  override fence(by: Host, target: NodeId, holdOffMs: number, shortMs?: number): void {
+  override fence(by: SimHost, target: NodeId, holdOffMs: number, shortMs?: number): void {
     this.of(by).fence(target, holdOffMs, shortMs)
   }
 
@@ -75,20 +75,20 @@ class Fencers extends PowerSwitches {
   }
 
   /** Call this just before the manager resumes: Node.js runs its timers before it reads its pipes. */
-  thaw(host: Host): void {
+  thaw(host: SimHost): void {
     const process = this.processes.get(host)
     if (process === undefined || process.manager !== host.manager) return
     this.hasRun = true
     for (const call of process.overdue.splice(0)) call()
   }
 
-  of(host: Host): Fencer {
+  of(host: SimHost): Fencer {
     if (this.processes.get(host)?.manager !== host.manager) this.processes.set(host, this.open(host, host.manager!))
     this.hasRun = true
     return this.processes.get(host)!.fencer
   }
 
-  private open(host: Host, manager: Manager): Process {
+  private open(host: SimHost, manager: Manager): Process {
     const world = this.fenced
     const overdue: (() => void)[] = []
     const after = (delayMs: number, call: () => void) => {
@@ -105,7 +105,7 @@ class Fencers extends PowerSwitches {
       }
     }
     // An event of the world, so that a violation ends the run instead of rejecting a promise of the fencer.
-    const post: Host['feed'] = event => world.after(0, () => host.manager === manager && host.feed(event))
+    const post: SimHost['feed'] = event => world.after(0, () => host.manager === manager && host.feed(event))
     const hasPrograms = () => host.powered && (host.manager ?? manager) === manager
     const file = this.files.get(host) ?? fileInMemory()
     this.files.set(host, file)

@@ -10,13 +10,13 @@ import type { Note } from '../../src/core/note.ts'
 import { quorumOf } from '../../src/core/votes.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import type { Files } from '../../src/forecast/hosts/setting.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { hasData, safetyClass } from '../../src/resources/safetyClass.ts'
 import { HeartbeatRules } from './heartbeatRules.ts'
 
 /** Whether the host is starting a group, because its probes have found the node dead. */
-function isTakingOver({ manager }: Host, node: NodeId): boolean {
+function isTakingOver({ manager }: SimHost, node: NodeId): boolean {
   if (manager === undefined || manager.paused) return false
   const { standing, groups, members, outside, config } = manager.cluster
   const askedMs = members.readMarkAtMs - (outside.inquiries.get(node)?.askedAtMs ?? Number.NEGATIVE_INFINITY)
@@ -35,19 +35,19 @@ export class ArbitrationRules extends HeartbeatRules {
     this.observed.set(what, (this.observed.get(what) ?? 0) + 1)
   }
 
-  carrierChanged(host: Host, up: boolean): void {
+  carrierChanged(host: SimHost, up: boolean): void {
     const record = this.recordOf(host)
     record.noCarrierSinceMs = up ? Number.NaN : this.world.nowMs
     if (up) record.carrierBackMs = this.world.nowMs
   }
 
-  pingAnswered(host: Host, name: string, sentMs: number): void {
+  pingAnswered(host: SimHost, name: string, sentMs: number): void {
     const record = this.recordOf(host)
     record.pingsMs.set(name, sentMs)
     record.pingedMs = Math.max(record.pingedMs, sentMs)
   }
 
-  peerAsked(host: Host, node: NodeId, outcome: AskOutcome): void {
+  peerAsked(host: SimHost, node: NodeId, outcome: AskOutcome): void {
     this.count(`asked ${outcome}`)
     const { answeredMs, aliveMs, wrongSilenceMs } = this.recordOf(host)
     if (outcome === 'alive') aliveMs.set(node, this.world.nowMs)
@@ -59,7 +59,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** Rule L12: once unanswered probes have allowed a take-over, a probe that fails neither pauses it nor causes a pledge. */
-  private checkTakeoverGoesOn(host: Host, node: NodeId): void {
+  private checkTakeoverGoesOn(host: SimHost, node: NodeId): void {
     const { manager } = host
     const { members, groups } = manager!.cluster
     this.world.after(0, () => {
@@ -83,7 +83,7 @@ export class ArbitrationRules extends HeartbeatRules {
    * Rule S1: a node that is cut off from everything releases its addresses within deadtime, because other nodes may take them over
    * then. A cluster of two nodes without ping nodes is an exception: neither node can know which of them is cut off.
    */
-  unplugged(host: Host): void {
+  unplugged(host: SimHost): void {
     const { world } = this
     const noticesCut = (): boolean =>
       leaseSeconds(host.files.timing) > 0 && (host.files.nodes.length > 2 || host.files.pings.length > 0)
@@ -117,7 +117,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** True if `host` has pledged to the node `to` not to take over the group, and that pledge is still valid. */
-  protected hasPledged(host: Host, name: GroupName, to: Host): boolean {
+  protected hasPledged(host: SimHost, name: GroupName, to: SimHost): boolean {
     const { nowMs } = this.world
     const { pledges, sentSuspension } = this.recordOf(to)
     const reported = pledges.get(host.node)
@@ -130,7 +130,7 @@ export class ArbitrationRules extends HeartbeatRules {
    * True if this host may keep the group although it is cut off, because no other node may take it: fail-over is disarmed, the
    * group is in maintenance, or the other node has pledged to take nothing.
    */
-  private mayKeep(host: Host, name: GroupName): boolean {
+  private mayKeep(host: SimHost, name: GroupName): boolean {
     const { hosts, nowMs } = this.world
     if (hosts.some(other => this.pledgesTo(other, host))) return true
     // It cannot know that the host which has given it that pledge was rebuilt. S1 still forbids a second holder.
@@ -148,7 +148,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** True if the first host has pledged not to declare the second host dead. */
-  protected pledgesTo({ manager, disk }: Host, { node }: Host): boolean {
+  protected pledgesTo({ manager, disk }: SimHost, { node }: SimHost): boolean {
     return manager?.cluster.pledges.has(node) ?? disk.saved?.pledgedTo?.includes(node) ?? false
   }
 
@@ -158,7 +158,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** True if the settings allow that both nodes hold the group while they are cut off from each other. */
-  protected maySplit(name: GroupName, oldHolder: Host, newHolder: Host): boolean {
+  protected maySplit(name: GroupName, oldHolder: SimHost, newHolder: SimHost): boolean {
     const mine = this.recordOf(newHolder)
     if (
       mine.excuses.mayHoldBeside(name, oldHolder.node) ||
@@ -181,8 +181,8 @@ export class ArbitrationRules extends HeartbeatRules {
   private maySplitBy(
     { nodes, timing, splitPolicy, pings }: Files,
     name: GroupName,
-    oldHolder: Host,
-    newHolder: Host,
+    oldHolder: SimHost,
+    newHolder: SimHost,
   ): boolean {
     const { nowMs } = this.world
     const mine = this.recordOf(newHolder)
@@ -206,7 +206,10 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** Rule S17: if a group moves because of lost ping nodes or a lost carrier, its new node must really be better connected. */
-  protected checkHandOver(host: Host, { group, now: { owner, because } }: Extract<Note, { code: 'assigned' }>): void {
+  protected checkHandOver(
+    host: SimHost,
+    { group, now: { owner, because } }: Extract<Note, { code: 'assigned' }>,
+  ): void {
     const { nowMs, setting } = this.world
     const { timing } = host.files
     if (because === 'resource-failed') this.count('moved resource-failed')
@@ -248,7 +251,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** Rule S2: `host` starts a group that may still run on the silent peer `node`. Checks that the settings of `host` allow this. */
-  protected checkTakeover(host: Host, name: GroupName, node: NodeId): void {
+  protected checkTakeover(host: SimHost, name: GroupName, node: NodeId): void {
     const { world } = this
     const { nowMs } = world
     const setting = host.files
@@ -297,7 +300,7 @@ export class ArbitrationRules extends HeartbeatRules {
   }
 
   /** True if this host has lacked contact with its peers or ping nodes for so long that it may stop its groups as isolated. */
-  protected isCutOff(host: Host): boolean {
+  protected isCutOff(host: SimHost): boolean {
     const { nowMs } = this.world
     const { nodes, pings } = host.files
     const timing = holdingTimes(host.manager!.cluster)

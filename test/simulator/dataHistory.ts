@@ -4,7 +4,7 @@
  */
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import { OneHolderRule } from './oneHolder.ts'
 
 /** After so long in one situation, both nodes have heard of it, and have saved it. */
@@ -23,7 +23,7 @@ interface History {
   /** The nodes whose present manager has run the group, or has heard its partner while that ran it. */
   readonly witnesses: Set<NodeId>
   /** The node that has run the group while its partner was off, unless the partner has been on since. */
-  last?: Host | undefined
+  last?: SimHost | undefined
   situation: string
   sinceMs: number
 }
@@ -33,32 +33,32 @@ export class DataHistory extends OneHolderRule {
   private lookedAtMs = 0
 
   /** Has the manager of that host been restarted after such an episode? */
-  wasRestartedAfter(episode: Episode, host: Host, name: GroupName): boolean {
+  wasRestartedAfter(episode: Episode, host: SimHost, name: GroupName): boolean {
     return this.historyOf(name).restarts.has(`${host.node} ${episode}`)
   }
 
   /** Has the state folder of that host failed, and has its manager never seen the group run? */
-  hasFailedBeforeRun(host: Host, name: GroupName): boolean {
+  hasFailedBeforeRun(host: SimHost, name: GroupName): boolean {
     const { episodes, witnesses } = this.historyOf(name)
     return episodes.has(`${host.node} unwritable`) && !witnesses.has(host.node)
   }
 
   /** Has that host surely the newest data, and has it had the time and the disk to save that? */
-  ranLast(host: Host, name: GroupName): boolean {
+  ranLast(host: SimHost, name: GroupName): boolean {
     return this.historyOf(name).last === host
   }
 
   /** Has the heartbeat process of that host accepted a heartbeat of the node? */
-  hasHeard(host: Host, node: NodeId): boolean {
+  hasHeard(host: SimHost, node: NodeId): boolean {
     return this.recordOf(host).newest.has(node)
   }
 
   /** Did the last heartbeat that the host has from that node report a failed stop of the group? */
-  wasToldOfFailedStop(host: Host, node: NodeId, name: GroupName): boolean {
+  wasToldOfFailedStop(host: SimHost, node: NodeId, name: GroupName): boolean {
     return this.recordOf(host).knowsBlocked.has(`${node}/${name}`)
   }
 
-  override managerStarted(host: Host): void {
+  override managerStarted(host: SimHost): void {
     super.managerStarted(host)
     if (!host.disk.writable) this.note(host, 'unwritable')
     for (const history of this.histories.values()) {
@@ -69,14 +69,14 @@ export class DataHistory extends OneHolderRule {
   }
 
   /** A state folder from a backup, or from another node, may tell of any episode. */
-  override diskLost(host: Host): void {
+  override diskLost(host: SimHost): void {
     super.diskLost(host)
     this.note(host, 'alone')
     this.note(host, 'unwritable')
   }
 
   /** Called after each step of a manager. */
-  protected noteHistory(host: Host): void {
+  protected noteHistory(host: SimHost): void {
     const { hosts, nowMs, files } = this.world
     if (!host.disk.writable) this.note(host, 'unwritable')
     const pair = hosts.filter(({ node }) => host.files.nodes.includes(node) && node !== host.files.witness)
@@ -88,7 +88,7 @@ export class DataHistory extends OneHolderRule {
     for (const { name } of files.groups) this.look(host, partner, name)
   }
 
-  private look(a: Host, b: Host, name: GroupName): void {
+  private look(a: SimHost, b: SimHost, name: GroupName): void {
     const { nowMs } = this.world
     const history = this.historyOf(name)
     for (const runner of [a, b].filter(host => runs(host, name, nowMs) && !mayFailToStart(host, name)))
@@ -104,7 +104,7 @@ export class DataHistory extends OneHolderRule {
     if (how === 'together') for (const keys of [history.episodes, history.restarts]) keys.clear()
   }
 
-  private note(host: Host, episode: Episode): void {
+  private note(host: SimHost, episode: Episode): void {
     for (const { name } of this.world.files.groups) {
       const history = this.historyOf(name)
       history.episodes.add(`${host.node} ${episode}`)
@@ -120,16 +120,16 @@ export class DataHistory extends OneHolderRule {
   }
 }
 
-const healthOf = ({ node }: Host, seenBy: Host): string | undefined =>
+const healthOf = ({ node }: SimHost, seenBy: SimHost): string | undefined =>
   seenBy.manager?.cluster.members.peers.get(node)?.health
 
 /** All resources may run during a start that fails, and until the stop after it. No node sees the group run then. */
-function mayFailToStart({ manager }: Host, name: GroupName): boolean {
+function mayFailToStart({ manager }: SimHost, name: GroupName): boolean {
   const run = manager?.cluster.groups.get(name)?.run
   return run?.job?.op === 'start' || run?.failed !== undefined
 }
 
-function runs(host: Host, name: GroupName, nowMs: number): boolean {
+function runs(host: SimHost, name: GroupName, nowMs: number): boolean {
   const group = host.files.groups.find(one => one.name === name)
   return group !== undefined && instancesOf(host.machine, group).every(one => isLive(one, nowMs) && !one.misreported)
 }

@@ -5,7 +5,7 @@ import { withEnds } from '../../src/common/suspension.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
 import { holdingTimes } from '../../src/core/changedFiles.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
-import type { Host, World } from '../../src/forecast/hosts/types.ts'
+import type { SimHost, World } from '../../src/forecast/hosts/types.ts'
 import { bootTag, type Datagram } from '../../src/membership/datagram.ts'
 import { managerGraceMs } from '../../src/membership/grace.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
@@ -32,7 +32,7 @@ export class HeartbeatRules {
   /** The operator command that a node is handling now. */
   ordered:
     | {
-        readonly host: Host
+        readonly host: SimHost
         readonly verb: string
         readonly group?: string | undefined
         readonly accept?: string | undefined
@@ -46,12 +46,12 @@ export class HeartbeatRules {
     }
   }
 
-  protected recordOf(host: Host): HostRecord {
+  protected recordOf(host: SimHost): HostRecord {
     const { records } = this
     return records.get(host.label) ?? records.set(host.label, newHostRecord()).get(host.label)!
   }
 
-  announcedBy(host: Host): number {
+  announcedBy(host: SimHost): number {
     return this.recordOf(host).announcedMs
   }
 
@@ -65,7 +65,7 @@ export class HeartbeatRules {
 
   // --- processes ------------------------------------------------------------------------------------------------------
 
-  poweredOff(host: Host): void {
+  poweredOff(host: SimHost): void {
     const record = this.recordOf(host)
     record.knowsBlocked.clear()
     record.blocked.clear()
@@ -73,7 +73,7 @@ export class HeartbeatRules {
     record.notListeningSinceMs ??= this.world.nowMs
   }
 
-  managerStarted(host: Host): void {
+  managerStarted(host: SimHost): void {
     this.managerResumed(host)
     this.recordOf(host).excuses.managerStarted()
     // If the heartbeat process is not running either, the node has lost the reports of its peers about failed stops.
@@ -82,7 +82,7 @@ export class HeartbeatRules {
     this.recordOf(host).standbyOrdered = host.disk.saved?.standby ?? false
   }
 
-  beatStarted(host: Host): void {
+  beatStarted(host: SimHost): void {
     this.beatListens(host, true)
     const record = this.recordOf(host)
     record.newest.clear()
@@ -98,7 +98,7 @@ export class HeartbeatRules {
   }
 
   /** The heartbeat process started or stopped listening. */
-  beatListens(host: Host, on: boolean): void {
+  beatListens(host: SimHost, on: boolean): void {
     const record = this.recordOf(host)
     const { nowMs } = this.world
     const { timing } = host.manager?.cluster.members ?? host.files // after a reload the manager may still use the old deadtime
@@ -111,12 +111,12 @@ export class HeartbeatRules {
     }
   }
 
-  managerResumed(host: Host): void {
+  managerResumed(host: SimHost): void {
     this.recordOf(host).resumedMs = this.world.nowMs
   }
 
   /** The state folder of the host is gone, or an old one. It is bound by nothing that only the former one had. */
-  diskLost(host: Host): void {
+  diskLost(host: SimHost): void {
     const record = this.recordOf(host)
     record.highestGen = host.disk.gen
     record.excuses.lacksSaved = host.manager !== undefined
@@ -131,7 +131,7 @@ export class HeartbeatRules {
 
   // --- heartbeats -----------------------------------------------------------------------------------------------------
 
-  datagramSent(host: Host, { boot, gen, seq, report, deadtimeMs }: Datagram): void {
+  datagramSent(host: SimHost, { boot, gen, seq, report, deadtimeMs }: Datagram): void {
     const record = this.recordOf(host)
     record.announcedMs = deadtimeMs
     record.longestAnnouncedMs = Math.max(record.longestAnnouncedMs, deadtimeMs)
@@ -148,7 +148,7 @@ export class HeartbeatRules {
   }
 
   /** Rule S8: an accepted heartbeat must echo this host's random number (so it is no replay), and be the newest from that peer. */
-  datagramAccepted(host: Host, datagram: Datagram): void {
+  datagramAccepted(host: SimHost, datagram: Datagram): void {
     const { nowMs } = this.world
     const { timing } = host.files
     const record = this.recordOf(host)
@@ -187,7 +187,7 @@ export class HeartbeatRules {
   }
 
   /** Records until when the sender pledges to take no group from this host. */
-  private recordPledge(host: Host, { from, boot, seq, report }: Datagram): void {
+  private recordPledge(host: SimHost, { from, boot, seq, report }: Datagram): void {
     const sentMs = this.sentMs.get(boot)![seq]
     const { pledges } = this.recordOf(host)
     if (report?.suspension === undefined || sentMs === undefined) pledges.delete(from)
@@ -202,7 +202,7 @@ export class HeartbeatRules {
    * The peers that this host has not heard for a long time. To renew the lease (limited lifetime) of a service address, the host
    * needs an acknowledgement of a recent heartbeat from every peer except these.
    */
-  silentPeers(host: Host): ReadonlySet<NodeId> {
+  silentPeers(host: SimHost): ReadonlySet<NodeId> {
     const { nowMs } = this.world
     const { nodes } = host.files
     const record = this.recordOf(host)
@@ -214,33 +214,33 @@ export class HeartbeatRules {
   }
 
   /** True if the latest heartbeat of `sender` has not reached `receiver`. */
-  protected isUnheardBy(sender: Host, receiver: Host): boolean {
+  protected isUnheardBy(sender: SimHost, receiver: SimHost): boolean {
     if (this.recordOf(receiver).cutFrom.has(sender.node)) return true
     const sent = this.recordOf(sender).sent
     const got = this.recordOf(receiver).accepted.get(sender.node)
     return sent === undefined || got === undefined || got.boot !== sent.boot || got.seq < sent.seq
   }
 
-  beatTrouble(host: Host, code: string): void {
+  beatTrouble(host: SimHost, code: string): void {
     this.world.log(`${host.label}: trouble ${code}`)
     this.tally.troubles++
   }
 
-  protected hasReportedDead(voter: Host, node: NodeId): boolean {
+  protected hasReportedDead(voter: SimHost, node: NodeId): boolean {
     const { nowMs } = this.world
     const { timing } = this.world.files
     return (this.recordOf(voter).reportedDeadMs.get(node) ?? Number.NEGATIVE_INFINITY) >= nowMs - voteAgeMs(timing) - 1
   }
 
   /** Records that a node reports a peer as dead, or no longer does. */
-  protected setReportedDead(host: Host, node: NodeId, dead: boolean): void {
+  protected setReportedDead(host: SimHost, node: NodeId, dead: boolean): void {
     const { reportedDeadMs } = this.recordOf(host)
     if (dead) reportedDeadMs.set(node, Number.POSITIVE_INFINITY)
     else if (reportedDeadMs.get(node) === Number.POSITIVE_INFINITY) reportedDeadMs.set(node, this.world.nowMs)
   }
 
   /** Records that the ended manager no longer reports any peer as dead. Its last reports count as votes for a short time more. */
-  managerEnded(host: Host): void {
+  managerEnded(host: SimHost): void {
     for (const node of this.recordOf(host).reportedDeadMs.keys()) this.setReportedDead(host, node, false)
   }
 }

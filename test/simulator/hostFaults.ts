@@ -8,10 +8,10 @@ import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { end, instancesOf, isHeld, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance } from '../../src/forecast/hosts/random.ts'
 import type { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
-import type { Host, World } from '../../src/forecast/hosts/types.ts'
+import type { SimHost, World } from '../../src/forecast/hosts/types.ts'
 
 /** Removes the pid files of the services of that group. Returns false if none of them runs. */
-export function losePidFiles({ machine, world }: Host, group: Group): boolean {
+export function losePidFiles({ machine, world }: SimHost, group: Group): boolean {
   const running = instancesOf(machine, group).filter(
     (one, at) => !group.resources[at]!.address && !isHealthCheck(group.resources[at]!) && isHeld(one, world.nowMs),
   )
@@ -19,7 +19,7 @@ export function losePidFiles({ machine, world }: Host, group: Group): boolean {
   return running.length > 0
 }
 
-export function repairPidFiles({ machine }: Host): void {
+export function repairPidFiles({ machine }: SimHost): void {
   for (const instance of machine.instances.values()) instance.lostPid = false
 }
 
@@ -27,14 +27,14 @@ export function repairPidFiles({ machine }: Host): void {
 const longestCheckMs = 10_000
 
 /** Makes a running resource fail. With `forGood` also after each restart on this host. Returns false if it had no effect. */
-export function failResource(host: Host, name: GroupName, at: number, forGood: boolean): boolean {
+export function failResource(host: SimHost, name: GroupName, at: number, forGood: boolean): boolean {
   if (forGood) host.agents.failing.add(`${name}/${at}`)
   const was = endIfHeld(host, name, at)
   if (was || forGood) checkLater(host, name, at)
   return was || forGood
 }
 
-function endIfHeld(host: Host, name: GroupName, at: number): boolean {
+function endIfHeld(host: SimHost, name: GroupName, at: number): boolean {
   const instance = instancesOf(host.machine, host.groupOf(name))[at]
   if (instance === undefined || !isHeld(instance, host.world.nowMs)) return false
   end(instance)
@@ -42,7 +42,7 @@ function endIfHeld(host: Host, name: GroupName, at: number): boolean {
 }
 
 /** Simulates the status checks of a failed resource. Repeats until the manager has noticed and the resource stops failing. */
-function checkLater(host: Host, group: GroupName, at: number): void {
+function checkLater(host: SimHost, group: GroupName, at: number): void {
   const { agents, machine, random, world } = host
   world.after(between(random, 50, longestCheckMs), () => {
     if (!host.powered) return
@@ -66,7 +66,7 @@ function checkLater(host: Host, group: GroupName, at: number): void {
  * - `backup` makes a backup. `restored` puts it back, and `copied OTHER` takes the folder of another node; the node must be off.
  * - `lost` deletes the folder. So does `gone`, even if the folder holds pledges.
  */
-export function changeDisk(host: Host, how: string, other: Host | undefined): boolean {
+export function changeDisk(host: SimHost, how: string, other: SimHost | undefined): boolean {
   const { disk } = host
   if (how === 'ok' || how === 'full' || how === 'hangs') setCondition(host, how)
   else if (how === 'backup') disk.backup = afterBoot(disk)
@@ -80,7 +80,7 @@ export function changeDisk(host: Host, how: string, other: Host | undefined): bo
 }
 
 /** `old-clock NODE SECONDS`: the node is off, and will boot with a wall clock that is behind. So its orders seem to last longer. */
-export function setClockBack({ disk, powered }: Host, byMs: number, isOlder: boolean): boolean {
+export function setClockBack({ disk, powered }: SimHost, byMs: number, isOlder: boolean): boolean {
   if (powered || disk.saved?.suspension === undefined) return false
   // An older release trusts its clock.
   disk.saved = shifted({ ...disk.saved, suspension: { ...disk.saved.suspension, isGuess: !isOlder } }, byMs)
@@ -91,7 +91,7 @@ export function setClockBack({ disk, powered }: Host, byMs: number, isOlder: boo
  * True if the node has saved a pledge to its peers not to take over their groups. If it forgot that pledge, a group could run on
  * two nodes.
  */
-function hasPledges({ disk: { saved }, world }: Host): boolean {
+function hasPledges({ disk: { saved }, world }: SimHost): boolean {
   const { disarmedEndMs = 0, maintainedEndMs = 0, boundEndMs = 0 } = saved?.suspension ?? {}
   return Boolean(saved?.pledgedTo?.length) || Math.max(disarmedEndMs, maintainedEndMs, boundEndMs) > world.nowMs
 }
@@ -149,7 +149,7 @@ export function heal({ network, serviceNetwork, hosts }: Networks): void {
 }
 
 /** Makes the disk healthy, full or hanging. A disk that recovers completes its pending write, but the manager is not told. */
-export function setCondition({ disk, world }: Host, condition: 'ok' | 'full' | 'hangs'): void {
+export function setCondition({ disk, world }: SimHost, condition: 'ok' | 'full' | 'hangs'): void {
   if (condition === 'ok') disk.lateWrite?.()
   disk.lateWrite = undefined
   disk.writable = condition === 'ok'

@@ -10,7 +10,7 @@ import { listsOtherNodes } from '../../src/core/silence.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { isInMaintenance } from '../../src/core/suspension.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import { judgeWithinMs } from '../../src/membership/membership.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { hasData } from '../../src/resources/safetyClass.ts'
@@ -20,7 +20,7 @@ import { DataHistory } from './dataHistory.ts'
 export class Law extends DataHistory {
   // --- jobs -------------------------------------------------------------------------------------------------------------
 
-  jobBegins(host: Host, job: Job): void {
+  jobBegins(host: SimHost, job: Job): void {
     const { nowMs } = this.world
     const { timing } = host.files
     const cluster = host.manager!.cluster
@@ -123,13 +123,13 @@ export class Law extends DataHistory {
     }
   }
 
-  private hasPledgeOfWitness(host: Host): boolean {
+  private hasPledgeOfWitness(host: SimHost): boolean {
     const { witness } = host.files
     return witness !== undefined && this.pledgesTo(this.world.host(witness), host)
   }
 
   /** Rule S10: each decision to move a group (identified by `epoch`) leads to a start on at most one node. */
-  private checkActivation(host: Host, name: GroupName): void {
+  private checkActivation(host: SimHost, name: GroupName): void {
     const { epoch } = host.manager!.cluster.groups.get(name)!.assignment
     const key = `${name} ${epoch.counter}/${epoch.minter}`
     const before = this.activated.get(key)
@@ -144,7 +144,7 @@ export class Law extends DataHistory {
 
   // --- reports and decisions ----------------------------------------------------------------------------------------------
 
-  stepped(host: Host, event: Event, before: Cluster, after: Cluster): void {
+  stepped(host: SimHost, event: Event, before: Cluster, after: Cluster): void {
     // The end of an isolation gives the peers a new deadtime, and these rules learn of it only from the note after this step.
     const isBack = before.standing.isolated !== false && after.standing.isolated === false
     // No note comes if the node then finds that it may have been replaced, and so is isolated again.
@@ -181,7 +181,7 @@ export class Law extends DataHistory {
   }
 
   /** Rule L2: a node declares a silent peer dead at the latest after deadtime plus one heartbeat interval. */
-  private checkDeaths(host: Host, { members }: Cluster): void {
+  private checkDeaths(host: SimHost, { members }: Cluster): void {
     const { nowMs } = this.world
     const { timing } = host.files
     const record = this.recordOf(host)
@@ -199,7 +199,7 @@ export class Law extends DataHistory {
   }
 
   /** Checks that the report in the heartbeats of a node lists exactly the peers that the node regards as dead. */
-  private checkDeadReported(host: Host, cluster: Cluster): void {
+  private checkDeadReported(host: SimHost, cluster: Cluster): void {
     const { members, lastReport } = cluster
     for (const peer of members.peers.values()) {
       const { node, health } = peer
@@ -214,7 +214,7 @@ export class Law extends DataHistory {
     }
   }
 
-  recordNote(host: Host, note: Note): void {
+  recordNote(host: SimHost, note: Note): void {
     const { tally } = this
     switch (note.code) {
       case 'isolated-over':
@@ -283,7 +283,7 @@ export class Law extends DataHistory {
   }
 
   /** Rule S21: an attempt overrides no operator, and storage is not started again after a start that was killed. */
-  private checkAttempt(host: Host, { group, action }: Extract<Note, { code: 'retry' }>): void {
+  private checkAttempt(host: SimHost, { group, action }: Extract<Note, { code: 'retry' }>): void {
     const { cluster } = host.manager!
     const against = (is: boolean, what: string): void =>
       this.check(!is, 'S21', () => `${host.node} tries again to ${action} ${group}, ${what}`)
@@ -301,7 +301,7 @@ export class Law extends DataHistory {
   }
 
   /** Rule S11: a node declares a peer dead only after deadtime, and only if it has read all heartbeats that have arrived. */
-  private checkDeclaredDead(host: Host, node: NodeId): void {
+  private checkDeclaredDead(host: SimHost, node: NodeId): void {
     const { nowMs } = this.world
     const { timing } = host.files
     const record = this.recordOf(host)
@@ -330,7 +330,7 @@ export class Law extends DataHistory {
     )
   }
 
-  private assigned(host: Host, note: Extract<Note, { code: 'assigned' }>): void {
+  private assigned(host: SimHost, note: Extract<Note, { code: 'assigned' }>): void {
     if (!note.mintedHere) return
     this.checkHandOver(host, note)
     if (note.now.because === 'unhealthy') this.count('moved unhealthy')
@@ -367,7 +367,7 @@ export class Law extends DataHistory {
     }
   }
 
-  answered(host: Host, answer: OrderAnswer): void {
+  answered(host: SimHost, answer: OrderAnswer): void {
     const { ordered } = this
     if (ordered === undefined || ordered.host !== host || !answer.ok) return
     const record = this.recordOf(host)

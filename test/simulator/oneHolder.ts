@@ -13,14 +13,14 @@ import { mayHaveData } from '../../src/core/newestData.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { voteAgeMs } from '../../src/core/votes.ts'
 import { type Instance, instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import type { Datagram } from '../../src/membership/datagram.ts'
 import { safetyClass } from '../../src/resources/safetyClass.ts'
 import { ArbitrationRules } from './arbitrationRules.ts'
 
 /** Rule S18: after an operator has stopped a group, no node that can know of the stop command starts the group. */
 class StopOrderRules extends ArbitrationRules {
-  override managerStarted(host: Host): void {
+  override managerStarted(host: SimHost): void {
     super.managerStarted(host)
     this.recordOf(host).reportedStopOrders.clear()
     for (const { name } of host.files.groups) {
@@ -33,14 +33,14 @@ class StopOrderRules extends ArbitrationRules {
     }
   }
 
-  override datagramAccepted(host: Host, datagram: Datagram): void {
+  override datagramAccepted(host: SimHost, datagram: Datagram): void {
     super.datagramAccepted(host, datagram)
     const { reportedStopOrders } = this.recordOf(host)
     for (const [name, { stopOrders }] of datagram.report?.claims ?? [])
       if (stopOrders > (reportedStopOrders.get(name) ?? 0)) reportedStopOrders.set(name, stopOrders)
   }
 
-  protected checkStopOrders(host: Host, before: Cluster, after: Cluster): void {
+  protected checkStopOrders(host: SimHost, before: Cluster, after: Cluster): void {
     for (const [name, { operatorStop }] of after.groups) {
       const was = before.groups.get(name)!.operatorStop
       this.check(
@@ -56,7 +56,7 @@ class StopOrderRules extends ArbitrationRules {
    * Checks that the node does not start a group that an operator has stopped. The node can know of the stop command from its own
    * state, from peers, or from its disk. `count` is the number of stop and start commands so far: an odd number means stopped.
    */
-  protected checkNotHalted(host: Host, { group }: Job): void {
+  protected checkNotHalted(host: SimHost, { group }: Job): void {
     const { count } = host.manager!.cluster.groups.get(group)!.operatorStop
     const record = this.recordOf(host)
     const unread = record.resumedMs === this.world.nowMs
@@ -73,16 +73,16 @@ class StopOrderRules extends ArbitrationRules {
   }
 }
 
-const onDisk = (host: Host, name: GroupName): number => host.disk.saved?.operatorStops.get(name)?.count ?? 0
+const onDisk = (host: SimHost, name: GroupName): number => host.disk.saved?.operatorStops.get(name)?.count ?? 0
 
 /** Rule S20: after all nodes were off, the node with the newest data of a group is the first to start it. */
 class ColdStartRules extends StopOrderRules {
-  override poweredOff(host: Host): void {
+  override poweredOff(host: SimHost): void {
     super.poweredOff(host)
     this.recordOf(host).wasOff = true
   }
 
-  override managerStarted(host: Host): void {
+  override managerStarted(host: SimHost): void {
     super.managerStarted(host)
     const record = this.recordOf(host)
     const hasData = (name: GroupName): boolean =>
@@ -121,7 +121,7 @@ class ColdStartRules extends StopOrderRules {
   }
 
   /** A group with data must not start while a reachable peer has newer data of it and has not started it yet. */
-  protected checkNewestFirst(host: Host, name: GroupName): void {
+  protected checkNewestFirst(host: SimHost, name: GroupName): void {
     const hosts = this.world.hosts.filter(({ node }) => node !== host.files.witness)
     const group = host.groupOf(name)
     if (hosts.length !== 2 || safetyClass(group) !== 'at-most-one') return
@@ -149,9 +149,9 @@ class ColdStartRules extends StopOrderRules {
 /** Rule S22. It holds if the node has taken the group by itself, or if the answer to the order has said so. */
 class UnsavedDataRules extends ColdStartRules {
   /** For each group: the host that alone has its newest data, and the manager that knows it. */
-  private readonly unsaved = new Map<GroupName, { readonly host: Host; readonly manager: Host['manager'] }>()
+  private readonly unsaved = new Map<GroupName, { readonly host: SimHost; readonly manager: SimHost['manager'] }>()
 
-  protected tookUnsaved(host: Host, name: GroupName, isOrdered: boolean): void {
+  protected tookUnsaved(host: SimHost, name: GroupName, isOrdered: boolean): void {
     const pair = this.world.hosts.filter(({ node }) => node !== host.files.witness)
     const other = pair.find(one => one !== host)!
     if (pair.length !== 2 || other.powered || !mayHaveData(host.manager!.cluster, host.groupOf(name))) return
@@ -170,12 +170,12 @@ class UnsavedDataRules extends ColdStartRules {
   }
 
   /** The dirty flags are gone with the folder. */
-  override diskLost(host: Host): void {
+  override diskLost(host: SimHost): void {
     super.diskLost(host)
     for (const [name, newer] of this.unsaved) if (newer.host !== host) this.unsaved.delete(name)
   }
 
-  protected checkNotOlder(host: Host, name: GroupName): void {
+  protected checkNotOlder(host: SimHost, name: GroupName): void {
     const newer = this.unsaved.get(name)?.host
     if (newer === undefined || newer === host) return
     this.check(
@@ -190,7 +190,7 @@ class UnsavedDataRules extends ColdStartRules {
 export class OneHolderRule extends UnsavedDataRules {
   private readonly checkedDuplicates = new Set<string>()
 
-  resourceAppeared(host: Host, name: GroupName): void {
+  resourceAppeared(host: SimHost, name: GroupName): void {
     const { nowMs } = this.world
     const group = host.groupOf(name)
     const here = instancesOf(host.machine, group)
@@ -214,9 +214,9 @@ export class OneHolderRule extends UnsavedDataRules {
   private checkDuplicate(
     name: GroupName,
     resource: Resource,
-    a: Host,
+    a: SimHost,
     instance: Instance,
-    b: Host,
+    b: SimHost,
     otherInstance: Instance,
   ): void {
     const { fencing } = this.world.setting
@@ -266,7 +266,7 @@ export class OneHolderRule extends UnsavedDataRules {
       leaseSeconds(newHolder.files.timing) > 0 &&
       this.recordOf(newHolder).cutFrom.has(oldHolder.node)
     if (again && this.maySplit(name, oldHolder, newHolder)) return
-    const startedAfterSilence = (host: Host, { node }: Host): boolean =>
+    const startedAfterSilence = (host: SimHost, { node }: SimHost): boolean =>
       this.recordOf(host).silentAtStart.get(name)?.has(node) ?? false
     // A node that restarts a failed resource has held the group all the time. So the other node is the one that took it.
     const at = newHolder.groupOf(name).resources.indexOf(resource)
@@ -279,13 +279,13 @@ export class OneHolderRule extends UnsavedDataRules {
   }
 
   /** True if the old holder is cut off from all nodes in its ha.cf, and that file does not list the new holder yet. */
-  private couldNotKnow({ node, files }: Host, newHolder: Host, { unheardPeers }: Instance): boolean {
+  private couldNotKnow({ node, files }: SimHost, newHolder: SimHost, { unheardPeers }: Instance): boolean {
     const heardNone = files.nodes.every(listed => listed === node || unheardPeers.has(listed))
     return !files.nodes.includes(newHolder.node) && heardNone && this.world.isUnplugged(node)
   }
 
   /** True if the node that had the group first is healthy and hears the new holder, but neither of them gives up the group. */
-  private ignoresNewHolder(oldHolder: Host, newHolder: Host, name: GroupName): boolean {
+  private ignoresNewHolder(oldHolder: SimHost, newHolder: SimHost, name: GroupName): boolean {
     const { nowMs } = this.world
     if (newHolder.manager?.cluster.groups.get(name)?.assignment.owner === oldHolder.node) return false
     const { manager, beat, agents, files } = oldHolder

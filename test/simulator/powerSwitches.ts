@@ -5,11 +5,11 @@ import type { NodeId } from '../../src/common/types.ts'
 import { mayFence } from '../../src/core/fencing.ts'
 import { isLagging } from '../../src/core/state.ts'
 import { type Random, randomFor } from '../../src/forecast/hosts/random.ts'
-import type { Host, Manager, World } from '../../src/forecast/hosts/types.ts'
+import type { Manager, SimHost, World } from '../../src/forecast/hosts/types.ts'
 
 interface SwitchedWorld extends World {
   readonly rules: World['rules'] & { violated(rule: string, text: string): void }
-  host(node: NodeId): Host & { powerOn(): void; powerOff(): void }
+  host(node: NodeId): SimHost & { powerOn(): void; powerOff(): void }
 }
 
 /** How the power switches behave. */
@@ -25,7 +25,7 @@ const well: Behaviour = { fails: 0, hangs: 0, lies: false }
 
 /** An attempt of one manager to fence one node. */
 interface Attempt {
-  readonly by: Host
+  readonly by: SimHost
   readonly manager: Manager
   readonly target: NodeId
   /** When the manager first asked to fence the target. The value is the same for all attempts during one outage of the target. */
@@ -35,7 +35,7 @@ interface Attempt {
 }
 
 /** A snapshot of the host that sent a switch-off command, taken when it sent the command. */
-type Sender = Pick<Host, 'node' | 'manager' | 'clockZeroMs'>
+type Sender = Pick<SimHost, 'node' | 'manager' | 'clockZeroMs'>
 
 /** A repeated fencing request starts no new attempt if its planned switch-off time differs from the old one by less than this. */
 const sameMs = 5_000
@@ -78,7 +78,7 @@ export class PowerSwitches {
   }
 
   /** Asks the power switch of each peer with late heartbeats whether the peer is off. */
-  look(by: Host): void {
+  look(by: SimHost): void {
     const manager = by.manager!
     const { config, members } = manager.cluster
     if (!config.fencing || config.nodes.length > 2) return
@@ -89,7 +89,7 @@ export class PowerSwitches {
     }
   }
 
-  private askLate(manager: Manager, by: Host, node: NodeId, boot: string): void {
+  private askLate(manager: Manager, by: SimHost, node: NodeId, boot: string): void {
     const key = `${by.node} ${node}`
     const question = { askedAtMs: by.localMs }
     this.questions.set(key, question)
@@ -108,7 +108,7 @@ export class PowerSwitches {
     this.cutOff.clear()
   }
 
-  fence(by: Host, target: NodeId, holdOffMs: number, shortMs?: number): void {
+  fence(by: SimHost, target: NodeId, holdOffMs: number, shortMs?: number): void {
     if (shortMs !== undefined) throw new Error('only the simulation in test/fencing plays short turns')
     const { nowMs } = this.world
     const manager = by.manager!
@@ -182,7 +182,7 @@ export class PowerSwitches {
 
   /** Simulates a call from the host `by` to a power switch. `then` gets true if the call succeeded. */
   private call(
-    by: Host,
+    by: SimHost,
     [leastMs, mostMs]: readonly [number, number],
     random: Random,
     then: (works: boolean) => void,

@@ -7,7 +7,7 @@ import { type FenceFacts, outlookOf } from '../../src/core/takeover.ts'
 import type { SimulatedHost } from '../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../src/forecast/hosts/network.ts'
 import { pick, randomFor } from '../../src/forecast/hosts/random.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import type { GroupStatus } from '../../src/protocol/status.ts'
 import { groupStatus } from '../../src/views/groupStatus.ts'
 import { suspendedUntilMs } from './outages.ts'
@@ -17,7 +17,10 @@ import type { SimulatedWorld } from './world.ts'
 const fences: FenceFacts = { works: () => true, tookMs: (_, step) => (step === 'ask' ? 1_500 : 4_700) }
 
 /** The status of the group on that host, and whether the table of take-overs has refused one, or says that it cannot tell. */
-export function statusOn(host: Host, group: Group): GroupStatus & Readonly<Record<'isRefused' | 'isUnsure', boolean>> {
+export function statusOn(
+  host: SimHost,
+  group: Group,
+): GroupStatus & Readonly<Record<'isRefused' | 'isUnsure', boolean>> {
   const c = host.manager!.cluster
   let isRefused = false
   let isUnsure = false

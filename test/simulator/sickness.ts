@@ -16,7 +16,7 @@ import {
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import { between, chance, pick, randomFor, whole } from '../../src/forecast/hosts/random.ts'
 import type { Setting } from '../../src/forecast/hosts/setting.ts'
-import type { Host } from '../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../src/forecast/hosts/types.ts'
 import type { Fault } from './faults.ts'
 import { anyNode, round, span } from './incidents.ts'
 import { obliged } from './outages.ts'
@@ -65,7 +65,7 @@ export function sicknessesOf(setting: Setting): readonly Fault[] {
 }
 
 /** Lets the check with that name fail or pass on the host; without a name, all checks. */
-export function setChecks(host: Host, fails: boolean, name?: string): void {
+export function setChecks(host: SimHost, fails: boolean, name?: string): void {
   for (const group of host.files.groups) {
     const checks = group.resources.filter(one => isHealthCheck(one) && one.name === (name ?? one.name))
     for (const check of checks) host.agents.sick[fails ? 'add' : 'delete'](check.name)
@@ -76,7 +76,7 @@ export function setChecks(host: Host, fails: boolean, name?: string): void {
   }
 }
 
-const holdersOf = ({ members, nowMs }: SimulatedWorld, group: Group): readonly Host[] =>
+const holdersOf = ({ members, nowMs }: SimulatedWorld, group: Group): readonly SimHost[] =>
   members.filter(({ machine }) => instancesOf(machine, group).every(one => isLive(one, nowMs) && !one.misreported))
 
 /** Rule L10 while other faults last. Returns a function to call at short intervals. */
@@ -96,7 +96,7 @@ export function watchSickHolders(world: SimulatedWorld): () => void {
   }
 }
 
-function isLessSick(host: Host, other: Host, group: Group): boolean {
+function isLessSick(host: SimHost, other: SimHost, group: Group): boolean {
   const [there, here] = [failingChecks(host, group), failingChecks(other, group)]
   return there.length < here.length && there.every(name => here.includes(name))
 }
@@ -104,8 +104,8 @@ function isLessSick(host: Host, other: Host, group: Group): boolean {
 function wrongPlaceOf(world: SimulatedWorld, group: Group): string | undefined {
   const able = obliged(world, group.name)
   const holder = holdersOf(world, group).find(host => failingCheck(host, group) && able.some(one => one === host))
-  const hears = (a: Host, b: Host): boolean => a.manager!.cluster.members.peers.get(b.node)?.health === 'up'
-  const isIdle = ({ manager }: Host): boolean => {
+  const hears = (a: SimHost, b: SimHost): boolean => a.manager!.cluster.members.peers.get(b.node)?.health === 'up'
+  const isIdle = ({ manager }: SimHost): boolean => {
     const { failed, blocked, job } = manager!.cluster.groups.get(group.name)!.run
     return (failed ?? blocked ?? job) === undefined && !manager!.cluster.standing.startsNothing
   }

@@ -12,7 +12,7 @@ import { Network } from '../../src/forecast/hosts/network.ts'
 import { between } from '../../src/forecast/hosts/random.ts'
 import { ServiceNetwork } from '../../src/forecast/hosts/serviceNetwork.ts'
 import { type Files, filesOf, type Setting } from '../../src/forecast/hosts/setting.ts'
-import type { Host, Manager, OutsideEffect, SentDatagram, World } from '../../src/forecast/hosts/types.ts'
+import type { Manager, OutsideEffect, SentDatagram, SimHost, World } from '../../src/forecast/hosts/types.ts'
 import { VirtualTime } from '../../src/forecast/hosts/virtualTime.ts'
 import { edited } from './editedFiles.ts'
 import { Law } from './law.ts'
@@ -53,7 +53,7 @@ export class SimulatedWorld extends VirtualTime implements World {
   /** The data to which a client writes, and for each host those that it writes without replication. */
   readonly data: readonly Replication[]
   readonly restores = new Restores(this)
-  readonly unreplicated = new Map<Host, Set<Replication>>()
+  readonly unreplicated = new Map<SimHost, Set<Replication>>()
   readonly older = new Set<NodeId>()
   readonly liars = new Map<NodeId, keyof typeof lies>()
   private readonly byName: Map<NodeId, SimulatedHost>
@@ -81,7 +81,7 @@ export class SimulatedWorld extends VirtualTime implements World {
     this.data = startData(this)
   }
 
-  runJob = (host: Host, manager: Manager, job: Job): void => {
+  runJob = (host: SimHost, manager: Manager, job: Job): void => {
     const data = this.data.find(
       ({ group, resource }) => group.name === job.group && group.resources[job.first] === resource,
     )
@@ -136,7 +136,7 @@ export class SimulatedWorld extends VirtualTime implements World {
     this.byName.set(copy.label, copy)
   }
 
-  jobMs(job: Job, host: Host): number {
+  jobMs(job: Job, host: SimHost): number {
     const { agents, random } = host
     const factor = agents.behaviour === 'slow' ? 8 : 1
     if (job.op === 'probe') return between(random, 2, 60) * factor
@@ -166,7 +166,7 @@ export class SimulatedWorld extends VirtualTime implements World {
 
   // --- effects of managers ------------------------------------------------------------------------------------------
 
-  request(host: Host, effect: OutsideEffect): void {
+  request(host: SimHost, effect: OutsideEffect): void {
     switch (effect.type) {
       case 'fence':
         return this.powerSwitches.fence(host, effect.node, effect.holdOffMs, effect.shortMs)
@@ -179,14 +179,14 @@ export class SimulatedWorld extends VirtualTime implements World {
     }
   }
 
-  private recordNote(host: Host, note: Note): void {
+  private recordNote(host: SimHost, note: Note): void {
     this.addToHash(host, note.code)
     this.rules.recordNote(host, note)
     if (this.transcript !== undefined) this.write(host.label.padEnd(6), textOf(note).text)
     this.onNote?.(note)
   }
 
-  private addToHash(host: Host, code: string): void {
+  private addToHash(host: SimHost, code: string): void {
     const times = (hash: number): number => Math.imul(hash, 0x01000193)
     const word = (host.node.charCodeAt(0) << 8) ^ code.charCodeAt(code.length - 1) ^ (this.steps << 4)
     this.hash = times(times(this.hash ^ Math.round(this.nowMs * 1000)) ^ word)

@@ -6,13 +6,13 @@ import { type Group, isHealthCheck, type Job, killedText, type Outcome, type Pro
 import { begin, end, type Instance, instancesOf, isHeld, isLive, lease } from './machine.ts'
 import { chance } from './random.ts'
 import { allowAddresses, tellKept } from './renewer.ts'
-import type { AgentBehaviour, Host, Manager } from './types.ts'
+import type { AgentBehaviour, Manager, SimHost } from './types.ts'
 
 const timeoutMs = 10_000
 const failed = (why: string): Outcome => ({ ok: false, why })
 
 /** Runs a job (a start, stop or status check of resources) and reports its outcome to the manager. */
-export function runJob(host: Host, manager: Manager, job: Job): void {
+export function runJob(host: SimHost, manager: Manager, job: Job): void {
   const { agents, files, machine, random, world } = host
   const group = host.groupOf(job.group)
   const resources = group.resources.slice(job.first, job.last + 1)
@@ -66,7 +66,7 @@ export function runJob(host: Host, manager: Manager, job: Job): void {
   }
 }
 
-function start({ random, world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+function start({ random, world }: SimHost, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
   if (behaviour === 'start-fails') {
     if (chance(random, 0.5)) for (const instance of instances) end(instance)
     return failed('the agent reported a failure')
@@ -77,7 +77,7 @@ function start({ random, world }: Host, instances: readonly Instance[], behaviou
     : failed('the address could be held for less than a second')
 }
 
-function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+function stop({ world }: SimHost, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
   if (behaviour === 'stop-fails' || instances.some(({ lostPid }) => lostPid)) return failed('it does not stop')
   for (const instance of instances) {
     if (behaviour === 'stop-lies') instance.misreported = isLive(instance, world.nowMs)
@@ -86,7 +86,7 @@ function stop({ world }: Host, instances: readonly Instance[], behaviour: AgentB
   return { ok: true }
 }
 
-function probe(host: Host, group: Group, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
+function probe(host: SimHost, group: Group, instances: readonly Instance[], behaviour: AgentBehaviour): Outcome {
   if (behaviour === 'probe-fails') return failed('the monitor cannot be run')
   const statuses = instances.map((instance, at): ProbeStatus => {
     if (isHealthCheck(group.resources[at]!)) return 'stopped'
@@ -108,7 +108,7 @@ function probe(host: Host, group: Group, instances: readonly Instance[], behavio
 }
 
 /** Kills the running agents when their manager ends. Chance decides whether each interrupted start or stop has taken effect. */
-export function killAgents(host: Host): void {
+export function killAgents(host: SimHost): void {
   const { agents, machine, random } = host
   for (const job of agents.jobs.values()) {
     const group = host.groupOf(job.group)

@@ -8,13 +8,13 @@ import { beatStep, nextBeatMs } from '../../membership/heartbeat.ts'
 import { decode, encode } from '../../membership/packet.ts'
 import { renewForBeat, showAlive } from './renewer.ts'
 import type { Files } from './setting.ts'
-import type { Beat, BeatOrder, Host, SentDatagram } from './types.ts'
+import type { Beat, BeatOrder, SentDatagram, SimHost } from './types.ts'
 
 /** How many datagrams the socket, and how many messages a pipe, can hold for a paused process. Further ones are lost. */
 const socketLimit = 300
 export const pipeLimit = 1_000
 
-export function resumeBeat(host: Host): void {
+export function resumeBeat(host: SimHost): void {
   const { beat } = host
   if (beat === undefined || !beat.paused) return
   beat.paused = false
@@ -29,7 +29,7 @@ export function resumeBeat(host: Host): void {
 }
 
 /** A datagram arrives at the socket. */
-export function receive(host: Host, link: LinkName, sent: SentDatagram): void {
+export function receive(host: SimHost, link: LinkName, sent: SentDatagram): void {
   const { beat } = host
   if (beat === undefined) return
   if (beat.paused) {
@@ -41,19 +41,19 @@ export function receive(host: Host, link: LinkName, sent: SentDatagram): void {
 }
 
 /** Sends a message from the manager to its heartbeat process. */
-export function sendToBeat(host: Host, event: BeatEvent): void {
+export function sendToBeat(host: SimHost, event: BeatEvent): void {
   const { beat, files } = host
   if (beat === undefined) return
   if (!beat.paused && beat.unreadOrders.length === 0) handleOrder(host, beat, { event, files })
   else if (beat.unreadOrders.length < pipeLimit) beat.unreadOrders.push({ event, files })
 }
 
-function handleOrder(host: Host, beat: Beat, { event, files }: BeatOrder): void {
+function handleOrder(host: SimHost, beat: Beat, { event, files }: BeatOrder): void {
   if (event.type === 'settings') beat.codebook = codebookOf(files)
   stepBeat(host, event)
 }
 
-function stepBeat(host: Host, event: BeatEvent): void {
+function stepBeat(host: SimHost, event: BeatEvent): void {
   const { beat, world } = host
   if (beat === undefined) return
   world.steps++
@@ -66,7 +66,7 @@ function stepBeat(host: Host, event: BeatEvent): void {
   wakeBeat(host, beat, nextBeatMs(state) + host.clockZeroMs)
 }
 
-function perform(host: Host, beat: Beat, effect: BeatEffect, cause: BeatEvent): void {
+function perform(host: SimHost, beat: Beat, effect: BeatEffect, cause: BeatEvent): void {
   const { world } = host
   switch (effect.type) {
     case 'send':
@@ -88,7 +88,7 @@ function perform(host: Host, beat: Beat, effect: BeatEffect, cause: BeatEvent): 
   }
 }
 
-function sendToManager(host: Host, line: BeatLine, cause: BeatEvent): void {
+function sendToManager(host: SimHost, line: BeatLine, cause: BeatEvent): void {
   const { disk, manager, world } = host
   if (line.type === 'heard' && cause.type === 'datagram') world.rules.datagramAccepted?.(host, cause.datagram)
   if (line.type === 'gen') {
@@ -99,7 +99,7 @@ function sendToManager(host: Host, line: BeatLine, cause: BeatEvent): void {
   host.feed(line)
 }
 
-function wakeBeat(host: Host, beat: Beat, dueMs: number): void {
+function wakeBeat(host: SimHost, beat: Beat, dueMs: number): void {
   const atMs = Math.max(dueMs, host.world.nowMs + 0.001) // rounding of the two clocks can give a time just before now
   if (beat.wakeAtMs <= atMs || atMs === Number.POSITIVE_INFINITY) return
   beat.wakeAtMs = atMs

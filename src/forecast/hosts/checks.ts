@@ -4,7 +4,7 @@ import type { Event } from '../../core/events.ts'
 import { failingOn, hasChecks } from '../../core/health.ts'
 import { learn } from '../../core/learn.ts'
 import { groupsWith } from '../../core/state.ts'
-import type { Host, Manager } from './types.ts'
+import type { Manager, SimHost } from './types.ts'
 
 /** How long a new manager waits for its first verdict. */
 const firstVerdictMs = 40
@@ -12,10 +12,10 @@ const firstVerdictMs = 40
 /** The interval of the checks. */
 export const checkEveryMs = 150
 
-export const failingChecks = ({ agents }: Host, { resources }: Group): readonly string[] =>
+export const failingChecks = ({ agents }: SimHost, { resources }: Group): readonly string[] =>
   resources.filter(resource => isHealthCheck(resource) && agents.sick.has(resource.name)).map(({ name }) => name)
 
-export const failingCheck = (host: Host, group: Group): string | undefined => failingChecks(host, group)[0]
+export const failingCheck = (host: SimHost, group: Group): string | undefined => failingChecks(host, group)[0]
 
 function verdictOf({ name: group }: Group, names: readonly string[]): Extract<Event, { type: 'health' }> {
   if (names.length === 0) return { type: 'health', group, why: undefined }
@@ -23,7 +23,7 @@ function verdictOf({ name: group }: Group, names: readonly string[]): Extract<Ev
 }
 
 /** After that time, tells the present manager what the checks of the group find then. */
-export function judgeLater(host: Host, group: Group, afterMs: number): void {
+export function judgeLater(host: SimHost, group: Group, afterMs: number): void {
   const { manager } = host
   if (manager === undefined || !hasChecks(group)) return
   host.world.after(afterMs, () => {
@@ -32,7 +32,7 @@ export function judgeLater(host: Host, group: Group, afterMs: number): void {
 }
 
 /** After that time, tells the present manager of the first failure of a check that has passed until then. */
-export function undecidedLater(host: Host, group: Group, afterMs: number): void {
+export function undecidedLater(host: SimHost, group: Group, afterMs: number): void {
   const { manager } = host
   host.world.after(afterMs, () => {
     const told = host.manager === manager && manager?.paused === false && failingOn(manager.cluster, group, host.node)
@@ -41,12 +41,12 @@ export function undecidedLater(host: Host, group: Group, afterMs: number): void 
   })
 }
 
-export function beginChecks(host: Host): void {
+export function beginChecks(host: SimHost): void {
   for (const group of host.files.groups) judgeLater(host, group, firstVerdictMs)
 }
 
 /** The first readiness check of a new manager, which finds nothing. If it takes no time, the first report has its result. */
-export function checkReadiness(host: Host, manager: Manager): void {
+export function checkReadiness(host: SimHost, manager: Manager): void {
   const { firstCheckMs } = host.agents
   for (const group of groupsWith(manager.cluster, 'lacksReadinessCheck')) {
     const result = { type: 'unready', group, is: false } as const

@@ -2,12 +2,12 @@
 import { withEnds } from '../../common/suspension.ts'
 import type { Saved } from '../../core/events.ts'
 import { nothingSaved, routineSaveMs } from '../../core/state.ts'
-import type { DiskContents, Host, Manager } from './types.ts'
+import type { DiskContents, Manager, SimHost } from './types.ts'
 
 /** A write to a hanging disk counts as failed after this time, as in the real manager. */
 const writeLimitMs = 5_000
 
-export function save(host: Host, manager: Manager, saved: Saved, isRoutine = false): void {
+export function save(host: SimHost, manager: Manager, saved: Saved, isRoutine = false): void {
   const { disk, random, world } = host
   const fail = (why: string): void => {
     if (host.manager === manager) host.feed({ type: 'not-saved', why })
@@ -46,7 +46,7 @@ export const afterBoot = ({ saved, gen }: DiskContents): DiskContents => ({
 })
 
 /** The saved state that a new manager reads from disk. */
-export const savedState = ({ disk, clockZeroMs }: Host): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
+export const savedState = ({ disk, clockZeroMs }: SimHost): Saved => shifted(disk.saved ?? nothingSaved, -clockZeroMs)
 
 /**
  * Shifts the end times of `tandem disarm` and `tandem maintenance` by `byMs`, to convert between the clock of a host and the global

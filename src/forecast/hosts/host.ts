@@ -14,9 +14,9 @@ import { type Random, randomFor } from './random.ts'
 import { renewKept, tellKept } from './renewer.ts'
 import type { ServiceNetwork } from './serviceNetwork.ts'
 import { type Files, filesFor, settingsOf } from './setting.ts'
-import type { AgentState, Beat, Disk, Host, Manager, World } from './types.ts'
+import type { AgentState, Beat, Disk, Manager, SimHost, World } from './types.ts'
 
-export class SimulatedHost implements Host {
+export class SimulatedHost implements SimHost {
   readonly world: World
   readonly node: NodeId
   readonly label: NodeId

@@ -9,9 +9,9 @@ import { pipeLimit, sendToBeat } from './beat.ts'
 import { save } from './disk.ts'
 import { instancesOf, isLive, lease } from './machine.ts'
 import { allowAddresses, tellKept } from './renewer.ts'
-import type { Host, Manager } from './types.ts'
+import type { Manager, SimHost } from './types.ts'
 
-export function feed(host: Host, event: Event): void {
+export function feed(host: SimHost, event: Event): void {
   const { manager } = host
   if (manager === undefined) return
   if (manager.paused) {
@@ -32,7 +32,7 @@ export function feed(host: Host, event: Event): void {
   if (next !== undefined) feed(host, next)
 }
 
-function stepManager(host: Host, manager: Manager, event: Event): void {
+function stepManager(host: SimHost, manager: Manager, event: Event): void {
   const { world } = host
   const before = manager.cluster
   const [after, effects] = step(before, event, host.localMs)
@@ -49,7 +49,7 @@ function stepManager(host: Host, manager: Manager, event: Event): void {
   wakeManager(host, manager)
 }
 
-export function tellTerms(host: Host, { cluster }: Manager): void {
+export function tellTerms(host: SimHost, { cluster }: Manager): void {
   const { beat } = host
   const terms = leaseTerms(cluster)
   if (beat?.sentFiles !== host.files || sameTerms(terms, beat.sentTerms)) return
@@ -57,7 +57,7 @@ export function tellTerms(host: Host, { cluster }: Manager): void {
   sendToBeat(host, { type: 'terms', terms })
 }
 
-function wakeManager(host: Host, manager: Manager): void {
+function wakeManager(host: SimHost, manager: Manager): void {
   const atMs = Math.max(nextStepMs(manager.cluster) + host.clockZeroMs, host.world.nowMs + 1)
   if (manager.wakeAtMs <= atMs || atMs === Number.POSITIVE_INFINITY) return
   manager.wakeAtMs = atMs
@@ -70,7 +70,7 @@ function wakeManager(host: Host, manager: Manager): void {
   })
 }
 
-function perform(host: Host, manager: Manager, effect: Effect): void {
+function perform(host: SimHost, manager: Manager, effect: Effect): void {
   const { world } = host
   switch (effect.type) {
     case 'publish':
@@ -100,7 +100,7 @@ function perform(host: Host, manager: Manager, effect: Effect): void {
   }
 }
 
-function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect, { type: 'hold' }>): void {
+function renewAddresses(host: SimHost, { untilMs, restore, longer }: Extract<Effect, { type: 'hold' }>): void {
   const { files, machine, random, world } = host
   allowAddresses(host, untilMs)
   for (const group of files.groups) {
@@ -120,7 +120,7 @@ function renewAddresses(host: Host, { untilMs, restore, longer }: Extract<Effect
 }
 
 /** Tells the manager whether the kernel has removed an expired address of the group. The real manager uses `ip monitor`. */
-function reportLapsed(host: Host, group: Group): void {
+function reportLapsed(host: SimHost, group: Group): void {
   const { manager, machine, world } = host
   const is = instancesOf(machine, group).some(instance => instance.renewed && !isLive(instance, world.nowMs))
   if (manager === undefined || (manager.cluster.groups.get(group.name)?.lapsed ?? false) === is) return

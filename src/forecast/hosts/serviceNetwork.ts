@@ -7,7 +7,7 @@ import type { AskOutcome } from '../../core/events.ts'
 import { listenMs, longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
 import { isLive } from './machine.ts'
 import { between, chance, type Random, randomFor } from './random.ts'
-import type { Host, World } from './types.ts'
+import type { SimHost, World } from './types.ts'
 
 export class ServiceNetwork {
   private readonly world: World
@@ -56,7 +56,7 @@ export class ServiceNetwork {
     return this.world.hosts.flatMap(other => (other.node === node ? [] : other.node))
   }
 
-  setCarrier(host: Host, up: boolean): void {
+  setCarrier(host: SimHost, up: boolean): void {
     const { random, withoutCarrier, world } = this
     if (up === this.hasCarrier(host.node)) return
     if (up) withoutCarrier.delete(host.node)
@@ -71,27 +71,27 @@ export class ServiceNetwork {
 
   // --- information for managers -------------------------------------------------------------------------------------
 
-  managerStarted(host: Host): void {
+  managerStarted(host: SimHost): void {
     this.startPinging(host)
     this.checkCarrier(host)
   }
 
   /** A new manager assumes that its service interface has a carrier, until the first check finds that it has none. */
-  private checkCarrier(host: Host): void {
+  private checkCarrier(host: SimHost): void {
     const { manager } = host
     this.world.after(between(this.random, 5, 200), () => {
       if (host.manager === manager && !this.hasCarrier(host.node)) this.reportCarrier(host)
     })
   }
 
-  private reportCarrier(host: Host): void {
+  private reportCarrier(host: SimHost): void {
     const groups = host.files.groups.filter(({ resources }) => resources.some(({ address }) => address))
     const up = this.hasCarrier(host.node)
     if (groups.length > 0) host.feed({ type: 'carrier', device: 'eth9', up, groups: groups.map(({ name }) => name) })
   }
 
   /** Pings each ping node once per heartbeat interval (keepalive), until this manager ends. */
-  private startPinging(host: Host): void {
+  private startPinging(host: SimHost): void {
     const { random, world } = this
     const { manager } = host
     const { pings, timing } = host.files
@@ -103,7 +103,7 @@ export class ServiceNetwork {
     if (pings.length > 0) world.after(random() * Math.min(timing.keepaliveMs, 200), pingAll)
   }
 
-  private ping(host: Host, name: string): void {
+  private ping(host: SimHost, name: string): void {
     const { random, world } = this
     if (this.isCut(host.node, name) || chance(random, world.network.conditions.loss)) return
     const sentMs = world.nowMs
@@ -117,7 +117,7 @@ export class ServiceNetwork {
   }
 
   /** The renewer asks the ping nodes of the last manager. */
-  pingForBeat(host: Host): void {
+  pingForBeat(host: SimHost): void {
     const { world } = this
     const { renewerRandom: random, localMs: atMs, beat } = host
     for (const name of host.files.pings) {
@@ -127,7 +127,7 @@ export class ServiceNetwork {
   }
 
   /** True if an address of these groups is live on that node. */
-  private holdsAddress(asker: Host, node: NodeId, groups: readonly GroupName[]): boolean {
+  private holdsAddress(asker: SimHost, node: NodeId, groups: readonly GroupName[]): boolean {
     const { world } = this
     const { instances } = world.host(node).machine
     const asked = asker.files.groups.filter(({ name }) => groups.includes(name)).flatMap(({ resources }) => resources)
@@ -137,12 +137,12 @@ export class ServiceNetwork {
     })
   }
 
-  private foreignAnswers({ node }: Host, groups: readonly GroupName[]): boolean {
+  private foreignAnswers({ node }: SimHost, groups: readonly GroupName[]): boolean {
     return groups.some(name => this.foreign.has(name)) && !this.isUnplugged(node)
   }
 
   /** Reports whether another node answers for an address that this node holds. */
-  watchAddresses(host: Host, groups: readonly GroupName[]): void {
+  watchAddresses(host: SimHost, groups: readonly GroupName[]): void {
     const { world } = this
     if (this.faultyTools.get(host.node) === 'missing') return
     const { manager } = host
@@ -163,7 +163,7 @@ export class ServiceNetwork {
    * Checks with ARP and ICMP whether a peer that sends no heartbeats is alive. Its host answers even if its daemons have ended. The
    * result is `silent` if no answer arrives within a keepalive, but at least as long as the daemon listens, and at most a second.
    */
-  ask(host: Host, node: NodeId, groups: readonly GroupName[]): void {
+  ask(host: SimHost, node: NodeId, groups: readonly GroupName[]): void {
     const { questions, random, world } = this
     const key = `${host.label} ${node}`
     if (questions.get(key) === 'late') world.rules.peerAsked?.(host, node, 'unable')

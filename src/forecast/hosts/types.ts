@@ -25,23 +25,23 @@ export interface World {
   readonly nowMs: number
   /** Number of events that heartbeat processes and managers have handled. */
   steps: number
-  readonly hosts: readonly Host[]
+  readonly hosts: readonly SimHost[]
   /** All machines on the heartbeat links: `hosts`, and copies of them that were started by mistake. */
-  readonly machines: readonly Host[]
+  readonly machines: readonly SimHost[]
   readonly network: Network<SentDatagram>
   readonly rules: Observer
   /** The simulated power switches. `look` makes the host `by` ask them whether peers with late heartbeats are off. */
-  readonly powerSwitches: { look(by: Host): void }
+  readonly powerSwitches: { look(by: SimHost): void }
   /** How long a start, stop or check takes. */
-  jobMs(job: Job, host: Host): number
+  jobMs(job: Job, host: SimHost): number
   /** Performs the jobs in place of the simulated agents. */
-  runJob?: (host: Host, manager: Manager, job: Job) => void
-  host(node: NodeId): Host
+  runJob?: (host: SimHost, manager: Manager, job: Job) => void
+  host(node: NodeId): SimHost
   groupOf(name: GroupName): Group
   at(atMs: number, run: () => void): void
   after(delayMs: number, run: () => void): void
   /** Performs an action that a manager has requested and that involves more than its own host, such as fencing a node. */
-  request(host: Host, effect: OutsideEffect): void
+  request(host: SimHost, effect: OutsideEffect): void
   /** True if this node reaches no other node and no ping node, on any network. */
   isUnplugged(node: NodeId): boolean
   /** Adds a line to the transcript (the printed log of the simulation). */
@@ -50,7 +50,7 @@ export interface World {
 
 export type OutsideEffect = Extract<Effect, { type: 'fence' | 'watch' | 'ask' | 'note' }>
 
-export interface Host {
+export interface SimHost {
   readonly world: World
   readonly node: NodeId
   /** The name of this machine in faults and in the log. It equals `node`, except on a clone: `alpha2` is a clone of `alpha`. */
@@ -170,31 +170,31 @@ export interface AgentState {
 
 /** What the parts of the simulation report to the rule checks. A forecast needs only some of it. */
 export interface Observer {
-  poweredOff(host: Host): void
+  poweredOff(host: SimHost): void
   /** The state folder, in which the manager saves its state, was deleted or replaced. */
-  diskLost?(host: Host): void
-  managerStarted(host: Host): void
-  managerResumed?(host: Host): void
+  diskLost?(host: SimHost): void
+  managerStarted(host: SimHost): void
+  managerResumed?(host: SimHost): void
   /** The manager has ended. Its last reports that a peer is dead still count as votes on the other nodes for a while. */
-  managerEnded(host: Host): void
-  beatStarted?(host: Host): void
+  managerEnded(host: SimHost): void
+  beatStarted?(host: SimHost): void
   /** The heartbeat process starts or stops reading its sockets. */
-  beatListens?(host: Host, on: boolean): void
-  beatTrouble?(host: Host, code: string): void
-  datagramSent(host: Host, datagram: Datagram): void
-  datagramAccepted?(host: Host, datagram: Datagram): void
-  stepped(host: Host, event: Event, before: Cluster, after: Cluster): void
-  answered?(host: Host, answer: OrderAnswer): void
-  jobBegins(host: Host, job: Job): void
-  resourceAppeared(host: Host, group: GroupName): void
-  carrierChanged?(host: Host, up: boolean): void
-  pingAnswered?(host: Host, name: string, sentMs: number): void
-  peerAsked?(host: Host, node: NodeId, outcome: AskOutcome): void
+  beatListens?(host: SimHost, on: boolean): void
+  beatTrouble?(host: SimHost, code: string): void
+  datagramSent(host: SimHost, datagram: Datagram): void
+  datagramAccepted?(host: SimHost, datagram: Datagram): void
+  stepped(host: SimHost, event: Event, before: Cluster, after: Cluster): void
+  answered?(host: SimHost, answer: OrderAnswer): void
+  jobBegins(host: SimHost, job: Job): void
+  resourceAppeared(host: SimHost, group: GroupName): void
+  carrierChanged?(host: SimHost, up: boolean): void
+  pingAnswered?(host: SimHost, name: string, sentMs: number): void
+  peerAsked?(host: SimHost, node: NodeId, outcome: AskOutcome): void
   /** Two nodes hold the same address. */
   duplicateFound?(): void
   /**
    * The peers that this host has not heard for a long time. To renew the lease (limited lifetime) of a service address, the host
    * needs an acknowledgement of a recent heartbeat from every peer except these.
    */
-  silentPeers(host: Host): ReadonlySet<NodeId>
+  silentPeers(host: SimHost): ReadonlySet<NodeId>
 }

@@ -5,11 +5,11 @@ import type { CopiesInCluster } from '../../../src/agents/base/copies.ts'
 import { clusterView, copiesInCluster, ownCopies } from '../../../src/daemon/resources/clusterView.ts'
 import { type StatusFacts, statusOf } from '../../../src/daemon/status/status.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord } from '../../../src/features/drbd/fenceAnswer.ts'
-import type { Host } from '../../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../../src/forecast/hosts/types.ts'
 import type { Status } from '../../../src/protocol/status.ts'
 import type { Copy, Replication } from './replication.ts'
 
-export function clusterOn(host: Host): CopiesInCluster & ClusterView {
+export function clusterOn(host: SimHost): CopiesInCluster & ClusterView {
   const { manager } = host // it may end at any event
   const state = () => manager!.cluster
   return {
@@ -23,7 +23,7 @@ export function clusterOn(host: Host): CopiesInCluster & ClusterView {
   }
 }
 
-export function ownCopyOn(host: Host, resource: string): OwnCopy | undefined {
+export function ownCopyOn(host: SimHost, resource: string): OwnCopy | undefined {
   const { manager } = host
   return ownCopies(
     () => manager!.cluster,
@@ -53,7 +53,7 @@ export function reportCopy(data: Replication, copy: Copy, writes: boolean): void
 const none = () => undefined
 
 /** What `tandem status --json` says, without the facts that only a real daemon has. */
-export function fullStatus(host: Host, copies: object = {}): Status {
+export function fullStatus(host: SimHost, copies: object = {}): Status {
   const around = {
     nowMs: host.localMs,
     time: new Date(0),

@@ -4,7 +4,7 @@
  * - D1: a write that was confirmed is on the node that serves next.
  * - D2: two nodes never confirm writes on different histories.
  */
-import type { Host } from '../../../src/forecast/hosts/types.ts'
+import type { SimHost } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 
 /** A write, and through `before` the whole history of a copy. */
@@ -24,9 +24,9 @@ export function contains(history: Write | undefined, write: Write | undefined): 
 export class Ledger {
   /** The newest write that must not be lost, and the host that confirmed it. */
   owed: Write | undefined
-  private owedBy: Host | undefined
+  private owedBy: SimHost | undefined
   /** When each host last confirmed a write. */
-  readonly confirmedAtMs = new Map<Host, number>()
+  readonly confirmedAtMs = new Map<SimHost, number>()
   private readonly world: SimulatedWorld
   private readonly name: string
 
@@ -35,7 +35,7 @@ export class Ledger {
     this.name = name
   }
 
-  serves(host: Host, history: Write | undefined): void {
+  serves(host: SimHost, history: Write | undefined): void {
     if (contains(history, this.owed)) return
     this.world.rules.violated(
       'D1',
@@ -44,7 +44,7 @@ export class Ledger {
   }
 
   /** @param mayBeLost the manual says that this write is not safe yet. */
-  confirms(host: Host, write: Write, mayBeLost: boolean): void {
+  confirms(host: SimHost, write: Write, mayBeLost: boolean): void {
     if (!contains(write, this.owed))
       this.world.rules.violated(
         'D2',
@@ -54,7 +54,7 @@ export class Ledger {
     if (!mayBeLost) this.owes(host, write)
   }
 
-  owes(host: Host, write: Write | undefined): void {
+  owes(host: SimHost, write: Write | undefined): void {
     this.owed = write
     this.owedBy = host
   }

@@ -4,7 +4,7 @@ import type { Group, Job, Resource } from '../../../src/common/types.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { begin, end, type Instance, instancesOf, isLive } from '../../../src/forecast/hosts/machine.ts'
 import { between, pick, type Random, randomFor } from '../../../src/forecast/hosts/random.ts'
-import type { Host, Manager } from '../../../src/forecast/hosts/types.ts'
+import type { Manager, SimHost } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { ownCopyOn } from './daemon.ts'
 import { after, contains, Ledger, type Write } from './ledger.ts'
@@ -43,9 +43,9 @@ export interface Start {
 }
 
 /** A paused virtual machine. */
-export const isFrozen = ({ manager, beat }: Host): boolean => manager?.paused === true && beat?.paused === true
+export const isFrozen = ({ manager, beat }: SimHost): boolean => manager?.paused === true && beat?.paused === true
 
-export const isAwake = (host: Host): boolean => host.powered && !isFrozen(host)
+export const isAwake = (host: SimHost): boolean => host.powered && !isFrozen(host)
 
 export abstract class Replication {
   readonly world: SimulatedWorld
@@ -104,7 +104,7 @@ export abstract class Replication {
     return true
   }
 
-  copyOn(host: Host): Copy | undefined {
+  copyOn(host: SimHost): Copy | undefined {
     return this.copies.find(copy => copy.host === host)
   }
 
@@ -127,13 +127,13 @@ export abstract class Replication {
   }
 
   /** False if the host has the only complete copy. No program could make good its loss. */
-  mayRebuild(host: Host): boolean {
+  mayRebuild(host: SimHost): boolean {
     const copy = this.copyOn(host)
     return copy === undefined || this.isComplete(this.other(copy))
   }
 
   /** Gives the host an empty disk. */
-  rebuild(host: Host): void {
+  rebuild(host: SimHost): void {
     const copy = this.copyOn(host)
     if (copy === undefined) return
     Object.assign(copy, { history: undefined, isPartial: true, isEmpty: true })
@@ -141,7 +141,7 @@ export abstract class Replication {
   }
 
   /** Returns a function that puts the copy of that host back as it is now. */
-  backUp(host: Host): (() => void) | undefined {
+  backUp(host: SimHost): (() => void) | undefined {
     const copy = this.copyOn(host)
     if (copy === undefined) return undefined
     const { history, isPartial, isEmpty } = copy
@@ -166,7 +166,7 @@ export abstract class Replication {
     copy.seeksPeer = copy.link !== undefined || (own?.mayConnect() ?? true)
   }
 
-  beginStart(host: Host, manager: Manager, job: Job): void {
+  beginStart(host: SimHost, manager: Manager, job: Job): void {
     const copy = this.copyOn(host)!
     host.agents.jobs.set(job.group, job)
     copy.start = { manager, job, sinceMs: this.world.nowMs }
@@ -187,7 +187,7 @@ export abstract class Replication {
     }
   }
 
-  protected passes(a: Host, b: Host): boolean {
+  protected passes(a: SimHost, b: SimHost): boolean {
     const { network, setting } = this.world
     const link = setting.links[0]!
     return isAwake(a) && isAwake(b) && !network.isCut(a.node, b.node, link) && !network.isCut(b.node, a.node, link)
@@ -206,7 +206,7 @@ export abstract class Replication {
     if (fork.sleeper === copy && !copy.isPrimary) fork.sleeper = undefined
   }
 
-  private instanceOn({ machine }: Host): Instance {
+  private instanceOn({ machine }: SimHost): Instance {
     return instancesOf(machine, this.group)[this.group.resources.indexOf(this.resource)]!
   }
 

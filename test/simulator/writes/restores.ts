@@ -10,7 +10,7 @@ import { copyIdOf } from '../../../src/core/copies.ts'
 import { afterBoot } from '../../../src/forecast/hosts/disk.ts'
 import type { SimulatedHost } from '../../../src/forecast/hosts/host.ts'
 import { normalConditions } from '../../../src/forecast/hosts/network.ts'
-import type { DiskContents, Host } from '../../../src/forecast/hosts/types.ts'
+import type { DiskContents, SimHost } from '../../../src/forecast/hosts/types.ts'
 import type { SimulatedWorld } from '../world.ts'
 import { contains, type Write } from './ledger.ts'
 import { type Copy, isFrozen, type Replication, tickMs } from './replication.ts'
@@ -25,18 +25,18 @@ interface Backup {
   readonly disk: DiskContents
   readonly putBack: readonly (() => void)[]
   /** For each peer: for how long the two have been in contact without a break, and whether they have been at all. */
-  readonly contactMs: Map<Host, number>
-  readonly knowers: Set<Host>
+  readonly contactMs: Map<SimHost, number>
+  readonly knowers: Set<SimHost>
   /** A witness that is away may have been told to forget its counter, by an order. */
-  readonly ignorant: Set<Host>
+  readonly ignorant: Set<SimHost>
 }
 
 /** A host since its restore, until all hosts have had time to learn of that. */
 interface Restored {
-  readonly knowers: ReadonlySet<Host>
-  readonly contactMs: Map<Host, number>
+  readonly knowers: ReadonlySet<SimHost>
+  readonly contactMs: Map<SimHost, number>
   /** The manager that has heard one of them. */
-  heardBy?: Host['manager']
+  heardBy?: SimHost['manager']
   hasHeard: boolean
 }
 
@@ -65,7 +65,7 @@ export class Restores {
   needsNoOrder = false
   private readonly world: SimulatedWorld
   private backups: Backup[] = []
-  private readonly restored = new Map<Host, Restored>()
+  private readonly restored = new Map<SimHost, Restored>()
   private readonly forks = new Map<Replication, Fork>()
 
   constructor(world: SimulatedWorld) {
@@ -81,13 +81,13 @@ export class Restores {
     if (this.restored.size > 0 || this.world.data.some(data => this.forkOf(data).mayDiffer)) return false
     const witness = this.world.hosts.filter(one => one.node === this.world.files.witness && !this.inContact(host, one))
     const putBack = this.world.data.flatMap(data => data.backUp(host) ?? [])
-    const peers = { contactMs: new Map(), knowers: new Set<Host>(), ignorant: new Set<Host>(witness) }
+    const peers = { contactMs: new Map(), knowers: new Set<SimHost>(), ignorant: new Set<SimHost>(witness) }
     this.backups.push({ host, disk: afterBoot(host.disk), putBack, ...peers })
     return true
   }
 
   /** The newest backup that will be noticed. Two hosts may be restored at once only if they are the nodes, beside a witness. */
-  backupOf(host: Host): Backup | undefined {
+  backupOf(host: SimHost): Backup | undefined {
     const { hosts, files } = this.world
     const witness = hosts.find(({ node }) => node === files.witness)
     const others = hosts.filter(one => one !== host)
@@ -130,13 +130,13 @@ export class Restores {
     }
   }
 
-  private isRecordedAlone({ resource }: Replication, host: Host): boolean {
+  private isRecordedAlone({ resource }: Replication, host: SimHost): boolean {
     const records = this.world.hosts.flatMap(one => (one === host ? [] : (one.disk.saved?.records?.list ?? [])))
     return records.some(({ id, only }) => id === copyIdOf(resource) && only === host.node)
   }
 
   tick(): void {
-    const count = (host: Host, contactMs: Map<Host, number>, mustSave: boolean): void => {
+    const count = (host: SimHost, contactMs: Map<SimHost, number>, mustSave: boolean): void => {
       for (const peer of this.world.hosts) {
         if (peer === host) continue
         const counts = this.inContact(host, peer) && (!mustSave || (savesNow(host) && savesNow(peer)))
@@ -150,7 +150,7 @@ export class Restores {
     }
     for (const [host, one] of this.restored) {
       count(host, one.contactMs, false)
-      const hasHeard = (peer: Host): boolean => (one.contactMs.get(peer) ?? 0) >= heardAfterMs
+      const hasHeard = (peer: SimHost): boolean => (one.contactMs.get(peer) ?? 0) >= heardAfterMs
       if (!one.hasHeard && [...one.knowers].some(hasHeard))
         Object.assign(one, { hasHeard: true, heardBy: host.manager })
       // What it could not save ends with its manager.
@@ -164,12 +164,12 @@ export class Restores {
   }
 
   /** Replication, too, may pass while Tandem is not running. */
-  private mayHear(a: Host, b: Host): boolean {
+  private mayHear(a: SimHost, b: SimHost): boolean {
     return a.powered && b.powered && !this.world.network.isCut(a.node, b.node, this.world.setting.links[0]!)
   }
 
-  private inContact(a: Host, b: Host): boolean {
-    const hears = (one: Host, other: Host): boolean => {
+  private inContact(a: SimHost, b: SimHost): boolean {
+    const hears = (one: SimHost, other: SimHost): boolean => {
       const peer = one.manager?.cluster.members.peers.get(other.node)
       const works = one.manager?.paused === false && one.beat?.paused === false
       return works && peer?.health === 'up' && !peer.isReportOld && this.mayHear(other, one)
@@ -210,7 +210,7 @@ export class Restores {
   }
 
   /** An order on that host has accepted a loss, of one group or of all. */
-  ordered(host: Host, group: string | undefined, isForLostNodes: boolean): void {
+  ordered(host: SimHost, group: string | undefined, isForLostNodes: boolean): void {
     for (const data of this.world.data) {
       const copy = data.copyOn(host)
       if (copy === undefined || (group ?? data.group.name) !== data.group.name || copy.isPartial) continue
