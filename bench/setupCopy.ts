@@ -26,7 +26,6 @@ async function copyOnce(megabytes: number) {
     const machine = { name: 'alpha', remote: { ...host, close() {} } } as unknown as Machine
     const beganMs = performance.now()
     const folders = await findFolders([machine, machine], '/srv/shop', { moving: [], inside: [] }, () => {})
-    if (typeof folders === 'string') throw new Error(folders)
     const resource = { name: 'r0', minor: 0, port: 7788, isNine: false, ends: [] }
     const disk = { resource, folders, uuid: randomUUID(), ending: '' }
     const steps = [
@@ -39,10 +38,7 @@ async function copyOnce(megabytes: number) {
       lastCopyStep(machine, disk, []),
       releaseStep(machine, disk),
     ]
-    for (const step of steps) {
-      const problem = await step.run()
-      if (problem !== undefined) throw new Error(`${step.says}: ${problem}`)
-    }
+    for (const step of steps) await step.run()
     const tookS = (performance.now() - beganMs) / 1_000
     const programsKb = Number(await host.sh('sort -n /run/peaks | tail -n 1'))
     return { tookS, programsMiB: programsKb / 1_024, commandMiB: process.memoryUsage().rss / 2 ** 20 }

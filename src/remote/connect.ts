@@ -1,4 +1,5 @@
 /** Logs in to another node with the ssh settings of the administrator. It leaves no key and no entry in known_hosts behind. */
+import { attempt, Failure, failure } from '../common/failure.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { knownKeys, refusalOf, type ShownKey } from './hostKeys.ts'
 import type { Attempt, Login } from './link.ts'
@@ -21,19 +22,12 @@ export interface ConnectOptions extends RemoteFlags {
 /** Fingerprints that the administrator has accepted, by host. A command that connects twice asks only once. */
 const accepted = new Map<string, string>()
 
-/**
- * Returns the node, or a text that says what is wrong and what to type. The text can have several lines. Connect to one node
- * after the other, because each may ask questions.
- */
-export async function connect(node: string, options: ConnectOptions): Promise<Remote | string> {
+/** A `Failure` says what is wrong and what to type. Connect to one node after the other, because each may ask questions. */
+export async function connect(node: string, options: ConnectOptions): Promise<Remote> {
   const { terminal, host = node, hostKey = [], silenceMs = 10_000 } = options
-  if (!/^[a-z\d][\w.:-]*$/i.test(host)) return `"${host}" is not the name of a host`
+  if (!/^[a-z\d][\w.:-]*$/i.test(host)) throw failure`"${host}" is not the name of a host`
   const all: SshSettings[] = []
-  for (const account of await accounts(terminal.env)) {
-    const settings = await readSshSettings(host, account, options)
-    if (typeof settings === 'string') return settings
-    all.push(settings)
-  }
+  for (const account of await accounts(terminal.env)) all.push(await readSshSettings(host, account, options))
   const known = await knownKeys(all)
   const check = async (key: ShownKey): Promise<string | undefined> => {
     const given = accepted.get(host) === key.fingerprint ? [key.fingerprint] : hostKey
@@ -56,16 +50,16 @@ export async function connect(node: string, options: ConnectOptions): Promise<Re
   if (login.is === 'denied' && (terminal.question !== undefined || ownAskpass(account) !== undefined)) {
     user = options.user ?? (await chooseUser(node, first.settings, terminal))
     const settings = await readSshSettings(host, account, { ...options, user })
-    if (typeof settings === 'string') return settings
     const attempt = { ...first, settings, mayAsk: true }
     const byLibrary = suitsQuestions && terminal.question !== undefined && (await suitsLibrary(attempt))
     login = await (byLibrary ? logIn : logInByProgram)(attempt)
   }
-  if (login.is === 'denied') return denied(node, user, terminal)
-  if (login.is !== 'in') return login.why
-  const remote = await asRoot({ node, user, ...login }, terminal)
-  if (typeof remote === 'string') login.link.close()
-  return remote
+  if (login.is === 'denied') throw new Failure(denied(node, user, terminal))
+  if (login.is !== 'in') throw new Failure(login.why)
+  const remote = await attempt(asRoot({ node, user, ...login }, terminal))
+  if (!(remote instanceof Failure)) return remote
+  login.link.close()
+  throw remote
 }
 
 interface Outcome {

@@ -1,4 +1,5 @@
 /** Runs programs as root over an open ssh connection: directly, with sudo, or with su. */
+import { Failure, failure } from '../common/failure.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
 import type { Terminal } from '../system/terminal.ts'
@@ -27,8 +28,8 @@ const ways = {
 const toAllowSudo = (user: string): string =>
   `${toInstall('sudo')} && ${ownInstaller() === 'dnf' ? `usermod -aG wheel ${shellWord(user)}` : `adduser ${shellWord(user)} sudo`}`
 
-/** Finds out how the user can become root, and asks for a password if that needs one. Returns the node, or the problem. */
-export async function asRoot(session: Session, terminal: Terminal): Promise<Remote | string> {
+/** Finds out how the user can become root, and asks for a password if that needs one. */
+export async function asRoot(session: Session, terminal: Terminal): Promise<Remote> {
   const { node, user } = session
   const tryWay = async (way: keyof typeof ways, password?: string): Promise<Remote | undefined> => {
     const remote = remoteOf(session, ways[way], password)
@@ -46,23 +47,23 @@ export async function asRoot(session: Session, terminal: Terminal): Promise<Remo
   }
   const direct = remoteOf(session, ways.direct, undefined)
   const own = await direct.run(['id', '-u'])
-  if (own.code === notFinished.lost) return failureOf(own)
+  if (own.code === notFinished.lost) throw new Failure(failureOf(own))
   if (own.code !== 0 || !/^\d+\n$/.test(own.stdout))
-    return `${user} can log in to ${node}, but cannot run commands there: ${failureOf(own)}\nName another user with --user.`
+    throw failure`${user} can log in to ${node}, but cannot run commands there: ${failureOf(own)}\nName another user with --user.`
   const free = own.stdout === '0\n' ? direct : await tryWay('sudo')
   if (free) return free
   // `sudo -v` asks for a password only of users whom sudoers lists. sudo-rs has other words, which depend on PAM.
   const { stderr } = await execute(session, 'env LC_ALL=C sudo -k -n -v', { timeoutMs: defaultTimeoutMs })
-  if (!/(password|authentication) is required|PAM error/.test(stderr))
-    return (
-      (await tryPasswords('su', `${user} cannot use sudo on ${node}. Password of root on ${node}`)) ??
-      `${user} cannot become root on ${node}; name another user with --user, or type there as root: ${toAllowSudo(user)}`
-    )
-  return (
+  if (!/(password|authentication) is required|PAM error/.test(stderr)) {
+    const bySu = await tryPasswords('su', `${user} cannot use sudo on ${node}. Password of root on ${node}`)
+    if (bySu) return bySu
+    throw failure`${user} cannot become root on ${node}; name another user with --user, or type there as root: ${toAllowSudo(user)}`
+  }
+  const bySudo =
     (session.password === undefined ? undefined : await tryWay('sudoWithPassword', session.password)) ??
-    (await tryPasswords('sudoWithPassword', `Password of ${user} for sudo on ${node}`)) ??
-    `sudo on ${node} needs the password of ${user}; type this command on a terminal, or name another user with --user`
-  )
+    (await tryPasswords('sudoWithPassword', `Password of ${user} for sudo on ${node}`))
+  if (bySudo) return bySudo
+  throw failure`sudo on ${node} needs the password of ${user}; type this command on a terminal, or name another user with --user`
 }
 
 /**

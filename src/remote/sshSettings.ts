@@ -1,6 +1,7 @@
 /** The ssh settings of the administrator for a node. OpenSSH itself reads them (`ssh -G`), with all `Match` and `Include`. */
 import { readFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
+import { Failure, failure } from '../common/failure.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { notInstalled } from '../system/installAdvice.ts'
 import { failureOf, runProgram } from './remote.ts'
@@ -73,16 +74,17 @@ function agentOfParents(pid: number): string | undefined {
   }
 }
 
-/** Returns the settings of `account` for `node`, or the problem. */
+/** Returns the settings of `account` for `node`. */
 export async function readSshSettings(
   node: string,
   account: Account,
   { user, sshConfig }: { readonly user?: string | undefined; readonly sshConfig?: string | undefined },
-): Promise<SshSettings | string> {
+): Promise<SshSettings> {
   const ssh = ['ssh', ...(sshConfig === undefined ? [] : ['-F', sshConfig])]
   const result = await runProgram([...ssh, '-G', ...(user === undefined ? [] : ['-l', user]), '--', node], '', account)
-  if (result.code === 127) return notInstalled('ssh')
-  if (result.code !== 0) return `ssh cannot read the settings of ${account.name} for ${node}: ${failureOf(result)}`
+  if (result.code === 127) throw new Failure(notInstalled('ssh'))
+  if (result.code !== 0)
+    throw failure`ssh cannot read the settings of ${account.name} for ${node}: ${failureOf(result)}`
   return parseSshSettings(result.stdout, { node, account, ssh })
 }
 

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { onFailure } from '../../src/common/failure.ts'
 import { type ConnectOptions, connect } from '../../src/remote/connect.ts'
 import { notFinished, type Remote } from '../../src/remote/remote.ts'
 import type { Terminal } from '../../src/system/terminal.ts'
@@ -124,7 +125,9 @@ describe.each(['this host', 'Debian 13'])('%s', needs('root', 'openssh-server', 
       return `${how.answers?.shift() ?? ''}\n`
     }
     const terminal = { env, err: () => {}, question: how.answers && question } as unknown as Terminal
-    const remote = await connect(node, { terminal, sshConfig, silenceMs: 30_000, ...how })
+    const remote = await connect(node, { terminal, sshConfig, silenceMs: 30_000, ...how }).catch(
+      onFailure(({ message }) => message),
+    )
     if (typeof remote !== 'string') onTestFinished(remote.close)
     expect(readFileSync(knownHosts, 'utf8')).toBe(lines)
     return { remote, asked, temporary: env.TMPDIR }

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { onFailure } from '../../src/common/failure.ts'
 import { type ConnectOptions, connect } from '../../src/remote/connect.ts'
 import { notFinished, type Remote } from '../../src/remote/remote.ts'
 import type { Terminal } from '../../src/system/terminal.ts'
@@ -57,7 +58,7 @@ describe('a login over ssh', needs('root', 'openssh-server', 'sudo'), () => {
       return `${how.answers?.shift() ?? ''}\n`
     }
     const terminal = { env: {}, err: () => {}, question: how.answers && question } as unknown as Terminal
-    const remote = await connect(node, { terminal, sshConfig, ...how })
+    const remote = await connect(node, { terminal, sshConfig, ...how }).catch(onFailure(({ message }) => message))
     expect(readFileSync(knownHosts, 'utf8')).toBe(known)
     return { remote, asked }
   }

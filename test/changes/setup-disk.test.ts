@@ -3,6 +3,7 @@
  * has the real DRBD and systemd.
  */
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { Failure } from '../../src/common/failure.ts'
 import type { Remote, Result } from '../../src/remote/remote.ts'
 import { setup } from '../../src/tools/setup/setup.ts'
 import { newTerminal } from '../cli/fake.ts'
@@ -10,13 +11,19 @@ import { needs } from '../needs.ts'
 import { isLong } from '../size.ts'
 import { forStandIns, openStandIn, type StandIn } from './setup/standIns.ts'
 
-const world = vi.hoisted(() => ({ remotes: {} as Record<string, Remote | string>, ctrlC: () => {} }))
+const world = vi.hoisted(() => ({ remotes: {} as Record<string, Remote | Failure>, ctrlC: () => {} }))
 
 vi.mock('../../src/remote/remote.ts', async original => ({
   ...(await original<object>()),
   thisHost: () => world.remotes['alpha'],
 }))
-vi.mock('../../src/remote/connect.ts', () => ({ connect: async (name: string) => world.remotes[name] }))
+vi.mock('../../src/remote/connect.ts', () => ({
+  async connect(name: string) {
+    const remote = world.remotes[name]
+    if (remote instanceof Failure) throw remote
+    return remote
+  },
+}))
 vi.mock('../../src/tools/setup/probes.ts', () =>
   Object.fromEntries(
     ['whyNotUnused', 'whyNoHeartbeats', 'whyNoPing', 'whyPortIsClosed'].map(name => [name, async () => undefined]),
@@ -87,7 +94,7 @@ async function type(flags: object = {}, at?: Break, meanwhile?: string) {
       const result = await ran
       if (way === 'a lost connection') {
         isLost = true
-        world.remotes['beta'] = 'beta does not answer'
+        world.remotes['beta'] = new Failure('beta does not answer')
       }
       if (way === 'a power cut') {
         isOff = true

@@ -54,8 +54,8 @@ describe('the stop of the service', needs('root', 'systemd-container', 'postgres
   }
 
   async function handOver(): Promise<Step> {
-    const step = (await handOverStep({ remote, name: 'alpha' } as Machine, ['postgresql'], mount)) as Step
-    expect(await step.run()).toBeUndefined()
+    const step = await handOverStep({ remote, name: 'alpha' } as Machine, ['postgresql'], mount)
+    await step.run()
     return step
   }
 
@@ -99,7 +99,7 @@ describe('the stop of the service', needs('root', 'systemd-container', 'postgres
     const step = await handOver()
     await remote.run(['sh', '-c', start!])
     expect(await runs()).toBe(false)
-    for (const _ of ['first', 'repeated']) expect(await step.undo!()).toBeUndefined()
+    for (const _ of ['first', 'repeated']) await step.undo!()
     expect([await runs(), await traces()]).toEqual([true, before])
   })
 
@@ -109,7 +109,7 @@ describe('the stop of the service', needs('root', 'systemd-container', 'postgres
     await container.end()
     await boot('test.target')
     expect([await sh(`${settle}; systemctl is-active wants`), await runs()]).toEqual(['active', false])
-    expect(await step.undo!()).toBeUndefined()
+    await step.undo!()
     expect([await runs(), await traces()]).toEqual([true, before])
   })
 

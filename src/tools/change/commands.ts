@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { exit } from '../../common/exitCodes.ts'
+import { Failure } from '../../common/failure.ts'
 import { type Folders, usualFolders } from '../../common/folders.ts'
 import { addRemoteOptions } from '../../remote/options.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
@@ -68,7 +69,7 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
   const folders = (): Folders => ({ ...usualFolders, runDir: program.opts<{ runDir: string }>().runDir })
 
   async function run(files: readonly string[], flags: ChangeFlags, work: Work): Promise<void> {
-    const [{ openSession }, { Failure }] = await Promise.all([import('./session.ts'), import('./member.ts')])
+    const { openSession } = await import('./session.ts')
     try {
       const session = await openSession(folders(), files, flags, terminal)
       await work(session).finally(session.close)

@@ -5,6 +5,7 @@
  * of one would leave the other without a quorum.
  */
 import { exit } from '../../common/exitCodes.ts'
+import { Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -13,7 +14,7 @@ import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFil
 import { unitOf } from '../setup/witnessHost.ts'
 import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
-import { Failure, inSafeOrder, type Member } from './member.ts'
+import { inSafeOrder, type Member } from './member.ts'
 import { type MachineFlags, meetNewMachine, type NewMachine } from './newMachine.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { passwordFiles, type Session } from './session.ts'

@@ -1,6 +1,7 @@
 /** A node that takes part in a change: this host, or another node over ssh. */
 
-import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { exit } from '../../common/exitCodes.ts'
+import { Failure } from '../../common/failure.ts'
 import type { Folders } from '../../common/folders.ts'
 import { reloadLimitMs } from '../../protocol/requests.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
@@ -14,15 +15,6 @@ import {
   type Snapshot,
   type Verb,
 } from './nodeSide.ts'
-
-/** Ends a command. Its message is for the administrator, and can have several lines. */
-export class Failure extends Error {
-  readonly code: ExitCode
-  constructor(message: string, code: ExitCode = exit.refused) {
-    super(message)
-    this.code = code
-  }
-}
 
 /** A node has not answered, so it may or may not have done the step. */
 export class Lost extends Failure {}

@@ -1,5 +1,6 @@
 /** Logs in to a machine that is to become a node, checks that it fits, and installs Tandem there if it is missing. */
 import { exit } from '../../common/exitCodes.ts'
+import { allInOrder, Failure, failIf, reworded } from '../../common/failure.ts'
 import type { NodeId } from '../../common/types.ts'
 import { findNode } from '../../config/nodes.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -9,7 +10,7 @@ import { type PrepareFlags, planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
 import { carryOut, renderSteps } from '../setup/steps.ts'
 import { asWitness, withoutEscapes } from '../setup/witnessHost.ts'
-import { Failure, type Member, notConfirmed, wrongHost } from './member.ts'
+import { type Member, notConfirmed, wrongHost } from './member.ts'
 import type { Session } from './session.ts'
 
 export interface MachineFlags extends PrepareFlags {
@@ -21,9 +22,12 @@ export interface NewMachine extends Member {
   readonly remote: Remote
 }
 
-function unlessProblem<T>(result: T | string): T {
-  if (typeof result === 'string') throw new Failure(result, exit.failed)
-  return result
+/** For `catch`: what `tandem setup` refuses counts as a failure here. */
+const asFailed = reworded(why => why, exit.failed)
+
+async function inspectBoth(remote: Remote, isWitness: boolean): Promise<readonly [Machine, Machine]> {
+  const [here, there] = await allInOrder([inspect(thisHost()), inspect(remote)])
+  return [here, isWitness ? asWitness(there) : there]
 }
 
 /** Undefined after a dry run that cannot go on, because Tandem is not installed there. */
@@ -33,19 +37,14 @@ export async function meetNewMachine(
   joinsAs: 'node' | 'witness',
   session: Session,
 ): Promise<NewMachine | undefined> {
-  const login = unlessProblem(await session.logIn(name, flags.host))
+  const login = await session.logIn(name, flags.host).catch(asFailed)
   const remote = joinsAs === 'witness' ? withoutEscapes(login) : login
-  const [here, met] = (await Promise.all([inspect(thisHost()), inspect(remote)])).map(unlessProblem) as [
-    Machine,
-    Machine,
-  ]
-  const there = joinsAs === 'witness' ? unlessProblem(asWitness(met)) : met
+  const [here, there] = await inspectBoth(remote, joinsAs === 'witness').catch(asFailed)
   const isInstalled = await hasTandem(remote)
   // Files and a tandemd may be from an interrupted run of this command. The caller judges them.
   const managers = there.managers.filter(unit => unit !== 'tandemd')
   const bare = isInstalled ? { ...there, isSupported: true, managers, nodes: undefined } : there
-  const why = whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(bare)
-  if (why !== undefined) throw new Failure(why)
+  failIf(whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(bare))
   if (!isInstalled && findNode(there.name, [name as NodeId]) === undefined) throw wrongHost(name, there.name)
   if ((!isInstalled || flags.package !== undefined) && !(await install(here, there, flags, session))) return undefined
 
@@ -62,7 +61,7 @@ const hasTandem = async (remote: Remote): Promise<boolean> =>
 /** False after a dry run. The package stays installed if the change fails later: without files it starts nothing. */
 async function install(here: Machine, there: Machine, flags: PrepareFlags, session: Session): Promise<boolean> {
   const { terminal } = session
-  const steps = unlessProblem(await planInstall(here, there, flags, await programsOn(here)))
+  const steps = await planInstall(here, there, flags, await programsOn(here)).catch(asFailed)
   if (steps.length === 0) return true
   terminal.out(renderSteps(steps))
   if (session.flags.dryRun) {
@@ -72,6 +71,6 @@ async function install(here: Machine, there: Machine, flags: PrepareFlags, sessi
     return false
   }
   if (!(await confirm(terminal, 'Install?', session.flags.yes))) throw notConfirmed(terminal)
-  unlessProblem(await carryOut(steps, terminal))
+  await carryOut(steps, terminal).catch(asFailed)
   return true
 }

@@ -1,11 +1,12 @@
 /** Shows the steps of a change, and carries them out: all of them, or none. */
 import { randomUUID } from 'node:crypto'
 import { exit } from '../../common/exitCodes.ts'
+import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { FileChange } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
 import { isDown, isServing } from '../../views/verdicts.ts'
-import { Failure, Lost, type Member, notConfirmed } from './member.ts'
+import { Lost, type Member, notConfirmed } from './member.ts'
 import type { Session } from './session.ts'
 
 export interface Step {

@@ -4,9 +4,10 @@
  */
 import { builtin } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'
+import { Failure } from '../../common/failure.ts'
 import { type FileSet, textOf } from '../../files/sharedFiles.ts'
 import { unitOf } from '../setup/witnessHost.ts'
-import { Failure, type Member } from './member.ts'
+import type { Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
 import type { Session } from './session.ts'
 

@@ -3,6 +3,7 @@
  * be two of three nodes for a while, and the death of one would leave the other without a quorum.
  */
 import { exit } from '../../common/exitCodes.ts'
+import { attempt, Failure } from '../../common/failure.ts'
 import type { NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
@@ -10,7 +11,7 @@ import { type FileSet, textOf, withText } from '../../files/sharedFiles.ts'
 import { unitOf } from '../setup/witnessHost.ts'
 import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withoutAddresses, withoutHome, withoutNode } from './editNodes.ts'
-import { Failure, groupsOn, inSafeOrder, type Member, NoFiles } from './member.ts'
+import { groupsOn, inSafeOrder, type Member, NoFiles } from './member.ts'
 import { carryOut, type Phase, type Plan } from './plan.ts'
 import type { Session } from './session.ts'
 
@@ -70,24 +71,24 @@ export async function removeNode(typed: string, session: Session): Promise<void>
 
 /** Undefined if the node is dead. A node that cannot be reached must not run groups that the others then forget. */
 async function reach(name: string, members: readonly Member[], session: Session): Promise<Member | undefined> {
-  const remote = await session.logIn(name)
-  const met = typeof remote === 'string' ? remote : await session.meet(remote).catch(whyWithoutFiles)
-  if (typeof met !== 'string') return met
+  const remote = await attempt(session.logIn(name))
+  const met = remote instanceof Failure ? remote : await session.meet(remote).catch(withoutFiles)
+  if (!(met instanceof Failure)) return met
   const views = members.flatMap(({ status }) => status?.nodes.filter(node => node.name === name) ?? [])
   if (views.some(({ state }) => state !== 'dead'))
-    throw new Failure(`${met}\nNothing was changed, because ${name} may still run.`, exit.failed)
+    throw new Failure(`${met.message}\nNothing was changed, because ${name} may still run.`, exit.failed)
   const group = members.flatMap(({ status }) => status?.groups ?? []).find(({ on }) => on.includes(name))
   if (group !== undefined)
     throw new Failure(
       `${name} cannot be reached, and ${group.name} may still run there; for the remedy, type: tandem status`,
     )
-  const lack = typeof remote === 'string' ? 'cannot be reached' : 'has no files of this cluster'
+  const lack = remote instanceof Failure ? 'cannot be reached' : 'has no files of this cluster'
   session.terminal.out(`${name} ${lack} and is not heard, so it is removed from the other nodes only.\n`)
   return undefined
 }
 
-function whyWithoutFiles(error: unknown): string {
-  if (error instanceof NoFiles) return error.message
+function withoutFiles(error: unknown): NoFiles {
+  if (error instanceof NoFiles) return error
   throw error
 }
 

@@ -3,11 +3,12 @@
  * each other at any time, also if one of them dies and starts again with the file on its disk.
  */
 import { randomBytes } from 'node:crypto'
+import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import { type SharedFile, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
 import { witnessKeyLine } from '../../files/witnessKeys.ts'
 import { installStep } from './deliveries.ts'
-import { Failure, inSafeOrder, type Member } from './member.ts'
+import { inSafeOrder, type Member } from './member.ts'
 import { carryOut, refuseIfBusy, type Step } from './plan.ts'
 import { refuseOldDaemons } from './releases.ts'
 import type { Session } from './session.ts'

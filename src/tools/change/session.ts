@@ -2,6 +2,7 @@
 
 import { isAbsolute, normalize, relative } from 'node:path'
 import { exit } from '../../common/exitCodes.ts'
+import { Failure, reworded } from '../../common/failure.ts'
 import type { Folders } from '../../common/folders.ts'
 import type { NodeId } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
@@ -15,7 +16,7 @@ import type { RemoteFlags } from '../../remote/options.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { instanceFolders, instancesFolder, listInstances, newInstance, withoutEscapes } from '../setup/witnessHost.ts'
-import { askHere, askThere, Failure, type Member, NoFiles, wrongHost } from './member.ts'
+import { askHere, askThere, type Member, NoFiles, wrongHost } from './member.ts'
 import { isOfCluster, keyHash, keyTexts } from './nodeSide.ts'
 import { alertFiles, askWitness } from './witnessAnswers.ts'
 
@@ -33,8 +34,8 @@ export interface Session {
   readonly here: Member
   /** Files of the configuration folder that the administrator has named. */
   readonly named: readonly string[]
-  /** Logs in to a node. Returns the reason if that fails. `host`: where ssh connects to, if not to the name of the node. */
-  logIn(name: string, host?: string): Promise<Remote | string>
+  /** Logs in to a node. `host`: where ssh connects to, if not to the name of the node. */
+  logIn(name: string, host?: string): Promise<Remote>
   /** Reads the state of a node. `joinsAs`: the role of a machine that may have no files of this cluster yet. */
   meet(remote: Remote, joinsAs?: 'node' | 'witness'): Promise<Member>
   /** All nodes in ha.cf, apart from `except`. Rejects if one cannot be reached. */
@@ -72,17 +73,16 @@ export async function openSession(
     for (const text of unread) terminal.err(`warning: on ${name}, ${text}\n`)
   }
 
-  async function logIn(name: string, host?: string): Promise<Remote | string> {
+  async function logIn(name: string, host?: string): Promise<Remote> {
     const remote = await connect(name, { ...flags, host, terminal })
-    if (typeof remote !== 'string') remotes.push(remote)
+    remotes.push(remote)
     return remote
   }
 
   /** Clusters may have nodes of the same names, so the key tells which instance is ours. */
   async function instanceOn(remote: Remote, isNew: boolean): Promise<string | undefined> {
     const { name } = remote
-    const instances = await listInstances(remote)
-    if (typeof instances === 'string') throw new Failure(`${name}: ${instances}`, exit.failed)
+    const instances = await listInstances(remote).catch(reworded(why => `${name}: ${why}`, exit.failed))
     if (instances.length === 0) return undefined
     const self = settings!.self
     const ownKeys = withText(here.files['authkeys']!, witnessAuthKeys(settings!.keys, name))
@@ -125,9 +125,8 @@ export async function openSession(
   async function members(...except: readonly string[]): Promise<readonly Member[]> {
     const found: Member[] = []
     for (const name of settings!.nodes.filter(node => !except.includes(node))) {
-      const remote = name === here.name ? undefined : await logIn(name)
-      if (typeof remote === 'string') throw new Failure(`${remote}\n${adviceWithout(name, here)}`, exit.failed)
-      found.push(remote === undefined ? here : await meet(remote))
+      const unreached = reworded(why => `${why}\n${adviceWithout(name, here)}`, exit.failed)
+      found.push(name === here.name ? here : await meet(await logIn(name).catch(unreached)))
     }
     return found
   }

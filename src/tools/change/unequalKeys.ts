@@ -1,10 +1,11 @@
 /** The way out if the nodes do not accept each other's keys. Neither `tandem push` nor `tandem key rotate` can mend that. */
 import { join } from 'node:path'
+import { Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import { textOf } from '../../files/sharedFiles.ts'
-import { Failure, type Member } from './member.ts'
+import type { Member } from './member.ts'
 import type { Session } from './session.ts'
 
 export const keysOf = ({ files }: Member): string => textOf(files['authkeys'])

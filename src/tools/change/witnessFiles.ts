@@ -1,6 +1,7 @@
 /** The files of a witness. They are made from those of the nodes: it has other interfaces, fewer networks, and no secrets. */
 import { isIP } from 'node:net'
 import { join } from 'node:path'
+import { Failure, orElse } from '../../common/failure.ts'
 import { isLinkLocal, subnetContains, unscoped } from '../../common/hostNetwork.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
@@ -13,7 +14,7 @@ import { type Remote, thisHost } from '../../remote/remote.ts'
 import { printedLines } from '../setup/steps.ts'
 import { instanceFolders, notForInstances, unitOf } from '../setup/witnessHost.ts'
 import { type Addresses, hasLinks, withLinksOf, withoutLines } from './editNodes.ts'
-import { Failure, type Member } from './member.ts'
+import type { Member } from './member.ts'
 import type { Session } from './session.ts'
 import { earlierHosts, type Occasion, whyOneKey } from './witnessKey.ts'
 
@@ -106,8 +107,8 @@ export function followsNodes(witness: Member, members: readonly Member[]): boole
 }
 
 async function routeTo(remote: Remote, address: string) {
-  const lines = await printedLines(remote, 'ip -o route get "$1"', [address])
-  const [, device, source] = (typeof lines !== 'string' && / dev (\S+).* src (\S+)/.exec(lines[0] ?? '')) || []
+  const [route = ''] = await printedLines(remote, 'ip -o route get "$1"', [address]).catch(orElse([]))
+  const [, device, source] = / dev (\S+).* src (\S+)/.exec(route) ?? []
   return { device, source: isIP(source ?? '') === 0 || source!.includes('%') ? undefined : source }
 }
 

@@ -1,8 +1,9 @@
 /** Whether the witness gets a key of its own, or that of the nodes. Its own word is never enough to get it the key of the nodes. */
+import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import { exampleKey, minKeyBytes } from '../../config/authKeys.ts'
 import type { Keys } from '../../config/settings.ts'
-import { Failure, type Member } from './member.ts'
+import type { Member } from './member.ts'
 import { isBefore } from './releases.ts'
 import { keysOf, linesOf } from './unequalKeys.ts'
 

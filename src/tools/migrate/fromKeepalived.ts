@@ -1,6 +1,7 @@
 /** `tandem migrate` for a keepalived pair, and `tandem migrate --back`: checks both nodes, shows the plan, and carries it out. */
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { attempt, caught, Failure, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { connect } from '../../remote/connect.ts'
@@ -72,8 +73,8 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
   const { width } = layoutOf(terminal, false)
   if (vrrpHere() === undefined && !hasRecord() && !existsSync(usualFile))
     return failOn(terminal)(exit.refused, `--back returns to keepalived, but this host has no ${usualFile}`)
-  const [here, report] = await Promise.all([inspect(thisHost()), askHere('report')])
-  if (typeof here === 'string') return refuse([here], terminal, width)
+  const [here, report] = await Promise.all([attempt(inspect(thisHost())), askHere('report')])
+  if (here instanceof Failure) return refuse([here.message], terminal, width)
   if (report.obstacles.length > 0)
     return refuse(
       report.obstacles.map(text => `${here.name}: ${text}`),
@@ -90,11 +91,11 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
       width,
     )
   const login = await logIn(logins, flags, terminal)
-  if (typeof login === 'string') return failOn(terminal)(exit.failed, login)
+  if (login instanceof Failure) return failOn(terminal)(exit.failed, login.message)
   const { remote, host } = login
   try {
-    const there = await inspect(remote)
-    if (typeof there === 'string') return refuse([there], terminal, width)
+    const there = await attempt(inspect(remote))
+    if (there instanceof Failure) return refuse([there.message], terminal, width)
     if (there.name === here.name)
       return refuse(
         [
@@ -146,14 +147,14 @@ async function logIn(
   hosts: readonly string[],
   flags: MigrateFlags,
   terminal: Terminal,
-): Promise<{ remote: Remote; host: string } | string> {
+): Promise<{ remote: Remote; host: string } | Failure> {
   const problems: string[] = []
   for (const host of terminal.question === undefined ? hosts : hosts.slice(0, 1)) {
-    const remote = await connect(host, { ...flags, terminal })
-    if (typeof remote !== 'string') return { remote, host }
-    problems.push(remote)
+    const remote = await attempt(connect(host, { ...flags, terminal }))
+    if (!(remote instanceof Failure)) return { remote, host }
+    problems.push(remote.message)
   }
-  return `${problems[0]}${flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''}`
+  return failure`${problems[0]}${flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''}`
 }
 
 /** Only Tandem can check the other node, so its package goes there before the plan. Returns an exit code if the command must end. */
@@ -172,12 +173,12 @@ async function installThere(
       terminal,
       width,
     )
-  const steps = await planInstall(here, there, {}, await programsOn(here))
-  if (typeof steps === 'string') return byHand()
+  const steps = await attempt(planInstall(here, there, {}, await programsOn(here)))
+  if (steps instanceof Failure) return byHand()
   terminal.out(`${missing}. The package starts nothing.\n${renderSteps(steps)}`)
   if (!(await confirm(terminal, 'Install it now?', flags.yes))) return byHand()
-  const problem = await carryOut(steps, { ...terminal, whenInterrupted: () => {} })
-  return problem === undefined ? undefined : failOn(terminal)(exit.failed, problem)
+  const failed = await caught(carryOut(steps, { ...terminal, whenInterrupted: () => {} }))
+  return failed && failOn(terminal)(exit.failed, failed.message)
 }
 
 async function checkAndChange(context: Context, confirmed?: string): Promise<ExitCode> {
@@ -284,7 +285,7 @@ async function proposeTandem(
   const writes: Step[] = []
   for (const [at, { machine }] of members.entries()) {
     const step = await filesStep(machine, () => files)
-    if (typeof step === 'string') return refuse([step], terminal, width)
+
     const other = links[0]?.[1 - at]
     writes.push(step, ...(other === undefined ? [] : hostsSteps(machine, members[1 - at]!.machine.name, other.address)))
   }
@@ -310,11 +311,11 @@ async function proposeTandem(
 async function change({ plan, writes }: Proposal, context: Context): Promise<ExitCode> {
   const { terminal, flags, width, machines } = context
   const isInterrupted = surviveTerminal(terminal)
-  const problem = await carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} })
-  if (problem !== undefined)
+  const failed = await caught(carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} }))
+  if (failed)
     return failOn(terminal)(
       exit.failed,
-      `${problem}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
+      `${failed.message}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
     )
   const [first, second] = plan.order
   const roles = [
@@ -334,7 +335,7 @@ async function change({ plan, writes }: Proposal, context: Context): Promise<Exi
   }
   // If this fails, the files do no harm: tandemd does not start at boot.
   if (plan.order.every(({ name }) => outcome.managers.get(name) === 'keepalived'))
-    for (const { undo } of writes.toReversed()) await undo?.()
+    for (const { undo } of writes.toReversed()) if (undo) await caught(undo())
   terminal.err(givenUpText(outcome, plan, width))
   return exit.failed
 }

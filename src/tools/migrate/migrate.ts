@@ -1,6 +1,7 @@
 /** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. fromKeepalived.ts does that for keepalived. */
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { attempt, Failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { connect } from '../../remote/connect.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -35,8 +36,8 @@ export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<
       width,
     )
   const peer = nodes.find(node => node !== self)!
-  const remote = await connect(peer, { ...flags, terminal, host: flags.peer })
-  if (typeof remote === 'string') return fail(exit.failed, remote)
+  const remote = await attempt(connect(peer, { ...flags, terminal, host: flags.peer }))
+  if (remote instanceof Failure) return fail(exit.failed, remote.message)
   try {
     return await checkAndChange(here, remote, { terminal, flags, width, peer, host: flags.peer })
   } finally {

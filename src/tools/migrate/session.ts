@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { orElse } from '../../common/failure.ts'
 import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -49,10 +50,7 @@ export async function withHelpers(
   order: (first: Helper, second: Helper, options: Options) => Promise<Outcome>,
 ): Promise<Outcome> {
   const run = randomUUID()
-  async function reconnect(): Promise<Remote | undefined> {
-    const again = await connect(peer, { ...flags, terminal, host })
-    return typeof again === 'string' ? undefined : again
-  }
+  const reconnect = () => connect(peer, { ...flags, terminal, host }).catch(orElse(undefined))
   const helperOn = ([name, role]: NodeRole): Promise<Helper> => {
     const local = thisHost(name)
     return name === peer ? startHelper(remote, role, run, reconnect) : startHelper(local, role, run, async () => local)

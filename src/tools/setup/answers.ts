@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tenths } from '../../common/duration.ts'
+import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { isMine } from '../../common/hostNetwork.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { readCheck } from '../../config/check.ts'
@@ -12,7 +13,7 @@ import { askForData, type DataAnswers, type DataFlags, wantsData, wantsDisk, why
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
-import { type Ask, asker } from './questions.ts'
+import { type Ask, asker, matching } from './questions.ts'
 import { wordsOnDisk } from './recipes.ts'
 import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
 import type { Wishes } from './texts.ts'
@@ -52,20 +53,11 @@ export interface SetupAnswers {
   readonly data?: DataAnswers | undefined
 }
 
-/** Returns the answers, or the problem. */
-export async function collectAnswers(
-  pair: Pair,
-  flags: AnswerFlags,
-  terminal: Terminal,
-): Promise<SetupAnswers | string> {
-  const misplaced = whyNotForData(flags)
-  if (misplaced !== undefined) return misplaced
+export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: Terminal): Promise<SetupAnswers> {
+  failIf(whyNotForData(flags))
   const ask = asker(terminal, flags.yes === true)
   const hasDisk = wantsDisk(flags)
-  const lists = await Promise.all(pair.map(findInstalled))
-  const unlisted = lists.find(one => typeof one === 'string')
-  if (unlisted !== undefined) return unlisted
-  const installed = lists.filter(one => typeof one !== 'string')
+  const installed = await allInOrder(pair.map(findInstalled))
   const address = await ask<ServiceAddress>({
     about: `Clients use an extra address, which moves with the services. Choose an unused one in\n${sharedNetworks(pair).map(sayNetwork).join(', or in ')}.`,
     text: 'Service address',
@@ -73,10 +65,10 @@ export async function collectAnswers(
     given: flags.address,
     async read(text) {
       const found = readServiceAddress(text, pair)
-      return typeof found === 'string' ? found : ((await whyNotUnused(pair, found)) ?? found)
+      failIf(await whyNotUnused(pair, found))
+      return found
     },
   })
-  if (typeof address === 'string') return address
   const services = await ask<Services>({
     about:
       'Name the systemd services that move with the address, in the order of their start.\nIf the service is to run on both machines all the time, as a proxy can, write none.',
@@ -90,13 +82,10 @@ export async function collectAnswers(
     }),
     read: text => readServices(hasDisk ? wordsOnDisk(text, pair[0].installer) : text, pair, installed),
   })
-  if (typeof services === 'string') return services
   const isWeb = !wantsData(flags) && services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit))
   const group = flags.name ?? (isWeb ? 'web' : 'main')
-  const health = await askCheck(services.words, group, flags.check ?? (wantsData(flags) ? 'none' : undefined), ask)
-  if (typeof health === 'string') return health
-  const declared = wantsData(flags) ? {} : await askData(services.words, flags.data, ask)
-  if (typeof declared === 'string') return declared
+  const check = await askCheck(services.words, group, flags.check ?? (wantsData(flags) ? 'none' : undefined), ask)
+  const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
   const ping = await ask<PingNode>({
     about:
       'A node that reaches neither the other node nor the ping node is cut off, and stops its services.\nName a router that is always up, or none.',
@@ -106,12 +95,9 @@ export async function collectAnswers(
     usual: pair[0].gateways.find(one => !one.startsWith('fe80:') && pair[1].gateways.includes(one)) ?? 'none',
     read: text => readPing(text, pair, address),
   })
-  if (typeof ping === 'string') return ping
   const data = wantsData(flags) ? await askForData(pair, services, flags, ask) : undefined
-  if (typeof data === 'string') return data
   const fencing = data?.hasSwitches === false ? { devices: [] } : await askFencing(pair, flags, ask, terminal)
-  if (typeof fencing === 'string') return fencing
-  return { address, services, group, ...health, ...declared, ping: ping.address, pingGapMs: ping.gapMs, fencing, data }
+  return { address, services, group, check, hasNoData, ping: ping.address, pingGapMs: ping.gapMs, fencing, data }
 }
 
 const aboutCheck = `A health check keeps the address on a machine where the service works. Write tcp://127.0.0.1:80,
@@ -123,23 +109,25 @@ async function askCheck(
   group: string,
   given: string | undefined,
   ask: Ask,
-): Promise<Pick<SetupAnswers, 'check'> | string> {
+): Promise<Wishes['check']> {
   const [named, second] = words.filter(word => word.startsWith('healthy::'))
   if (second !== undefined)
-    return `this command writes one health check; leave out ${second}, and add it to haresources and agents.ini later`
+    throw failure`this command writes one health check; leave out ${second}, and add it to haresources and agents.ini later`
   const service = named === undefined ? words.findLast(isService) : undefined
   const resource = named ?? service ?? `healthy::${group}`
-  return ask<Pick<SetupAnswers, 'check'>>({
+  return ask({
     about: aboutCheck,
     text: 'Health check',
     option: '--check CHECK',
     given: given ?? (service && 'none'),
     ...(named === undefined && { usual: 'none' }),
     read(text) {
-      if (text === 'none') return named === undefined ? {} : `${named} needs a check`
+      if (text === 'none' && named !== undefined) throw failure`${named} needs a check`
+      if (text === 'none') return undefined
       const read = readCheck(text)
-      if ('bad' in read) return `${read.bad.text}: ${read.bad.why}; ${read.bad.fix.replaceAll('check = ', '')}`
-      return /[\r\n]/.test(text) ? 'a check is one line' : { check: { resource, text } }
+      if ('bad' in read) throw failure`${read.bad.text}: ${read.bad.why}; ${read.bad.fix.replaceAll('check = ', '')}`
+      if (/[\r\n]/.test(text)) throw failure`a check is one line`
+      return { resource, text }
     },
   })
 }
@@ -148,13 +136,13 @@ const aboutData = `Services without data, such as a proxy, can be taken over soo
 alone. Write none only if they write nothing that the other machine would miss; otherwise yes.`
 
 const askData = (words: readonly string[], given: string | undefined, ask: Ask) =>
-  ask<Pick<SetupAnswers, 'hasNoData'>>({
+  ask({
     about: aboutData,
     text: 'Data of the services',
     option: '--data none',
     given: given ?? (words.some(isService) ? undefined : 'yes'),
     usual: 'yes',
-    read: text => (/^(none|no|n|yes|y)$/i.test(text) ? { hasNoData: /^n/i.test(text) } : 'write none or yes'),
+    read: matching(/^(none|no|n|yes|y)$/i, 'write none or yes'),
   })
 
 interface PingNode {
@@ -162,28 +150,26 @@ interface PingNode {
   readonly gapMs?: number
 }
 
-async function readPing(text: string, pair: Pair, service: ServiceAddress): Promise<PingNode | string> {
+async function readPing(text: string, pair: Pair, service: ServiceAddress): Promise<PingNode> {
   if (text === 'none') return {}
-  if (isIP(text) === 0) return `"${text}" is not an IP address; write the address of a router, or none`
+  if (isIP(text) === 0) throw failure`"${text}" is not an IP address; write the address of a router, or none`
   const owner = pair.find(({ interfaces }) => isMine(text, interfaces))
-  if (owner) return `${text} is ${owner.name} itself; write a host outside the cluster, or none`
-  const problem = await whyNoPing(pair, text)
-  if (problem !== undefined) return problem
+  if (owner) throw failure`${text} is ${owner.name} itself; write a host outside the cluster, or none`
+  failIf(await whyNoPing(pair, text))
   const gapMs = await pingGapMs(pair, text, service.address)
-  return suitsPingGap(timingOf('usual'), gapMs)
-    ? { address: text, gapMs }
-    : `the answers of ${text} have gaps of ${tenths(gapMs / 1_000)}, too long for a ping node; write a host on the network of both machines, or none`
+  if (suitsPingGap(timingOf('usual'), gapMs)) return { address: text, gapMs }
+  throw failure`the answers of ${text} have gaps of ${tenths(gapMs / 1_000)}, too long for a ping node; write a host on the network of both machines, or none`
 }
 
 const aboutFencing = `Fencing protects data: a node switches the other one off before it takes over. Name the address of
 the management board (Redfish), or a fence program with its parameters (see man ha.cf), or none.`
 
-async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Terminal): Promise<Fencing | string> {
+async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Terminal): Promise<Fencing> {
   if (flags.fence.join() === 'none') return { devices: [] }
   const mayBeNone = !wantsData(flags)
   const optionOf = (node: string) => flags.fence.find(one => one.startsWith(`${node}=`))?.slice(node.length + 1)
   if (flags.fence.length > 0 && (flags.fence.length !== 2 || pair.some(({ name }) => optionOf(name) === undefined)))
-    return `--fence: each node needs a power switch; write ${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --fence none`
+    throw failure`--fence: each node needs a power switch; write ${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --fence none`
   const typed: string[] = []
   for (const { name } of pair) {
     const isFirst = typed.length === 0
@@ -192,31 +178,29 @@ async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Te
       text: `Power switch of ${name}`,
       option: `--fence ${name}=ADDRESS`,
       given: optionOf(name),
-      read: text =>
-        (text === 'none' ? isFirst && mayBeNone : isProgram(text) || /^[\w.:-]+$/.test(text))
-          ? { text }
-          : 'write an address, or a program with its parameters, as in: fence_ipmilan ip=10.1.0.11 lanplus=1 ...',
+      read(text) {
+        if (text === 'none' ? isFirst && mayBeNone : isProgram(text) || /^[\w.:-]+$/.test(text)) return text
+        throw failure`write an address, or a program with its parameters, as in: fence_ipmilan ip=10.1.0.11 lanplus=1 ...`
+      },
     })
-    if (typeof answer === 'string') return answer
-    if (answer.text === 'none') return { devices: [] }
-    typed.push(answer.text)
+    if (answer === 'none') return { devices: [] }
+    typed.push(answer)
   }
   const user = typed.every(isProgram)
-    ? { text: '' }
+    ? ''
     : await ask({
         text: 'User on the management boards',
         option: '--fence-user NAME',
         given: flags.fenceUser,
-        read: text => (/^[^\s#]+$/.test(text) ? { text } : 'write a name without blanks'),
+        read: matching(/^[^\s#]+$/, 'write a name without blanks'),
       })
-  if (typeof user === 'string') return user
   // A board usually has a certificate that it has signed itself.
-  const board = (ip: string) => `fence_redfish ip=${ip} username=${user.text} password=@${usualKeyFile} ssl_insecure=1`
+  const board = (ip: string) => `fence_redfish ip=${ip} username=${user} password=@${usualKeyFile} ssl_insecure=1`
   const devices = typed.map(text => (isProgram(text) ? text : board(text)))
   if (devices.every(device => !device.includes(`=@${usualKeyFile}`))) return { devices }
   const password = await findPassword(flags, terminal)
   if (password) return { devices, password }
-  return 'the power switches need a password; type it on a terminal, or name a file that has it: --fence-password-file FILE'
+  throw failure`the power switches need a password; type it on a terminal, or name a file that has it: --fence-password-file FILE`
 }
 
 const isProgram = (text: string): boolean => /^(fence_|\/)/.test(text)

@@ -3,12 +3,12 @@
  * has started on a pair with data, the original data are no longer the newest. Then the command can only go on.
  */
 import { span } from '../../common/duration.ts'
+import { attempt, caught, Failure, failIf, failure, onFailure, reworded } from '../../common/failure.ts'
 import { setupRecordPath } from '../../common/folders.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { whyUsedBelow } from './diskSteps.ts'
 import { firstSyncSteps, serveStep, serves } from './firstSync.ts'
 import { isWithin } from './folders.ts'
 import type { Pair } from './networks.ts'
@@ -16,38 +16,40 @@ import type { Plan } from './plan.ts'
 import { recipesOf, surveyServices } from './recipes.ts'
 import { hasData, type Outline, removeRecord, runRecorded, type SetupRecord, saveRecord, undoOn } from './record.ts'
 import { endGuard, guardFiles, startAgain } from './services.ts'
+import { shell } from './shell.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
-import { isTrue, type Problem, printedLines, runSteps, type Step, script } from './steps.ts'
+import { isTrue, patient, printedLines, runSteps, type Step, script } from './steps.ts'
 
 export interface Run {
   readonly terminal: Terminal
   readonly bar: ProgressBar
   /** Ctrl-C, or the loss of the terminal. */
   readonly interrupt: AbortSignal
-  /** Returns a login to one of the `hosts` of the record, or the problem. */
-  readonly reach: (name: string) => Promise<Remote | string>
+  /** Logs in to one of the `hosts` of the record. */
+  readonly reach: (name: string) => Promise<Remote>
 }
 
 const again = 'type the same command again'
 
-/** Returns what has gone wrong, where the service runs now, and what to type. */
-export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: Run): Promise<Problem> {
+/** A failure says what has gone wrong, where the service runs now, and what to type. */
+export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: Run): Promise<void> {
   const { terminal, interrupt } = run
   const here = pair[0].remote
-  let [record, why] = await runRecorded(here, first, plan.before, terminal, interrupt)
+  let [record, failed] = await runRecorded(here, first, plan.before, terminal, interrupt)
   const stoppedMs = performance.now()
-  if (why === undefined) [record, why] = await runRecorded(here, record, plan.stopped, terminal, interrupt)
-  if (why === undefined && !hasData(plan.outline)) return removeRecord(here)
+  if (!failed) [record, failed] = await runRecorded(here, record, plan.stopped, terminal, interrupt)
+  if (!failed && !hasData(plan.outline)) return removeRecord(here)
   // Without the other node, tandemd would not start the service. The undo does.
-  why ??= (await script(pair[1].remote, ':')) ?? (await saveRecord(here, { ...first, isHandedOver: true }))
-  if (why === undefined) return finish(pair, plan.outline, run, stoppedMs)
+  failed ??= await caught(script(pair[1].remote, ':').then(() => saveRecord(here, { ...first, isHandedOver: true })))
+  if (!failed) return finish(pair, plan.outline, run, stoppedMs)
+  const why = failed.message
   const hasErased = plan.before.some(
     step => step.erases && record.undo.some(({ node, says }) => node === step.node && says === step.says),
   )
-  const left = await undoAll(here, record, run)
-  if (left !== undefined || !hasData(plan.outline)) return `${why}\n${left ?? 'All changes were undone.'}`
+  await undoAll(here, record, run).catch(reworded(left => `${why}\n${left}`))
+  if (!hasData(plan.outline)) throw failure`${why}\nAll changes were undone.`
   const erased = hasErased ? ', and what was erased is gone' : ''
-  return `${why}\nAll changes were undone; only new packages, accounts, locales and empty folders stay${erased}. ${await sayUndone(here, plan.outline)}`
+  throw failure`${why}\nAll changes were undone; only new packages, accounts, locales and empty folders stay${erased}. ${await sayUndone(here, plan.outline)}`
 }
 
 /** Whether the service runs, after the steps of this host are undone. */
@@ -55,9 +57,11 @@ export async function sayUndone(here: Remote, outline: Outline): Promise<string>
   if (!hasData(outline)) return `${here.name} is as before.`
   const { units, database } = outline
   const all = [...units, ...(database?.unit === undefined ? [] : [database.unit])]
-  const stopped = await printedLines(here, 'for unit; do systemctl -q is-active "$unit" || echo "$unit"; done', all)
+  const stopped = await attempt(
+    printedLines(here, 'for unit; do systemctl -q is-active "$unit" || echo "$unit"; done', all),
+  )
   const inPlace = `The newest data are in their old place on ${here.name}`
-  if (typeof stopped === 'string' || all.length === 0) return `${inPlace}.`
+  if (stopped instanceof Failure || all.length === 0) return `${inPlace}.`
   return stopped.length === 0
     ? `The service runs on ${here.name} as before, on its newest data.`
     : `${inPlace}, but the service does not run; to start it, type "systemctl start ${stopped.join(' ')}".`
@@ -65,32 +69,36 @@ export async function sayUndone(here: Remote, outline: Outline): Promise<string>
 
 /**
  * The steps of this host need no other host, and bring its service back. So only the newer steps of the other node come before them.
- * Returns what is left, and what to type.
+ * A failure says what is left, and what to type.
  */
 export async function undoAll(
   here: Remote,
   record: SetupRecord,
   { terminal, reach }: Pick<Run, 'terminal' | 'reach'>,
-): Promise<Problem> {
+): Promise<void> {
   const isChangedHere = record.undo.some(({ node }) => node === here.name)
-  const harm = isChangedHere && record.mayUndo !== undefined ? await printedLines(here, record.mayUndo) : []
-  if (typeof harm === 'string')
-    return `Nothing was undone, because the check whether the new disk has been used has failed: ${harm}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}.`
+  const harm = isChangedHere && record.mayUndo !== undefined ? await attempt(printedLines(here, record.mayUndo)) : []
+  if (harm instanceof Failure)
+    throw failure`Nothing was undone, because the check whether the new disk has been used has failed: ${harm.message}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}.`
   if (harm.length > 0)
-    return `Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}, and on both nodes ${guardFiles}.`
+    throw failure`Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}, and on both nodes ${guardFiles}.`
   const newer = record.undo.findLastIndex(({ node }) => node === here.name) + 1
+  const undoThere = (name: string, rest: SetupRecord, from?: number) =>
+    reach(name).then(
+      remote => undoOn(remote, here, rest, terminal, from),
+      onFailure(failed => [rest, failed] as const),
+    )
   // Their failure shows again below. With data they are harmless, and the login may take long.
-  const other = !hasData(record.outline) && newer < record.undo.length ? await reach(record.undo[newer]!.node) : ''
-  const [rest] = typeof other === 'string' ? [record] : await undoOn(other, here, record, terminal, newer)
-  let [left, problem] = await undoOn(here, here, rest, terminal)
-  if (problem !== undefined && record.isOnTrial) return `${problem}\nCorrect that cause, then ${again}.`
-  if (problem !== undefined)
-    return `${problem}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
+  const isOtherNewer = !hasData(record.outline) && newer < record.undo.length
+  const [rest] = isOtherNewer ? await undoThere(record.undo[newer]!.node, record, newer) : [record]
+  let [left, failed] = await undoOn(here, here, rest, terminal)
+  if (failed && record.isOnTrial) throw failure`${failed.message}\nCorrect that cause, then ${again}.`
+  if (failed)
+    throw failure`${failed.message}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
   for (const { name } of record.hosts.filter(host => record.undo.some(({ node }) => node === host.name))) {
-    const remote = await reach(name)
-    ;[left, problem] = typeof remote === 'string' ? [left, remote] : await undoOn(remote, here, left, terminal)
-    if (problem !== undefined)
-      return `${problem}\n${record.isOnTrial ? '' : `${await sayUndone(here, record.outline)} `}Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
+    ;[left, failed] = await undoThere(name, left)
+    if (failed)
+      throw failure`${failed.message}\n${record.isOnTrial ? '' : `${await sayUndone(here, record.outline)} `}Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
   }
   return removeRecord(here)
 }
@@ -101,8 +109,11 @@ export const startSteps = (pair: Pair, outline: Outline): Step[] => [
     const start = startStep(remote)
     return {
       ...start,
-      run: async () =>
-        (await script(remote, 'systemctl -q unmask tandemd')) ?? (await start.run()) ?? script(remote, 'sync'),
+      async run() {
+        await script(remote, 'systemctl -q unmask tandemd')
+        await start.run()
+        await script(remote, 'sync')
+      },
     }
   }),
   serveStep(pair, outline),
@@ -111,7 +122,10 @@ export const startSteps = (pair: Pair, outline: Outline): Step[] => [
 const onDiskStep = ([here, there]: Pair, mount: string): Step => ({
   node: here.name,
   says: `see that all programs in ${mount} use the new disk`,
-  run: async () => (await whyUsedBelow(here.remote, mount)) ?? (await endGuard(here.remote)) ?? endGuard(there.remote),
+  async run() {
+    await script(here.remote, shell('no-users-below'), [mount], patient)
+    for (const { remote } of [here, there]) await endGuard(remote)
+  },
 })
 
 /** The files have said the same before the hand-over. But only the running service knows. */
@@ -120,17 +134,12 @@ const readBackStep = ([here]: Pair, { units, group }: Outline, mount: string): S
   says: 'ask the service where its data are, and whether it has its new settings',
   async run() {
     // After a crash during the setup, the other node may have the disk.
-    const isHere = await isTrue(here.remote, 'mountpoint -q "$1"', [mount])
-    if (typeof isHere === 'string') return isHere
-    if (!isHere) return undefined
+    if (!(await isTrue(here.remote, 'mountpoint -q "$1"', [mount]))) return
     const survey = await surveyServices(here, units, group)
-    if (typeof survey === 'string') return survey
     const real = await printedLines(here.remote, 'for path; do realpath -m -- "$path"; done', survey.data)
-    if (typeof real === 'string') return real
     const outside = real.find(path => !isWithin(path, mount))
-    return outside === undefined
-      ? survey.lacks[0]
-      : `the service keeps data in ${outside}, which is not on the replicated disk`
+    if (outside !== undefined) throw failure`the service keeps data in ${outside}, which is not on the replicated disk`
+    failIf(survey.lacks[0])
   },
 })
 
@@ -145,29 +154,29 @@ export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[
 ]
 
 /** Each of these steps may be repeated. @param stoppedMs when this command stopped the service. */
-export async function finish(pair: Pair, outline: Outline, run: Run, stoppedMs?: number): Promise<Problem> {
+export async function finish(pair: Pair, outline: Outline, run: Run, stoppedMs?: number): Promise<void> {
   const { terminal, interrupt, bar } = run
   const [here, there] = pair
-  let why = await runSteps(startSteps(pair, outline), terminal)
-  if (why === undefined) {
-    const pause = stoppedMs === undefined ? '' : `, after a pause of ${span((performance.now() - stoppedMs) / 1_000)}`
-    terminal.out(`The service runs under Tandem${pause}. Clients reach it at ${outline.address}.\n`)
-    if (outline.dependents) await startAgain(here.remote, outline.dependents)
-    why = interrupt.aborted ? 'interrupted' : await runSteps(lastSteps(pair, outline, bar), terminal, interrupt)
-  }
-  if (why !== undefined) return `${why}\n${await sayHandedOver(here.remote)}`
+  const tooLate = failHandedOver(here.remote)
+  await runSteps(startSteps(pair, outline), terminal).catch(tooLate)
+  const pause = stoppedMs === undefined ? '' : `, after a pause of ${span((performance.now() - stoppedMs) / 1_000)}`
+  terminal.out(`The service runs under Tandem${pause}. Clients reach it at ${outline.address}.\n`)
+  if (outline.dependents) await startAgain(here.remote, outline.dependents)
+  if (interrupt.aborted) return tooLate(failure`interrupted`)
+  await runSteps(lastSteps(pair, outline, bar), terminal, interrupt).catch(tooLate)
   terminal.out(`${there.name} has a full copy of the data.\n`)
   return removeRecord(here.remote)
 }
 
-/** Where the service is, after a failure that came too late for an undo. */
-export async function sayHandedOver(here: Remote): Promise<string> {
-  const status = await askStatus(here)
-  const where =
-    typeof status === 'string'
-      ? `No data are lost, but tandemd on ${here.name} has not said whether the service runs. Type "tandem status" to see that.`
-      : serves(status)
-        ? `The service runs on ${listed(status.groups[0]!.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
-        : 'The service does not run yet, but no data are lost. "tandem status" says what it waits for.'
-  return `${where}\nNothing is undone any more, because that could lose new data. To finish the pair, ${again}.`
-}
+/** For `catch`: adds where the service is, to a failure that came too late for an undo. */
+export const failHandedOver = (here: Remote) =>
+  onFailure(async ({ message }): Promise<never> => {
+    const status = await askStatus(here)
+    const where =
+      status === undefined
+        ? `No data are lost, but tandemd on ${here.name} has not said whether the service runs. Type "tandem status" to see that.`
+        : serves(status)
+          ? `The service runs on ${listed(status.groups[0]!.on)} under Tandem, on its newest data, but a take-over may not be possible yet.`
+          : 'The service does not run yet, but no data are lost. "tandem status" says what it waits for.'
+    throw failure`${message}\n${where}\nNothing is undone any more, because that could lose new data. To finish the pair, ${again}.`
+  })

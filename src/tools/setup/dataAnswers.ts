@@ -1,13 +1,14 @@
 /** The questions and options that only a pair with a disk or a database has: where the data are, and what protects them. */
 import { posix } from 'node:path'
+import { failIf, failure } from '../../common/failure.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
 import { listed } from '../../common/words.ts'
 import { ofSystem } from './folders.ts'
 import type { Pair } from './networks.ts'
-import type { Ask } from './questions.ts'
+import { type Ask, matching } from './questions.ts'
 import { recipesOf } from './recipes.ts'
 import type { Services } from './services.ts'
-import type { Problem } from './steps.ts'
+import type { Reason } from './steps.ts'
 
 export interface DataFlags {
   readonly disk?: readonly string[]
@@ -46,7 +47,7 @@ export const wantsDisk = ({ disk = [] }: DataFlags): boolean => disk.length > 0
 export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flags.database === true
 
 /** Refuses options that would have no effect, or that contradict each other. */
-export function whyNotForData(flags: DataFlags): Problem {
+export function whyNotForData(flags: DataFlags): Reason {
   if (flags.mount !== undefined && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
   if (flags.roundFloats && !flags.database) return '--round-floats needs the option --database'
   if (wantsData(flags))
@@ -59,30 +60,21 @@ export function whyNotForData(flags: DataFlags): Problem {
   return name && `--${name} needs the option --disk or --database`
 }
 
-/** Returns the answers, or the problem. */
-export async function askForData(
-  pair: Pair,
-  services: Services,
-  flags: DataFlags,
-  ask: Ask,
-): Promise<DataAnswers | string> {
+export async function askForData(pair: Pair, services: Services, flags: DataFlags, ask: Ask): Promise<DataAnswers> {
   const hasDatabase = flags.database === true
   const server = services.units.find(unit => unitsOf.mariadb.test(unit))
   if (hasDatabase && server !== undefined)
-    return `with --database, ${server} runs on both machines all the time; leave out --service ${server}`
+    throw failure`with --database, ${server} runs on both machines all the time; leave out --service ${server}`
   const disk = wantsDisk(flags) ? await askDisk(pair, services, flags, ask) : undefined
-  if (typeof disk === 'string') return disk
   const erasable = [
     ...(disk?.devices.map((device, at) => `${pair[at]!.name}=${device}`) ?? []),
     `${pair[1].name}=databases`,
   ]
   const { erase: erased = [] } = flags
   const stray = erased.find(word => !erasable.includes(word))
-  if (stray !== undefined) return `--erase ${stray}: this command can erase only ${listed(erasable)}`
+  if (stray !== undefined) throw failure`--erase ${stray}: this command can erase only ${listed(erasable)}`
   const protection = await askProtection(pair, flags, ask)
-  return typeof protection === 'string'
-    ? protection
-    : { disk, hasDatabase, roundFloats: flags.roundFloats === true, erased, ...protection }
+  return { disk, hasDatabase, roundFloats: flags.roundFloats === true, erased, ...protection }
 }
 
 async function askDisk(
@@ -90,12 +82,12 @@ async function askDisk(
   { units }: Services,
   flags: DataFlags,
   ask: Ask,
-): Promise<NonNullable<DataAnswers['disk']> | string> {
+): Promise<NonNullable<DataAnswers['disk']>> {
   const { disk: typed = [] } = flags
   const [forBoth] = typed.length === 1 ? typed : []
   const devices = pair.map(({ name }) => forBoth ?? typed.find(one => one.startsWith(`${name}=`))?.split('=')[1] ?? '')
   if (typed.length > 2 || devices.some(device => !/^\/dev\/[\w./:+@-]+$/.test(device)))
-    return `--disk: write one device for both machines, such as --disk /dev/vdb, or ${pair.map(({ name }) => `--disk ${name}=DEVICE`).join(' ')}`
+    throw failure`--disk: write one device for both machines, such as --disk /dev/vdb, or ${pair.map(({ name }) => `--disk ${name}=DEVICE`).join(' ')}`
   const [usual] = recipesOf(units).flatMap(({ mount }) => mount?.[pair[0].installer] ?? [])
   const mount = await ask({
     about: 'The replicated disk is mounted on a folder. What is in that folder now is copied to the disk.',
@@ -103,18 +95,21 @@ async function askDisk(
     option: '--mount FOLDER',
     given: flags.mount,
     ...(usual !== undefined && { usual }),
-    read: readMount,
+    read(text) {
+      failIf(whyNoMount(text))
+      return posix.resolve(text)
+    },
   })
-  return typeof mount === 'string' ? mount : { devices, mount: mount.path }
+  return { devices, mount }
 }
 
-export function readMount(text: string): { readonly path: string } | string {
+export function whyNoMount(text: string): Reason {
   // haresources separates words by blanks, and arguments by `::`.
   if (!/^\/[\w./+@-]*$/.test(text)) return 'write a full path of letters, digits and . _ + @ -, such as /srv/data'
   const path = posix.resolve(text)
   return ofSystem.test(path)
     ? `each machine needs its own ${path}; name the folder with the data of the service`
-    : { path }
+    : undefined
 }
 
 const aboutProtection = `If the machines cannot reach each other, both might write to the data. Choose what prevents that:
@@ -126,15 +121,15 @@ const protectionOptions = (pair: Pair): string =>
   `${pair.map(({ name }) => `--fence ${name}=ADDRESS`).join(' ')}, or --witness HOST, or --person-decides, to say what keeps two nodes from writing to the data`
 
 /** There is no default, also not with `--yes`. */
-async function askProtection(pair: Pair, flags: DataFlags, ask: Ask): Promise<Protection | string> {
+async function askProtection(pair: Pair, flags: DataFlags, ask: Ask): Promise<Protection> {
   const given = {
     hasSwitches: flags.fence.some(word => word !== 'none'),
     witness: flags.witness,
     personDecides: flags.personDecides,
   }
   if (given.personDecides && (given.hasSwitches || given.witness !== undefined))
-    return '--person-decides contradicts --fence and --witness; choose one of them'
-  const chosen: Protection | string = Object.values(given).some(Boolean)
+    throw failure`--person-decides contradicts --fence and --witness; choose one of them`
+  const chosen: Protection = Object.values(given).some(Boolean)
     ? given
     : await ask<Protection>({
         about: aboutProtection,
@@ -143,23 +138,23 @@ async function askProtection(pair: Pair, flags: DataFlags, ask: Ask): Promise<Pr
         given: undefined,
         read: async text => {
           if (text === 'person') return { hasSwitches: false, personDecides: true }
-          if (text === 'switches')
-            return flags.fence.length === 0 ? { hasSwitches: true } : 'that contradicts --fence none'
-          if (text !== 'witness') return 'write switches, witness or person'
-          return ask({
+          if (text === 'switches' && flags.fence.length > 0) throw failure`that contradicts --fence none`
+          if (text === 'switches') return { hasSwitches: true }
+          if (text !== 'witness') throw failure`write switches, witness or person`
+          const witness = await ask({
             text: 'Name or address of the witness',
             option: '--witness HOST',
             given: undefined,
-            read: witness => (witness === '' ? 'name the third host' : { hasSwitches: false, witness }),
+            read: matching(/./s, 'name the third host'),
           })
+          return { hasSwitches: false, witness }
         },
       })
-  if (typeof chosen === 'string') return chosen
   // A group has one record of who has the data. If that belongs to the disk, nothing stops a database that is cut off.
   const needsWatchdog =
     flags.database === true && wantsDisk(flags) && chosen.witness !== undefined && !chosen.hasSwitches
   const watchdog = flags.watchdog ?? (needsWatchdog ? '/dev/watchdog' : undefined)
   if (watchdog !== undefined && !/^\/dev\/[\w/]+$/.test(watchdog))
-    return '--watchdog: write a device, such as /dev/watchdog'
+    throw failure`--watchdog: write a device, such as /dev/watchdog`
   return { ...chosen, watchdog }
 }

@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { serviceOf } from '../../agents/resolve.ts'
 import { span } from '../../common/duration.ts'
+import { allInOrder, failIf, failure, reworded } from '../../common/failure.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
@@ -15,10 +16,11 @@ import { isReliable } from '../../config/watchdog.ts'
 import { watchdogFacts } from '../../files/watchdogFacts.ts'
 import { megabytes, type ProgressBar } from '../../system/progress.ts'
 import type { SetupAnswers } from './answers.ts'
-import { type DataAnswers, readMount } from './dataAnswers.ts'
+import { type DataAnswers, whyNoMount } from './dataAnswers.ts'
 import {
   accountsStep,
   awaitCopyStep,
+  checkServer,
   credentialsFile,
   databaseResource,
   databaseSection,
@@ -31,10 +33,9 @@ import {
   reachStep,
   restartStep,
   type Server,
-  serverUnits,
+  serverUnit,
   settingsFile,
   startServerStep,
-  whyServerIsUnfit,
 } from './database.ts'
 import {
   fileSystemStep,
@@ -60,10 +61,10 @@ import type { Program } from './programs.ts'
 import type { Ask } from './questions.ts'
 import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { copySettingsSteps, type Edit, editSteps, whyPipes } from './serviceSettings.ts'
+import { checkNoPipes, copySettingsSteps, type Edit, editSteps } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
-import { filesStep, isTrue, type NewFile, type Problem, printedLines, type Step, script, undoneBy } from './steps.ts'
+import { filesStep, isTrue, type NewFile, printedLines, type Step, script, undoneBy } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
@@ -128,58 +129,45 @@ interface Asked {
   readonly paths: Paths
 }
 
-async function askServices({ pair, answers, data }: Site): Promise<Asked | string> {
+async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const [here] = pair
   const { units } = answers.services
-  const installed = data.hasDatabase ? await serverUnits(here) : []
-  if (typeof installed === 'string') return installed
-  const unit = data.hasDatabase ? (installed[0] ?? 'mariadb') : undefined
+  const unit = data.hasDatabase ? ((await serverUnit(here)) ?? 'mariadb') : undefined
   const databases = [...units, unit ?? ''].filter(one => recipesOf([one]).some(({ ownData }) => ownData))
   const settings = settingsOf(databases)
-  const pipes = (await Promise.all(pair.map(machine => whyPipes(machine, settings)))).find(Boolean)
-  if (pipes !== undefined) return pipes
+  await allInOrder(pair.map(machine => checkNoPipes(machine, settings)))
   const moved = data.disk ? await surveyServices(here, units, answers.group) : await surveyUnits(here, units)
-  if (typeof moved === 'string') return moved
   const server = unit === undefined ? undefined : await lookAtServer(here, unit, data.roundFloats)
-  if (typeof server === 'string') return server
   const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}
-  if (typeof ofUnit === 'string') return ofUnit
   const all = joinSurveys([moved, server?.survey ?? {}, ofUnit])
-  if (all.obstacles[0] !== undefined) return all.obstacles[0]
+  failIf(all.obstacles[0])
   const usual = data.disk ? recipesOf(units).flatMap(({ mount }) => mount?.[here.installer] ?? []) : []
-  const paths = await lookAtPaths(here, all, usual)
-  return typeof paths === 'string' ? paths : { moved: joinSurveys([moved]), server, all, paths }
+  return { moved: joinSurveys([moved]), server, all, paths: await lookAtPaths(here, all, usual) }
 }
 
-/** Returns the plan, or the problem. It changes nothing. */
+/** Plans, and changes nothing. */
 export async function planData(
   pair: Pair,
   answers: SetupAnswers,
   data: DataAnswers,
   links: readonly Network[],
   tools: DataTools,
-): Promise<DataPlan | string> {
+): Promise<DataPlan> {
   const [here, there] = pair
   const { services, group, address } = answers
   const ending = `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
   // A cable between the machines is better than the network of the clients.
   const site = { pair, answers, data, network: links.at(-1)!, ending, tools }
   const asked = await askServices(site)
-  if (typeof asked === 'string') return asked
   const { server, paths } = asked
   const disk = data.disk && (await planDisk(site, data.disk, asked))
-  if (typeof disk === 'string') return disk
   const database = server && (await planDatabase(site, server, paths, disk?.moving ?? []))
-  if (typeof database === 'string') return database
   const moving = disk?.moving ?? []
   const needs = await findNeeds(pair, asked.all, paths, [...moving, ...(database?.folders ?? [])])
-  if (typeof needs === 'string') return needs
   const units = [...services.units, ...(server ? [server.unit] : [])]
   const versions = await compareVersions(pair, units, needs.packages)
-  if (typeof versions === 'string') return versions
   const recipes = [...(disk ? recipesOf(services.units) : []), ...(database ? [mariadb] : [])]
-  const ownData = await whyNotEmpty(site, recipes)
-  if (ownData !== undefined) return ownData
+  await checkEmpty(site, recipes)
   // Settings in the moving folders go to the disk, so they need no copy.
   const usual = settingsOf(units).filter(
     path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
@@ -192,9 +180,7 @@ export async function planData(
     accounts: accountsOf(asked.all),
     reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
   })
-  if (typeof copy === 'string') return copy
   const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
-  if (typeof changes === 'string') return changes
   const others = await sayOtherUsers(pair, {
     units,
     programs: recipes.flatMap(({ programs }) => programs ?? []),
@@ -202,9 +188,7 @@ export async function planData(
     address: address.address,
     letsRootWrite: server !== undefined && !server.variables.has('super_read_only'),
   })
-  if (typeof others === 'string') return others
   const dependents = await dependentsOf(here.remote, services.units)
-  if (typeof dependents === 'string') return dependents
   for (const warning of [...asked.all.warnings, ...needs.warnings]) tools.warn(warning)
   const parts: readonly Part[] = [disk, database].filter(part => part !== undefined)
   const all = <Key extends keyof Part>(key: Key) => parts.flatMap(part => part[key] as readonly Part[Key][number][])
@@ -214,25 +198,17 @@ export async function planData(
     node: there.name,
     says: `see that it has the versions of ${here.name}, and no data that would be lost`,
     async run() {
-      const now = await compareVersions(pair, units)
-      if (typeof now === 'string') return now
-      for (const warning of now.warnings) tools.warn(warning)
+      for (const warning of (await compareVersions(pair, units)).warnings) tools.warn(warning)
       // Secure Boot can refuse a module. That must be known before a disk is erased.
-      for (const { remote, name } of disk ? pair : []) {
-        const problem = await script(remote, 'modprobe drbd')
-        if (problem !== undefined) return `${name} cannot load the module drbd: ${problem}`
-      }
-      return whyNotEmpty(site, recipes)
+      for (const { remote, name } of disk ? pair : [])
+        await script(remote, 'modprobe drbd').catch(reworded(why => `${name} cannot load the module drbd: ${why}`))
+      await checkEmpty(site, recipes)
     },
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
   const sections = sectionsFor(site, asked.moved, further, database?.section)
   const hasLogins = recipes.includes(mariadb)
-  const ofDebian = hasLogins && (await hasDebianPassword(here))
-  if (typeof ofDebian === 'string') return ofDebian
-  const ofRoot = hasLogins && (await hasRootPassword(here))
-  if (typeof ofRoot === 'string') return ofRoot
   return {
     programs: all('programs'),
     shown: all('shown'),
@@ -249,7 +225,10 @@ export async function planData(
       units: [...services.units],
       hasSwitches: data.hasSwitches,
       ...(dependents.length > 0 && { dependents }),
-      ...(hasLogins && { hasDebianPassword: ofDebian, hasRootPassword: ofRoot }),
+      ...(hasLogins && {
+        hasDebianPassword: await hasDebianPassword(here),
+        hasRootPassword: await hasRootPassword(here),
+      }),
       ...(disk && { disk: disk.outline }),
       ...(server && { database: { port: server.port, unit: server.unit, roundFloats: data.roundFloats } }),
     },
@@ -324,34 +303,27 @@ const guardStep = ({ remote, name }: Machine): Step => ({
   ...undoneBy(remote, 'systemctl -q unmask tandemd'),
 })
 
-async function whyNotEmpty({ pair: [here, there], data }: Site, recipes: readonly Recipe[]): Promise<Problem> {
+async function checkEmpty({ pair: [here, there], data }: Site, recipes: readonly Recipe[]): Promise<void> {
   const word = `${there.name}=databases`
-  if (data.erased.includes(word)) return undefined
+  if (data.erased.includes(word)) return
   const found = await printedLines(
     there.remote,
     recipes.map(({ ownData }) => (ownData ? `(${shell(ownData)})` : ':')).join('\n'),
   )
-  if (typeof found === 'string') return found
-  if (found.length === 0) return undefined
-  return `${there.name} has databases of its own: ${listed(found.slice(0, 5))}\nThe data of ${here.name} would take their place. If the data to keep are on ${there.name}, type this command there. To give them up, add the option: --erase ${word}`
+  if (found.length > 0)
+    throw failure`${there.name} has databases of its own: ${listed(found.slice(0, 5))}\nThe data of ${here.name} would take their place. If the data to keep are on ${there.name}, type this command there. To give them up, add the option: --erase ${word}`
 }
 
 /** A file in the `moving` folders goes to the disk, so only this host has it. */
-async function planEdits(
-  { pair, ending }: Site,
-  edits: readonly Edit[],
-  moving: readonly string[],
-): Promise<Step[] | string> {
-  const planned = await Promise.all(
+async function planEdits({ pair, ending }: Site, edits: readonly Edit[], moving: readonly string[]): Promise<Step[]> {
+  const planned = await allInOrder(
     edits.map(async edit => {
-      const lines = await printedLines(pair[0].remote, 'realpath -m -- "$1"', edit.files.slice(0, 1))
-      if (typeof lines === 'string') return lines
-      const [real = ''] = lines
+      const [real = ''] = await printedLines(pair[0].remote, 'realpath -m -- "$1"', edit.files.slice(0, 1))
       const isMoving = moving.some(folder => isWithin(real, folder))
       return editSteps(isMoving ? [pair[0]] : pair.toReversed(), pair[0], edit, ending)
     }),
   )
-  return planned.find(one => typeof one === 'string') ?? (planned as Step[][]).flat()
+  return planned.flat()
 }
 
 /** The steps that change the settings of the services for the disk, and ask them whether their next start will follow. */
@@ -359,21 +331,19 @@ async function planChanges(
   site: Site,
   { edits, files, readBack }: Survey,
   { mount, linked }: { readonly mount: string; readonly linked: readonly string[] },
-): Promise<Step[] | string> {
+): Promise<Step[]> {
   const { pair } = site
   const filesNow = (): NewFile[] => files.map(file => file(mount, linked.map(nameOnDisk)))
-  const writes = await Promise.all(
+  const writes = await allInOrder(
     (files.length === 0 ? [] : pair.toReversed()).map(machine => filesStep(machine, filesNow)),
   )
   const edited = await planEdits(site, edits, [mount, ...linked])
-  const problem = [...writes, edited].find(one => typeof one === 'string')
-  if (problem !== undefined) return problem
   const ask: Step = {
     node: pair[0].name,
     says: 'ask the service whether its next start will have these settings',
-    run: async () => (await Promise.all(readBack.map(why => why()))).find(Boolean),
+    run: async () => void (await allInOrder(readBack.map(check => check()))),
   }
-  return [...(writes as Step[]), ...(edited as Step[]), ...(readBack.length > 0 ? [ask] : [])]
+  return [...writes, ...edited, ...(readBack.length > 0 ? [ask] : [])]
 }
 
 /** The usual speed of the last copy, in bytes a millisecond. */
@@ -396,7 +366,7 @@ function mountFor(
   const real = paths.real(typed)
   const chosen = recipe.folders === undefined && main !== undefined && !isWithin(main, real) ? main : real
   const isNamed = chosen === real || belongsTo(moved.users, chosen, paths)
-  return isNamed && typeof readMount(chosen) !== 'string' ? chosen : typed
+  return isNamed && whyNoMount(chosen) === undefined ? chosen : typed
 }
 
 async function planDisk(
@@ -408,9 +378,8 @@ async function planDisk(
   const { moved, paths } = asked
   const recipes = recipesOf(answers.services.units)
   if (here.architecture !== there.architecture && recipes.some(({ isBinary }) => isBinary))
-    return `${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
+    throw failure`${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose two machines of one kind.`
   const disks = await chooseDisks(pair, wanted.devices, data.erased)
-  if (typeof disks === 'string') return disks
   const mount = mountFor(wanted.mount, recipes, here.installer, asked)
   if (mount !== wanted.mount)
     tools.warn(`the data are in ${mount}, so the disk is mounted there, and not on ${wanted.mount}`)
@@ -428,7 +397,6 @@ async function planDisk(
     },
     tools.warn,
   )
-  if (typeof folders === 'string') return folders
   const moving = [folders.mount, ...folders.linked]
   const [confined] = moved.profiles
   const renamed = folders.linked.find(path => real.some(data => isWithin(data, path)))
@@ -437,24 +405,21 @@ async function planDisk(
     renamed !== undefined &&
     !recipes.some(recipe => recipe.mount?.[here.installer] === mount)
   )
-    return `AppArmor confines the service by the profile ${confined}, which goes by real paths, and ${renamed} would become a link into ${mount}\nLeave out --mount, or move ${renamed} below ${mount} and allow that in the profile.`
+    throw failure`AppArmor confines the service by the profile ${confined}, which goes by real paths, and ${renamed} would become a link into ${mount}\nLeave out --mount, or move ${renamed} below ${mount} and allow that in the profile.`
   if (here.release !== there.release && moved.locales.length > 0)
     tools.warn('two releases may sort texts differently, which spoils the indexes of a database at a move')
   if (!hasRoom(disks[0].bytes, folders))
-    return `${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
+    throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const first = await ownersSteps(pair, folders)
-  if (typeof first === 'string') return first
   const resource = await chooseResource(
     pair,
     network,
     disks.map(({ path }) => path),
   )
-  if (typeof resource === 'string') return resource
-  const closed = await whyPortIsClosed(pair, network, resource.port, 'DRBD')
-  if (closed !== undefined) return closed
+  failIf(await whyPortIsClosed(pair, network, resource.port, 'DRBD'))
   for (const port of tools.trial === 'none' ? [] : moved.ports) {
     const barred = await whyPortIsClosed(pair, answers.address.network, port, 'the client of the test move')
-    if (barred !== undefined && tools.trial === 'ordered') return barred
+    if (tools.trial === 'ordered') failIf(barred)
     if (barred !== undefined) tools.warn(barred.replace('\n', '. '))
   }
   const disk = { resource, folders, ending, uuid: randomUUID() }
@@ -506,27 +471,22 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
     data.witness !== undefined &&
     !isReliable(data.watchdog, { watchdog: watchdogFacts })
   )
-    return `beside a disk, a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
+    throw failure`beside a disk, a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
   const [datadir = '', ...others] = server.survey.data.map(paths.real)
   if (server.user !== 'root' && !belongsTo([server.user], datadir, paths))
-    return `the database server of ${here.name} names ${datadir} as its datadir, but that is not a folder of its own that belongs to ${server.user}\nGive that folder to ${server.user}, or move the data to one.`
+    throw failure`the database server of ${here.name} names ${datadir} as its datadir, but that is not a folder of its own that belongs to ${server.user}\nGive that folder to ${server.user}, or move the data to one.`
   const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
   const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
   if (folders.some(path => moving.some(folder => isWithin(path, folder))))
-    return `--mount ${moving[0]}: with --database, each node keeps its own copy of the databases; name another folder`
-  const theirUnits = await serverUnits(there)
-  if (typeof theirUnits === 'string') return theirUnits
-  const [theirUnit] = theirUnits
+    throw failure`--mount ${moving[0]}: with --database, each node keeps its own copy of the databases; name another folder`
+  const theirUnit = await serverUnit(there)
   if (theirUnit !== undefined && theirUnit !== server.unit)
-    return `${here.name} has the database server ${server.unit}, but ${there.name} has ${theirUnit}; install the same on both`
+    throw failure`${here.name} has the database server ${server.unit}, but ${there.name} has ${theirUnit}; install the same on both`
   const runsThere = await isTrue(there.remote, 'systemctl -q is-active "$1"', [server.unit])
-  if (typeof runsThere === 'string') return runsThere
   // The clients use this network too, so a cable that fails does not stop the replication.
   const { network } = answers.address
-  const problem =
-    (runsThere ? await whyServerIsUnfit(there) : undefined) ??
-    (await whyPortIsClosed(pair, network, server.port, 'the database'))
-  if (problem !== undefined) return problem
+  if (runsThere) await checkServer(there)
+  failIf(await whyPortIsClosed(pair, network, server.port, 'the database'))
   const passwords = newPasswords()
   const places = network.map(
     ({ address, family }, at) => `${pair[at]!.name}=${family === 6 ? `[${address}]` : address}`,
@@ -534,7 +494,6 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   const { deadtimeMs } = timesOf.usual // the longest one that setup writes
   const servesMs = data.hasSwitches ? servesUnheardMs(deadtimeMs) : deadtimeMs
   const includes = await planEdits(site, server.include, [])
-  if (typeof includes === 'string') return includes
   const first = (machine: Machine, at: number): Step[] => [
     ...firstSettingsSteps(machine, server, at),
     ...includes.filter(({ node }) => node === machine.name),

@@ -22,10 +22,10 @@ import {
   systemSchemas,
   unsupported,
 } from '../../agents/mysql/sql/statements.ts'
+import { failIf, failure, orElse, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
-import type { Remote } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Machine } from './machine.ts'
@@ -33,9 +33,9 @@ import {
   askServer,
   linesNotIn,
   neededLines,
+  noLogin,
   query,
   type RunningServer,
-  sayNoLogin,
   variablesOf,
   whyOverridden,
   whyReplica,
@@ -45,9 +45,9 @@ import { shell, withTrust } from './shell.ts'
 import {
   isTrue,
   type NewFile,
-  type Problem,
   patient,
   printedLines,
+  type Reason,
   restoreLine,
   type Step,
   script,
@@ -79,16 +79,11 @@ export interface Server extends RunningServer {
   readonly hasBinlog: boolean
 }
 
-const execute = async (remote: Remote, statements: string): Promise<Problem> => {
-  const rows = await query(remote, statements)
-  return typeof rows === 'string' ? rows : undefined
-}
-
-/** The unit of the installed server, if there is one; or the problem. */
-export async function serverUnits({ remote }: Machine): Promise<string[] | string> {
+/** The unit of the installed server; undefined if there is none. */
+export async function serverUnit({ remote }: Machine): Promise<string | undefined> {
   const find =
     'for unit in mariadb mysql mysqld; do if systemctl cat "$unit" >/dev/null 2>&1; then echo "$unit"; exit; fi; done'
-  return printedLines(remote, find)
+  return (await printedLines(remote, find))[0]
 }
 
 /** Each query prints a row only if the server cannot become a part of a new pair. */
@@ -97,43 +92,43 @@ const obstacles = `SELECT CONCAT('it has an account ', User, ' already; drop or 
 SELECT CONCAT('its account without a name hides the account of Tandem; type in its client: DROP USER ''''@''', Host, '''')
   FROM mysql.user WHERE User = '' AND Host = 'localhost';`
 
-/** Why the running server of a machine cannot be used. */
-export async function whyServerIsUnfit({ remote, name }: Machine): Promise<Problem> {
-  const rows = await query(
+/** Throws if the running server of a machine cannot be used. */
+export async function checkServer({ remote, name }: Machine): Promise<void> {
+  const [version = '', obstacle] = await query(
     remote,
     `SELECT @@version;\nSHOW VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON';\n${obstacles}`,
-  )
-  if (typeof rows === 'string') return sayNoLogin(name, rows)
-  const [version = '', obstacle] = rows
+  ).catch(noLogin(name))
   const why =
     unsupported(version) ??
     (obstacle?.startsWith('wsrep_on') ? 'it is a node of a Galera cluster' : obstacle) ??
     (await whyReplica(remote, version))
-  return why && `the database server of ${name} cannot be used: ${why}`
+  if (why) throw failure`the database server of ${name} cannot be used: ${why}`
 }
 
 /** The filters among the settings that lose rows. Most of them end only with a restart. */
 const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
 
 /** The agent finds these obstacles too, but only when no undo is possible any more. */
-async function whyNoCopy({ remote, name }: Machine): Promise<Problem> {
-  const options = await printedLines(remote, shell('mariadb-options'))
-  if (typeof options === 'string') return `cannot read the option files of the database server of ${name}: ${options}`
+async function checkDump({ remote, name }: Machine): Promise<void> {
+  const options = await printedLines(remote, shell('mariadb-options')).catch(
+    reworded(why => `cannot read the option files of the database server of ${name}: ${why}`),
+  )
   const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
   if (filter !== undefined)
-    return `the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
-  const failure = await script(remote, shell('mariadb-try-dump'), [...dumpAll, '--where=0'], patient)
-  return failure && `a dump of ${name} fails, so no copy is possible: ${failure}`
+    throw failure`the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
+  await script(remote, shell('mariadb-try-dump'), [...dumpAll, '--where=0'], patient).catch(
+    reworded(why => `a dump of ${name} fails, so no copy is possible: ${why}`),
+  )
 }
 
 const debianCnf = '/etc/mysql/debian.cnf'
 
 /** Whether the scripts of Debian log in to this server with a password, as on Ubuntu and on old installations. */
-export const hasDebianPassword = ({ remote }: Machine): Promise<boolean | string> =>
+export const hasDebianPassword = ({ remote }: Machine): Promise<boolean> =>
   isTrue(remote, withTrust(`read_file ${debianCnf} | grep -q '^ *password *= *[^ ]'`))
 
 /** Whether root logs in with a password from its own files. */
-export const hasRootPassword = ({ remote }: Machine): Promise<boolean | string> =>
+export const hasRootPassword = ({ remote }: Machine): Promise<boolean> =>
   isTrue(
     remote,
     `${shell('lib-mariadb')}\ncase $login in --no-defaults | *debian.cnf) exit 1 ;; esac; login=--no-defaults; ! sql -e 'DO 1'`,
@@ -154,12 +149,8 @@ export const loginFilesStep = ([here, there]: Pair, paths: readonly string[]): S
     )
     for (const path of paths) {
       const lines = await printedLines(here.remote, send, [path])
-      if (typeof lines === 'string') return lines
-      const problem =
-        lines.length === 0 ? undefined : await script(there.remote, receive, [path], { input: lines.join('\n') })
-      if (problem !== undefined) return problem
+      if (lines.length > 0) await script(there.remote, receive, [path], { input: lines.join('\n') })
     }
-    return undefined
   },
 })
 
@@ -171,59 +162,48 @@ const zoneOfEvents: Survey['alike'][number] = {
   isObstacle: true,
 }
 
-/** Names those whose writes a move can split, with the cure; nothing if there are none. Or the problem. */
+/** Names those whose writes a move can split, with the cure; undefined if there are none. */
 export async function sayWriters(
   { remote, name }: Machine,
   accepted: readonly string[] = [],
   own: string = accounts.own,
-): Promise<string[] | string> {
-  const version = await query(remote, 'SELECT @@version')
-  const words =
-    typeof version === 'string' ? version : flavourOf(version[0]!) === 'MySQL' ? [] : await query(remote, writersQuery)
-  if (typeof words === 'string') return `the privileges of the accounts on ${name} cannot be read: ${words}`
-  const writers = writersIn(words, own, accepted)
-  if (writers.length === 0) return []
-  const lines = [
+): Promise<Reason> {
+  const rowsOf = (text: string) =>
+    query(remote, text).catch(reworded(why => `the privileges of the accounts on ${name} cannot be read: ${why}`))
+  const [version] = await rowsOf('SELECT @@version')
+  const writers = writersIn(flavourOf(version!) === 'MySQL' ? [] : await rowsOf(writersQuery), own, accepted)
+  if (writers.length === 0) return undefined
+  return [
     writersText(writers),
     `To end that, type in the client of the database on ${name}:`,
     ...writers.slice(0, mostWriters).map(({ cure }) => `  ${cure};`),
     `Or, ${toAcceptWriters(writers, accepted)}`,
-  ]
-  return [lines.join('\n')]
+  ].join('\n')
 }
 
-/** Returns the server, or the problem. */
-export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server | string> {
-  const running = (await whyServerIsUnfit(here)) ?? (await askServer(here, unit))
-  if (typeof running === 'string') return running
+export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server> {
+  await checkServer(here)
+  const running = await askServer(here, unit)
   // MEMORY too: a replica that was restarted lacks those rows, and stops at the first change of one.
   const tables = await query(here.remote, tablesWithoutTransactions)
-  if (typeof tables === 'string') return tables
+  const cures = tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`)
   if (tables.length > 0)
-    return [
-      `${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:`,
-      ...tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`),
-    ].join('\n')
+    throw failure`${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:\n${cures.join('\n')}`
   const setting = (name: string): string => running.variables.get(name) ?? ''
   const version = setting('version')
   const select = (text: string) => query(here.remote, `${statementsFor(version).noTimeLimit};\n${text}`)
-  const noCopy =
-    (await whyNoCopy(here)) ??
-    (await whyHistoryIsLost(here.name, select)) ??
-    (roundFloats ? undefined : await whyFloatsAreRounded(here.name, select))
-  if (noCopy !== undefined) return noCopy
+  await checkDump(here)
+  failIf(await whyHistoryIsLost(here.name, select))
+  if (!roundFloats) failIf(await whyFloatsAreRounded(here.name, select))
   const replicas = await query(here.remote, flavourOf(version) === 'MariaDB' ? 'SHOW SLAVE HOSTS' : 'SHOW REPLICAS')
-  if (typeof replicas === 'string') return replicas
   if (replicas.length > 0 && setting('gtid_mode').startsWith('OFF'))
-    return `the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
+    throw failure`the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
   const events = await query(here.remote, "SELECT 1 FROM information_schema.EVENTS WHERE TIME_ZONE = 'SYSTEM' LIMIT 1")
-  if (typeof events === 'string') return events
   const serverId = Math.max(1, Number(setting('server_id')))
   const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
   const writers = await sayWriters(here)
-  if (typeof writers === 'string') return writers
   const warnings = [
-    ...writers,
+    ...(writers === undefined ? [] : [writers]),
     ...(replicas.length === 0
       ? []
       : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]),
@@ -244,7 +224,8 @@ export async function lookAtServer(here: Machine, unit: string, roundFloats: boo
     hasBinlog: setting('log_bin') === 'ON',
   }
   // The other machine gets the same command line, and needs another server_id.
-  return whyOverridden(running, [...settingsLines(server, 1), ...settingsLines(server, 0)]) ?? server
+  failIf(whyOverridden(running, [...settingsLines(server, 1), ...settingsLines(server, 0)]))
+  return server
 }
 
 const settingsOfFlavour = {
@@ -326,7 +307,7 @@ CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}' PASSWORD EXP
   return {
     node: name,
     says: `create the database accounts ${accounts.own} and ${accounts.replication}, with new random passwords`,
-    run: () => execute(remote, create),
+    run: async () => void (await query(remote, create)),
     ...undoneBy(remote, drop, [unit, `SET SESSION sql_log_bin = 0; DROP USER IF EXISTS ${own}, ${replication}`]),
   }
 }
@@ -345,7 +326,7 @@ function firstSettings({ include }: Server, at: number): string | undefined {
 export function firstSettingsSteps({ remote, name }: Machine, server: Server, at: number): Step[] {
   const [path, text] = [server.lastFile, firstSettings(server, at)]
   if (text === undefined) return []
-  const run = (): Promise<Problem> => writeFiles(remote, [{ path, text, mode: '644' }])
+  const run = (): Promise<void> => writeFiles(remote, [{ path, text, mode: '644' }])
   return [{ node: name, says: `make ${path}`, run, ...undoneBy(remote, withTrust(restoreLine(path, undefined))) }]
 }
 
@@ -357,14 +338,14 @@ export function restartStep(machine: Machine, server: Server, at: number): Step 
     node: name,
     says: `write ${file.path}, and restart ${server.unit} read-only`,
     async run() {
-      const problem = (await writeFiles(remote, [file])) ?? (await script(remote, restart, [server.unit], patient))
-      const variables = problem ?? (await variablesOf(machine))
-      if (typeof variables === 'string') return variables
+      await writeFiles(remote, [file])
+      await script(remote, restart, [server.unit], patient)
+      const variables = await variablesOf(machine)
       const wanted = [...settingsLines(server, at), `port = ${server.port}`, `socket = ${server.socket}`]
       // The older name of this setting may be in use.
       const wrong = linesNotIn(variables, wanted).filter(line => !line.startsWith('binlog_expire'))
-      if (wrong.length === 0) return undefined
-      return `the server runs without ${listed(wrong)}; another option file overrides ${file.path}, or the server does not read it`
+      if (wrong.length > 0)
+        throw failure`the server runs without ${listed(wrong)}; another option file overrides ${file.path}, or the server does not read it`
     },
     ...undoneBy(remote, withTrust(`${restore}; systemctl restart "$1"`), [server.unit]),
   }
@@ -402,20 +383,15 @@ export function ownFilesStep(there: Machine, server: Server, folders: readonly s
     node: name,
     says: `restart ${unit} with those settings; if they do not fit its files, give it empty folders, and keep the old ones with the ending ${ending}`,
     async run() {
-      const theirs = await variablesOf(there)
-      const differs = typeof theirs !== 'string' && layout.some(key => theirs.get(key) !== variables.get(key))
+      const theirs = await variablesOf(there).catch(orElse(undefined)) // the server of a clone may not run
+      const differs = theirs && layout.some(key => theirs.get(key) !== variables.get(key))
       // The datadir may have become a link to a folder that this machine lacks.
       const hasFiles = await isTrue(remote, '[ -d "$1/mysql" ]', folders.slice(0, 1))
-      if (typeof hasFiles === 'string') return hasFiles
-      const problem = await (differs || !hasFiles
-        ? script(remote, shell('mariadb-new-folders'), [unit, ending, program, user, ...folders], patient)
-        : script(
-            remote,
-            shell('mariadb-keep-folders'),
-            [unit, variables.get('server_uuid') ?? '', user, ...folders],
-            patient,
-          ))
-      return problem ?? whyServerIsUnfit(there)
+      const uuid = variables.get('server_uuid') ?? ''
+      if (hasFiles && !differs)
+        await script(remote, shell('mariadb-keep-folders'), [unit, uuid, user, ...folders], patient)
+      else await script(remote, shell('mariadb-new-folders'), [unit, ending, program, user, ...folders], patient)
+      await checkServer(there)
     },
     ...undoneBy(remote, shell('mariadb-old-folders'), [unit, ending, ...folders]),
   }
@@ -466,18 +442,12 @@ export function awaitCopyStep({ remote, name }: Machine, { version }: Server, ma
     erases: mayErase,
     async run() {
       const names = await query(remote, ownDatabases)
-      if (typeof names === 'string') return names
-      if (names.length > 0 && !mayErase) return `${name} has databases of its own now: ${listed(names)}`
+      if (names.length > 0 && !mayErase) throw failure`${name} has databases of its own now: ${listed(names)}`
       const drops = ['SET SESSION sql_log_bin = 0, foreign_key_checks = 0', ...names.map(one => `DROP DATABASE ${one}`)]
       // An event may write until its database is gone.
-      return (
-        (await execute(
-          remote,
-          [...texts(resetAll), ...drops, ...texts(resetAll), ...texts(readOnly(true))].join(';\n'),
-        )) ??
-        (await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])) ??
-        writeFiles(remote, await unfinishedCopyFiles())
-      )
+      await query(remote, [...texts(resetAll), ...drops, ...texts(resetAll), ...texts(readOnly(true))].join(';\n'))
+      await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])
+      await writeFiles(remote, await unfinishedCopyFiles())
     },
     ...undoneBy(remote, 'rm -f "$1"/mysqlrole-main.*', [recordsDir]),
   }

@@ -1,15 +1,15 @@
 /** The dialogue of `tandem setup`: before its plan, around its steps, and after a call that was broken off. */
 import { existsSync } from 'node:fs'
 import { exit } from '../../common/exitCodes.ts'
+import { failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import { confirm } from '../../remote/questions.ts'
-import type { Remote } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
-import { failOn, wrap } from '../../system/terminal.ts'
+import { wrap } from '../../system/terminal.ts'
 import type { SetupAnswers } from './answers.ts'
-import { carryOutPlan, finish, type Run, sayHandedOver, sayUndone, undoAll } from './carryOutPlan.ts'
+import { carryOutPlan, failHandedOver, finish, type Run, sayUndone, undoAll } from './carryOutPlan.ts'
 import type { DataAnswers } from './dataAnswers.ts'
-import { serverUnits, usualServer } from './database.ts'
+import { serverUnit, usualServer } from './database.ts'
 import { chooseDisks } from './disks.ts'
 import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
@@ -26,44 +26,37 @@ import { holderOf, toProve } from './trial.ts'
 
 /**
  * The plan needs the folders, owners and settings of the service, so a service that this host lacks is installed before it. Returns
- * the same answers if nothing was installed, new ones otherwise, or the problem.
+ * the same answers if nothing was installed, and new ones otherwise.
  */
 export async function installServiceHere(
   pair: Pair,
   answers: SetupAnswers,
   { disk, hasDatabase, erased }: DataAnswers,
   { flags, terminal }: Session,
-): Promise<SetupAnswers | string> {
+): Promise<SetupAnswers> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
-  const servers = hasDatabase ? await serverUnits(here) : []
-  if (typeof servers === 'string') return servers
-  const others = [...lacking, ...(hasDatabase && servers.length === 0 ? [usualServer.package] : [])]
+  const others = [...lacking, ...(hasDatabase && (await serverUnit(here)) === undefined ? [usualServer.package] : [])]
   if (others.length === 0) return answers
-  const disks = disk && (await chooseDisks(pair, disk.devices, erased))
-  if (typeof disks === 'string') return disks
+  if (disk) await chooseDisks(pair, disk.devices, erased)
   const steps = await installSteps(here, { own: undefined, others }, flags.dryRun === true)
-  if (typeof steps === 'string') return steps
   terminal.out(renderSteps(steps))
-  if (flags.dryRun) return `the other steps can be shown when ${here.name} has ${listed(others)}`
+  if (flags.dryRun) throw failure`the other steps can be shown when ${here.name} has ${listed(others)}`
   if (!(await confirm(terminal, 'Install?', flags.yes)))
-    return 'not confirmed; to go on without the question, add --yes'
-  return (await runSteps(steps, terminal)) ?? { ...answers, services: { ...answers.services, packages: [[], ofOther] } }
+    throw failure`not confirmed; to go on without the question, add --yes`
+  await runSteps(steps, terminal)
+  return { ...answers, services: { ...answers.services, packages: [[], ofOther] } }
 }
 
 /** Logs in to a host of the record. Another machine at that address must not get its steps. */
 const reachIn =
   ({ hosts }: SetupRecord, { logins }: Session) =>
-  async (name: string): Promise<Machine | string> => {
+  async (name: string): Promise<Machine> => {
     const { target } = hosts.find(host => host.name === name)!
     const machine = await logins.meet(target)
-    return typeof machine === 'string' || machine.name === name
-      ? machine
-      : `${target} is now called ${machine.name}, not ${name}`
+    if (machine.name === name) return machine
+    throw failure`${target} is now called ${machine.name}, not ${name}`
   }
-
-const remoteOf = (machine: Machine | string): Remote | string =>
-  typeof machine === 'string' ? machine : machine.remote
 
 /** While `work` runs, Ctrl-C and a lost terminal only ask it to end. */
 async function guarded<T>(record: SetupRecord, session: Session, work: (run: Run) => Promise<T>): Promise<T> {
@@ -73,15 +66,14 @@ async function guarded<T>(record: SetupRecord, session: Session, work: (run: Run
     interrupt.abort()
     terminal.err('\ntandem: please wait; the command ends as soon as the service is safe\n')
   })
-  const reach = (name: string) => reachIn(record, session)(name).then(remoteOf)
+  const reach = async (name: string) => (await reachIn(record, session)(name)).remote
   return work({ terminal, bar: barOn(terminal), interrupt: interrupt.signal, reach }).finally(release)
 }
 
 export async function runPlan(pair: Pair, plan: Plan, hosts: SetupRecord['hosts'], session: Session): Promise<number> {
   const { outline, mayUndo } = plan
   const record: SetupRecord = { version: 2, hosts, outline, isHandedOver: false, mayUndo, undo: [] }
-  const problem = await guarded(record, session, run => carryOutPlan(pair, plan, record, run))
-  if (problem !== undefined) return failOn(session.terminal)(exit.failed, problem)
+  await guarded(record, session, run => carryOutPlan(pair, plan, record, run))
   return hasData(outline) ? conclude(pair, record, session) : concludeWithoutData(record, session)
 }
 
@@ -95,12 +87,11 @@ async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }
 /** Undoes or finishes a setup that was broken off. Returns the exit code; undefined if a new setup may begin. */
 export async function goOn(here: Machine, record: SetupRecord, session: Session): Promise<number | undefined> {
   const { flags, terminal } = session
-  const fail = (why: string): number => failOn(terminal)(exit.failed, why)
-  const other = record.hosts[0]!.name
-  const earlier = `An earlier "tandem setup" with ${other} was broken off`
+  const undo = () => guarded(record, session, run => undoAll(here.remote, record, run))
+  const earlier = `An earlier "tandem setup" with ${record.hosts[0]!.name} was broken off`
   // A pair without data may have become whole meanwhile, and serve clients.
-  const status = record.isHandedOver || hasData(record.outline) || flags.undo ? '' : await askStatus(here.remote)
-  const isWhole = typeof status !== 'string' && isSettled(status)
+  const status = record.isHandedOver || hasData(record.outline) || flags.undo ? undefined : await askStatus(here.remote)
+  const isWhole = status && isSettled(status)
   const next = record.isOnTrial
     ? 'during its test move. This command removes the test data and their account first.'
     : record.isHandedOver || isWhole
@@ -112,36 +103,32 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
     return exit.done
   }
   if (isWhole) {
-    const problem = await removeRecord(here.remote)
-    return problem === undefined ? concludeWithoutData(record, session) : fail(problem)
+    await removeRecord(here.remote)
+    return concludeWithoutData(record, session)
   }
   if (!record.isHandedOver) {
-    const left = await guarded(record, session, run => undoAll(here.remote, record, run))
-    if (left !== undefined) return fail(left)
+    await undo()
     terminal.out(`That setup is undone. ${await sayUndone(here.remote, record.outline)}\n`)
-    return flags.undo ? exit.done : undefined
-  }
-  if (here.nodes === undefined) {
+  } else if (here.nodes === undefined) {
     terminal.out(`${here.name} has no ha.cf any more, so that setup is forgotten.\n`)
-    const problem = (await endGuard(here.remote)) ?? (await removeRecord(here.remote))
-    return problem === undefined ? (flags.undo ? exit.done : undefined) : fail(problem)
-  }
-  if (record.isOnTrial) {
+    await endGuard(here.remote)
+    await removeRecord(here.remote)
+  } else if (record.isOnTrial) {
     if ((await holderOf(here.remote, record.outline.group)) === undefined)
-      return fail(
-        `${record.outline.group} does not run; to see why, type: tandem status\nWhen it runs, type the same command again.`,
-      )
-    const left = await guarded(record, session, run => undoAll(here.remote, record, run))
-    return left === undefined ? (flags.undo ? exit.done : undefined) : fail(left)
-  }
-  if (flags.undo)
-    return refuseOn(terminal)(
+      throw failure`${record.outline.group} does not run; to see why, type: tandem status\nWhen it runs, type the same command again.`
+    await undo()
+  } else return finishEarlier(here, record, session)
+  return flags.undo ? exit.done : undefined
+}
+
+async function finishEarlier(here: Machine, record: SetupRecord, session: Session): Promise<number> {
+  if (session.flags.undo)
+    return refuseOn(session.terminal)(
       'the service may have written new data since, so that setup cannot be undone; leave out --undo',
     )
-  const there = await reachIn(record, session)(other)
-  if (typeof there === 'string') return fail(`${there}\n${await sayHandedOver(here.remote)}`)
-  const problem = await guarded(record, session, run => finish([here, there], record.outline, run))
-  return problem === undefined ? conclude([here, there], record, session) : fail(problem)
+  const there = await reachIn(record, session)(record.hosts[0]!.name).catch(failHandedOver(here.remote))
+  await guarded(record, session, run => finish([here, there], record.outline, run))
+  return conclude([here, there], record, session)
 }
 
 async function conclude(pair: Pair, record: SetupRecord, session: Session): Promise<number> {
@@ -177,7 +164,7 @@ export async function prove(
     isOnTrial: true,
     undo: [],
   }
-  const result = await offerProofs({
+  const { isTried, left } = await offerProofs({
     pair,
     record,
     guarded: work => guarded(record, session, work),
@@ -185,8 +172,6 @@ export async function prove(
     isWanted: flags.prove === true,
     mayAsk: !flags.yes,
   })
-  if (typeof result === 'string') return failOn(terminal)(exit.failed, result)
-  const { isTried, left } = result
   const intro =
     left.length > 1 || !outline.hasSwitches
       ? 'To see that a fail-over works'

@@ -2,8 +2,8 @@
  * The steps that make the replicated disk and carry the data to it. Until the last of them has run, the original folders have the
  * newest data, so each undo may throw the copy away.
  */
+import { caught, failure, orElse, reworded } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
-import type { Remote } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
@@ -13,7 +13,6 @@ import { workDir } from './record.ts'
 import { shell, withTrust } from './shell.ts'
 import {
   endless,
-  type Problem,
   patient,
   printedLines,
   type Step,
@@ -36,11 +35,11 @@ export interface NewDisk {
 /** Where the new file system is mounted during the copy. */
 const staging = `${workDir}/disk`
 
-const writeResource = ({ remote }: Machine, resource: DrbdResource, asksTandem: boolean): Promise<Problem> =>
+const writeResource = ({ remote }: Machine, resource: DrbdResource, asksTandem: boolean): Promise<void> =>
   writeFiles(remote, [{ path: fileOf(resource), text: resourceText(resource, asksTandem), mode: '600' }])
 
 /** After a failure, drbdadm prints the options that it has passed on. */
-const withoutSecret = (problem: Problem, { secret }: DrbdResource): Problem => problem?.replaceAll(secret, '***')
+const withoutSecret = ({ secret }: DrbdResource) => reworded(why => why.replaceAll(secret, '***'))
 
 /** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
 export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
@@ -53,14 +52,11 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
     async run() {
       // The question before the steps may have waited for hours.
       const now = await lookAtDisk(machine, disk.device)
-      if (typeof now === 'string') return now
       if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
-        return `${disk.device} has changed since it was checked`
-      return (
-        (erases === '' ? undefined : await script(remote, shell('erase-disk'), [disk.device])) ??
-        (await writeResource(machine, resource, false)) ??
-        withoutSecret(await script(remote, shell('make-resource'), [resource.name], patient), resource)
-      )
+        throw failure`${disk.device} has changed since it was checked`
+      if (erases !== '') await script(remote, shell('erase-disk'), [disk.device])
+      await writeResource(machine, resource, false)
+      await script(remote, shell('make-resource'), [resource.name], patient).catch(withoutSecret(resource))
     },
     ...undoneBy(remote, shell('remove-resource'), [resource.name, fileOf(resource), disk.path, `${disk.bytes}`, uuid]),
   }
@@ -88,18 +84,19 @@ const copyArgs = ({ mount, linked }: Folders): string[] => [
 const allOf = ({ mount, linked, bytes }: Folders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
 
 export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
-  const used = async (): Promise<number> => Number((await printedLines(remote, `df -B1 --output=used ${staging}`))[1])
+  const used = async (): Promise<number> =>
+    Number((await printedLines(remote, `df -B1 --output=used ${staging}`).catch(orElse([])))[1])
   return {
     node: name,
     says: `copy ${allOf(folders)} to the new disk, while the service runs`,
     async run(interrupt) {
       const empty = await used()
-      const once = async (): Promise<Problem> =>
+      const once = async (): Promise<void> =>
         interrupt?.aborted ? undefined : script(remote, shell('copy-folders'), ['no', ...copyArgs(folders)], endless)
       // The second copy takes what has changed during the long first one, so that little is left for the last.
-      const copying = script(remote, `rm -f ${workDir}/since`).then(async why => why ?? (await once()) ?? once())
+      const copying = script(remote, `rm -f ${workDir}/since`).then(once).then(once)
       await whileWorking(copying, async () => {
-        if (interrupt?.aborted) await script(remote, shell('end-copy'))
+        if (interrupt?.aborted) await caught(script(remote, shell('end-copy')))
         else bar.show({ doing: 'copying', bytes: { done: (await used()) - empty, about: folders.bytes } })
         return true
       })
@@ -116,23 +113,26 @@ export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy
   return {
     node: name,
     says: 'copy what has changed since, while the service is stopped',
-    run: async () =>
-      (await script(remote, shell('note-originals'), originals(disk), endless)) ??
-      (await script(remote, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)], endless)) ??
-      script(remote, withTrust([shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n')), originals(disk)),
+    async run() {
+      await script(remote, shell('note-originals'), originals(disk), endless)
+      await script(remote, shell('copy-folders'), ['yes', ...copyArgs(disk.folders)], endless)
+      await script(
+        remote,
+        withTrust([shell('no-users'), `set -- ${staging}`, ...afterCopy].join('\n')),
+        originals(disk),
+      )
+    },
   }
 }
-
-export const whyUsedBelow = (remote: Remote, mount: string): Promise<Problem> =>
-  script(remote, shell('no-users-below'), [mount], patient)
 
 /** Gives the resource its final file. */
 export const handlerStep = (machine: Machine, { resource }: NewDisk): Step => ({
   node: machine.name,
   says: `let ${resource.name} ask Tandem before it writes without the other node`,
-  run: async () =>
-    (await writeResource(machine, resource, true)) ??
-    withoutSecret(await script(machine.remote, 'drbdadm adjust "$1"', [resource.name]), resource),
+  async run() {
+    await writeResource(machine, resource, true)
+    await script(machine.remote, 'drbdadm adjust "$1"', [resource.name]).catch(withoutSecret(resource))
+  },
 })
 
 /** If the other copy had missed the last writes, it could still count as up to date. */
@@ -142,7 +142,7 @@ export const releaseStep = ({ remote, name }: Machine, { resource }: NewDisk): S
   run: () => script(remote, shell('release-disk'), [resource.name, `${resource.port}`], patient),
 })
 
-/** No program finds the folders after their rename. So only a look after it shows that none uses them, and that the copy lacks nothing. */
+/** No program finds the folders after their rename. So only a check after it shows that none uses them, and that the copy lacks nothing. */
 export function moveAsideStep({ remote, name }: Machine, disk: NewDisk, wasCopied: boolean): Step {
   const { folders, ending } = disk
   const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
@@ -150,9 +150,10 @@ export function moveAsideStep({ remote, name }: Machine, disk: NewDisk, wasCopie
   return {
     node: name,
     says: `move the original ${allOf(folders)} aside, with the ending ${ending}${links}`,
-    run: async () =>
-      (await script(remote, shell('move-aside'), args, patient)) ??
-      script(remote, shell(wasCopied ? 'originals-as-noted' : 'no-users'), originals(disk), endless),
+    async run() {
+      await script(remote, shell('move-aside'), args, patient)
+      await script(remote, shell(wasCopied ? 'originals-as-noted' : 'no-users'), originals(disk), endless)
+    },
     ...undoneBy(remote, shell('move-back'), args),
   }
 }

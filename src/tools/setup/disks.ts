@@ -1,4 +1,5 @@
 /** Whether the disks that the administrator has named may be used. Nothing here changes a machine. */
+import { allInOrder, Failure, failure, reworded } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import { megabytes } from '../../system/progress.ts'
 import type { Machine } from './machine.ts'
@@ -17,15 +18,17 @@ export interface Disk {
   readonly signatures: readonly string[]
 }
 
-/** Returns the disk, or why it is missing or in use. */
-export async function lookAtDisk({ remote, name }: Machine, device: string): Promise<Disk | string> {
-  const lines = await printedLines(remote, shell('look-at-disk'), [device])
-  if (typeof lines === 'string') return `cannot look at ${device} on ${name}: ${lines}`
+/** Refuses a disk that is missing or in use. */
+export async function lookAtDisk({ remote, name }: Machine, device: string): Promise<Disk> {
+  const lines = await printedLines(remote, shell('look-at-disk'), [device]).catch(
+    reworded(why => `cannot look at ${device} on ${name}: ${why}`),
+  )
   const told = (key: string): string[] => valuesOf(lines, key)
-  if (lines.includes('missing')) return `${name} has no disk ${device}; to list its disks, type there: lsblk --paths`
+  if (lines.includes('missing'))
+    throw failure`${name} has no disk ${device}; to list its disks, type there: lsblk --paths`
   const [use] = told('use')
   if (use !== undefined)
-    return `${device} on ${name} is in use: ${use}\nName a disk that nothing uses. --erase does not take this one.`
+    throw failure`${device} on ${name} is in use: ${use}\nName a disk that nothing uses. --erase does not take this one.`
   return {
     device,
     path: told('id').find(link => !/["\\]/.test(link)) ?? device,
@@ -47,25 +50,23 @@ const kinds: readonly (readonly [RegExp, string])[] = [
 export const saySignatures = ({ signatures }: Disk): string =>
   listed([...new Set(signatures.map(type => kinds.find(([is]) => is.test(type))?.[1] ?? `a file system (${type})`))])
 
-/** Returns both disks, or why one of them is refused. `erased` is as in `DataAnswers`. */
+/** `erased` is as in `DataAnswers`. */
 export async function chooseDisks(
   pair: Pair,
   devices: readonly string[],
   erased: readonly string[],
-): Promise<readonly [Disk, Disk] | string> {
-  const [own, other] = await Promise.all([lookAtDisk(pair[0], devices[0]!), lookAtDisk(pair[1], devices[1]!)])
-  if (typeof own === 'string') return own
-  if (typeof other === 'string') return other
+): Promise<readonly [Disk, Disk]> {
+  const [own, other] = await allInOrder([lookAtDisk(pair[0], devices[0]!), lookAtDisk(pair[1], devices[1]!)])
   const refusals = [own, other].flatMap((disk, at) => {
     const word = `${pair[at]!.name}=${disk.device}`
     if (disk.signatures.length === 0 || erased.includes(word)) return []
     return `${disk.device} on ${pair[at]!.name} is not empty: it has ${saySignatures(disk)}\nName an empty disk. Or, to erase all that is on this one, add the option: --erase ${word}`
   })
-  if (refusals.length > 0) return refusals.join('\n')
+  if (refusals.length > 0) throw new Failure(refusals.join('\n'))
   if (other.bytes < own.bytes)
-    return `${other.device} on ${pair[1].name} has ${other.bytes} bytes (${megabytes(other.bytes)}), less than the ${own.bytes} (${megabytes(own.bytes)}) of ${own.device} on ${pair[0].name}\nGive ${pair[1].name} a disk that is at least as large.`
+    throw failure`${other.device} on ${pair[1].name} has ${other.bytes} bytes (${megabytes(other.bytes)}), less than the ${own.bytes} (${megabytes(own.bytes)}) of ${own.device} on ${pair[0].name}\nGive ${pair[1].name} a disk that is at least as large.`
   // DRBD takes the larger size when the nodes connect, also below a mounted file system.
   if (other.sectorBytes !== own.sectorBytes)
-    return `${own.device} on ${pair[0].name} has sectors of ${own.sectorBytes} bytes, but ${other.device} on ${pair[1].name} has sectors of ${other.sectorBytes}, so writes could fail on one of them\nName disks with sectors of the same size; "lsblk --topology" shows it as LOG-SEC.`
+    throw failure`${own.device} on ${pair[0].name} has sectors of ${own.sectorBytes} bytes, but ${other.device} on ${pair[1].name} has sectors of ${other.sectorBytes}, so writes could fail on one of them\nName disks with sectors of the same size; "lsblk --topology" shows it as LOG-SEC.`
   return [own, other]
 }

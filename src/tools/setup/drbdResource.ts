@@ -1,5 +1,6 @@
 /** The new DRBD resource: a name, a device and a port that are free on both machines, and its file. */
 import { randomBytes } from 'node:crypto'
+import { Failure, failure } from '../../common/failure.ts'
 import { installCommand } from '../../common/packages.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair } from './networks.ts'
@@ -20,7 +21,7 @@ export const deviceOf = ({ minor }: DrbdResource): string => `/dev/drbd${minor}`
 
 export const fileOf = ({ name }: DrbdResource): string => `/etc/drbd.d/${name}.res`
 
-const look = `uname -n
+const inventory = `uname -n
 echo version $(cat /sys/module/drbd/version 2>/dev/null) $(modinfo -F version drbd 2>/dev/null)
 ls -d /etc/drbd.d/*.res /sys/block/drbd* 2>/dev/null || :
 cat /etc/drbd.conf /etc/drbd.d/*.res 2>/dev/null | sed 's/#.*//'
@@ -34,25 +35,19 @@ function sayNoModule({ name, installer }: Machine): string {
   return `the running kernel of ${name} has no module drbd\n${how}`
 }
 
-/** Returns the resource, or the problem. */
-export async function chooseResource(
-  pair: Pair,
-  network: Network,
-  disks: readonly string[],
-): Promise<DrbdResource | string> {
+export async function chooseResource(pair: Pair, network: Network, disks: readonly string[]): Promise<DrbdResource> {
   const seen: string[][] = []
   for (const machine of pair) {
-    const lines = await printedLines(machine.remote, look)
-    if (typeof lines === 'string') return lines
-    if (!/^version \d/.test(lines[1]!)) return sayNoModule(machine)
+    const lines = await printedLines(machine.remote, inventory)
+    if (!/^version \d/.test(lines[1]!)) throw new Failure(sayNoModule(machine))
     const [, loaded = '', installed = loaded] = lines[1]!.split(' ')
     if (loaded[0] !== installed[0])
-      return `${machine.name} has loaded the module of DRBD ${loaded}, but ${installed} is installed, and could not use this disk after the next boot\nReboot ${machine.name} first.`
+      throw failure`${machine.name} has loaded the module of DRBD ${loaded}, but ${installed} is installed, and could not use this disk after the next boot\nReboot ${machine.name} first.`
     seen.push(lines)
   }
   const [own = '', other = ''] = seen.map(lines => lines[1]!.split(' ')[1])
   if (own[0] !== other[0])
-    return `${pair[0].name} has the module of DRBD ${own}, but ${pair[1].name} has that of ${other}; install the same on both`
+    throw failure`${pair[0].name} has the module of DRBD ${own}, but ${pair[1].name} has that of ${other}; install the same on both`
   const taken = seen.flatMap(lines => lines.slice(2)).join('\n')
   const firstFree = (from: number, pattern: (number: number) => string): number =>
     new RegExp(`${pattern(from)}\\b`).test(taken) ? firstFree(from + 1, pattern) : from

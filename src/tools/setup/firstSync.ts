@@ -1,4 +1,5 @@
 /** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
+import { orElse } from '../../common/failure.ts'
 import type { Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { isFailed, isServing } from '../../views/verdicts.ts'
@@ -56,8 +57,8 @@ function databaseCopyStep(
     async run(interrupt) {
       const copying = script(there.remote, shell('copy-database'), roundFloats ? ['--round-floats'] : [], endless)
       await whileWorking(copying, async () => {
-        const lines = await printedLines(there.remote, `tail -n 1 ${log}`)
-        if (typeof lines !== 'string' && lines[0] !== undefined) bar.show({ doing: lines[0] })
+        const [doing] = await printedLines(there.remote, `tail -n 1 ${log}`).catch(orElse([]))
+        if (doing !== undefined) bar.show({ doing })
         return !interrupt?.aborted
       })
       bar.end()

@@ -1,10 +1,11 @@
 /** The folders whose data move to the replicated disk: which they are, how large they are, and whether they can be moved. */
 import { posix } from 'node:path'
+import { allInOrder, failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import type { Pair } from './networks.ts'
 import { shell, withTrust } from './shell.ts'
-import { endless, type Problem, printedLines, script, valuesOf } from './steps.ts'
+import { endless, printedLines, script, valuesOf } from './steps.ts'
 
 export interface Folders {
   readonly mount: string
@@ -47,13 +48,12 @@ export interface Wanted {
   readonly ofRoot: readonly string[]
 }
 
-/** Returns the folders, or the problem. */
 export async function findFolders(
   pair: Pair,
   mount: string,
   wanted: Wanted,
   warn: (text: string) => void,
-): Promise<Folders | string> {
+): Promise<Folders> {
   const [here] = pair
   const { moving, inside } = wanted
   const outside = outermost(moving).filter(path => !isWithin(path, mount) && !isWithin(mount, path))
@@ -62,24 +62,25 @@ export async function findFolders(
     'for path; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done',
     outside,
   )
-  if (typeof linked === 'string') return linked
   const all = [mount, ...linked]
+  const on = (name: string) => reworded(why => `on ${name}, ${why}`)
   for (const { remote, name } of pair) {
-    const found = await printedLines(remote, shell('folder-obstacles'), all)
-    if (found.length > 0) return `on ${name}, ${typeof found === 'string' ? found : found[0]}`
+    const [obstacle] = await printedLines(remote, shell('folder-obstacles'), all).catch(on(name))
+    if (obstacle !== undefined) throw failure`on ${name}, ${obstacle}`
   }
-  const leftOut =
-    (await whyNameIsTaken(pair, mount, linked)) ??
-    whyLeftOut(all, inside) ??
-    (await whyExposed(pair, mount, linked, wanted)) ??
-    (await whyLinksLeave(pair, all, warn))
-  if (leftOut !== undefined) return leftOut
+  await checkNames(pair, mount, linked)
+  // Data outside the moving folders would stay behind at a take-over.
+  const leftOut = inside.find(path => !all.some(folder => isWithin(path, folder)))
+  if (leftOut !== undefined)
+    throw failure`the service keeps data in ${leftOut}, which would not be on the replicated disk\nMove these data below ${mount}, or write a folder that contains all data, such as: --mount ${shellWord(leftOut)}`
+  await checkOwners(pair, mount, linked, wanted)
+  await checkLinks(pair, all, warn)
   // The copy would find that out only after the disks are erased.
-  const unsafe = await script(here.remote, withTrust('without_links /usr/share /usr/share true'))
-  if (unsafe !== undefined) return `on ${here.name}, ${unsafe}`
+  await script(here.remote, withTrust('without_links /usr/share /usr/share true')).catch(on(here.name))
   const beganMs = performance.now()
-  const lines = await printedLines(here.remote, shell('measure-folders'), all, endless)
-  if (typeof lines === 'string') return `cannot read ${mount}: ${lines}`
+  const lines = await printedLines(here.remote, shell('measure-folders'), all, endless).catch(
+    reworded(why => `cannot read ${mount}: ${why}`),
+  )
   const [bytes = 0, files = 0, busyBytes = 0, mostBusyBytes = 0] = lines[0]!.split(' ').map(Number)
   const ids = (kind: string): number[] => lines.flatMap(line => (line.startsWith(kind) ? Number(line.slice(1)) : []))
   return {
@@ -96,37 +97,33 @@ export async function findFolders(
 }
 
 /** The copy of a linked folder would take the place of other data. */
-async function whyNameIsTaken([here]: Pair, mount: string, linked: readonly string[]): Promise<Problem> {
+async function checkNames([here]: Pair, mount: string, linked: readonly string[]): Promise<void> {
   const places = linked.map(path => `${mount}/${nameOnDisk(path)}`)
   const find = 'for path; do if [ -e "$path" ] || [ -L "$path" ]; then echo "$path"; fi; done'
   const taken = places.length === 0 ? [] : await printedLines(here.remote, find, places)
-  if (typeof taken === 'string') return taken
   const at = places.findIndex((place, nth) => taken.includes(place) || places.indexOf(place) < nth)
-  return at < 0
-    ? undefined
-    : `${linked[at]} would be copied to ${places[at]}, but that name is taken\nRename one of the two, or name another folder with --mount.`
+  if (at >= 0)
+    throw failure`${linked[at]} would be copied to ${places[at]}, but that name is taken\nRename one of the two, or name another folder with --mount.`
 }
 
 /** Whoever can change the mount point could replace all that lies below it. And an account must not get a folder of another one moved aside. */
-async function whyExposed(
+async function checkOwners(
   pair: Pair,
   mount: string,
   linked: readonly string[],
   { reported, ofRoot, inside }: Wanted,
-): Promise<Problem> {
-  const looks = await Promise.all(
+): Promise<void> {
+  const printed = await allInOrder(
     pair.map(({ remote }) => printedLines(remote, shell('look-at-owners'), [mount, ...linked])),
   )
-  const problem = looks.find(lines => typeof lines === 'string')
-  if (problem !== undefined) return problem
-  const [own = [], theirs = []] = (looks as string[][]).map(lines =>
+  const [own = [], theirs = []] = printed.map(lines =>
     valuesOf(lines, 'owner').map(line => {
       const [uid = '', name = '', ...path] = line.split(' ')
       return { uid, name, path: path.join(' ') }
     }),
   )
   const below = [...own.filter(({ path }) => path !== mount), ...ofRoot.map(path => ({ uid: '0', name: 'root', path }))]
-  for (const [at, lines] of (looks as string[][]).entries())
+  for (const [at, lines] of printed.entries())
     for (const line of valuesOf(lines, 'changer')) {
       const [uid, place] = line.split(/ (.*)/)
       // The disk brings the mount point of this host.
@@ -134,15 +131,13 @@ async function whyExposed(
         one.uid === uid || (place === mount && (at === 1 || (one.uid === '0' && valuesOf(lines, 'sticky').length > 0)))
       const exposed = below.find(one => !isSafe(one))
       if (exposed)
-        return `${exposed.path} belongs to ${exposed.name}, and would lie below ${mount}; but on ${pair[at]!.name}, another account can change ${place}, and could replace it there\n${adviseMount(lines, inside)}`
+        throw failure`${exposed.path} belongs to ${exposed.name}, and would lie below ${mount}; but on ${pair[at]!.name}, another account can change ${place}, and could replace it there\n${adviseMount(lines, inside)}`
     }
   const other = theirs.find(
     ({ path, name }) => reported.includes(path) && own.some(one => one.path === path && one.name !== name),
   )
-  return (
-    other &&
-    `the service keeps data in ${other.path}, but on ${pair[1].name} that folder belongs to ${other.name}, so it is not moved aside\nMove it away there.`
-  )
+  if (other)
+    throw failure`the service keeps data in ${other.path}, but on ${pair[1].name} that folder belongs to ${other.name}, so it is not moved aside\nMove it away there.`
 }
 
 /** The mount point must contain the data, and lie above the first place that another account can change. */
@@ -156,33 +151,17 @@ function adviseMount(lines: readonly string[], inside: readonly string[]): strin
     : `Name the folder above, all of which then moves to the disk: --mount ${shellWord(above)}`
 }
 
-/** Data outside the moving folders would stay behind at a take-over. */
-function whyLeftOut(all: readonly string[], used: readonly string[]): Problem {
-  const outside = used.find(path => !all.some(folder => isWithin(path, folder)))
-  return (
-    outside &&
-    `the service keeps data in ${outside}, which would not be on the replicated disk\nMove these data below ${all[0]}, or write a folder that contains all data, such as: --mount ${shellWord(outside)}`
-  )
-}
-
 /** What is behind a link to another folder stays on this host. Packages and settings are on both machines. */
-async function whyLinksLeave(
-  [here, there]: Pair,
-  all: readonly string[],
-  warn: (text: string) => void,
-): Promise<Problem> {
+async function checkLinks([here, there]: Pair, all: readonly string[], warn: (text: string) => void): Promise<void> {
   const inside = [...all, '/usr', '/etc', '/run', '/tmp', '/proc', '/dev'].join(' ')
   const targets = await printedLines(here.remote, shell('links-that-leave'), [inside, ...all], endless)
-  if (typeof targets === 'string') return targets
   const sayLink = (target: string): string =>
     `a symbolic link in ${listed(all)} leads to ${target}, which is not replicated`
-  const lacking = await printedLines(there.remote, 'for path; do [ -d "$path" ] || echo "$path"; done', targets)
-  if (typeof lacking === 'string') return lacking
-  const [missing] = lacking
+  const [missing] = await printedLines(there.remote, 'for path; do [ -d "$path" ] || echo "$path"; done', targets)
+
   if (missing !== undefined)
-    return `${sayLink(missing)}, and which ${there.name} lacks\nMove that folder below ${all[0]}. Or, if each node may have its own, create it on ${there.name}.`
+    throw failure`${sayLink(missing)}, and which ${there.name} lacks\nMove that folder below ${all[0]}. Or, if each node may have its own, create it on ${there.name}.`
   for (const target of targets) warn(sayLink(target))
-  return undefined
 }
 
 /** Whether a new ext4 on such a disk has room for the data. Its tables, its journal and the reserve of root take about an eighth. */

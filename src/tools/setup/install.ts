@@ -1,4 +1,5 @@
 /** Installs packages on a node with apt or dnf. */
+import { caught, failure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Installer } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'
@@ -6,7 +7,7 @@ import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { OwnPackage } from './ownPackage.ts'
 import { hasState } from './record.ts'
-import { type Problem, printedLines, type Step, undoneBy, withArgs } from './steps.ts'
+import { printedLines, type Step, undoneBy, withArgs } from './steps.ts'
 
 export interface Wanted {
   /** The package of Tandem, unless the node has this version already. */
@@ -18,42 +19,42 @@ export interface Wanted {
 }
 
 interface Tool {
-  /** Finds out whether the node can get the packages, and installs nothing. Returns the names of all that it would get, or the problem. */
-  readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<string[] | string>
-  /** What to do about a problem that `check` has found. */
-  readonly advise: (problem: string, node: string) => string
-  /** Notes what is installed now. Returns the function that gives a script to remove what was added since, or the problem. */
-  readonly remember: (remote: Remote) => Promise<(() => Promise<string>) | string>
-  readonly install: (remote: Remote, wanted: Wanted) => Promise<Problem>
+  /** Finds out whether the node can get the packages, and installs nothing. Returns the names of all that it would get. */
+  readonly check: (remote: Remote, wanted: Wanted, isDryRun: boolean) => Promise<string[]>
+  /** What to do about a failure of `check`. */
+  readonly advise: (why: string, node: string) => string
+  /** Notes what is installed now. Returns the function that gives a script to remove what was added since. */
+  readonly remember: (remote: Remote) => Promise<() => Promise<string>>
+  readonly install: (remote: Remote, wanted: Wanted) => Promise<unknown>
 }
 
 const installMs = 30 * 60_000
 
 /**
- * Checks that the node can get the packages. Returns the step that installs them, no step if nothing is wanted, or the
- * problem. The undo removes the packages that were added; it does not bring back older versions.
+ * Checks that the node can get the packages. Returns the step that installs them, or none if nothing is wanted.
+ * The undo removes the packages that were added; it does not bring back older versions.
  */
-export async function installSteps(
-  { remote, installer }: Machine,
-  wanted: Wanted,
-  isDryRun: boolean,
-): Promise<Step[] | string> {
+export async function installSteps({ remote, installer }: Machine, wanted: Wanted, isDryRun: boolean): Promise<Step[]> {
   const { own, others } = wanted
   const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
   if (names.length === 0) return []
   const tool = tools[installer]
-  const all = await tool.check(remote, wanted, isDryRun)
-  if (typeof all === 'string')
-    return `${installer} cannot install ${listed(names)} on ${remote.name}:\n${all}\n${tool.advise(all, remote.name)}`
+  const all = await tool
+    .check(remote, wanted, isDryRun)
+    .catch(
+      reworded(
+        why =>
+          `${installer} cannot install ${listed(names)} on ${remote.name}:\n${why}\n${tool.advise(why, remote.name)}`,
+      ),
+    )
   const more = [...new Set(all)].filter(name => name !== 'tandem' && !others.includes(name)).sort()
   // Only the names of what this step has added. Until a later undo, the administrator may install more.
   let removeAdded = ':'
-  const run = async (): Promise<Problem> => {
+  const run = async (): Promise<void> => {
     const remembered = await tool.remember(remote)
-    if (typeof remembered === 'string') return remembered
-    const failure = await tool.install(remote, wanted)
+    const failed = await caught(tool.install(remote, wanted))
     removeAdded = await remembered()
-    return failure
+    if (failed) throw failed
   }
   return [
     {
@@ -73,7 +74,7 @@ function withPackages(
   ending: string,
   text: string,
   options: readonly string[],
-): Promise<string[] | string> {
+): Promise<string[]> {
   const file = `"$dir/tandem.${ending}"`
   const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
   return printedLines(remote, `${own ? receive : ''}\n${text}`, [...options, ...others], {
@@ -86,53 +87,45 @@ const privateNode = (kind: string): string =>
   `give --package a package with a private Node.js; "npm run ${kind} -- --node BINARY" builds one.`
 
 /** The table of dnf has a row for each package. A long name has a line to itself. */
-const namesBy =
-  (pattern: RegExp) =>
-  (lines: string[] | string): string[] | string =>
-    typeof lines === 'string' ? lines : lines.flatMap(line => pattern.exec(line)?.[1] ?? [])
-
-const problemIn = (lines: string[] | string): Problem => (typeof lines === 'string' ? lines : undefined)
+const namesBy = (pattern: RegExp) => (lines: string[]) => lines.flatMap(line => pattern.exec(line)?.[1] ?? [])
 
 const tools: Readonly<Record<Installer, Tool>> = {
   apt: {
     check: (remote, wanted, isDryRun) =>
       apt(remote, wanted, ['--simulate'], !isDryRun).then(namesBy(/^Inst ([^\s:]+)/)),
-    advise: (problem, node) =>
-      /Depends: nodejs \(>=(?!.*not installable)/.test(problem)
+    advise: (why, node) =>
+      /Depends: nodejs \(>=(?!.*not installable)/.test(why)
         ? `The Node.js of ${node} is too old. Install a newer one there, or ${privateNode('deb')}`
         : `Check its package sources; type on ${node}: apt-get update`,
     async remember(remote) {
       const before = await packageStates(remote)
-      return before === undefined ? 'dpkg cannot list the installed packages' : () => removeAddedDebs(remote, before)
+      if (before === undefined) throw failure`dpkg cannot list the installed packages`
+      return () => removeAddedDebs(remote, before)
     },
-    install: (remote, wanted) => apt(remote, wanted, [], true).then(problemIn),
+    install: (remote, wanted) => apt(remote, wanted, [], true),
   },
   dnf: {
     check: (remote, wanted) => dnf(remote, wanted, '--assumeno').then(namesBy(/^ (\w\S*)(?: +\w+ +\d\S*-\S+ |$)/)),
-    advise(problem, node) {
-      if (/nodejs >=/.test(problem))
+    advise(why, node) {
+      if (/nodejs >=/.test(why))
         return `The Node.js of ${node} is too old. On RHEL 9, type there: dnf module enable nodejs:22\nOr ${privateNode('rpm')}`
       const where = 'Some fence programs are in the repository HighAvailability, and Nagios is in EPEL.'
-      return `${/fence_|nagios/.test(problem) ? `${where}\n` : ''}Check its repositories; type on ${node}: dnf repolist --all`
+      return `${/fence_|nagios/.test(why) ? `${where}\n` : ''}Check its repositories; type on ${node}: dnf repolist --all`
     },
     async remember(remote) {
       const before = await installedRpms(remote)
       const hadState = await hasState(remote, usualFolders.stateDir)
-      return before === undefined ? cannotListRpms : () => removeAddedRpms(remote, before, hadState)
+      if (before === undefined) throw failure`rpm cannot list the installed packages`
+      return () => removeAddedRpms(remote, before, hadState)
     },
-    install: (remote, wanted) => dnf(remote, wanted, '--assumeyes').then(problemIn),
+    install: (remote, wanted) => dnf(remote, wanted, '--assumeyes'),
   },
 }
 
 const aptGet = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=120'
 
 /** The lists of a new machine are often empty or old. `mayUpdate` allows fetching them after a failure. */
-function apt(
-  remote: Remote,
-  wanted: Wanted,
-  options: readonly string[],
-  mayUpdate: boolean,
-): Promise<string[] | string> {
+function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpdate: boolean): Promise<string[]> {
   const exact = wanted.isExact ? ' --no-install-recommends' : ''
   const install = `${aptGet} --no-remove --allow-downgrades${exact} install "$@" </dev/null`
   const first = mayUpdate ? `${install} 2>/dev/null && exit; ${aptGet} update >/dev/null 2>&1 || true` : ''
@@ -159,15 +152,13 @@ async function removeAddedDebs(remote: Remote, before: ReadonlyMap<string, strin
 }
 
 /** With --assumeno, dnf fails even if it has found all packages. It then says that the operation was aborted. */
-function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<string[] | string> {
+function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes'): Promise<string[]> {
   const text = `said=$(dnf install "$@" 2>&1 </dev/null) && exit
 case "$1 $said" in '--assumeno '*'Operation aborted'*) printf '%s\\n' "$said"; exit 0 ;; esac
 why=$(printf '%s\\n' "$said" | grep -E '^(Error: .|No match|Failed|Package .* not signed)|^ +(- |file |installing )' | head -5)
 printf '%s\\n' "\${why:-$said}" >&2; exit 1`
   return withPackages(remote, wanted, 'rpm', text, [answer])
 }
-
-const cannotListRpms = 'rpm cannot list the installed packages'
 
 /** As NAME.ARCHITECTURE. The keys of repositories have no architecture, and are left out. */
 async function installedRpms(remote: Remote): Promise<ReadonlySet<string> | undefined> {

@@ -5,21 +5,22 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { Failure } from '../../common/failure.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 
 const query = `%{HEADERIMMUTABLE}\n%{DSAHEADER}\n%{RSAHEADER}\n[%{FILEINODES} %{FILEMODES} %{FILEMTIMES} %{FILENAMES}\n]`
 
-/** Returns the package, or the problem. It is valid only if no installed file was changed; `rpm -K` checks that. */
-export async function packInstalledRpm(host: Remote, name: string, root = '/'): Promise<Buffer | string> {
+/** The package is valid only if no installed file was changed; `rpm -K` checks that. */
+export async function packInstalledRpm(host: Remote, name: string, root = '/'): Promise<Buffer> {
   const result = await host.run(['rpm', '--root', root, '-q', '--qf', query, name])
-  if (result.code !== 0) return failureOf(result)
+  if (result.code !== 0) throw new Failure(failureOf(result))
   const [hex = '', dsa = '', rsa = '', ...files] = result.stdout.trimEnd().split('\n')
   const header = Buffer.concat([headerMagic, Buffer.from(hex, 'hex')])
   try {
     const archive = files.map(line => archived(line, root))
     return Buffer.concat([lead, signatureOf(header, dsa, rsa), header, ...archive, cpioEntry('TRAILER!!!')])
   } catch (error) {
-    return (error as Error).message
+    throw new Failure((error as Error).message)
   }
 }
 

@@ -1,11 +1,12 @@
 /** What a machine is and has before it becomes a node, and why it cannot become one. Nothing here changes the machine. */
 import { parse } from 'ini'
+import { failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { type Interface, readInterfaces } from '../../common/hostNetwork.ts'
 import { type Installer, installCommand } from '../../common/packages.ts'
 import { gatewaysIn } from '../../files/readFiles.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
-import type { Problem } from './steps.ts'
+import type { Reason } from './steps.ts'
 
 export interface Machine {
   /** Has the name that the machine needs in ha.cf, also if ssh has reached it by another name. */
@@ -59,11 +60,10 @@ const questions = {
 /** All guests of Azure have it, and no others of Hyper-V. */
 const azureTag = '7783-7084-3265-9085-8269-3286-77'
 
-/** Returns the facts, or the problem. */
-export async function inspect(remote: Remote): Promise<Machine | string> {
+export async function inspect(remote: Remote): Promise<Machine> {
   const commands = Object.values(questions).map(command => `(${command}) 2>/dev/null; printf '\\0'`)
   const result = await remote.run(['sh', '-c', commands.join('\n')])
-  if (result.code !== 0) return `cannot run commands on ${remote.name}: ${failureOf(result)}`
+  if (result.code !== 0) throw failure`cannot run commands on ${remote.name}: ${failureOf(result)}`
   const texts = result.stdout.split('\0')
   const told = (key: keyof typeof questions): string => texts[Object.keys(questions).indexOf(key)] ?? ''
   const words = (text: string): string[] => text.toLowerCase().match(/\S+/g) ?? []
@@ -72,7 +72,7 @@ export async function inspect(remote: Remote): Promise<Machine | string> {
   const isRhel = words(`${system['ID']} ${system['ID_LIKE']}`).some(id => id === 'rhel' || id === 'fedora')
   const installer = told('dnf') !== '' && (isRhel || told('apt') === '') ? 'dnf' : 'apt'
   if (told('interfaces') === '')
-    return `${remote.name} lacks the program ip; type there: ${installCommand(installer, 'iproute2')}`
+    throw failure`${remote.name} lacks the program ip; type there: ${installCommand(installer, 'iproute2')}`
   const release = `${system['ID'] ?? 'linux'} ${system['VERSION_ID'] || system['VERSION_CODENAME'] || ''}`.trim()
   const name = told('name').trim().toLowerCase()
   const nodeLines = [...told('haCf').matchAll(/^[ \t]*node[ \t]([^#\n]*)/gim)]
@@ -96,7 +96,7 @@ export async function inspect(remote: Remote): Promise<Machine | string> {
 }
 
 /** Why the machine cannot join any cluster. */
-export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Problem {
+export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Reason {
   if (!isSupported)
     return `${name} is not a Debian with systemd, nor of the RHEL family; install Tandem there by hand, as docs/tasks/install.md describes`
   const other = managers.find(unit => unit !== 'tandemd')
@@ -113,7 +113,7 @@ export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Pro
 }
 
 /** Why `there` is no partner for `here`. */
-export function whyUnlike(here: Machine, there: Machine, allowOtherRelease: boolean): Problem {
+export function whyUnlike(here: Machine, there: Machine, allowOtherRelease: boolean): Reason {
   if (there.name === here.name)
     return `the other machine is called ${here.name} too\nName a machine that is not this one, or type there: hostnamectl set-hostname NAME`
   if (there.release === here.release || allowOtherRelease) return undefined

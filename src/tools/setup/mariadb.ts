@@ -2,28 +2,30 @@
 import { posix } from 'node:path'
 import { tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
+import { attempt, caught, Failure, failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
-import { type Problem, patient, printedLines, valuesOf } from './steps.ts'
-import { type Client, joinSurveys, pathsIn, type Survey, timeZone, toStart } from './survey.ts'
+import { patient, printedLines, type Reason, valuesOf } from './steps.ts'
+import { type Client, joinSurveys, notRunning, pathsIn, type Survey, timeZone } from './survey.ts'
 
-/** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields; or the problem. */
-export const query = (remote: Remote, statements: string): Promise<string[] | string> =>
+/** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields. */
+export const query = (remote: Remote, statements: string): Promise<string[]> =>
   printedLines(remote, shell('mariadb-sql'), [], { ...patient, input: statements })
 
-export const sayNoLogin = (name: string, why: string): string =>
-  `root cannot log in to the database server of ${name}: ${why}\nStart the server. If it needs a password, write that into the section [client] of /root/.my.cnf there.`
+export const noLogin = (name: string) =>
+  reworded(
+    why =>
+      `root cannot log in to the database server of ${name}: ${why}\nStart the server. If it needs a password, write that into the section [client] of /root/.my.cnf there.`,
+  )
 
 export type Variables = ReadonlyMap<string, string>
 
-export async function variablesOf({ remote, name }: Machine): Promise<Variables | string> {
-  const rows = await query(remote, 'SHOW GLOBAL VARIABLES')
-  return typeof rows === 'string'
-    ? sayNoLogin(name, rows)
-    : new Map(rows.map(row => row.split('\t') as [string, string]))
+export async function variablesOf({ remote, name }: Machine): Promise<Variables> {
+  const rows = await query(remote, 'SHOW GLOBAL VARIABLES').catch(noLogin(name))
+  return new Map(rows.map(row => row.split('\t') as [string, string]))
 }
 
 export interface RunningServer {
@@ -87,7 +89,7 @@ function placeOfSettings(lines: readonly string[]): Pick<RunningServer, 'lastFil
 }
 
 /** These values go into option files, agents.ini and commands. */
-function whyNotPlain(variables: Variables, port: number): Problem {
+function whyNotPlain(variables: Variables, port: number): Reason {
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return 'a port that is not a number from 1 to 65535'
   const forms = {
     datadir: /^\/[^\\]*$/,
@@ -100,33 +102,28 @@ function whyNotPlain(variables: Variables, port: number): Problem {
   return name && `${name} = ${shellWord(variables.get(name) ?? '')}, which cannot be written into a file of settings`
 }
 
-/** Returns the server, or the problem. */
-export async function askServer(machine: Machine, unit: string): Promise<RunningServer | string> {
+export async function askServer(machine: Machine, unit: string): Promise<RunningServer> {
   const { remote } = machine
   const lines = await printedLines(remote, shell('ask-mariadb'), [], patient)
-  if (typeof lines === 'string') return lines
   const [[user], [program = '']] = [valuesOf(lines, 'user'), valuesOf(lines, 'program')]
-  if (user === undefined) return toStart(unit, machine)
+  if (user === undefined) throw notRunning(unit, machine)
   const variables = await variablesOf(machine)
-  if (typeof variables === 'string') return variables
   const setting = (name: string): string => variables.get(name) ?? ''
   const datadir = setting('datadir')
   const port = Number(setting('port')) || Number(valuesOf(lines, 'port').at(-1) ?? 3306)
   const odd = whyNotPlain(variables, port)
   if (odd !== undefined)
-    return `the database server of ${machine.name} reports ${odd}; correct that, and restart ${unit}`
+    throw failure`the database server of ${machine.name} reports ${odd}; correct that, and restart ${unit}`
   const inData = (path: string): string => posix.resolve(datadir, path)
   const flavour = flavourOf(setting('version'))
-  const errors: string[] = []
   const rowsOf = async (text: string): Promise<string[]> => {
-    const rows = await query(remote, text)
-    if (typeof rows !== 'string') return rows
-    if (!noSuchTable.test(rows)) errors.push(rows)
-    return []
+    const rows = await attempt(query(remote, text))
+    if (!(rows instanceof Failure)) return rows
+    if (noSuchTable.test(rows.message)) return []
+    throw rows
   }
   const persisted = "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) FROM performance_schema.persisted_variables"
   const linked = await printedLines(remote, 'find "$1" -mindepth 1 -maxdepth 1 -type l -xtype d', [datadir])
-  if (typeof linked === 'string') return linked
   const paths = [...variables].flatMap(([name, value]) =>
     pathsIn(value.replace(/^FILE:/, '')).map(path => ({ name, path })),
   )
@@ -167,12 +164,12 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       cure: `type in its client: RESET PERSIST ${nameIn(line)}`,
     })),
   ]
-  if (errors[0] !== undefined) return errors[0]
+
   const server = { machine, unit, variables, user, program, fixed, survey, ...placeOfSettings(lines) }
   const kept = ['datadir', 'socket', ...(setting('port') === '0' ? [] : ['port'])].map(
     name => `${name} = ${setting(name)}`,
   )
-  const changed = await whyNextStartDiffers(server, kept)
+  const changed = await caught(checkNextStart(machine, kept))
   const obstacles = [
     ...valuesOf(lines, 'stray').map(
       word =>
@@ -180,13 +177,13 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
     ),
     ...(changed === undefined
       ? []
-      : [`${changed}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]),
+      : [`${changed.message}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]),
   ]
   return { ...server, survey: { ...survey, obstacles } }
 }
 
 /** Why these lines of an option file would have no effect. */
-export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): Problem {
+export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): Reason {
   const opposite = (line: string): string =>
     line.replace(/^--skip.networking$/, '--skip-networking=ON').replace(/^--(skip|disable).(log.bin)$/, '--$2=OFF')
   const found = fixed.find(one =>
@@ -211,19 +208,18 @@ export const linesNotIn = (variables: Variables, lines: readonly string[]): stri
   })
 
 /** The program of the server reads its files for this, as it would at a start. */
-async function whyNextStartDiffers(
-  { machine }: Pick<RunningServer, 'machine'>,
-  lines: readonly string[],
-): Promise<Problem> {
+async function checkNextStart(machine: Machine, lines: readonly string[]): Promise<void> {
   const title = `the database server of ${machine.name}`
-  const help = await printedLines(machine.remote, shell('mariadb-next-start'), [], patient)
-  if (typeof help === 'string') return `${title} would not start again: ${help}`
+  const help = await printedLines(machine.remote, shell('mariadb-next-start'), [], patient).catch(
+    reworded(why => `${title} would not start again: ${why}`),
+  )
   const table = help.slice(help.findIndex(line => /^-{20,} -{20,}/.test(line)) + 1)
   const next = new Map(
     table.map(line => [nameIn(line.split(' ')[0]!), line.replace(/^\S+ */, '').replace('(No default value)', '')]),
   )
   const [wrong] = linesNotIn(next, lines)
-  return wrong && `${title} would start with ${nameIn(wrong)} = ${next.get(nameIn(wrong))}, and not with ${wrong}`
+  if (wrong)
+    throw failure`${title} would start with ${nameIn(wrong)} = ${next.get(nameIn(wrong))}, and not with ${wrong}`
 }
 
 /** It uses an ordinary account, because a privileged one could write to a read-only server. */
@@ -253,12 +249,11 @@ export const neededLines: readonly string[] = [
   'bind_address = *',
 ]
 
-export async function whyReplica(remote: Remote, version: string): Promise<Problem> {
-  const sources = await query(
-    remote,
-    flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0],
-  )
-  if (typeof sources === 'string') return `it cannot be asked whether it is a replica: ${sources}`
+export async function whyReplica(remote: Remote, version: string): Promise<Reason> {
+  const statement =
+    flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0]
+  const sources = await attempt(query(remote, statement))
+  if (sources instanceof Failure) return `it cannot be asked whether it is a replica: ${sources.message}`
   return sources.length > 0
     ? 'it is set up as a replica of another server; end that replication, or make the pair by hand'
     : undefined
@@ -274,9 +269,8 @@ function binlogLines(variables: Variables): string[] {
 }
 
 /** For a server whose data move to the replicated disk. */
-export async function surveyMariadb(machine: Machine, [unit = '']: readonly string[]): Promise<Survey | string> {
+export async function surveyMariadb(machine: Machine, [unit = '']: readonly string[]): Promise<Survey> {
   const server = await askServer(machine, unit)
-  if (typeof server === 'string') return server
   const { variables, lastFile } = server
   const binlog = binlogLines(variables)
   const replica = await whyReplica(machine.remote, variables.get('version') ?? '')
@@ -287,7 +281,6 @@ export async function surveyMariadb(machine: Machine, [unit = '']: readonly stri
       ? `the database server of ${machine.name} cannot be used: ${replica}`
       : whyOverridden(server, [...neededLines, ...binlog])
   const tables = await query(machine.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
-  if (typeof tables === 'string') return tables
   // Otherwise MariaDB takes each folder beside its databases for one more, and a dump fails on it. fsck may make lost+found again.
   const ignoring = (names: readonly string[]): string[] =>
     variables.has('ignore_db_dirs') ? ['lost+found', ...names].map(name => `ignore_db_dirs = ${name}`) : []
@@ -313,7 +306,7 @@ export async function surveyMariadb(machine: Machine, [unit = '']: readonly stri
           text: `${[...header, ...neededLines, ...binlog, ...ignoring(onDisk)].join('\n')}\n`,
         }),
       ],
-      readBack: [() => whyNextStartDiffers(server, neededLines)],
+      readBack: [() => checkNextStart(machine, neededLines)],
       lacks: linesNotIn(variables, neededLines).map(
         line => `the database server of ${machine.name} runs without ${line}`,
       ),

@@ -1,4 +1,5 @@
 /** What the services need outside their data, by their own word: packages, files, folders, groups and locales. Gives them to the other machine. */
+import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { isPrintable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { isWithin, outermost } from './folders.ts'
@@ -7,7 +8,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { missingOn, type Right } from './serviceSettings.ts'
 import { shell } from './shell.ts'
-import { type Problem, patient, printedLines, type Step, script, valuesOf } from './steps.ts'
+import { patient, printedLines, type Step, script, valuesOf } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
 
 interface Folder {
@@ -37,15 +38,8 @@ export interface Paths {
   readonly files: readonly File[]
 }
 
-/**
- * Returns the paths, or the problem.
- * @param more folders that root names.
- */
-export async function lookAtPaths(
-  { remote }: Machine,
-  survey: Survey,
-  more: readonly string[],
-): Promise<Paths | string> {
+/** @param more folders that root names. */
+export async function lookAtPaths({ remote }: Machine, survey: Survey, more: readonly string[]): Promise<Paths> {
   const isOfHost = (path: string): boolean => /^\/(dev|proc|sys)(\/|$)/.test(path)
   const namedByRoot = new Set([...survey.ofRoot, ...more])
   const asked = (kind: string, paths: readonly string[]): string[] =>
@@ -59,7 +53,6 @@ export async function lookAtPaths(
     ...asked('folder', [...folders, ...data, ...more]),
   ].join('')
   const lines = input === '' ? [] : await printedLines(remote, shell('look-at-paths'), [], { ...patient, input })
-  if (typeof lines === 'string') return lines
   const rows = (kind: string): string[][] =>
     lines.flatMap(line => (line.startsWith(`${kind}\t`) ? [line.split('\t').slice(1)] : []))
   const [reals, packages] = ['real', 'package'].map(kind => new Map(rows(kind) as [string, string][]))
@@ -123,61 +116,38 @@ function isCopied({ path, isLink, from }: File): boolean {
 const networkTypes = /^(nfs|cifs|smb|ceph|fuse)/
 
 /** @param moving the folders that go to the replicated disk, or that each node has for its own data. */
-export async function findNeeds(
-  pair: Pair,
-  survey: Survey,
-  paths: Paths,
-  moving: readonly string[],
-): Promise<Needs | string> {
+export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving: readonly string[]): Promise<Needs> {
   const [here, there] = pair
   const stays = ({ path }: { readonly path: string }): boolean => !moving.some(folder => isWithin(path, folder))
   const all = paths.files.filter(stays)
   const accounts = accountsOf(survey)
   const unsure = [...all, ...paths.folders.filter(stays)].flatMap(({ path }) => (paths.isOfRoot(path) ? [] : path))
   const rights = await rightsTo(here, accounts, unsure)
-  if (typeof rights === 'string') return rights
   const isAllowed = ({ path }: { readonly path: string }): boolean => paths.isOfRoot(path) || rights.has(path)
   const wanted = all.filter(isCopied).filter(isAllowed)
   const held = wanted.filter(({ path }) => obeyed.test(path) && !paths.isOfRoot(path))
   const own = wanted.filter(file => !held.includes(file))
   const unread = all.filter(file => isCopied(file) && !isAllowed(file) && survey.named.includes(file.path))
   const large = own.find(({ bytes }) => bytes > mostBytes)
-  const largeMissing = large ? await missingOn(there, [large.path]) : []
-  if (typeof largeMissing === 'string') return largeMissing
-  if (large && largeMissing.length > 0)
-    return `the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
+  if (large && (await missingOn(there, [large.path])).length > 0)
+    throw failure`the service needs ${large.path}, which is in no package and too large to be copied with the settings\nCopy it to ${there.name}.`
   const folders = paths.folders.filter(stays).filter(isAllowed)
-  const missing =
-    folders.length === 0
-      ? []
-      : await missingOn(
-          there,
-          folders.map(({ path }) => path),
-        )
-  if (typeof missing === 'string') return missing
+  const folderPaths = folders.map(({ path }) => path)
+  const missing = folders.length === 0 ? [] : await missingOn(there, folderPaths)
   const lacking = folders.filter(({ path }) => missing.includes(path))
   const shared = lacking.find(({ type }) => networkTypes.test(type))
   if (shared)
-    return `the service uses ${shared.path}, which ${here.name} mounts from a file server, and which ${there.name} lacks\nMount it on ${there.name} too.`
+    throw failure`the service uses ${shared.path}, which ${here.name} mounts from a file server, and which ${there.name} lacks\nMount it on ${there.name} too.`
   const locales = await planLocales(pair, survey.locales)
-  if (typeof locales === 'string') return locales
-  const ofBoot = await filesThatMake(
-    here,
-    lacking.flatMap(({ path }) => (path.startsWith('/run/') ? path : [])),
-  )
-  if (typeof ofBoot === 'string') return ofBoot
+  const ofBoot = await filesThatMake(here, missing)
   const files = [...own.filter(({ bytes }) => bytes <= mostBytes).map(({ path }) => path), ...ofBoot]
   // A link to the data leads nowhere yet, and systemd makes the folders below /run at the start of a service.
   const access = await planAccess(pair, survey.users, [
     ...files.filter(path => stays({ path: paths.real(path) })),
-    ...folders.flatMap(({ path }) => (path.startsWith('/run/') ? [] : path)),
+    ...folderPaths.filter(path => !path.startsWith('/run/')),
   ])
-  if (typeof access === 'string') return access
-  const unlike = await Promise.all(survey.alike.map(fact => whyNotAlike(pair, fact)))
-  const unknown = unlike.find(one => typeof one === 'string')
-  if (unknown !== undefined) return unknown
-  const [obstacle] = unlike.filter((_, at) => survey.alike[at]!.isObstacle).flat()
-  if (obstacle !== undefined) return obstacle
+  const unlike = await allInOrder(survey.alike.map(fact => whyNotAlike(pair, fact)))
+  failIf(unlike.filter((_, at) => survey.alike[at]!.isObstacle).flat()[0])
   const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
   return {
     packages: [...new Set([...all.filter(isAllowed).flatMap(({ from }) => from ?? []), ...certificate])],
@@ -208,23 +178,20 @@ export async function findNeeds(
   }
 }
 
-/** Only the paths that one of the accounts can read or find on this host get a right. Or the problem. */
+/** Only the paths that one of the accounts can read or find on this host get a right. */
 async function rightsTo(
   { remote }: Machine,
   accounts: readonly string[],
   paths: readonly string[],
-): Promise<ReadonlyMap<string, Right> | string> {
+): Promise<ReadonlyMap<string, Right>> {
   const input = paths.map(path => `${path}\n`).join('')
   const lines = input === '' ? [] : await printedLines(remote, shell('may-see'), accounts, { ...patient, input })
-  if (typeof lines === 'string') return lines
   const chosen = new Set(valuesOf(lines, 'adds'))
   return new Map(valuesOf(lines, 'sees').map(path => [path, chosen.has(path) ? 'own' : 'add']))
 }
 
-async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[] | string> {
-  const [own = [], theirs = []] = await Promise.all(pair.map(({ remote }) => printedLines(remote, text)))
-  if (typeof own === 'string') return own
-  if (typeof theirs === 'string') return theirs
+async function whyNotAlike(pair: Pair, { script: text, warning }: Survey['alike'][number]): Promise<string[]> {
+  const [own = [], theirs = []] = await allInOrder(pair.map(({ remote }) => printedLines(remote, text)))
   const line = own.find(one => !theirs.includes(one))
   return line === undefined ? [] : [warning(line, pair[1].name)]
 }
@@ -238,18 +205,17 @@ function sameDataStep([here, there]: Pair, data: readonly string[], { real }: Pa
     says: `see that the paths of the data lead to the same folders as on ${here.name}`,
     async run() {
       const theirs = await printedLines(there.remote, 'realpath -m -- "$@"', ways)
-      if (typeof theirs === 'string') return theirs
       const isMoving = (path: string): boolean => moving.some(folder => isWithin(path, folder))
       const at = ways.findIndex((path, nth) => theirs[nth] !== real(path) && !isMoving(theirs[nth] ?? ''))
-      if (at < 0) return undefined
-      return `${ways[at]} leads to ${real(ways[at]!)} on ${here.name}, but to ${theirs[at]} on ${there.name}; make the symbolic links equal`
+      if (at >= 0)
+        throw failure`${ways[at]} leads to ${real(ways[at]!)} on ${here.name}, but to ${theirs[at]} on ${there.name}; make the symbolic links equal`
     },
   }
 }
 
 /** The folders below /run are gone after a boot. */
-async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[] | string> {
-  const input = folders.map(path => `${path}\n`).join('')
+async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[]> {
+  const input = folders.flatMap(path => (path.startsWith('/run/') ? `${path}\n` : [])).join('')
   return input === '' ? [] : printedLines(remote, 'grep -slFf - /etc/tmpfiles.d/*.conf || :', [], { input })
 }
 
@@ -276,25 +242,20 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
   const names = [
     ...new Map(wanted.filter(name => !/^(C(\..*)?|POSIX|)$/.test(name)).map(name => [sameLocale(name), name])).values(),
   ]
-  const lackedBy = async ({ remote }: Machine): Promise<string[] | string> => {
+  const lackedBy = async ({ remote }: Machine): Promise<string[]> => {
     const has = names.length === 0 ? [] : await printedLines(remote, 'locale -a')
-    return typeof has === 'string'
-      ? has
-      : names.filter(name => !/^[\w.@-]+$/.test(name) || !has.map(sameLocale).includes(sameLocale(name)))
+    return names.filter(name => !/^[\w.@-]+$/.test(name) || !has.map(sameLocale).includes(sameLocale(name)))
   }
-  const [lackedHere, missing] = [await lackedBy(here), await lackedBy(there)]
-  if (typeof lackedHere === 'string') return lackedHere
-  const [unknown] = lackedHere
+  const [unknown] = await lackedBy(here)
   if (unknown !== undefined)
-    return `the service uses the locale ${unknown}, which ${here.name} does not have any more, so it would not start again\nInstall that locale.`
-  if (typeof missing === 'string') return missing
+    throw failure`the service uses the locale ${unknown}, which ${here.name} does not have any more, so it would not start again\nInstall that locale.`
+  const missing = await lackedBy(there)
   if (missing.length === 0) return { packages: [], steps: [] }
   const lines = await printedLines(
     here.remote,
     'for name; do echo "$name $(LC_ALL=$name locale charmap)"; done',
     missing,
   )
-  if (typeof lines === 'string') return lines
   const isDebian = there.installer === 'apt'
   // locale-gen knows a character set only by its official name.
   const official = lines.map(line => line.replace(/^([^.\s]+)\.[^@\s]*(\S*) (\S+)$/, '$1.$3$2 $3'))
@@ -302,11 +263,9 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
     node: there.name,
     says: `add the ${missing.length > 1 ? 'locales' : 'locale'} ${listed(missing)}`,
     async run() {
-      const problem = isDebian ? await script(there.remote, shell('add-locales'), official, patient) : undefined
-      const lacked = problem ?? (await lackedBy(there))
-      if (typeof lacked === 'string') return lacked
-      const [still] = lacked
-      return still && `${there.name} still lacks a locale: ${still}`
+      if (isDebian) await script(there.remote, shell('add-locales'), official, patient)
+      const [still] = await lackedBy(there)
+      if (still) throw failure`${there.name} still lacks a locale: ${still}`
     },
   }
   return {
@@ -318,18 +277,14 @@ async function planLocales([here, there]: Pair, wanted: readonly string[]) {
 /** The user of a service may read its key through a group. */
 async function planAccess([here, there]: Pair, users: readonly string[], paths: readonly string[]) {
   const [steps, allowed] = [[] as Step[], new Map<string, readonly string[]>()]
-  const mayUse = ({ remote }: Machine, user: string): Promise<string[] | string> =>
+  const mayUse = ({ remote }: Machine, user: string): Promise<string[]> =>
     printedLines(remote, shell('may-use'), [user, ...paths])
-  const groupsOn = ({ remote }: Machine, user: string): Promise<string[] | string> =>
+  const groupsOn = ({ remote }: Machine, user: string): Promise<string[]> =>
     printedLines(remote, `id -Gn -- "$1" | tr ' ' '\\n'`, [user])
   for (const user of users.filter(name => name !== 'root')) {
-    const [own, theirs] = await Promise.all([groupsOn(here, user), groupsOn(there, user)])
-    if (typeof own === 'string') return own
-    if (typeof theirs === 'string') return theirs
+    const [own, theirs] = await allInOrder([groupsOn(here, user), groupsOn(there, user)])
     if (own.length === 0) continue // systemd makes the user at each start
-    const uses = await mayUse(here, user)
-    if (typeof uses === 'string') return uses
-    allowed.set(user, uses)
+    allowed.set(user, await mayUse(here, user))
     const groups = own.slice(1).filter(group => !theirs.includes(group))
     const add = 'user=$1; shift; for group; do groupadd --system -f "$group"; usermod -aG "$group" "$user"; done'
     if (groups.length > 0)
@@ -339,15 +294,13 @@ async function planAccess([here, there]: Pair, users: readonly string[], paths: 
         run: () => script(there.remote, add, [user, ...groups]),
       })
   }
-  async function run(): Promise<Problem> {
+  async function run(): Promise<void> {
     for (const [user, uses] of allowed) {
       const theirs = await mayUse(there, user)
-      if (typeof theirs === 'string') return theirs
       const [, how, path] = /^(.) (.*)/.exec(uses.find(line => !theirs.includes(line)) ?? '') ?? []
       if (path !== undefined)
-        return `${user} may ${how === 'w' ? 'write to' : 'read'} ${path} on ${here.name}, but not on ${there.name}; make them equal`
+        throw failure`${user} may ${how === 'w' ? 'write to' : 'read'} ${path} on ${here.name}, but not on ${there.name}; make them equal`
     }
-    return undefined
   }
   const says = `see that ${listed([...allowed.keys()])} can use the same files and folders as on ${here.name}`
   return { steps, check: allowed.size === 0 ? [] : [{ node: there.name, says, run }] }

@@ -1,6 +1,7 @@
 /** The networks that two machines share, and the one in which a service address lies. Does no I/O. */
 import { isIP } from 'node:net'
 import { edgesOf } from '../../common/addresses.ts'
+import { failure } from '../../common/failure.ts'
 import {
   interfaceNamed,
   interfaceOf,
@@ -55,12 +56,12 @@ export interface ServiceAddress {
   readonly word: string
 }
 
-/** Reads `ADDRESS[/PREFIX[/INTERFACE]]`. Returns the problem unless both machines can use the address. */
-export function readServiceAddress(text: string, pair: Pair): ServiceAddress | string {
+/** Reads `ADDRESS[/PREFIX[/INTERFACE]]`. Throws unless both machines can use the address. */
+export function readServiceAddress(text: string, pair: Pair): ServiceAddress {
   const [typed = '', ...more] = text.split('/')
   const networks = sharedNetworks(pair)
   const choices = `write an unused address in ${networks.map(sayNetwork).join(', or in ')}`
-  if (isIP(typed) === 0) return `"${typed}" is not an IP address; ${choices}`
+  if (isIP(typed) === 0) throw failure`"${typed}" is not an IP address; ${choices}`
   const address = typed.toLowerCase()
   // A server behind a load balancer has the service address on lo.
   const owner = pair.find(({ interfaces }) =>
@@ -69,17 +70,17 @@ export function readServiceAddress(text: string, pair: Pair): ServiceAddress | s
       interfaces.filter(({ device }) => device !== 'lo'),
     ),
   )
-  if (owner) return `${address} is the address of ${owner.name} itself, which must not move; ${choices}`
+  if (owner) throw failure`${address} is the address of ${owner.name} itself, which must not move; ${choices}`
   const fitting = networks.filter(([mine]) => contains(mine, address))
   const startsOn = interfaceOf({ address }, { interfaces: pair[0].interfaces, routes: [] })?.device
   const network = fitting.find(([mine]) => mine.device === startsOn) ?? fitting[0]
-  if (network === undefined) return `${address} is in no network that both machines are in; ${choices}`
+  if (network === undefined) throw failure`${address} is in no network that both machines are in; ${choices}`
   const [{ prefix, device }, theirs] = network
   // Without an interface in haresources, each node takes the one with this network.
   const word = `${address}/${prefix}${device === theirs.device ? `/${device}` : ''}`
   const wrong = more.find(part => part !== `${prefix}` && !isOn(pair, network, part))
   if (wrong === undefined) return { address, network, word }
-  return `"${wrong}" is the wrong ${/^[\d.]+$/.test(wrong) ? 'mask' : 'interface'}: ${address} is in the network ${sayNetwork(network)}; write ${word}`
+  throw failure`"${wrong}" is the wrong ${/^[\d.]+$/.test(wrong) ? 'mask' : 'interface'}: ${address} is in the network ${sayNetwork(network)}; write ${word}`
 }
 
 /** Whether one of the machines has an interface of this name in the network. */
@@ -87,7 +88,7 @@ const isOn = (pair: Pair, network: Network, name: string): boolean =>
   pair.some(({ interfaces }, at) => interfaceNamed(name, interfaces)?.device === network[at]!.device)
 
 /** The networks for heartbeats, one for each interface: those of `devices`, or else all, with that of the clients first. */
-export function heartbeatNetworks(pair: Pair, clients: Network, devices: readonly string[]): Network[] | string {
+export function heartbeatNetworks(pair: Pair, clients: Network, devices: readonly string[]): Network[] {
   const all = [clients, ...sharedNetworks(pair)].filter(
     ([mine], at, networks) => networks.findIndex(([other]) => other.device === mine.device) === at,
   )
@@ -96,5 +97,5 @@ export function heartbeatNetworks(pair: Pair, clients: Network, devices: readonl
   if (wrong === undefined) return all.filter(([mine]) => devices.length === 0 || named.includes(mine.device))
   const exists = interfaceNamed(wrong, pair[0].interfaces) !== undefined
   const why = exists ? `${wrong} does not lead to ${pair[1].name}` : `${pair[0].name} has no interface ${wrong}`
-  return `${why}; leave the option out, or write ${all.map(([mine]) => `--interface ${mine.device}`).join(' ')}`
+  throw failure`--interface: ${why}; leave the option out, or write ${all.map(([mine]) => `--interface ${mine.device}`).join(' ')}`
 }

@@ -1,4 +1,5 @@
 /** The units and jobs that start a service or use it. On a pair they meet it on one node only. */
+import { allInOrder, failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { Pair } from './networks.ts'
 import { shell } from './shell.ts'
@@ -16,20 +17,18 @@ export interface Used {
 
 const literal = (text: string): string => text.replace(/[.*+?^$(){}|[\]\\]/g, '\\$&')
 
-/** Returns paragraphs for the plan, or the problem. */
+/** Returns paragraphs for the plan. */
 export async function sayOtherUsers(
   pair: Pair,
   { units, programs, folders, address, letsRootWrite }: Used,
-): Promise<string[] | string> {
+): Promise<string[]> {
   const words = [...programs, ...[...units, ...folders].map(literal)]
   const pattern = `(^|[^[:alnum:]_.-])(${words.join('|')})([^[:alnum:]_-]|$)`
-  const found = await Promise.all(
+  const found = await allInOrder(
     pair.map(({ remote }) => printedLines(remote, shell('find-service-users'), [pattern, ...units], patient)),
   )
-  const problem = found.find(lines => typeof lines === 'string')
-  if (problem !== undefined) return problem
-  const on = (key: string) =>
-    pair.flatMap(({ name }, at) => valuesOf(found[at] as string[], key).map(text => ({ name, text })))
+
+  const on = (key: string) => pair.flatMap(({ name }, at) => valuesOf(found[at]!, key).map(text => ({ name, text })))
   const guard = `ip -o addr show to ${address} | grep -q . &&`
   const jobs = on('job').map(({ name, text }) => {
     const [user, does, ...place] = text.split(' ')
@@ -42,7 +41,7 @@ export async function sayOtherUsers(
   const harm = 'root can write to a read-only MariaDB, which spoils the replica'
   const spoiler = jobs.find(({ name, harms }) => harms && name === pair[1].name)
   if (spoiler)
-    return `the job in ${spoiler.place} writes to the database, and ${harm}\nRemove that job, or write before its command: ${guard}`
+    throw failure`the job in ${spoiler.place} writes to the database, and ${harm}\nRemove that job, or write before its command: ${guard}`
   const starters = on('unit').map(({ name, text }) => `${text} on ${name}`)
   return [
     ...(starters.length === 0

@@ -3,11 +3,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import packageJson from '../../../package.json' with { type: 'json' }
+import { caught, type Failure, failure } from '../../common/failure.ts'
 import type { Installer } from '../../common/packages.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { packInstalledRpm } from './installedRpm.ts'
 import type { Machine } from './machine.ts'
-import { type Problem, script } from './steps.ts'
+import { script } from './steps.ts'
 
 export interface OwnPackage {
   readonly version: string
@@ -23,12 +24,10 @@ dpkg-query -s tandem | sed '/^Status:/d; /^Config-Version:/d; /^Conffiles:/d; /^
 for name in $(dpkg-query --control-list tandem); do cp -p "$(dpkg-query --control-path tandem "$name")" "DEBIAN/$name"; done
 dpkg-deb -Zgzip -z1 --root-owner-group --build . ../tandem.deb`
 
-async function repackRpm(host: Remote, folder: string): Promise<Problem> {
-  const content = await packInstalledRpm(host, 'tandem')
-  if (typeof content === 'string') return content
-  writeFileSync(join(folder, 'tandem.rpm'), content)
+async function repackRpm(host: Remote, folder: string): Promise<void> {
+  writeFileSync(join(folder, 'tandem.rpm'), await packInstalledRpm(host, 'tandem'))
   const { code } = await host.run(['rpm', '-K', '--nosignature', join(folder, 'tandem.rpm')])
-  return code === 0 ? undefined : 'its files were changed after the installation; to see which, type: rpm -V tandem'
+  if (code !== 0) throw failure`its files were changed after the installation; to see which, type: rpm -V tandem`
 }
 
 interface Format {
@@ -37,7 +36,7 @@ interface Format {
   /** Prints the name, version and architecture of the package in the file that follows. */
   readonly show: readonly string[]
   /** Packs the installed Tandem into the folder, as tandem.ENDING. */
-  readonly repack: (host: Remote, folder: string) => Promise<Problem>
+  readonly repack: (host: Remote, folder: string) => Promise<void>
 }
 
 const formats: Readonly<Record<Installer, Format>> = {
@@ -55,48 +54,44 @@ const formats: Readonly<Record<Installer, Format>> = {
   },
 }
 
-/** Returns the package for `there`: the one in `file`, or else the one that is installed `here`. Or the problem. */
-export async function findPackage(
-  file: string | undefined,
-  here: Machine,
-  there: Machine,
-): Promise<OwnPackage | string> {
+/** Returns the package for `there`: the one in `file`, or else the one that is installed `here`. */
+export async function findPackage(file: string | undefined, here: Machine, there: Machine): Promise<OwnPackage> {
   const format = formats[there.installer]
   if (here.installer !== there.installer && file === undefined)
-    return `${there.name} installs with ${there.installer}, but ${here.name} with ${here.installer}\nName a package for ${there.name} with the option: --package ${format.example}`
+    throw failure`${there.name} installs with ${there.installer}, but ${here.name} with ${here.installer}\nName a package for ${there.name} with the option: --package ${format.example}`
   // This host may lack the tools for another kind of package.
   const reader = here.installer === there.installer ? here : there
   const own = await (file === undefined ? packInstalled(here) : readPackage(resolve(file), reader))
-  if (typeof own === 'string' || own.architecture === undefined || own.architecture === there.architecture) return own
-  return `this package of Tandem has a Node.js for ${own.architecture}, but ${there.name} is ${there.architecture}\nName a package for ${there.name} with the option: --package FILE`
+  if (own.architecture === undefined || own.architecture === there.architecture) return own
+  throw failure`this package of Tandem has a Node.js for ${own.architecture}, but ${there.name} is ${there.architecture}\nName a package for ${there.name} with the option: --package FILE`
 }
 
-async function packInstalled(here: Machine): Promise<OwnPackage | string> {
+async function packInstalled(here: Machine): Promise<OwnPackage> {
   const { repack, ending } = formats[here.installer]
   const folder = mkdtempSync(join(tmpdir(), 'tandem-package-'))
   try {
-    const problem = await repack(here.remote, folder)
-    if (problem === undefined) return await readPackage(join(folder, `tandem.${ending}`), here)
-    return `cannot make a package from the Tandem of this host: ${problem.split('\n')[0]}\nName the package file with the option: --package FILE`
+    const failed = await caught(repack(here.remote, folder))
+    if (!failed) return await readPackage(join(folder, `tandem.${ending}`), here)
+    throw failure`cannot make a package from the Tandem of this host: ${failed.message.split('\n')[0]}\nName the package file with the option: --package FILE`
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-async function readPackage(file: string, { remote, installer }: Machine): Promise<OwnPackage | string> {
+async function readPackage(file: string, { remote, installer }: Machine): Promise<OwnPackage> {
   const { show, ending, example } = formats[installer]
-  const refuse = (why: string): string =>
-    `${file} is not the package of Tandem (${why})\nGive --package a file such as ${example}, or leave the option out.`
+  const refuse = (why: string): Failure =>
+    failure`${file} is not the package of Tandem (${why})\nGive --package a file such as ${example}, or leave the option out.`
   let content: Buffer
   try {
     content = readFileSync(file)
   } catch (error) {
-    return refuse((error as Error).message)
+    throw refuse((error as Error).message)
   }
   const read = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
   const result = await remote.run(['sh', '-ec', read, 'sh', ...show], { input: content, timeoutMs: 600_000 })
-  if (result.code !== 0) return refuse(failureOf(result))
+  if (result.code !== 0) throw refuse(failureOf(result))
   const [name, version = '', architecture = ''] = result.stdout.trim().split(' ')
-  if (name !== 'tandem') return refuse(`it is the package ${name}`)
+  if (name !== 'tandem') throw refuse(`it is the package ${name}`)
   return { version, architecture: /^(all|noarch)$/.test(architecture) ? undefined : architecture, content }
 }

@@ -1,4 +1,5 @@
 /** A disk stores owners as numbers, so the owners of the data need the same numbers on both machines. */
+import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { Folders } from './folders.ts'
 import type { Machine } from './machine.ts'
@@ -10,11 +11,11 @@ type Entry = readonly string[]
 
 type Table = 'passwd' | 'group'
 
-async function lookUp({ remote }: Machine, table: Table, keys: readonly string[]): Promise<Entry[] | string> {
+async function lookUp({ remote }: Machine, table: Table, keys: readonly string[]): Promise<Entry[]> {
   if (keys.length === 0) return []
   // getent ends with 2 if it does not know a key.
   const lines = await printedLines(remote, 'getent "$@" || [ $? = 2 ]', [table, ...keys])
-  return typeof lines === 'string' ? lines : lines.map(line => line.split(':'))
+  return lines.map(line => line.split(':'))
 }
 
 const terms = {
@@ -25,17 +26,15 @@ const terms = {
 /** Accounts from this number on belong to people, who are not created here. */
 const firstOrdinary = 1000
 
-/** Returns the entries of this host, and the system accounts among them that the other machine lacks; or the problem. */
+/** Returns the entries of this host, and the system accounts among them that the other machine lacks. */
 async function compare([here, there]: Pair, table: Table, numbers: readonly string[]) {
   const { kind, id, renumber, chown } = terms[table]
   const own = await lookUp(here, table, [...new Set(numbers)])
-  if (typeof own === 'string') return own
   const theirs = await lookUp(
     there,
     table,
     own.flatMap(([name = '', , number = '']) => [name, number]),
   )
-  if (typeof theirs === 'string') return theirs
   const change = (name = '', from = '', to = ''): string =>
     `  ${renumber} ${to} ${name} && find / -xdev -${id} ${from} -exec ${chown} -h ${to} {} +`
   for (const [name, , number] of own) {
@@ -47,12 +46,13 @@ async function compare([here, there]: Pair, table: Table, numbers: readonly stri
       ...(namesake ? [`${name} has the ${id} ${namesake[2]}`] : []),
       ...(holder ? [`the ${id} ${number} belongs to ${holder[0]}`] : []),
     ]
-    return [
+    const lines = [
       `the ${kind} ${name} owns data, and has the ${id} ${number} on ${here.name}; but on ${there.name}, ${listed(facts)}`,
       `After a take-over, the data would have another owner. Stop the services of these accounts on ${there.name}, and type there${holder ? ', with a free number for NEW' : ''}:`,
       ...(holder ? [change(holder[0], number, 'NEW')] : []),
       ...(namesake ? [change(name, namesake[2], number)] : []),
-    ].join('\n')
+    ]
+    throw new Failure(lines.join('\n'))
   }
   const isMissing = ([name, , number]: Entry): boolean =>
     Number(number) < firstOrdinary && !theirs.some(entry => entry[0] === name)
@@ -60,17 +60,12 @@ async function compare([here, there]: Pair, table: Table, numbers: readonly stri
 }
 
 /**
- * Returns the step that creates missing accounts on the other machine, no step, or the problem. It must run before packages are
+ * Returns the step that creates missing accounts on the other machine, if there are any. It must run before packages are
  * installed there, which would choose numbers of their own.
  */
-export async function ownersSteps(
-  pair: Pair,
-  { uids, gids }: Pick<Folders, 'uids' | 'gids'>,
-): Promise<Step[] | string> {
+export async function ownersSteps(pair: Pair, { uids, gids }: Pick<Folders, 'uids' | 'gids'>): Promise<Step[]> {
   const users = await compare(pair, 'passwd', uids.map(String))
-  if (typeof users === 'string') return users
   const groups = await compare(pair, 'group', [...gids.map(String), ...users.missing.map(entry => entry[3]!)])
-  if (typeof groups === 'string') return groups
   const commands = [
     ...groups.missing.map(([name = '', , gid = '']) => ['groupadd', '--system', '-g', gid, name]),
     ...users.missing.map(([name = '', , uid = '', gid = '', about = '', home = '', shell = '']) => [
@@ -82,11 +77,7 @@ export async function ownersSteps(
   const [here, there] = pair
   const names = listed([...new Set(commands.map(words => words.at(-1)!))])
   const run = async () => {
-    for (const words of commands) {
-      const problem = await script(there.remote, '"$@"', words)
-      if (problem !== undefined) return problem
-    }
-    return undefined
+    for (const words of commands) await script(there.remote, '"$@"', words)
   }
   return [
     { node: there.name, says: `create the accounts of ${names}, with the numbers that they have on ${here.name}`, run },

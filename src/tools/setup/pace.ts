@@ -2,6 +2,7 @@
 import { errorIn } from '../../agents/address/gateRules.ts'
 import { exactLeaseTrial } from '../../agents/address/gateTrial.ts'
 import { sayDuration, tenths } from '../../common/duration.ts'
+import { onFailure } from '../../common/failure.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
 import { failureOf } from '../../remote/remote.ts'
@@ -10,7 +11,7 @@ import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import { hasProgram } from './programs.ts'
 import { isService } from './services.ts'
-import type { Problem, Step } from './steps.ts'
+import type { Reason, Step } from './steps.ts'
 import { type Pace, timesOf, timingOf } from './times.ts'
 
 export interface Choice {
@@ -37,7 +38,7 @@ const sayDeadtime = (pace: Pace): string => sayDuration(timesOf[pace].deadtimeMs
 const hasOnlyAddresses = ({ services, data }: Known): boolean => data === undefined && !services.words.some(isService)
 
 /** Why a healthy host might count as dead with these times. The measurement is short, so it gets the large reserve of a delay. */
-function whyUnsteady(known: Known, pace: Pace): Problem {
+function whyUnsteady(known: Known, pace: Pace): Reason {
   const { nodes = [], hostGapMs = 0 } = known
   const onAzure = nodes.find(({ platform }) => platform === 'azure')
   if (onAzure) return `${onAzure.name} runs on Azure, which pauses its guests for several seconds`
@@ -47,7 +48,7 @@ function whyUnsteady(known: Known, pace: Pace): Problem {
 }
 
 /** Apart from the exact lease. */
-function whyNotWitnessed(known: Known): Problem {
+function whyNotWitnessed(known: Known): Reason {
   const { data, nodes = [], hostGapMs } = known
   if (data?.witness === undefined) return 'the group has data'
   if (data.hasSwitches || data.watchdog !== undefined)
@@ -64,7 +65,7 @@ export const wantsExactLease = (known: Known): boolean =>
     : hasOnlyAddresses(known) && known.ping !== undefined && suits(known, 'addresses')
 
 /** @param whyNoLease why the exact lease has failed its trial on a machine. */
-export function choosePace(known: Known, whyNoLease: Problem): Choice {
+export function choosePace(known: Known, whyNoLease: Reason): Choice {
   const [wanted, why] = known.data ? paceForData(known, whyNoLease) : paceWithoutData(known, whyNoLease)
   const unsteady = wanted === 'steady' ? whyUnsteady(known, wanted) : undefined
   const pace = unsteady === undefined ? wanted : 'usual'
@@ -74,7 +75,7 @@ export function choosePace(known: Known, whyNoLease: Problem): Choice {
   }
 }
 
-function paceForData(known: Known, whyNoLease: Problem): readonly [Pace, why: string] {
+function paceForData(known: Known, whyNoLease: Reason): readonly [Pace, why: string] {
   const why =
     whyNotWitnessed(known) ??
     (whyNoLease && `${sayDeadtime('witnessed')} would need the exact lease, but ${whyNoLease}`)
@@ -83,7 +84,7 @@ function paceForData(known: Known, whyNoLease: Problem): readonly [Pace, why: st
     : ['steady', why]
 }
 
-function paceWithoutData(known: Known, whyNoLease: Problem): readonly [Pace, why: string] {
+function paceWithoutData(known: Known, whyNoLease: Reason): readonly [Pace, why: string] {
   const ifNoData = `--data none gives ${sayDeadtime('withoutData')}`
   const wanted = hasOnlyAddresses(known) ? 'addresses' : known.hasNoData ? 'withoutData' : 'steady'
   if (!suits(known, wanted)) {
@@ -98,7 +99,7 @@ function paceWithoutData(known: Known, whyNoLease: Problem): readonly [Pace, why
   return known.hasNoData ? ['withoutData', lack] : ['steady', `${lack}. ${ifNoData}`]
 }
 
-async function tryLease({ remote }: Machine): Promise<Problem> {
+async function whyNoExactLease({ remote }: Machine): Promise<Reason> {
   const { args, input } = exactLeaseTrial()
   const result = await remote.run(['nft', ...args], { input })
   if (result.code !== 0)
@@ -114,17 +115,15 @@ async function tryLease({ remote }: Machine): Promise<Problem> {
  */
 export async function planLease(machine: Machine, isDryRun: boolean, failed: (why: string) => void): Promise<Step[]> {
   const { installer, name } = machine
-  const report = (why: Problem): undefined => void (why !== undefined && failed(why))
-  const hasNft = await hasProgram(machine, 'nft')
-  const steps = hasNft ? [] : await installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun)
-  const cannotInstall = `${installer} cannot install nftables on ${name}`
-  if (hasNft || typeof steps === 'string') {
-    report(hasNft ? await tryLease(machine) : cannotInstall)
-    return []
-  }
-  return steps.map(step => ({
+  const report = (why: Reason): undefined => void (why !== undefined && failed(why))
+  const tryIt = async (): Promise<undefined> => report(await whyNoExactLease(machine))
+  const cannotInstall = onFailure(() => report(`${installer} cannot install nftables on ${name}`))
+  const steps = await ((await hasProgram(machine, 'nft'))
+    ? tryIt()
+    : installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun).catch(cannotInstall))
+  return (steps ?? []).map(step => ({
     ...step,
     says: `${step.says}, and try the exact lease; if that fails, write longer times`,
-    run: async () => report((await step.run()) === undefined ? await tryLease(machine) : cannotInstall),
+    run: () => step.run().then(tryIt, cannotInstall),
   }))
 }

@@ -1,5 +1,6 @@
 /** Turns the answers into the files and steps of `tandem setup`, after the last checks that change nothing. */
 import { randomBytes } from 'node:crypto'
+import { allInOrder, failIf } from '../../common/failure.ts'
 import { packagesOf } from '../../config/fencePrograms.ts'
 import type { SetupAnswers } from './answers.ts'
 import { databaseResource } from './database.ts'
@@ -16,7 +17,7 @@ import { programsOn } from './programs.ts'
 import type { Outline } from './record.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
-import { filesStep, type NewFile, type Problem, type Step } from './steps.ts'
+import { filesStep, type NewFile, type Reason, type Step } from './steps.ts'
 import { filesForWitness, findWitnessLink, witnessSteps } from './witness.ts'
 
 export interface PlanFlags extends PrepareFlags {
@@ -45,23 +46,15 @@ export interface PlanTools extends DataTools {
 /** The warning of `tandem check` that nothing protects the data, as with a watchdog that does not count. */
 const unprotected = ['HA163']
 
-/** Returns the plan, or the problem. `warn` is also called while the steps run. */
-export async function makePlan(
-  pair: Pair,
-  answers: SetupAnswers,
-  flags: PlanFlags,
-  tools: PlanTools,
-): Promise<Plan | string> {
+/** `warn` is also called while the steps run. */
+export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFlags, tools: PlanTools): Promise<Plan> {
   const [here, there] = pair
   const { witness, warn } = tools
   const { address, services, fencing, group } = answers
   const found = await findLinks(pair, address.network, flags.interface, warn)
-  if (typeof found === 'string') return found
   const link = witness && (await findWitnessLink(pair, found[0]!, witness))
-  if (typeof link === 'string') return link
   const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
   const data = answers.data && (await planData(pair, answers, answers.data, links, tools))
-  if (typeof data === 'string') return data
   const toWitness = link ? pair.map(machine => [machine, link.address] as const) : []
   const hostGapMs = await gapBetween([[here, links[0]![1].address], ...toWitness])
   const pace = await planPace(pair, { ...answers, nodes: pair, hostGapMs }, flags, warn)
@@ -69,10 +62,8 @@ export async function makePlan(
   const key = randomBytes(32)
   const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage)
   const usual = await usualSteps(pair, answers, flags, filesNow, data)
-  if (typeof usual === 'string') return usual
   const forWitness = (): NewFile[] => filesForWitness(pair, answers, links[0]!, key, storage!, link!, pace.now().pace)
   const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
-  if (typeof ofWitness === 'string') return ofWitness
   // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
   const check = (machine: Machine): Step =>
     data
@@ -115,7 +106,7 @@ export async function makePlan(
 
 /** The times still change if one of the `steps` installs nftables, and its trial then fails. */
 async function planPace(pair: Pair, answers: Known, flags: PlanFlags, warn: (text: string) => void) {
-  let whyNoLease: Problem
+  let whyNoLease: Reason
   let isPlanned = false
   const leaseFailed = (why: string): void => {
     if (whyNoLease === undefined && isPlanned) warn(choosePace(answers, why).says)
@@ -141,10 +132,9 @@ async function usualSteps(
 ) {
   const [here] = pair
   const { address, services, fencing } = answers
-  const mistakes = mistakesIn(filesNow(), here.name)
-  if (mistakes !== undefined) return mistakes
+  failIf(mistakesIn(filesNow(), here.name))
   const programs = data?.programs ?? []
-  const installs = await Promise.all(
+  const installs = await allInOrder(
     pair.map(async (machine, at) => {
       const ofServices = [...services.packages[at]!, ...(machine === here ? [] : (data?.packages ?? []))]
       const packages = [...new Set(ofServices), ...(await fencePackages(machine, fencing.devices))]
@@ -160,21 +150,19 @@ async function usualSteps(
       )
     }),
   )
-  const writes = await Promise.all(pair.map(machine => filesStep(machine, filesNow)))
-  const handOvers = await Promise.all(
+  const writes = await allInOrder(pair.map(machine => filesStep(machine, filesNow)))
+  const handOvers = await allInOrder(
     pair.map(machine =>
       services.units.length === 0 ? [] : handOverStep(machine, services.units, data?.outline.disk?.mount),
     ),
   )
-  const problem = [...installs, ...writes, ...handOvers].find(one => typeof one === 'string')
-  if (problem !== undefined) return problem
   const hosts = pair.map((machine, at) => hostsSteps(machine, pair[1 - at]!.name, address.network[1 - at]!.address))
-  const install = (installs as Step[][]).toReversed().flat()
+  const install = installs.toReversed().flat()
   return {
     // The purge of a database deletes its data.
     install: data ? install.map(step => ({ ...step, undo: undefined })) : install,
-    write: [...(writes as Step[]).toReversed(), ...hosts.toReversed().flat()],
-    handOver: handOvers.map(step => [step as Step | Step[]].flat()),
+    write: [...writes.toReversed(), ...hosts.toReversed().flat()],
+    handOver: handOvers.map(step => [step].flat()),
   }
 }
 
@@ -184,12 +172,11 @@ async function findLinks(
   clients: Network,
   devices: readonly string[],
   warn: (text: string) => void,
-): Promise<Network[] | string> {
+): Promise<Network[]> {
   const networks = heartbeatNetworks(pair, clients, devices)
-  if (typeof networks === 'string') return `--interface: ${networks}`
+
   const problems = await Promise.all(networks.map(network => whyNoHeartbeats(pair, network)))
-  const problem = devices.length > 0 ? problems.find(Boolean) : problems[0]
-  if (problem !== undefined) return problem
+  failIf(devices.length > 0 ? problems.find(Boolean) : problems[0])
   for (const [at, why] of problems.entries())
     if (why !== undefined) warn(`${networks[at]![0].device} is not used for heartbeats: ${why.split('\n')[0]}`)
   return networks.filter((_, at) => problems[at] === undefined)

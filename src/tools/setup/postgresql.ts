@@ -1,13 +1,14 @@
 /** Asks the running servers of PostgreSQL. */
 import { posix } from 'node:path'
 import * as v from 'valibot'
+import { attempt, Failure, failIf, failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { printable } from '../../common/untrustedText.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
-import { type Problem, patient, printedLines, withArgs } from './steps.ts'
-import { type Client, joinSurveys, pathsIn, type Survey, toStart } from './survey.ts'
+import { patient, printedLines, type Reason, withArgs } from './steps.ts'
+import { type Client, joinSurveys, notRunning, pathsIn, type Survey } from './survey.ts'
 
 interface Server {
   readonly machine: Machine
@@ -88,30 +89,26 @@ const databaseQuery = `SELECT jsonb_build_object(
 const sqlScript = ({ port, units }: Server, database = ''): string =>
   withArgs(shell('postgresql-sql'), [database, `${port}`, ...units])
 
-const query = (server: Server, input: string, database?: string): Promise<string[] | string> =>
+const query = (server: Server, input: string, database?: string): Promise<string[]> =>
   printedLines(server.machine.remote, sqlScript(server, database), [], { ...patient, input })
 
-function readAnswer<Schema extends v.GenericSchema>(
-  schema: Schema,
-  lines: readonly string[],
-): v.InferOutput<Schema> | string {
+function readAnswer<Schema extends v.GenericSchema>(schema: Schema, lines: readonly string[]): v.InferOutput<Schema> {
   const read = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), lines.join('\n'))
-  return read.success
-    ? read.output
-    : `PostgreSQL has given an answer that cannot be read: ${printable(read.issues[0].message)}`
+  if (read.success) return read.output
+  throw failure`PostgreSQL has given an answer that cannot be read: ${printable(read.issues[0].message)}`
 }
 
-async function factsOf(server: Server): Promise<Facts | string> {
-  const lines = await query(server, factsQuery)
-  if (typeof lines === 'string')
-    return `${server.user} cannot log in to PostgreSQL on port ${server.port} of ${server.machine.name}: ${lines}\nWrite "local all ${server.user} peer" at the top of its pg_hba.conf and reload it, or write the password into ~${server.user}/.pgpass.`
+async function factsOf(server: Server): Promise<Facts> {
+  const lines = await attempt(query(server, factsQuery))
+  if (lines instanceof Failure)
+    throw failure`${server.user} cannot log in to PostgreSQL on port ${server.port} of ${server.machine.name}: ${lines.message}\nWrite "local all ${server.user} peer" at the top of its pg_hba.conf and reload it, or write the password into ~${server.user}/.pgpass.`
   return readAnswer(Facts, lines)
 }
 
 /** The settings on which the plan depends. */
 const decisive = /^(port|data_directory|\w+_file|unix_socket_directories|shared_preload_libraries|logging_collector)$/
 
-function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): Problem {
+function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): Reason {
   const current = (name: string): string => settings.find(one => one.name === name)?.setting ?? ''
   if (isStandby) return 'is the standby of another server; make the pair of that server'
   if (current('synchronous_standby_names') !== '')
@@ -147,15 +144,14 @@ const isAsNeeded = (name: string, text: string): boolean =>
   text === needed[name] || (needed[name] === 'on' && isOn(text))
 
 /** The server reads its files again for this. */
-async function whyNextStartDiffers(server: Server): Promise<Problem> {
+async function checkNextStart(server: Server): Promise<void> {
   const facts = await factsOf(server)
-  if (typeof facts === 'string') return facts
   for (const name of Object.keys(needed)) {
     const last = facts.lines.findLast(line => line.name.toLowerCase() === name)
     if (last === undefined || !isAsNeeded(name, last.setting))
-      return `PostgreSQL would not start with "${lineOf(name)}"${last ? `, because of line ${last.sourceline} of ${last.sourcefile}` : ''}`
+      throw failure`PostgreSQL would not start with "${lineOf(name)}"${last ? `, because of line ${last.sourceline} of ${last.sourcefile}` : ''}`
   }
-  return obstacleIn(facts)
+  failIf(obstacleIn(facts))
 }
 
 /** On Debian. Root may own the files there. */
@@ -184,17 +180,15 @@ as_account ${shellWord(server.user)} ${psql} -Xqw -h ${address} -p ${server.port
   }
 }
 
-async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
+async function surveyServer(server: Server): Promise<Partial<Survey>> {
   const facts = await factsOf(server)
-  if (typeof facts === 'string') return facts
   const title = `PostgreSQL on port ${server.port} of ${server.machine.name}`
   const obstacle = obstacleIn(facts)
   const ofDatabases: v.InferOutput<typeof OfDatabase>[] = []
   for (const { datname } of facts.databases.filter(one => one.datallowconn)) {
-    const lines = await query(server, databaseQuery, datname)
-    const answer = typeof lines === 'string' ? lines : readAnswer(OfDatabase, lines)
-    if (typeof answer === 'string')
-      return `${title} cannot be asked about its database ${printable(datname)}: ${answer}`
+    const answer = await query(server, databaseQuery, datname)
+      .then(lines => readAnswer(OfDatabase, lines))
+      .catch(reworded(why => `${title} cannot be asked about its database ${printable(datname)}: ${why}`))
     ofDatabases.push(answer)
   }
   const values = new Map(facts.settings.map(({ name, setting }) => [name, setting]))
@@ -216,7 +210,6 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
     current('config_file'),
     ...accessFiles,
   ])
-  if (typeof ofFiles === 'string') return ofFiles
   const logs = isOn(current('logging_collector')) ? [inData(current('log_directory'))] : []
   const automatic = `${data}/postgresql.auto.conf`
   const overridden = Object.keys(needed).filter(name =>
@@ -230,7 +223,6 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
     ? [...current('archive_command').matchAll(/(?:^|[;&|])\s*([a-z][\w-]*)/g)].map(([, name = '']) => name)
     : []
   const ofArchivers = await printedLines(server.machine.remote, 'for name; do command -v "$name" || :; done', archivers)
-  if (typeof ofArchivers === 'string') return ofArchivers
   const told = (key: keyof (typeof ofDatabases)[number]): string[] => ofDatabases.flatMap(one => one[key])
   const edit = (file: string, names: readonly string[]): Edit => ({
     ...append([file], names.map(lineOf)),
@@ -282,7 +274,7 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
       edit(current('config_file'), Object.keys(needed)),
       ...(overridden.length > 0 ? [edit(automatic, overridden)] : []),
     ],
-    readBack: [() => whyNextStartDiffers(server)],
+    readBack: [() => checkNextStart(server)],
     lacks: Object.keys(needed)
       .filter(name => !isAsNeeded(name, current(name)))
       .map(name => `${title} runs with ${name} = ${current(name)}, and needs ${lineOf(name)}`),
@@ -290,18 +282,15 @@ async function surveyServer(server: Server): Promise<Partial<Survey> | string> {
   }
 }
 
-export async function surveyPostgresql(machine: Machine, units: readonly string[]): Promise<Survey | string> {
+export async function surveyPostgresql(machine: Machine, units: readonly string[]): Promise<Survey> {
   const lines = await printedLines(machine.remote, shell('ask-postgresql'), units, patient)
-  if (typeof lines === 'string') return lines
-  if (lines.length === 0) return toStart(units[0]!, machine)
+  if (lines.length === 0) throw notRunning(units[0]!, machine)
   const parts: Partial<Survey>[] = [
     { checks: units.map(unit => ({ unit, script: 'check-postgresql', args: [unit], variables: forCheck })) },
   ]
   for (const line of lines) {
     const [port = '', user = '', ...program] = line.split(' ')
-    const part = await surveyServer({ machine, units, port: Number(port), user, program: program.join(' ') })
-    if (typeof part === 'string') return part
-    parts.push(part)
+    parts.push(await surveyServer({ machine, units, port: Number(port), user, program: program.join(' ') }))
   }
   return joinSurveys(parts)
 }

@@ -1,6 +1,6 @@
 /** Prepares a new machine for a cluster: checks that it fits, and plans the installation of Tandem. */
 import type { Command } from 'commander'
-import { installSteps } from './install.ts'
+import { installSteps, type Wanted } from './install.ts'
 import { type Machine, whyNotFree, whyUnlike } from './machine.ts'
 import { findPackage } from './ownPackage.ts'
 import { installedAlone, missingPackages, type Program } from './programs.ts'
@@ -22,7 +22,7 @@ export const whyUnfit = (here: Machine, there: Machine, flags: PrepareFlags): st
   whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(there)
 
 /**
- * Returns the steps that give `machine` the Tandem of `here`, the `programs` and the `others` packages, or the problem. Nothing is
+ * Returns the steps that give `machine` the Tandem of `here`, the `programs` and the `others` packages. Nothing is
  * installed until `carryOut` runs the steps.
  */
 export async function planInstall(
@@ -32,22 +32,16 @@ export async function planInstall(
   programs: readonly Program[],
   others: readonly string[] = [],
   isExact = false,
-): Promise<Step[] | string> {
+): Promise<Step[]> {
   const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
-  if (typeof own === 'string') return own
   const names = [...others, ...(await missingPackages(machine, programs))]
   const alone: string[] =
     isExact || machine.installer !== 'apt' ? [] : names.filter(name => installedAlone.includes(name))
   const rest = names.filter(name => !alone.includes(name))
-  const steps: Step[] = []
-  for (const wanted of [
-    { own: own?.version === machine.version ? undefined : own, others: rest, isExact },
-    { own: undefined, others: alone, isExact: true },
-  ]) {
-    const planned = await installSteps(machine, wanted, flags.dryRun === true)
-    if (typeof planned === 'string') return planned
-    steps.push(...planned)
-  }
-  return steps
+  const plan = (wanted: Wanted) => installSteps(machine, wanted, flags.dryRun === true)
+  return [
+    ...(await plan({ own: own?.version === machine.version ? undefined : own, others: rest, isExact })),
+    ...(await plan({ own: undefined, others: alone, isExact: true })),
+  ]
 }

@@ -2,6 +2,7 @@
 import { askAndShow } from '../../cli/frame/client.ts'
 import { tenths } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
+import { allInOrder, attempt, caught, failIf, failure, reworded } from '../../common/failure.ts'
 import { servesUnheardMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -19,8 +20,8 @@ import type { Pair } from './networks.ts'
 import { runRecorded, type SetupRecord } from './record.ts'
 import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
-import { carryOut, type Problem, readTexts, type Step, script, writeStep } from './steps.ts'
-import { forgetFailure, holderOf, runTrial, surveyForTrial, type Trial, toProve, whyMoveMaySplit } from './trial.ts'
+import { carryOut, readTexts, type Step, script, writeStep } from './steps.ts'
+import { checkWriters, forgetFailure, holderOf, runTrial, surveyForTrial, type Trial, toProve } from './trial.ts'
 import { clientSteps, keepWriting, newPassword } from './writers.ts'
 
 export interface Offer {
@@ -42,8 +43,8 @@ export interface Proven {
   readonly left: readonly string[]
 }
 
-/** Makes the offers. Returns what is proven, or the problem. */
-export async function offerProofs(offer: Offer): Promise<Proven | string> {
+/** Makes the offers. Returns what is proven. */
+export async function offerProofs(offer: Offer): Promise<Proven> {
   const { pair, record, terminal, isWanted, mayAsk } = offer
   const [here, { name: other }] = pair
   const { hasSwitches, group } = record.outline
@@ -51,14 +52,13 @@ export async function offerProofs(offer: Offer): Promise<Proven | string> {
     isWanted || (mayAsk && confirm(terminal, `\n${question}`, false, usual))
   if (!(await agrees(`Try the service on ${other}? It moves there and back, so clients are interrupted twice.`, true)))
     return { isTried: false, left: [] }
-  const writers = await whyMoveMaySplit(here, record.outline)
-  if (writers !== undefined)
-    return `The pair is set up, but the service was not moved: ${writers}\nThen type: ${toProve(record.hosts)}`
+  await checkWriters(here, record.outline).catch(
+    reworded(why => `The pair is set up, but the service was not moved: ${why}\nThen type: ${toProve(record.hosts)}`),
+  )
   await forgetFailure(pair, group)
-  const untried = await whileWriting(offer, runTrial)
-  if (untried !== undefined) return untried
+  await whileWriting(offer, runTrial)
   terminal.out(`The service has worked on both nodes. From now on, ${other} can take over.\n`)
-  const notProven = (why: string): string => `${why}\nThe pair is set up, but its fail-over is not proven.`
+  const notProven = reworded(why => `${why}\nThe pair is set up, but its fail-over is not proven.`)
   const onOther = hasSwitches ? [`tandem fence prove    # on ${other}; it switches ${here.name} off and on`] : []
   const drill = hasSwitches ? 'tandem drill node' : 'tandem drill'
   if (hasSwitches) {
@@ -68,69 +68,68 @@ export async function offerProofs(offer: Offer): Promise<Proven | string> {
       ))
     )
       return { isTried: true, left: ['tandem fence prove', drill, ...onOther] }
-    const problem = (await proveFencing(offer)) ?? (await offer.guarded(run => writeTurn(offer, run)))
-    if (problem !== undefined) return notProven(problem)
+    await proveFencing(offer).catch(notProven)
+    await offer.guarded(run => writeTurn(offer, run)).catch(notProven)
   }
   const how = hasSwitches
     ? `moves the service to ${other}, and cuts the power there`
     : `moves the service to ${other} and back`
   if (!(await agrees(`Run a drill while a test client writes? It ${how}, so clients are interrupted.`)))
     return { isTried: true, left: [drill, ...onOther] }
-  const problem = (await whileWriting(offer, runDrill)) ?? (await waitStep(here.remote, group).run())
-  return problem === undefined ? { isTried: true, left: onOther } : notProven(problem)
+  await whileWriting(offer, runDrill).catch(notProven)
+  await waitStep(here.remote, group).run().catch(notProven)
+  return { isTried: true, left: onOther }
 }
 
 /** Lets the test clients write during the work, judges their writes, and removes all that they have needed. */
 function whileWriting(
   { pair: [here, known], record, guarded }: Offer,
-  work: (trial: Trial, run: Run) => Promise<Problem>,
-): Promise<Problem> {
+  work: (trial: Trial, run: Run) => Promise<void>,
+): Promise<void> {
   const { address, group, units } = record.outline
   return guarded(async run => {
     const { terminal, interrupt, reach } = run
     const remote = await reach(known.name)
-    if (typeof remote === 'string') return remote
-    const survey = (await waitStep(here.remote, group).run(interrupt)) ?? (await surveyForTrial(here, record.outline))
-    if (typeof survey === 'string') return survey
+    await waitStep(here.remote, group).run(interrupt)
+    const survey = await surveyForTrial(here, record.outline)
     const dependents = await dependentsOf(here.remote, units)
-    if (typeof dependents === 'string') return dependents
     const [nodes, password] = [[here.remote, remote], newPassword()]
     const clients = survey.clients.map(client => client(address))
     const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
     const [begun, unprepared] = await runRecorded(here.remote, record, steps, terminal, interrupt)
     const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
-    const problems = [unprepared ?? (await work({ pair: [here, { ...known, remote }], record, survey, writers }, run))]
+    const trial: Trial = { pair: [here, { ...known, remote }], record, survey, writers }
+    // The writers must be ended, and their account removed, whatever has failed.
+    const failures = [unprepared ?? (await caught(work(trial, run)))]
     const holder = await holderOf(here.remote, group)
     const judge =
-      holder === undefined ? `${group} does not run` : holder === here.name ? here.remote : await reach(holder)
-    for (const writer of writers) {
-      const result = await writer.judge(judge)
-      if (typeof result === 'string') problems.push(result)
-      else terminal.out(`${result.says}\n`)
-    }
-    if (holder === here.name) await startAgain(here.remote, dependents)
-    problems.push(
       holder === undefined
-        ? 'The test data and their account are still there. When the service runs, type the same command again.'
-        : await undoAll(here.remote, begun, run),
+        ? failure`${group} does not run`
+        : holder === here.name
+          ? here.remote
+          : await attempt(reach(holder))
+    for (const writer of writers)
+      failures.push(await caught(writer.judge(judge).then(says => terminal.out(`${says}\n`))))
+    if (holder === here.name) await startAgain(here.remote, dependents)
+    failures.push(
+      holder === undefined
+        ? failure`The test data and their account are still there. When the service runs, type the same command again.`
+        : await caught(undoAll(here.remote, begun, run)),
     )
-    return problems.filter(Boolean).join('\n') || undefined
+    failIf(failures.flatMap(failed => failed?.message ?? []).join('\n') || undefined)
   })
 }
 
-async function runDrill({ record: { outline }, writers }: Trial, { terminal }: Run): Promise<Problem> {
-  const whyNoWrite = async (): Promise<Problem> =>
-    (await Promise.all(writers.map(writer => writer.next()))).find(Boolean)
+async function runDrill({ record: { outline }, writers }: Trial, { terminal }: Run): Promise<void> {
+  const nextWrites = () => allInOrder(writers.map(writer => writer.next()))
   const flags = { runDir: usualFolders.runDir, yes: true, dryRun: false, json: false }
-  const before = await whyNoWrite()
-  if (before !== undefined) return `no drill was run, because ${before}`
+  await nextWrites().catch(reworded(why => `no drill was run, because ${why}`))
   if ((await drillCommand(outline.hasSwitches ? 'node' : undefined, flags, terminal)) !== exit.done)
-    return 'the drill has not passed; to see the state, type: tandem status'
-  const after = await whyNoWrite()
-  return after && `since the drill, ${after}`
+    throw failure`the drill has not passed; to see the state, type: tandem status`
+  await nextWrites().catch(reworded(why => `since the drill, ${why}`))
 }
 
-async function proveFencing({ pair, record: { outline }, terminal }: Offer): Promise<Problem> {
+async function proveFencing({ pair, record: { outline }, terminal }: Offer): Promise<void> {
   const [{ remote: here }, { name: other }] = pair
   const print = (text: string): void => terminal.out(`${clean(text)}\n`)
   const request = { verb: 'fence-prove', node: other } as const
@@ -139,7 +138,8 @@ async function proveFencing({ pair, record: { outline }, terminal }: Offer): Pro
     return code
   }
   const code = await askAndShow(usualFolders.runDir, request, terminal, show, { onNote: print })
-  if (code !== exit.done) return `fencing of ${other} is not proven; correct the cause, then type: tandem fence prove`
+  if (code !== exit.done)
+    throw failure`fencing of ${other} is not proven; correct the cause, then type: tandem fence prove`
   return waitStep(here, outline.group).run()
 }
 
@@ -159,17 +159,16 @@ export async function turnToWrite(
   return advised?.turnMs === usualTurnMs || programs.size > 1 ? undefined : advised
 }
 
-async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<Problem> {
+async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<void> {
   const [{ remote: here }, { name: other }] = pair
   const { configDir, stateDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
-  if (settings === undefined) return `the files in ${configDir} have errors; to see them, type: tandem check`
+  if (settings === undefined) throw failure`the files in ${configDir} have errors; to see them, type: tandem check`
   const paths = ['ha.cf', 'agents.ini'].map(name => `${configDir}/${name}`)
   const texts = await readTexts(here, paths)
-  if (typeof texts === 'string') return texts
   const [haCf = '', agentsIni] = texts
   const advised = await turnToWrite(settings, other, stateDir)
-  if (advised === undefined || /^fence_turn/m.test(haCf)) return undefined
+  if (advised === undefined || /^fence_turn/m.test(haCf)) return
   const { offMs, turnMs } = advised
   const line = `fence_turn ${turnMs / 1_000}`
   const newIni = agentsIni?.replace(
@@ -185,7 +184,6 @@ async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<Pro
     ...(newIni === agentsIni ? [] : [{ path: paths[1]!, text: newIni!, mode: '600' }]),
   ]
   const there = await reach(other)
-  if (typeof there === 'string') return there
   const reload = (remote: Remote): Step => ({
     node: remote.name,
     says: 'reload',

@@ -1,4 +1,5 @@
 /** One question of `tandem setup`. Its answer comes from an option, from the terminal, or from a default. */
+import { attempt, Failure, failure, reworded } from '../../common/failure.ts'
 import { askText } from '../../remote/questions.ts'
 import type { Terminal } from '../../system/terminal.ts'
 
@@ -9,11 +10,19 @@ interface Question<T> {
   readonly option: string
   readonly given: string | undefined
   readonly usual?: string
-  /** Returns the answer, or what is wrong with the text. */
-  readonly read: (text: string) => T | string | Promise<T | string>
+  /** Throws a `Failure` that says what is wrong with the text. */
+  readonly read: (text: string) => T | Promise<T>
 }
 
-export type Ask = <T extends object>(question: Question<T>) => Promise<T | string>
+export type Ask = <T>(question: Question<T>) => Promise<T>
+
+/** A `read` for a text that only needs a form. */
+export const matching =
+  (form: RegExp, advice: string) =>
+  (text: string): string => {
+    if (!form.test(text)) throw new Failure(advice)
+    return text
+  }
 
 const tries = 3
 
@@ -22,16 +31,14 @@ export const asker =
   (terminal: Terminal, yes: boolean): Ask =>
   async ({ about, text, option, given, usual, read }) => {
     const fixed = given ?? (yes || terminal.question === undefined ? usual : undefined)
-    if (fixed !== undefined) {
-      const answer = await read(fixed)
-      return typeof answer === 'string' ? `${option.split(' ')[0]}: ${answer}` : answer
-    }
-    if (terminal.question === undefined) return `without a terminal, this command needs the option ${option}`
+    const answerTo = async (typed: string) => read(typed)
+    if (fixed !== undefined) return answerTo(fixed).catch(reworded(why => `${option.split(' ')[0]}: ${why}`))
+    if (terminal.question === undefined) throw failure`without a terminal, this command needs the option ${option}`
     if (about !== undefined) terminal.err(`\n${about}\n`)
     for (let tried = 0; tried < tries; tried++) {
-      const answer = await read((await askText(terminal, text, usual)) ?? '')
-      if (typeof answer !== 'string') return answer
-      terminal.err(`  ${answer}\n`)
+      const answer = await attempt(answerTo((await askText(terminal, text, usual)) ?? ''))
+      if (!(answer instanceof Failure)) return answer
+      terminal.err(`  ${answer.message}\n`)
     }
-    return `${tries} answers to "${text}" were wrong`
+    throw failure`${tries} answers to "${text}" were wrong`
   }

@@ -1,4 +1,5 @@
 /** What is special about a service whose data move to a replicated disk. A service without a recipe needs only `--mount`. */
+import { allInOrder } from '../../common/failure.ts'
 import type { Installer } from '../../common/packages.ts'
 import { unitsOf } from '../../common/serviceFiles.ts'
 import type { Machine } from './machine.ts'
@@ -15,8 +16,8 @@ export interface Recipe {
   readonly mount?: Readonly<Record<Installer, string>>
   /** Those of these folders that exist move to the disk, also if they are not below the mount point. */
   readonly folders?: readonly string[]
-  /** Asks the service, or reads its files if it cannot be asked. Returns the problem if it cannot become a part of a pair. */
-  readonly survey?: (machine: Machine, units: readonly string[], group: string) => Promise<Partial<Survey> | string>
+  /** Asks the service, or reads its files if it cannot be asked. Throws if it cannot become a part of a pair. */
+  readonly survey?: (machine: Machine, units: readonly string[], group: string) => Promise<Partial<Survey>>
   /** A script of bin/setup that prints something if a user has stored data in this installation. */
   readonly ownData?: string
   /** Its files can be read only on the same kind of processor. */
@@ -57,17 +58,12 @@ export const mariadb: Recipe = {
   afterCopy: withoutLostAndFound,
 }
 
-async function realPaths({ remote }: Machine, script: string): Promise<string[] | string> {
-  return printedLines(remote, `{ ${script}\n} | sort -u | xargs -r -d '\\n' realpath -m`)
-}
-
 const nagios: Recipe = {
   units: unitsOf.nagios,
   mount: { apt: '/srv/nagios', dnf: '/srv/nagios' },
   folders: ['/etc/nagios4', '/var/lib/nagios4', '/etc/nagios', '/var/log/nagios', '/var/spool/nagios'],
   async survey({ remote }) {
     const lines = await printedLines(remote, shell('ask-nagios'), [], patient)
-    if (typeof lines === 'string') return lines
     return {
       ...Object.fromEntries(['served', 'named', 'trees', 'folders', 'ofRoot'].map(key => [key, valuesOf(lines, key)])),
       users: ['nagios'],
@@ -88,7 +84,6 @@ const apache: Recipe = {
   units: unitsOf.apache,
   async survey({ remote }) {
     const lines = await printedLines(remote, shell('ask-apache'), [], patient)
-    if (typeof lines === 'string') return lines
     const warnings = valuesOf(lines, 'unread').map(
       file =>
         `${file} is not read, because it is no plain file or lies behind a link of another account; copy the certificates and other files that it names yourself`,
@@ -125,18 +120,15 @@ const nfs: Recipe = {
   async survey(machine, [unit = ''], group) {
     // The files say what the next start exports, and the server what was added by hand.
     const exported = `{ cat /etc/exports /etc/exports.d/*.exports; exportfs -s; } 2>/dev/null | sed -nE 's/^[ \\t]*("(\\/[^"]*)"|(\\/[^ \\t]*)).*/\\2\\3/p' | sed 's/\\\\040/ /g'`
-    const served = await realPaths(machine, exported)
-    if (typeof served === 'string') return served
+    const served = await printedLines(machine.remote, `{ ${exported}\n} | sort -u | xargs -r -d '\\n' realpath -m`)
     const lax = await printedLines(
       machine.remote,
       `grep -lsE '^[^#]*[(, -]async([,) ]|$)' /etc/exports /etc/exports.d/*.exports || :`,
     )
-    if (typeof lax === 'string') return lax
     const clientNames = await printedLines(
       machine.remote,
       `cat /etc/exports /etc/exports.d/*.exports 2>/dev/null | sed 's/#.*//' | tr -s ' \\t' '\\n' | sed -n 's/(.*//p'`,
     )
-    if (typeof clientNames === 'string') return clientNames
     return {
       served,
       clientNames,
@@ -189,13 +181,9 @@ const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, apache, nullmai
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))
 
-/** Asks systemd and each service that has a recipe. Returns all that they say, or the problem. */
-export async function surveyServices(
-  machine: Machine,
-  units: readonly string[],
-  group: string,
-): Promise<Survey | string> {
-  const parts = await Promise.all([
+/** Asks systemd and each service that has a recipe. Returns all that they say. */
+export async function surveyServices(machine: Machine, units: readonly string[], group: string): Promise<Survey> {
+  const parts = await allInOrder([
     ...recipesOf(units).map(
       recipe =>
         recipe.survey?.(
@@ -206,7 +194,7 @@ export async function surveyServices(
     ),
     surveyUnits(machine, units),
   ])
-  return parts.find(part => typeof part === 'string') ?? joinSurveys(parts as Partial<Survey>[])
+  return joinSurveys(parts)
 }
 
 /** Adds what belongs to a service on a disk: the list of NFS clients, and the web page of Nagios. */

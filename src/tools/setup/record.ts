@@ -3,13 +3,14 @@
  * can undo the steps or finish them, whatever has ended this one.
  */
 import * as v from 'valibot'
+import { caught, type Failure, failure } from '../../common/failure.ts'
 import { setupRecordPath } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { shell } from './shell.ts'
-import { type Problem, patient, readTexts, runSteps, type Step, script, writeFiles } from './steps.ts'
+import { patient, readTexts, runSteps, type Step, script, writeFiles } from './steps.ts'
 
 /** For files that must be gone after a boot. */
 export const workDir = '/run/tandem-setup'
@@ -55,21 +56,19 @@ const SetupRecord = v.object({
 
 export type SetupRecord = v.InferOutput<typeof SetupRecord>
 
-/** Returns the record, undefined if there is none, or the problem. */
-export async function readRecord(here: Remote): Promise<SetupRecord | undefined | string> {
-  const texts = await readTexts(here, [setupRecordPath])
-  if (typeof texts === 'string') return texts
-  if (texts[0] === undefined) return undefined
-  return (
-    parseJson(SetupRecord, texts[0]) ??
-    `${setupRecordPath} is the record of a setup that is not finished, but it is damaged or from a later release\nFinish or undo that setup with its own release or by hand, then remove the file.`
-  )
+/** Undefined if there is none. */
+export async function readRecord(here: Remote): Promise<SetupRecord | undefined> {
+  const [text] = await readTexts(here, [setupRecordPath])
+  if (text === undefined) return undefined
+  const record = parseJson(SetupRecord, text)
+  if (record) return record
+  throw failure`${setupRecordPath} is the record of a setup that is not finished, but it is damaged or from a later release\nFinish or undo that setup with its own release or by hand, then remove the file.`
 }
 
-export const saveRecord = (here: Remote, record: SetupRecord): Promise<Problem> =>
+export const saveRecord = (here: Remote, record: SetupRecord): Promise<void> =>
   writeFiles(here, [{ path: setupRecordPath, text: jsonText(record), mode: '600' }])
 
-export const removeRecord = (here: Remote): Promise<Problem> =>
+export const removeRecord = (here: Remote): Promise<void> =>
   script(here, `if [ -e "$1" ]; then rm "$1"; sync "\${1%/*}"; fi`, [setupRecordPath])
 
 /** Whether Tandem has run on the node before. In doubt it has. */
@@ -77,16 +76,16 @@ export const hasState = async (remote: Remote, stateDir: string): Promise<boolea
   (await remote.run(['sh', '-c', 'ls -A "$1" 2>/dev/null | grep -qvx setup.json', 'sh', stateDir])).code !== 1
 
 /** A second command would take the steps of a running one for leftovers, and undo them. */
-export const claimHost = (here: Remote): Promise<Problem> => script(here, shell('claim-host'), [`${process.pid}`])
+export const claimHost = (here: Remote): Promise<void> => script(here, shell('claim-host'), [`${process.pid}`])
 
-/** Runs steps as `runSteps` does, and has the undo of each in the record before it begins. Returns the new record, and the problem. */
+/** Runs steps as `runSteps` does, and has the undo of each in the record before it begins. Returns the new record also after a failure. */
 export async function runRecorded(
   here: Remote,
   first: SetupRecord,
   steps: readonly Step[],
   terminal: Terminal,
   interrupt: AbortSignal,
-): Promise<readonly [SetupRecord, Problem]> {
+): Promise<readonly [SetupRecord, Failure | undefined]> {
   let record = first
   const recorded = (step: Step): Step => {
     const { node, says, undo } = step
@@ -95,23 +94,23 @@ export async function runRecorded(
       ...step,
       async run() {
         const earlier = record.undo
-        const note = (): Promise<Problem> => {
+        const note = (): Promise<void> => {
           record = { ...record, undo: [...earlier, { node, says, script: undo.script() }] }
           return saveRecord(here, record)
         }
-        const problem = (await note()) ?? (await step.run(interrupt))
-        const unsaved = undo.script() === record.undo.at(-1)!.script ? undefined : await note()
-        return problem ?? unsaved
+        const failed = await caught(note().then(() => step.run(interrupt)))
+        const unsaved = undo.script() === record.undo.at(-1)!.script ? undefined : await caught(note())
+        if (failed || unsaved) throw failed ?? unsaved
       },
     }
   }
-  const problem = await runSteps(steps.map(recorded), terminal, interrupt)
-  return [record, problem]
+  const failed = await caught(runSteps(steps.map(recorded), terminal, interrupt))
+  return [record, failed]
 }
 
 /**
  * Undoes the steps of one host, the newest first, and takes each out of the record. It ends at the first failure, because an older
- * undo may be safe only after a newer one. Returns the record that is left, and the problem.
+ * undo may be safe only after a newer one. Returns the record that is left, and that failure.
  * @param from the place of the oldest step to undo.
  */
 export async function undoOn(
@@ -120,7 +119,7 @@ export async function undoOn(
   record: SetupRecord,
   terminal: Terminal,
   from = 0,
-): Promise<readonly [SetupRecord, Problem]> {
+): Promise<readonly [SetupRecord, Failure | undefined]> {
   let left = record
   for (const step of record.undo
     .slice(from)
@@ -128,12 +127,12 @@ export async function undoOn(
     .toReversed()) {
     terminal.out(`${step.node}: undo: ${step.says}\n`)
     // Without sync, a power cut could bring back a step that the record no longer has.
-    const failed = await script(remote, `(${step.script}\n); sync`, [], patient)
-    if (failed !== undefined) return [left, `this undo has failed on ${step.node}: ${step.says}\n${failed}`]
+    const failed = await caught(script(remote, `(${step.script}\n); sync`, [], patient))
+    if (failed) return [left, failure`this undo has failed on ${step.node}: ${step.says}\n${failed.message}`]
     left = { ...left, undo: left.undo.filter(one => one !== step) }
-    const unsaved = await saveRecord(here, left)
+    const unsaved = await caught(saveRecord(here, left))
     // A full disk must not keep the service down. Each undo may be repeated.
-    if (unsaved !== undefined) terminal.err(`tandem: ${setupRecordPath} cannot be written: ${unsaved}\n`)
+    if (unsaved) terminal.err(`tandem: ${setupRecordPath} cannot be written: ${unsaved.message}\n`)
   }
   return [left, undefined]
 }

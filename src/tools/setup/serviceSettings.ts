@@ -1,13 +1,14 @@
 /** The settings of the services: compares them between the machines, copies them, and changes them as a recipe says. */
+import { allInOrder, Failure, failure, reworded } from '../../common/failure.ts'
 import { fileOfEachHost } from '../../common/serviceFiles.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { failureOf } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
-import type { Ask } from './questions.ts'
+import { type Ask, matching } from './questions.ts'
 import { shell, withTrust } from './shell.ts'
-import { type Problem, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
+import { patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
 
@@ -34,19 +35,13 @@ export interface CopyWishes {
   readonly warn: (text: string) => void
 }
 
-/** Returns the step that gives the other machine these settings, no step if they are equal or unwanted, or the problem. */
-export async function copySettingsSteps(
-  pair: Pair,
-  paths: readonly string[],
-  wishes: CopyWishes,
-): Promise<Step[] | string> {
+/** Returns the step that gives the other machine these settings, or none if they are equal or unwanted. */
+export async function copySettingsSteps(pair: Pair, paths: readonly string[], wishes: CopyWishes): Promise<Step[]> {
   const { given, ask, warn } = wishes
   const [here, there] = pair
   const list = ({ remote }: Machine) =>
     printedLines(remote, shell('list-settings'), [fileOfEachHost, ...paths], patient)
-  const [own, theirs] = await Promise.all([list(here), list(there)])
-  if (typeof own === 'string') return own
-  if (typeof theirs === 'string') return theirs
+  const [own, theirs] = await allInOrder([list(here), list(there)])
   const onlyIn = (lines: readonly string[], others: ReadonlySet<string>) => lines.filter(line => !others.has(line))
   const differing = [...new Set([...onlyIn(own, new Set(theirs)), ...onlyIn(theirs, new Set(own))].map(pathIn))]
   const copied = paths.filter(path => differing.some(isBelow(path)) && own.map(pathIn).some(isBelow(path)))
@@ -58,28 +53,22 @@ export async function copySettingsSteps(
     option: '--copy-config yes',
     given,
     usual: 'yes',
-    read: text => (/^(no|n|yes|y)$/i.test(text) ? { isWanted: /^y/i.test(text) } : 'write yes or no'),
+    read: matching(/^(no|n|yes|y)$/i, 'write yes or no'),
   })
-  if (typeof answer === 'string') return answer
-  if (!answer.isWanted) {
+  if (/^n/i.test(answer)) {
     warn(differ)
     return []
   }
-  const files = await filesWithOwnAddress(here, copied)
-  if (typeof files === 'string') return files
-  for (const file of files)
+  for (const file of await filesWithOwnAddress(here, copied))
     warn(`${file} names an address of ${here.name}; see that the service can start with its copy on ${there.name}`)
   return [copyStep(pair, copied, wishes)]
 }
 
-async function filesWithOwnAddress(
-  { remote, interfaces }: Machine,
-  paths: readonly string[],
-): Promise<string[] | string> {
+async function filesWithOwnAddress({ remote, interfaces }: Machine, paths: readonly string[]): Promise<string[]> {
   const addresses = interfaces.filter(({ device }) => device !== 'lo').flatMap(one => one.addresses)
   const input = addresses.map(({ address }) => `${address}\n`).join('')
   const files = await printedLines(remote, shell('search-settings'), [fileOfEachHost, ...paths], { ...patient, input })
-  return typeof files === 'string' ? files : files.map(pathIn)
+  return files.map(pathIn)
 }
 
 function copyStep(
@@ -96,36 +85,30 @@ function copyStep(
         ['sh', '-ec', shell('pack-settings'), 'sh', fileOfEachHost, ...paths],
         patient,
       )
-      if (packed.code !== 0) return clean(failureOf(packed))
-      const missing = await missingOn(there, paths)
-      if (typeof missing === 'string') return missing
-      added = missing
+      if (packed.code !== 0) throw new Failure(clean(failureOf(packed)))
+      added = await missingOn(there, paths)
       const args = [ending, accounts.join(' '), ...paths.flatMap(path => [path, reported.get(path) ?? 'all'])]
       const lines = await printedLines(there.remote, shell('unpack-settings'), args, {
         ...patient,
         input: packed.stdout,
       })
-      if (typeof lines === 'string') return lines
       for (const path of valuesOf(lines, 'kept'))
         warn(
           `${path} is not copied to ${there.name}: only the service names it, and ${listed(accounts)} could not replace it there. If the service needs it, copy it yourself`,
         )
-      return undefined
     },
     ...undoneBy(there.remote, () => withArgs(shell('put-settings-back'), [ending, ...paths, '--', ...added])),
   }
 }
 
 /** A server that reads its settings for an answer would wait for ever on a pipe. */
-export async function whyPipes({ remote, name }: Machine, paths: readonly string[]): Promise<Problem> {
+export async function checkNoPipes({ remote, name }: Machine, paths: readonly string[]): Promise<void> {
   const pipes = await printedLines(remote, shell('pipes-in'), paths, patient)
-  if (typeof pipes === 'string') return pipes
-  return pipes.length === 0
-    ? undefined
-    : `the settings of the service on ${name} have a pipe in the place of a file: ${listed(pipes)}\nRemove that, or put the file back.`
+  if (pipes.length > 0)
+    throw failure`the settings of the service on ${name} have a pipe in the place of a file: ${listed(pipes)}\nRemove that, or put the file back.`
 }
 
-export const missingOn = ({ remote }: Machine, paths: readonly string[]): Promise<string[] | string> =>
+export const missingOn = ({ remote }: Machine, paths: readonly string[]): Promise<string[]> =>
   printedLines(remote, 'for path; do [ -e "$path" ] || [ -L "$path" ] || printf "%s\\n" "$path"; done', paths)
 
 /** A change of settings that exist. */
@@ -145,23 +128,22 @@ export const append = (files: readonly string[], lines: readonly string[]): Edit
   sed: `$a\\\n${['# Added by tandem setup.', ...lines].join('\\\n')}`,
 })
 
-/** Returns the steps that make the edit on the machines, or the problem. The files are those that this host has. */
+/** Returns the steps that make the edit on the machines. The files are those that this host has. */
 export async function editSteps(
   machines: readonly Machine[],
   here: Machine,
   edit: Edit,
   ending: string,
-): Promise<Step[] | string> {
+): Promise<Step[]> {
   const files = await printedLines(
     here.remote,
     'for file; do [ ! -f "$file" ] || printf "%s\\n" "$file"; done',
     edit.files,
   )
-  if (typeof files === 'string') return files
-  const closed = edit.reported
-    ? undefined
-    : await script(here.remote, withTrust('for file; do (reach_file "$file"); done'), files)
-  if (closed !== undefined) return `cannot edit ${listed(files)} on ${here.name}: ${closed}`
+  if (!edit.reported)
+    await script(here.remote, withTrust('for file; do (reach_file "$file"); done'), files).catch(
+      reworded(why => `cannot edit ${listed(files)} on ${here.name}: ${why}`),
+    )
   // The copy of the settings may have kept a file under the plain ending.
   const args = [`${ending}.unedited`, edit.sed, edit.reported?.user ?? '', edit.reported?.usual ?? '', ...files]
   return (files.length === 0 ? [] : machines).map(({ remote, name }) => ({

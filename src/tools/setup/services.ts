@@ -1,5 +1,6 @@
 /** The services of the new group: whether each machine has them, and whether it starts them at boot. */
 import { builtin, builtins } from '../../agents/builtins.ts'
+import { caught, Failure, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { ownNameOf, packageOfService } from '../../common/packages.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -9,7 +10,7 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { shell } from './shell.ts'
-import { type Problem, patient, printedLines, type Step, script, undoneBy } from './steps.ts'
+import { patient, printedLines, type Step, script, undoneBy } from './steps.ts'
 
 /** What a machine has that haresources can name. */
 export interface Installed {
@@ -18,13 +19,13 @@ export interface Installed {
   readonly scripts: readonly string[]
 }
 
-/** Returns the problem if the list does not come. On a busy host it can take minutes. */
-export async function findInstalled({ remote, name }: Machine): Promise<Installed | string> {
+/** On a busy host the list can take minutes. */
+export async function findInstalled({ remote, name }: Machine): Promise<Installed> {
   // A busy systemd may not answer in time. The second way reads the folders itself, but lacks generated units.
   const listing = `list() { systemctl "$@" list-unit-files --type=service --no-legend; }
 list || [ ! -d /run/systemd/system ] || list --root=/; ls ${usualFolders.configDir}/resource.d; :`
   const result = await remote.run(['sh', '-c', listing], patient)
-  if (result.code !== 0) return `cannot list the services of ${name}: ${failureOf(result)}`
+  if (result.code !== 0) throw failure`cannot list the services of ${name}: ${failureOf(result)}`
   const { stdout } = result
   const units = [...stdout.matchAll(/^(\S+)\.service +(\S+)/gm)]
   return {
@@ -67,8 +68,8 @@ export function unitOf(word: string, { units, scripts }: Installed, { installer 
   return unit?.replace(/\.service$/, '')
 }
 
-/** Reads the names of services, or `none`. Returns the problem if a machine lacks one and its package is unknown. */
-export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services | string {
+/** Reads the names of services, or `none`. Throws if a machine lacks one and its package is unknown. */
+export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services {
   const words = text.split(/[\s,]+/).filter(word => word !== '' && word !== 'none')
   const units = words.flatMap(word => unitOf(word, installed[0]!, pair[0]) ?? [])
   const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
@@ -80,37 +81,32 @@ export function readServices(text: string, pair: Pair, installed: readonly Insta
   const { installer } = pair[0]
   const known = [...usualServices.filter(unit => !ownNameOf(installer, unit)), ...installed[0]!.units.keys()]
   const meant = isNowhere ? (ownNameOf(installer, unknown) ?? closestWord(unknown, known)) : undefined
-  return `there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
+  throw failure`there is no service "${unknown}" on ${where}; ${meant ? `did you mean ${meant}?` : 'install it there first, or correct its name'}`
 }
 
 /** The drop-ins of guard-units.sh, as a pattern of the shell. */
 export const guardFiles = '/etc/systemd/system.control/*.d/tandem-setup.conf'
 
-export const endGuard = (remote: Remote): Promise<Problem> => script(remote, shell('end-guard'), [], patient)
+export const endGuard = (remote: Remote): Promise<void> => script(remote, shell('end-guard'), [], patient)
 
-/** The active services that stop with these units; or the problem. */
-export async function dependentsOf(remote: Remote, units: readonly string[]): Promise<string[] | string> {
+/** The active services that stop with these units. */
+export async function dependentsOf(remote: Remote, units: readonly string[]): Promise<string[]> {
   const found = await printedLines(remote, shell('active-neighbours'), units, patient)
-  return typeof found === 'string' ? found : found.filter(unit => unit.endsWith('.service'))
+  return found.filter(unit => unit.endsWith('.service'))
 }
 
 /** A unit that does not start must not keep the others from it. The service runs, so none starts a second copy. */
-export const startAgain = (remote: Remote, units: readonly string[]): Promise<Problem> =>
-  script(remote, 'for unit; do systemctl -q start --no-block -- "$unit" || :; done', units)
+export const startAgain = (remote: Remote, units: readonly string[]): Promise<unknown> =>
+  caught(script(remote, 'for unit; do systemctl -q start --no-block -- "$unit" || :; done', units))
 
 /**
- * Returns the step that stops the units and disables them, or the problem. The undo enables and starts those again that are so
+ * Returns the step that stops the units and disables them. The undo enables and starts those again that are so
  * now. With `mount`, systemd starts them only while a disk is mounted there, until `endGuard`.
  */
-export async function handOverStep(
-  { remote, name }: Machine,
-  units: readonly string[],
-  mount?: string,
-): Promise<Step | string> {
+export async function handOverStep({ remote, name }: Machine, units: readonly string[], mount?: string): Promise<Step> {
   const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
-  if (shown.code !== 0) return failureOf(shown)
+  if (shown.code !== 0) throw new Failure(failureOf(shown))
   const others = await printedLines(remote, shell('active-neighbours'), units, patient)
-  if (typeof others === 'string') return others
   const before = shown.stdout.split('\n\n')
   const thatAre = (state: string): string[] => units.filter((_, at) => before[at]?.split('\n').includes(state))
   const systemctl = (verb: string, some: readonly string[], end = ''): string[] =>
@@ -129,9 +125,10 @@ export async function handOverStep(
   return {
     node: name,
     says: `stop ${listed(units)}, and disable ${them} at boot; from now on Tandem starts ${them}`,
-    run: async () =>
-      (mount === undefined ? undefined : await script(remote, shell('guard-units'), [mount, ...units], patient)) ??
-      script(remote, shell('stop-units'), units, patient),
+    async run() {
+      if (mount !== undefined) await script(remote, shell('guard-units'), [mount, ...units], patient)
+      await script(remote, shell('stop-units'), units, patient)
+    },
     ...undoneBy(remote, undo.join('\n')),
   }
 }

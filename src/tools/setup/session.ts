@@ -1,6 +1,7 @@
 /** What all parts of one call of `tandem setup` share: its options, its terminal, and its logins to other hosts. */
 import { statusCommand } from '../../cli/status/statusCommand.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { orElse } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
@@ -26,8 +27,8 @@ export interface Session {
 }
 
 export interface Logins {
-  /** Returns the machine as it is now, or the problem. It logs in again only if the connection is lost. */
-  meet(target: string): Promise<Machine | string>
+  /** Returns the machine as it is now. It logs in again only if the connection is lost. */
+  meet(target: string): Promise<Machine>
   close(): void
 }
 
@@ -36,13 +37,12 @@ export function openLogins(flags: RemoteFlags, terminal: Terminal): Logins {
   return {
     async meet(target) {
       const open = remotes.get(target)
-      const known = open && (await inspect(open))
-      if (typeof known === 'object') return known
+      const known = await (open && inspect(open).catch(orElse(undefined)))
+      if (known) return known
       open?.close()
       const [, user = flags.user, host = ''] = /^(?:(.+)@)?(.*)$/.exec(target) ?? []
       // A small machine can be slow while it installs packages, and after a lost connection nothing can be undone there.
       const remote = await connect(host, { ...flags, user, terminal, silenceMs: 45_000 })
-      if (typeof remote === 'string') return remote
       remotes.set(target, remote)
       return inspect(remote)
     },

@@ -1,6 +1,7 @@
 /** `tandem setup NODE`: makes a pair of this host and another machine. */
 
 import { exit } from '../../common/exitCodes.ts'
+import { attempt, Failure, failIf, failure, onFailure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -22,35 +23,33 @@ import { readTexts, renderSteps } from './steps.ts'
 import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
 
-/** Runs the command for `[USER@]HOST`, and returns its exit code. */
-export async function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
-  const refuse = refuseOn(terminal)
-  if (process.getuid?.() !== 0) return refuse('only root can set up a cluster: run this with sudo')
-  const here = await inspect(thisHost())
-  if (typeof here === 'string') return refuse(here)
-  if (target.replace(/.*@/, '').toLowerCase() === here.name)
-    return refuse(`${here.name} is this host; name the other machine`)
+/** Runs the command for `[USER@]HOST`, and returns its exit code. A failure is a refusal, unless `changing` has caught it. */
+export function setup(target: string, flags: SetupFlags, terminal: Terminal): Promise<number> {
   const logins = openLogins(flags, terminal)
-  const session = { target, flags, terminal, logins }
-  try {
-    const record = await readRecord(here.remote)
-    if (typeof record === 'string') return refuse(record)
-    const busy = flags.dryRun ? undefined : await claimHost(here.remote)
-    if (busy !== undefined) return refuse(busy)
-    if (record === undefined)
-      return flags.undo ? refuse('no setup was broken off on this host') : await begin(here, session)
-    const code = await goOn(here, record, session)
-    if (code !== undefined) return code
-    const undone = await inspect(thisHost())
-    return typeof undone === 'string'
-      ? refuse(undone)
-      : await begin(undone, { ...session, flags: withoutErasedDisks(flags, terminal) })
-  } finally {
-    logins.close()
-  }
+  return beginOrGoOn({ target, flags, terminal, logins })
+    .catch(onFailure(({ message }) => refuseOn(terminal)(message)))
+    .finally(logins.close)
 }
 
-/** The command is typed again without a new look at the disks, and a boot may have given their names to others. */
+/** Around all work that changes a machine: its failure must not say that nothing was changed. */
+const changing = <T>(work: Promise<T>, terminal: Terminal): Promise<T | number> =>
+  work.catch(onFailure(({ message }) => failOn(terminal)(exit.failed, message)))
+
+async function beginOrGoOn(session: Session): Promise<number> {
+  const { target, flags, terminal } = session
+  if (process.getuid?.() !== 0) throw failure`only root can set up a cluster: run this with sudo`
+  const here = await inspect(thisHost())
+  if (target.replace(/.*@/, '').toLowerCase() === here.name)
+    throw failure`${here.name} is this host; name the other machine`
+  const record = await readRecord(here.remote)
+  if (!flags.dryRun) await claimHost(here.remote)
+  if (record === undefined && flags.undo) throw failure`no setup was broken off on this host`
+  if (record === undefined) return begin(here, session)
+  const code = await changing(goOn(here, record, session), terminal)
+  return code ?? begin(await inspect(thisHost()), { ...session, flags: withoutErasedDisks(flags, terminal) })
+}
+
+/** The command is typed again without a new check of the disks, and a boot may have given their names to others. */
 function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
   const { erase = [] } = flags
   const kept = erase.filter(word => !word.includes('=/'))
@@ -62,34 +61,23 @@ function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
 }
 
 async function begin(here: Machine, session: Session): Promise<number> {
-  const { target, flags, terminal, logins } = session
-  const refuse = refuseOn(terminal)
-  const there = await logins.meet(target)
-  if (typeof there === 'string') return refuse(there)
+  const there = await session.logins.meet(session.target)
   const pair = [here, there] as const
   if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return again(pair, session)
   if (here.nodes !== undefined && here.managers.includes('tandemd'))
-    return refuse(
-      `${here.name} is already in a cluster; to add ${there.name} to it, type: tandem node add ${there.name}`,
-    )
-  const problem = whyNotFree(here) ?? whyUnfit(here, there, flags)
-  if (problem !== undefined) return refuse(problem)
-  return sharedNetworks(pair).length === 0 ? refuse(sayNoNetwork(pair)) : makePair(pair, session)
+    throw failure`${here.name} is already in a cluster; to add ${there.name} to it, type: tandem node add ${there.name}`
+  failIf(whyNotFree(here) ?? whyUnfit(here, there, session.flags))
+  if (sharedNetworks(pair).length === 0) throw new Failure(sayNoNetwork(pair))
+  return makePair(pair, session)
 }
 
 async function makePair(pair: Pair, session: Session): Promise<number> {
   const { flags, terminal, logins } = session
-  const refuse = refuseOn(terminal)
   const given = await collectAnswers(pair, flags, terminal)
-  if (typeof given === 'string') return refuse(given)
-  const third = given.data?.witness === undefined ? undefined : await logins.meet(given.data.witness)
-  const witness = typeof third === 'object' ? asWitness(third) : third
-  if (typeof witness === 'string') return refuse(witness)
-  const notFree = witness && whyNotFree(witness)
-  if (notFree) return refuse(notFree)
+  const witness = given.data?.witness === undefined ? undefined : asWitness(await logins.meet(given.data.witness))
+  failIf(witness && whyNotFree(witness))
   terminal.out(`\nChecking ${pair[0].name} and ${pair[1].name} ...\n`)
   const answers = given.data ? await installServiceHere(pair, given, given.data, session) : given
-  if (typeof answers === 'string') return refuse(answers)
   const warn = (text: string): void => terminal.out(`  ${wrap(`warning: ${text}`, 94).join('\n    ')}\n`)
   const tools = {
     warn,
@@ -99,10 +87,12 @@ async function makePair(pair: Pair, session: Session): Promise<number> {
     copyConfig: flags.copyConfig,
     trial: flags.prove ? 'ordered' : flags.yes ? 'none' : 'offered',
   } as const
-  const plan = await makePlan(pair, answers, flags, tools)
+  const plan = await attempt(makePlan(pair, answers, flags, tools))
   const giveUp = (why: string): number =>
-    answers === given ? refuse(why) : failOn(terminal)(exit.refused, `${why}\nOnly the packages were installed.`)
-  if (typeof plan === 'string') return giveUp(plan)
+    answers === given
+      ? refuseOn(terminal)(why)
+      : failOn(terminal)(exit.refused, `${why}\nOnly the packages were installed.`)
+  if (plan instanceof Failure) return giveUp(plan.message)
   terminal.out(renderPlan(pair, plan, tools.bar))
   if (flags.dryRun) {
     terminal.out('Nothing was changed, because of --dry-run.\n')
@@ -114,7 +104,7 @@ async function makePair(pair: Pair, session: Session): Promise<number> {
     { name: pair[1].name, target: session.target },
     ...(witness ? [{ name: witness.name, target: given.data!.witness! }] : []),
   ]
-  return runPlan(pair, plan, hosts, session)
+  return changing(runPlan(pair, plan, hosts, session), terminal)
 }
 
 function renderPlan(
@@ -135,36 +125,28 @@ function renderPlan(
 async function again(pair: Pair, session: Session): Promise<number> {
   const { flags, terminal, target } = session
   const [here, there] = pair
-  const refuse = refuseOn(terminal)
   const already = `${here.name} and ${there.name} are already a cluster`
   if (there.nodes === undefined)
-    return refuse(
-      `${already}, but ${there.name} has no ha.cf\nIf it is a new machine, type: tandem node replace ${there.name}`,
-    )
+    throw failure`${already}, but ${there.name} has no ha.cf\nIf it is a new machine, type: tandem node replace ${there.name}`
   if (here.managers.includes('heartbeat') || !there.nodes.includes(here.name))
-    return refuse(whyNotFree(here.managers.includes('heartbeat') ? here : there) ?? already)
+    throw new Failure(whyNotFree(here.managers.includes('heartbeat') ? here : there) ?? already)
   if (here.configuration !== there.configuration)
-    return refuse(`${already}, but their files differ\nOn the node with the right files, type: tandem push`)
+    throw failure`${already}, but their files differ\nOn the node with the right files, type: tandem push`
   const present = here.configuration.replace(/#.*/g, '').split(/[\s/=]+|::/)
   const ofData = [flags.mount, wantsDisk(flags) ? 'drbddisk' : undefined, flags.database ? 'mysqlrole' : undefined]
   const given = [flags.address, flags.ping, flags.name, ...flags.service, ...flags.interface, ...flags.fence, ...ofData]
-  const word = given
-    .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
-    .find(word => !['', 'none'].includes(word) && !present.includes(word))
-  const missing = word === undefined ? await missingWish(here, flags) : [word]
-  if (typeof missing === 'string') return refuse(missing)
-  const [other] = missing
+  const other =
+    given
+      .flatMap(text => text?.split(/[\s,/=]+|::/) ?? [])
+      .find(word => !['', 'none'].includes(word) && !present.includes(word)) ?? (await missingWish(here, flags))
   if (other !== undefined)
-    return refuse(
-      `${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`,
-    )
+    throw failure`${already}, and their files do not have "${other}"\nEdit the files in ${usualFolders.configDir}, then type: tandem push`
   const idle = pair.find(({ managers }) => !managers.includes('tandemd'))
   if (idle)
-    return refuse(`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`)
+    throw failure`${already}, but tandemd does not run on ${idle.name}\nType there: systemctl enable --now tandemd`
   if (flags.prove && !flags.dryRun) {
-    const outline = await outlineOf(here, flags.name)
-    if (typeof outline === 'string') return refuse(`${already}, but ${outline}`)
-    return prove(pair, { hosts: [{ name: there.name, target }], outline }, session)
+    const outline = await outlineOf(here, flags.name).catch(reworded(why => `${already}, but ${why}`))
+    return changing(prove(pair, { hosts: [{ name: there.name, target }], outline }, session), terminal)
   }
   terminal.out(`${already}, with equal files. Nothing was changed.\n\n`)
   return showStatus(flags, terminal)
@@ -174,12 +156,11 @@ async function again(pair: Pair, session: Session): Promise<number> {
 async function missingWish(
   { remote, configuration }: Machine,
   { check = 'none', data }: SetupFlags,
-): Promise<string[] | string> {
+): Promise<string | undefined> {
   // With the shortest times, the word is not written.
   const isDeclared = /\sdata=none\s/.test(configuration) || /^deadtime 1\s/m.test(configuration)
-  if (data !== undefined && /^n/i.test(data) && !isDeclared) return ['data=none']
-  if (check === 'none') return []
-  const texts = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
-  if (typeof texts === 'string') return texts
-  return texts[0]?.includes(check) ? [] : [`check = ${check}`]
+  if (data !== undefined && /^n/i.test(data) && !isDeclared) return 'data=none'
+  if (check === 'none') return undefined
+  const [agentsIni] = await readTexts(remote, [`${usualFolders.configDir}/agents.ini`])
+  return agentsIni?.includes(check) ? undefined : `check = ${check}`
 }

@@ -1,12 +1,13 @@
 /** The last steps of `tandem setup`: check the written files on each node, start the daemons, and see that the pair works. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LiveFinding } from '../../cli/check/differences.ts'
+import { attempt, Failure, failIf, orElse } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { isWell } from '../../views/verdicts.ts'
 import { hasState } from './record.ts'
-import { type Problem, type Step, script, undoneBy } from './steps.ts'
+import { type Step, script, undoneBy } from './steps.ts'
 import { instanceFolders, unitOf } from './witnessHost.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
@@ -21,12 +22,12 @@ interface CheckedResource {
   readonly findings: LiveFinding[]
 }
 
-async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T | string> {
+async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T> {
   const result = await remote.run(['tandem', ...words], { timeoutMs: 180_000 })
   try {
     return JSON.parse(result.stdout) as T
   } catch {
-    return failureOf(result)
+    throw new Failure(failureOf(result))
   }
 }
 
@@ -46,7 +47,6 @@ export const checkStep = (
   says: 'check the files, and that each resource can start',
   async run() {
     const checked = await askJson<Checked>(remote, ['check', '--live', '--no-ssh', '--format', 'json'])
-    if (typeof checked === 'string') return checked
     const findings = [
       ...checked.problems.map(({ level, code, text, why, fix }) => ({
         level: errors.includes(code) ? 'error' : level,
@@ -65,7 +65,7 @@ export const checkStep = (
     const remedy = sick
       ? ['the health check fails; start the service on both machines first, or correct the check']
       : []
-    return [...texts('error'), ...remedy].join('\n') || undefined
+    failIf([...texts('error'), ...remedy].join('\n') || undefined)
   },
 })
 
@@ -108,7 +108,10 @@ export const isSettled = ({ state, groups, problems }: Status): boolean =>
     problems.length > 0 &&
     problems.every(({ code, level }) => level === 'warning' && bearable.includes(code)))
 
-export const askStatus = (remote: Remote): Promise<Status | string> => askJson<Status>(remote, ['status', '--json'])
+const statusOn = (remote: Remote): Promise<Status> => askJson<Status>(remote, ['status', '--json'])
+
+/** Undefined if tandemd does not answer. */
+export const askStatus = (remote: Remote): Promise<Status | undefined> => statusOn(remote).catch(orElse(undefined))
 
 const sayUnwell = ({ headline, groups, problems }: Status): string =>
   [headline, ...groups.flatMap(({ why }) => why ?? []), ...problems.map(({ text }) => text)].join('\n')
@@ -118,15 +121,15 @@ export async function untilStatus(
   remote: Remote,
   judge: (status: Status) => 'done' | 'not yet' | 'goes on' | 'failed',
   interrupt?: AbortSignal,
-): Promise<Problem> {
+): Promise<void> {
   for (let end = performance.now() + settleMs; !interrupt?.aborted; await sleep(1000)) {
-    const status = await askStatus(remote)
-    const verdict = typeof status === 'string' ? 'not yet' : judge(status)
+    const status = await attempt(statusOn(remote))
+    const verdict = status instanceof Failure ? 'not yet' : judge(status)
     if (verdict === 'done') break
     if (verdict === 'goes on') end = performance.now() + settleMs
-    if (verdict === 'failed' || performance.now() > end) return typeof status === 'string' ? status : sayUnwell(status)
+    if (verdict === 'failed' || performance.now() > end)
+      throw status instanceof Failure ? status : new Failure(sayUnwell(status))
   }
-  return undefined
 }
 
 /** A node that returns may need long for its resync. */
@@ -144,6 +147,6 @@ export const fenceTestStep = (remote: Remote): Step => ({
   says: 'ask the power switches whether the nodes are on',
   async run() {
     const result = await remote.run(['tandem', 'fence', 'test'], { timeoutMs: daemonMs })
-    return result.code === 0 ? undefined : `${result.stdout}${result.stderr}`.trim() || failureOf(result)
+    if (result.code !== 0) throw new Failure(`${result.stdout}${result.stderr}`.trim() || failureOf(result))
   },
 })

@@ -1,6 +1,7 @@
 /** Changes on nodes that can be shown before they are made, and that are undone if a later one fails. */
 import { basename, dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { caught, Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { printable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
@@ -8,15 +9,15 @@ import { failureOf, notFinished, type Remote, type RunOptions } from '../../remo
 import { type Terminal, wrap } from '../../system/terminal.ts'
 import { shell, withTrust } from './shell.ts'
 
-/** What has gone wrong, and what to type. Undefined: nothing. */
-export type Problem = string | undefined
+/** What a function `why…` has found against something, and what to type. Undefined: nothing. An error is thrown instead. */
+export type Reason = string | undefined
 
 /**
  * An undo is a shell script, so that a later call of the command can run it after a power cut. It must work whether the step has run
  * wholly, partly or not at all, and also a second time.
  */
 export interface Undo {
-  (): Promise<Problem>
+  (): Promise<void>
   /** It may know more after the step than before. */
   readonly script: () => string
 }
@@ -28,7 +29,7 @@ export interface Step {
   /** More about it, which only the plan shows. */
   readonly details?: string | undefined
   /** A step that can take long ends early after `interrupt`. */
-  readonly run: (interrupt?: AbortSignal) => Promise<Problem>
+  readonly run: (interrupt?: AbortSignal) => Promise<void>
   /** Missing if the step changes nothing. */
   readonly undo?: Undo | undefined
   /** It destroys data that the user has given up. No undo brings them back. */
@@ -51,59 +52,57 @@ export function undoneBy(
   text: string | (() => string),
   args: readonly string[] = [],
 ): { readonly undo: Undo } {
-  const now = (): string => withArgs(typeof text === 'string' ? text : text(), args)
+  const now = (): string => withArgs(typeof text === 'function' ? text() : text, args)
   return { undo: Object.assign(() => script(remote, now(), [], patient), { script: now }) }
 }
 
-/** Runs a shell script on the node, with `args` as $1, $2 and so on. */
+/** Runs a shell script on the node, with `args` as $1, $2 and so on. Throws a `Failure` with its last words unless it ends with 0. */
 export async function script(
   remote: Remote,
   text: string,
   args: readonly string[] = [],
   options: RunOptions = {},
-): Promise<Problem> {
-  const lines = await printedLines(remote, text, args, options)
-  return typeof lines === 'string' ? lines : undefined
+): Promise<void> {
+  await printedLines(remote, text, args, options)
 }
 
 /**
- * Runs a script as `script` does. Returns the lines that it prints, without empty ones, or the problem. Neither has control characters,
- * because a service may have chosen the text.
+ * Runs a script as `script` does. Returns the lines that it prints, without empty ones. Neither they nor the failure have control
+ * characters, because a service may have chosen the text.
  */
 export async function printedLines(
   remote: Remote,
   text: string,
   args: readonly string[] = [],
   options: RunOptions = {},
-): Promise<string[] | string> {
+): Promise<string[]> {
   const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
   const linesOf = (said: string): string[] => said.split('\n').map(line => printable(line.replace(/\r$/, '')))
   if (result.code === 0) return linesOf(result.stdout).filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
-  return isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result))
+  throw new Failure(isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result)))
 }
 
-/** Whether a script that tests something ends with 0. One that is cut off has not said no, so that returns the problem. */
+/** Whether a script that tests something ends with 0. One that is cut off has not said no, so that throws. */
 export async function isTrue(
   remote: Remote,
   text: string,
   args: readonly string[] = [],
   options: RunOptions = {},
-): Promise<boolean | string> {
+): Promise<boolean> {
   const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
-  return result.code === notFinished.lost || result.code === notFinished.timedOut
-    ? failureOf(result)
-    : result.code === 0
+  if (result.code === notFinished.lost || result.code === notFinished.timedOut) throw new Failure(failureOf(result))
+  return result.code === 0
 }
 
 /** The values of the lines `KEY VALUE` with this key. */
 export const valuesOf = (lines: readonly string[], key: string): string[] =>
   lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []))
 
-/** Calls `look` each second, until the work has ended or `look` returns false. */
-export async function whileWorking(work: Promise<unknown>, look: () => Promise<boolean>): Promise<void> {
-  const ended = work.then(() => true)
-  while (!(await Promise.race([ended, sleep(1_000, false, { ref: false })])) && (await look()));
+/** Calls `tick` each second, until the work has ended or `tick` returns false. The failure of the work is left to the caller. */
+export async function whileWorking(work: Promise<void>, tick: () => Promise<boolean>): Promise<void> {
+  const ended = Promise.allSettled([work])
+  while (!(await Promise.race([ended, sleep(1_000, false, { ref: false })])) && (await tick()));
 }
 
 /** The steps as a list for each node. */
@@ -117,34 +116,34 @@ export function renderSteps(steps: readonly Step[]): string {
 }
 
 /**
- * For commands that keep no record. Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and returns the problem
+ * For commands that keep no record. Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and throws the failure
  * together with what could not be undone.
  */
-export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<Problem> {
+export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<void> {
   const interrupt = new AbortController()
   terminal.whenInterrupted(() => {
     interrupt.abort()
     terminal.err('\ntandem: please wait until this step has ended; then all steps are undone\n')
   })
   const begun: Step[] = []
-  const why = await runSteps(steps, terminal, interrupt.signal, async step => void begun.push(step))
-  return why && `${why}\n${await undo(begun, terminal)}`
+  const failed = await caught(runSteps(steps, terminal, interrupt.signal, begun))
+  if (failed) throw failure`${failed.message}\n${await undo(begun, terminal)}`
 }
 
-/** Runs the steps in order, until one fails or is interrupted. Returns why. A step runs only if `before` has succeeded for it. */
+/** Runs the steps in order, until one fails or is interrupted. Adds each to `begun` before it runs. */
 export async function runSteps(
   steps: readonly Step[],
   terminal: Terminal,
   interrupt?: AbortSignal,
-  before?: (step: Step) => Promise<Problem>,
-): Promise<Problem> {
+  begun: Step[] = [],
+): Promise<void> {
   for (const step of steps) {
     terminal.out(`${step.node}: ${step.says}\n`)
-    const problem = (await before?.(step)) ?? (await step.run(interrupt))
-    if (interrupt?.aborted) return 'interrupted'
-    if (problem !== undefined) return `this step has failed on ${step.node}: ${step.says}\n${problem}`
+    begun.push(step)
+    const failed = await caught(step.run(interrupt))
+    if (interrupt?.aborted) throw failure`interrupted`
+    if (failed) throw failure`this step has failed on ${step.node}: ${step.says}\n${failed.message}`
   }
-  return undefined
 }
 
 async function undo(steps: readonly Step[], terminal: Terminal): Promise<string> {
@@ -152,17 +151,17 @@ async function undo(steps: readonly Step[], terminal: Terminal): Promise<string>
   for (const { node, says, undo } of steps.toReversed()) {
     if (undo === undefined) continue
     terminal.out(`${node}: undo: ${says}\n`)
-    const problem = await undo()
-    if (problem !== undefined) left.push(`  on ${node}: ${says} (${problem.split('\n').at(-1)})`)
+    const failed = await caught(undo())
+    if (failed) left.push(`  on ${node}: ${says} (${failed.message.split('\n').at(-1)})`)
   }
   return left.length === 0 ? 'All changes were undone.' : `Undo these steps by hand:\n${left.join('\n')}`
 }
 
-/** The content of each text file on the node, undefined for a missing one; or the problem. */
-export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[] | string> {
+/** The content of each text file on the node, undefined for a missing one. */
+export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[]> {
   const each = `for path; do if [ -e "$path" ]; then printf +; read_file "$path"; fi; printf '\\0'; done`
   const result = await remote.run(['sh', '-ec', withTrust(each), 'sh', ...paths])
-  if (result.code !== 0) return `cannot read files on ${remote.name}: ${failureOf(result)}`
+  if (result.code !== 0) throw failure`cannot read files on ${remote.name}: ${failureOf(result)}`
   return result.stdout.split('\0', paths.length).map(text => (text === '' ? undefined : text.slice(1)))
 }
 
@@ -173,7 +172,7 @@ export interface NewFile {
   readonly mode: string
 }
 
-export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<Problem> {
+export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<void> {
   const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
   return script(remote, shell('write-files'), args, { input: files.map(({ text }) => text).join('') })
 }
@@ -205,13 +204,12 @@ export function writeStep(
 export async function filesStep(
   { remote }: { readonly remote: Remote },
   filesNow: () => readonly NewFile[],
-): Promise<Step | string> {
+): Promise<Step> {
   const files = filesNow()
   const texts = await readTexts(
     remote,
     files.map(({ path }) => path),
   )
-  if (typeof texts === 'string') return texts
   const kept = files.flatMap(({ path, text }, at): NewFile[] =>
     texts[at] === undefined || texts[at] === text ? [] : [{ path: `${path}.old`, text: texts[at], mode: '600' }],
   )

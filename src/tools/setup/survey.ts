@@ -1,9 +1,10 @@
 /** What a running service says about itself. `recipes.ts` lists the services that can be asked. */
+import { type Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Machine } from './machine.ts'
 import type { Edit } from './serviceSettings.ts'
 import { shell } from './shell.ts'
-import { type NewFile, type Problem, patient, printedLines, valuesOf } from './steps.ts'
+import { type NewFile, patient, printedLines, valuesOf } from './steps.ts'
 
 /** Shell scripts for a client that writes during a trial or a drill. Each gets a new random password as $password. */
 export interface Client {
@@ -74,8 +75,8 @@ export interface Survey {
   readonly edits: readonly Edit[]
   /** @param onDisk the names of the linked folders on the disk. */
   readonly files: readonly ((mount: string, onDisk: readonly string[]) => NewFile)[]
-  /** Each says why the next start would not have those changes. */
-  readonly readBack: readonly (() => Promise<Problem>)[]
+  /** Each throws if the next start would not have those changes. */
+  readonly readBack: readonly (() => Promise<void>)[]
   /** Those of the changes that the running server lacks, as sentences. */
   readonly lacks: readonly string[]
   readonly checks: readonly UnitCheck[]
@@ -125,13 +126,12 @@ export const timeZone: Survey['alike'][number] = {
     `${other} has another time zone, so the local times of the service would jump at a move; type there: timedatectl set-timezone ${shellWord(zone)}`,
 }
 
-export const toStart = (unit: string, { name }: Machine): string =>
-  `${unit} does not run on ${name}, so it cannot say where its data are and what it needs\nType there: systemctl restart ${shellWord(unit)}`
+export const notRunning = (unit: string, { name }: Machine): Failure =>
+  failure`${unit} does not run on ${name}, so it cannot say where its data are and what it needs\nType there: systemctl restart ${shellWord(unit)}`
 
 /** What systemd knows of any service. */
-export async function surveyUnits({ remote }: Machine, units: readonly string[]): Promise<Partial<Survey> | string> {
+export async function surveyUnits({ remote }: Machine, units: readonly string[]): Promise<Partial<Survey>> {
   const lines = units.length === 0 ? [] : await printedLines(remote, shell('ask-units'), units, patient)
-  if (typeof lines === 'string') return lines
   // Generators and this command itself write units for each host.
   const named = valuesOf(lines, 'named').filter(path => !/^\/(run|etc\/systemd\/system\.control)\//.test(path))
   return {

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isProblem } from '../../agents/base/results.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { readMysqlSettings } from '../../agents/mysql/config/settings.ts'
+import { allInOrder, attempt, caught, Failure, failIf, failure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
@@ -14,7 +15,7 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/verdicts.ts'
 import type { Run } from './carryOutPlan.ts'
-import { isDatabase, sayWriters, serverUnits, usualServer } from './database.ts'
+import { isDatabase, sayWriters, serverUnit, usualServer } from './database.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
@@ -23,14 +24,13 @@ import type { Outline, SetupRecord } from './record.ts'
 import { findInstalled, unitOf } from './services.ts'
 import { shell } from './shell.ts'
 import { askStatus, untilStatus, waitStep } from './start.ts'
-import { isTrue, type Problem, patient, printedLines, runSteps, type Step } from './steps.ts'
+import { isTrue, patient, printedLines, runSteps, type Step } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { fileClient, type Writer } from './writers.ts'
 
 export const toProve = (hosts: SetupRecord['hosts']): string => `tandem setup ${shellWord(hosts[0]!.target)} --prove`
 
-const groupIn = (status: Status | string, name: string) =>
-  typeof status === 'string' ? undefined : status.groups.find(group => group.name === name)
+const groupIn = (status: Status | undefined, name: string) => status?.groups.find(group => group.name === name)
 
 /** The node that serves the group; undefined if none does. */
 export async function holderOf(here: Remote, group: string): Promise<string | undefined> {
@@ -38,28 +38,24 @@ export async function holderOf(here: Remote, group: string): Promise<string | un
   return found && isServing(found) ? found.on[0] : undefined
 }
 
-/** For a pair that exists: the outline of the group with that name, or of its first with a disk or a database. Or why there is none. */
-export async function outlineOf(here: Machine, name: string | undefined): Promise<Outline | string> {
+/** For a pair that exists: the outline of the group with that name, or of its first with a disk or a database. */
+export async function outlineOf(here: Machine, name: string | undefined): Promise<Outline> {
   const { configDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
-  if (settings === undefined) return `the files in ${configDir} have errors\nTo see them, type: tandem check`
+  if (settings === undefined) throw failure`the files in ${configDir} have errors\nTo see them, type: tandem check`
   const group = settings.groups.find(
     one => (name ?? one.name) === one.name && one.resources.some(resource => mountOf(resource) || isDatabase(resource)),
   )
   const [address] = group ? serviceAddresses(group) : []
   if (group === undefined || address === undefined)
-    return '--prove needs a group with an address, and with a disk or a database\nTo see that a fail-over works, type: tandem drill'
+    throw failure`--prove needs a group with an address, and with a disk or a database\nTo see that a fail-over works, type: tandem drill`
   const holder = await holderOf(here.remote, group.name)
+  if (holder === undefined) throw failure`${group.name} does not run\nTo see why, type: tandem status`
   if (holder !== here.name)
-    return holder === undefined
-      ? `${group.name} does not run\nTo see why, type: tandem status`
-      : `${group.name} runs on ${holder}\nType there: tandem setup ${here.name} --prove`
+    throw failure`${group.name} runs on ${holder}\nType there: tandem setup ${here.name} --prove`
   const installed = await findInstalled(here)
-  if (typeof installed === 'string') return installed
   const [mount] = group.resources.flatMap(resource => mountOf(resource)?.directory ?? [])
   const units = group.resources.flatMap(one => (one.address ? [] : (unitOf(one.name, installed, here) ?? [])))
-  const servers = group.resources.some(isDatabase) ? await serverUnits(here) : []
-  if (typeof servers === 'string') return servers
   return {
     group: group.name,
     address: address.address,
@@ -67,34 +63,28 @@ export async function outlineOf(here: Machine, name: string | undefined): Promis
     hasSwitches: settings.fences.size > 0,
     // The trial needs no more of these.
     ...(mount !== undefined && { disk: { resource: '', mount, bytes: 0, kept: [] } }),
-    ...(group.resources.some(isDatabase) && { database: { port: 0, unit: servers[0] } }),
+    ...(group.resources.some(isDatabase) && { database: { port: 0, unit: await serverUnit(here) } }),
   }
 }
 
-/** What the services say now that they run under Tandem, with a client for each kind of data. Or the problem. */
-export async function surveyForTrial(
-  here: Machine,
-  { units, group, disk, database }: Outline,
-): Promise<Survey | string> {
+/** What the services say now that they run under Tandem, with a client for each kind of data. */
+export async function surveyForTrial(here: Machine, { units, group, disk, database }: Outline): Promise<Survey> {
   const moved = disk ? await surveyServices(here, units, group) : joinSurveys([])
-  if (typeof moved === 'string') return moved
   const server = database && (await askServer(here, database.unit ?? usualServer.unit))
-  if (typeof server === 'string') return server
   const ofFiles = disk && moved.clients.length === 0 ? { clients: [() => fileClient(disk.mount)] } : {}
   return joinSurveys([moved, ofFiles, server?.survey ?? {}])
 }
 
 /** An application may still use the own address of this host. If it is privileged, a move would split its data. */
-export async function whyMoveMaySplit(here: Machine, { group, database }: Outline): Promise<Problem> {
-  if (database === undefined) return undefined
+export async function checkWriters(here: Machine, { group, database }: Outline): Promise<void> {
+  if (database === undefined) return
   const { configDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
   const resource = settings?.groups.find(({ name }) => name === group)?.resources.find(isDatabase)
   const operations = resource && settings!.operations.get(resource.name)
   const read = operations && readMysqlSettings(resource.args, resource.name, settings!.self, operations)
   const known = read && !isProblem(read) ? read : undefined
-  const writers = await sayWriters(here, known?.acceptedWriters, known?.user)
-  return typeof writers === 'string' ? writers : writers[0]
+  failIf(await sayWriters(here, known?.acceptedWriters, known?.user))
 }
 
 /** The ports that the service has on all addresses. One that it has drawn by chance is another one after a move. */
@@ -105,45 +95,40 @@ const publicPorts = ({ ports, listens }: Survey): number[] => [
   ]),
 ]
 
-async function whyNotReached(from: Remote, address: string, survey: Survey): Promise<Problem> {
+async function checkPorts(from: Remote, address: string, survey: Survey): Promise<void> {
   // A service may open its port a moment after its start.
   const connect = `for _ in $(seq 30); do timeout 3 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$1" "$2" 2>/dev/null && exit; sleep 1; done; exit 1`
-  for (const port of publicPorts(survey)) {
-    const isOpen = await isTrue(from, connect, [address, `${port}`], patient)
-    if (typeof isOpen === 'string') return isOpen
-    if (!isOpen)
-      return `${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
-  }
-  return undefined
+  for (const port of publicPorts(survey))
+    if (!(await isTrue(from, connect, [address, `${port}`], patient)))
+      throw failure`${from.name} does not reach TCP port ${port} of ${address}; the service listens on another address, or a firewall is in the way`
 }
 
-async function move(here: Remote, group: string, to: string): Promise<Problem> {
+async function move(here: Remote, group: string, to: string): Promise<void> {
   const moved = await here.run(['tandem', 'move', group, '--to', to], patient)
   // The command gives up before a slow start has ended.
-  const problem = await untilStatus(here, status => {
+  await untilStatus(here, status => {
     const { state, on = [], owner, failedOn = [] } = groupIn(status, group) ?? {}
     if (on.join() === to && (state === 'running' || state === 'alone')) return 'done'
     if (owner !== to || failedOn.includes(to) || state === 'blocked') return 'failed'
     return state === 'starting' || state === 'stopping' ? 'goes on' : 'not yet'
-  })
-  return problem && (moved.code === 0 ? problem : moved.stderr.trim().replace(/^tandem: /, '') || failureOf(moved))
+  }).catch(reworded(why => (moved.code === 0 ? why : moved.stderr.trim().replace(/^tandem: /, '') || failureOf(moved))))
 }
 
 /** Whatever has failed, the service must run here again. Returns a sentence on where it runs. */
 async function bringBack([here]: Pair, { group, database }: Outline, terminal: Terminal): Promise<string> {
   const { remote, name } = here
   terminal.out(`${name}: bring ${group} back\n`)
-  let problem: Problem
+  let failed: Failure | undefined
   // The order is refused until the other node has let go of all.
   for (const endMs = performance.now() + 150_000; performance.now() < endMs; await sleep(1_000)) {
-    problem = (await holderOf(remote, group)) === name ? undefined : await move(remote, group, name)
-    if (problem === undefined) break
+    failed = (await holderOf(remote, group)) === name ? undefined : await caught(move(remote, group, name))
+    if (!failed) break
   }
   // A privileged account may have written to the read-only server.
   const data = database ? 'Each database may have rows that the other lacks.' : 'No data are lost.'
-  return problem === undefined
+  return failed === undefined
     ? `The service runs on ${name} again, with all its data.`
-    : `The service has not returned to ${name}: ${problem}\n${data} To see what to do, type: tandem status`
+    : `The service has not returned to ${name}: ${failed.message}\n${data} To see what to do, type: tandem status`
 }
 
 export interface Trial {
@@ -153,48 +138,45 @@ export interface Trial {
   readonly writers: readonly Writer[]
 }
 
-/** Returns what has gone wrong, where the service runs now, and what to type. */
-export async function runTrial(
-  { pair, record, survey, writers }: Trial,
-  { terminal, interrupt }: Run,
-): Promise<Problem> {
+/** A failure says what has gone wrong, where the service runs now, and what to type. */
+export async function runTrial({ pair, record, survey, writers }: Trial, { terminal, interrupt }: Run): Promise<void> {
   const [here, there] = pair
   const { outline } = record
   const { group, address, units, database } = outline
-  const now = await printedLines(there.remote, 'date +%s')
-  if (typeof now === 'string') return now
-  const [since = '0'] = now
+  const [since = '0'] = await printedLines(there.remote, 'date +%s')
   const writes = (from: Machine, to: Machine): Step => ({
     node: from.name,
     says: `use the service on ${to.name}, through ${address}`,
-    run: async () =>
-      (await whyNotReached(from.remote, address, survey)) ??
-      (await Promise.all(writers.map(writer => writer.next(from.name)))).find(Boolean),
+    async run() {
+      await checkPorts(from.remote, address, survey)
+      await allInOrder(writers.map(writer => writer.next(from.name)))
+    },
   })
   const moves = (to: Machine): Step => ({
     node: to.name,
     says: `take ${group} over`,
-    run: async () =>
-      (await waitStep(here.remote, group).run(interrupt)) ??
-      (interrupt.aborted ? undefined : move(here.remote, group, to.name)),
+    async run() {
+      await waitStep(here.remote, group).run(interrupt)
+      if (!interrupt.aborted) await move(here.remote, group, to.name)
+    },
   })
   const steps = [writes(there, here), moves(there), writes(here, there), moves(here), writes(there, here)]
-  const why = await runSteps(steps, terminal, interrupt)
-  if (why === undefined) return undefined
+  const failed = await caught(runSteps(steps, terminal, interrupt))
+  if (!failed) return
   const all = [...units, ...(database?.unit ? [database.unit] : [])].join(' ')
-  const words = interrupt.aborted
-    ? []
-    : await printedLines(there.remote, shell('last-words'), [since, all, accountsOf(survey).join(' '), ...survey.logs])
-  return [
-    why,
-    ...(typeof words === 'string'
-      ? [`The logs on ${there.name} cannot be read: ${words}`]
-      : words.length === 0
-        ? []
-        : [`The service has said on ${there.name}:`, ...words.map(line => `  ${clean(line)}`)]),
+  const lines = [
+    failed.message,
+    ...(interrupt.aborted ? [] : await lastWords(there, [since, all, accountsOf(survey).join(' '), ...survey.logs])),
     await bringBack(pair, outline, terminal),
     `Do not count on ${there.name} yet. ${interrupt.aborted ? 'To try it' : 'Correct the cause; to try it again'}, type: ${toProve(record.hosts)}`,
-  ].join('\n')
+  ]
+  throw new Failure(lines.join('\n'))
+}
+
+async function lastWords({ remote, name }: Machine, args: readonly string[]): Promise<string[]> {
+  const words = await attempt(printedLines(remote, shell('last-words'), args))
+  if (words instanceof Failure) return [`The logs on ${name} cannot be read: ${words.message}`]
+  return words.length === 0 ? [] : [`The service has said on ${name}:`, ...words.map(line => `  ${clean(line)}`)]
 }
 
 /** The administrator has corrected what an earlier trial has found. */

@@ -1,4 +1,5 @@
 /** Both machines need the packages of a service, in versions that can read the same data. */
+import { allInOrder, failure } from '../../common/failure.ts'
 import { packageListing, packagesOf, versionsIn } from '../../common/serviceFiles.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
@@ -6,7 +7,7 @@ import { printedLines } from './steps.ts'
 
 async function versionsOn({ remote, installer }: Machine, patterns: readonly string[]) {
   const lines = await printedLines(remote, '"$@" 2>/dev/null || :', [...packageListing[installer], ...patterns])
-  return typeof lines === 'string' ? lines : versionsIn(lines.join('\n'))
+  return versionsIn(lines.join('\n'))
 }
 
 const seriesOf = (version: string, count: number): string =>
@@ -18,12 +19,12 @@ export interface Versions {
   readonly warnings: readonly string[]
 }
 
-/** Compares the packages of these units, and the `others`. Returns the problem if a version on the other machine could not take the data. */
+/** Compares the packages of these units, and the `others`. Throws if a version on the other machine could not take the data. */
 export async function compareVersions(
   [here, there]: Pair,
   units: readonly string[],
   others: readonly string[] = [],
-): Promise<Versions | string> {
+): Promise<Versions> {
   const wanted = [...packagesOf(units, here.installer), ...others.map(name => [name, 0] as const)]
   // After an upgrade of the system, the former PostgreSQL is often still installed, and no archive has it any more.
   const isLeftOver = (name: string): boolean => {
@@ -33,16 +34,14 @@ export async function compareVersions(
   const [missing, warnings] = [new Set<string>(), new Map<string, string>()]
   for (const count of new Set(wanted.map(([, series]) => series))) {
     const patterns = wanted.flatMap(([pattern, series]) => (series === count ? pattern : []))
-    const [own, theirs] = await Promise.all([versionsOn(here, patterns), versionsOn(there, patterns)])
-    if (typeof own === 'string') return own
-    if (typeof theirs === 'string') return theirs
+    const [own, theirs] = await allInOrder([versionsOn(here, patterns), versionsOn(there, patterns)])
     for (const [name, version] of own) {
       const other = theirs.get(name)
       const differs = `${name} has version ${version} on ${here.name}, and ${other} on ${there.name}`
       if (other === undefined && isLeftOver(name)) continue
       if (other === undefined) missing.add(name)
       else if (seriesOf(other, count) !== seriesOf(version, count))
-        return `${differs}\nAfter a take-over, one version would have to read the data of the other. Install the same on both.`
+        throw failure`${differs}\nAfter a take-over, one version would have to read the data of the other. Install the same on both.`
       else if (other !== version) warnings.set(name, differs)
     }
   }

@@ -1,5 +1,6 @@
 /** Makes a third host the witness of the new pair. */
 import { join } from 'node:path'
+import { failIf, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { interfaceNamed } from '../../common/hostNetwork.ts'
 import { linesForWitness } from '../../config/witnessLines.ts'
@@ -23,21 +24,20 @@ type WitnessLink = NonNullable<ProtectionLines['witness']> & {
   readonly instance: string | undefined
 }
 
-/** Returns how the nodes reach the witness from `network`, or the problem. */
-export async function findWitnessLink(pair: Pair, network: Network, witness: Machine): Promise<WitnessLink | string> {
+/** Returns how the nodes reach the witness from `network`. */
+export async function findWitnessLink(pair: Pair, network: Network, witness: Machine): Promise<WitnessLink> {
   const [own, other] = network
   if (pair.some(({ name }) => name === witness.name))
-    return `--witness: ${witness.name} is a node of the pair; name a third host`
+    throw failure`--witness: ${witness.name} is a node of the pair; name a third host`
   const route = await printedLines(witness.remote, 'ip -o route get "$1" || :', [own.address])
-  if (typeof route === 'string') return route
   const source = / src (\S+)/.exec(route[0] ?? '')?.[1]
   const theirs = witness.interfaces.flatMap(({ addresses }) => addresses).find(({ address }) => address === source)
-  if (theirs === undefined) return `${witness.name} has no route to ${own.address}, the address of ${pair[0].name}`
+  if (theirs === undefined)
+    throw failure`${witness.name} has no route to ${own.address}, the address of ${pair[0].name}`
   // Both nodes read the ucast line to the witness.
   if (interfaceNamed(own.device, pair[1].interfaces)?.device !== other.device)
-    return `with a witness, the interface for heartbeats needs one name on both nodes, but it is ${own.device} on ${pair[0].name} and ${other.device} on ${pair[1].name}\nType on ${pair[1].name}: ip link property add dev ${other.device} altname ${own.device}\nAlternativeName= in systemd.link(5) keeps that name after a boot.`
+    throw failure`with a witness, the interface for heartbeats needs one name on both nodes, but it is ${own.device} on ${pair[0].name} and ${other.device} on ${pair[1].name}\nType on ${pair[1].name}: ip link property add dev ${other.device} altname ${own.device}\nAlternativeName= in systemd.link(5) keeps that name after a boot.`
   const taken = await listInstances(witness.remote)
-  if (typeof taken === 'string') return taken
   const instance =
     taken.length === 0
       ? undefined
@@ -46,10 +46,8 @@ export async function findWitnessLink(pair: Pair, network: Network, witness: Mac
           taken,
         )
   // The instances for other clusters have the port, so the probe could not listen on it.
-  const closed = instance === undefined ? await whyNoHeartbeats([pair[0], witness], [own, theirs]) : undefined
-  return (
-    closed ?? { name: witness.name, device: own.device, address: theirs.address, ownDevice: theirs.device, instance }
-  )
+  if (instance === undefined) failIf(await whyNoHeartbeats([pair[0], witness], [own, theirs]))
+  return { name: witness.name, device: own.device, address: theirs.address, ownDevice: theirs.device, instance }
 }
 
 /** ha.cf and a key of its own. The witness gets only its own link, with the name that it has for the interface. */
@@ -77,17 +75,14 @@ export function filesForWitness(
   ]
 }
 
-/** Returns the steps that give the witness Tandem and its files, and start it; or the problem. */
+/** Returns the steps that give the witness Tandem and its files, and start it. */
 export async function witnessSteps(
   here: Machine,
   witness: Machine,
   flags: PrepareFlags,
   files: () => readonly NewFile[],
   instance: string | undefined,
-): Promise<Step[] | string> {
+): Promise<Step[]> {
   const install = await planInstall(here, witness, flags, [])
-  if (typeof install === 'string') return install
-  const write = await filesStep(witness, files)
-  if (typeof write === 'string') return write
-  return [...install, write, startStep(witness.remote, instance)]
+  return [...install, await filesStep(witness, files), startStep(witness.remote, instance)]
 }

@@ -3,6 +3,7 @@
  * as debian/tandem-witness@.service says.
  */
 import { isIP } from 'node:net'
+import { failure } from '../../common/failure.ts'
 import { type Folders, usualFolders } from '../../common/folders.ts'
 import { clean, printable } from '../../common/untrustedText.ts'
 import type { Remote } from '../../remote/remote.ts'
@@ -23,12 +24,12 @@ export const unitOf = (instance: string | undefined): string =>
 /** The directives that would make the instances share a device, a program or a file. */
 export const notForInstances: readonly string[] = ['watchdog', 'respawn', 'logfile', 'debugfile', 'metrics']
 
-/** Returns the instances that have an ha.cf, or the problem. It works with any release of Tandem, and without one. */
-export async function listInstances(remote: Remote): Promise<string[] | string> {
+/** Returns the instances that have an ha.cf. It works with any release of Tandem, and without one. */
+export async function listInstances(remote: Remote): Promise<string[]> {
   const script = 'for file in "$1"/*/ha.cf; do [ ! -e "$file" ] || basename "$(dirname "$file")"; done'
   const names = await printedLines(remote, script, [instancesFolder])
-  if (typeof names === 'string' || names.every(isPlainName)) return names
-  return `the name of a folder in ${instancesFolder} on ${remote.name} has other characters than letters, digits and _.:@-; rename it`
+  if (names.every(isPlainName)) return names
+  throw failure`the name of a folder in ${instancesFolder} on ${remote.name} has other characters than letters, digits and _.:@-; rename it`
 }
 
 /** Such a name stays one word in ha.cf and in a command. */
@@ -45,10 +46,10 @@ export const withoutEscapes = (remote: Remote): Remote => ({
   },
 })
 
-/** A witness may be in other hands, and its name and address go into ha.cf of the nodes. Returns what can be used, or the problem. */
-export function asWitness(machine: Machine): Machine | string {
+/** A witness may be in other hands, and its name and address go into ha.cf of the nodes. Returns what can be used. */
+export function asWitness(machine: Machine): Machine {
   if (!isPlainName(machine.name))
-    return 'the host name of the witness is no name for ha.cf; type there: hostnamectl set-hostname NAME'
+    throw failure`the host name of the witness is no name for ha.cf; type there: hostnamectl set-hostname NAME`
   const text = (told: string): string => clean(told).slice(0, 100)
   return {
     ...machine,

@@ -2,12 +2,13 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { tenths } from '../../common/duration.ts'
+import { attempt, Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { longestGapMs } from '../../features/drill/clientProbe.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
 import { shell } from './shell.ts'
-import { type Problem, patient, printedLines, type Step, script, undoneBy } from './steps.ts'
+import { patient, printedLines, type Step, script, undoneBy } from './steps.ts'
 import type { Client } from './survey.ts'
 
 export function fileClient(mount: string): Client {
@@ -36,11 +37,10 @@ export const clientSteps = (nodes: readonly Remote[], address: string, client: C
   nodes.map((remote, at) => ({
     node: remote.name,
     says: `prepare a test client that writes ${client.where}`,
-    run: async () =>
-      (at === 0
-        ? await script(remote, withPassword(client.prepare), [], { ...patient, input: `${password}\n` })
-        : undefined) ??
-      (client.access && script(remote, client.access.add)),
+    async run() {
+      if (at === 0) await script(remote, withPassword(client.prepare), [], { ...patient, input: `${password}\n` })
+      if (client.access) await script(remote, client.access.add)
+    },
     ...undoneBy(remote, `(${client.access?.remove ?? ':'}\n)\n${serves(address)} || exit 0\n${client.remove}`),
   }))
 
@@ -50,10 +50,10 @@ const patienceMs = 60_000
 
 export interface Writer {
   readonly client: Client
-  /** Waits until a write from that node is confirmed; from any, if the client is not remote. Returns why none was. */
-  next(from?: string): Promise<Problem>
-  /** Ends the writes. Returns a sentence about them, or the problem. */
-  judge(holder: Remote | string): Promise<{ readonly says: string } | string>
+  /** Waits until a write from that node is confirmed; from any, if the client is not remote. */
+  next(from?: string): Promise<void>
+  /** Ends the writes, also if the holder of the data was not reached. Returns a sentence about them, or throws it if one is missing. */
+  judge(holder: Remote | Failure): Promise<string>
 }
 
 /** Writes from each node until `judge`. A write counts only if this process has got its answer. */
@@ -89,18 +89,18 @@ export function keepWriting(nodes: readonly Remote[], address: string, client: C
       const names = from !== undefined && client.isRemote ? [from] : nodes.map(({ name }) => name)
       while (!names.some(name => (confirmedMs.get(name) ?? 0) > sinceMs)) {
         if (performance.now() > sinceMs + patienceMs)
-          return `the test client on ${names[0]} cannot write ${client.where}: ${failures.get(names[0]!) ?? 'it gets no answer'}`
+          throw failure`the test client on ${names[0]} cannot write ${client.where}: ${failures.get(names[0]!) ?? 'it gets no answer'}`
         await sleep(pauseMs)
       }
-      return undefined
     },
     async judge(holder) {
       isOn = false
       await Promise.all(loops)
-      const stored = typeof holder === 'string' ? holder : await printedLines(holder, client.read, [], patient)
-      if (typeof stored === 'string') return `the writes ${client.where} cannot be checked: ${stored}`
+      const stored = holder instanceof Failure ? holder : await attempt(printedLines(holder, client.read, [], patient))
+      if (stored instanceof Failure) throw failure`the writes ${client.where} cannot be checked: ${stored.message}`
       const { isWhole, says } = judgeWrites(client.where, confirmed, stored)
-      return isWhole ? { says } : says
+      if (!isWhole) throw new Failure(says)
+      return says
     },
   }
 }

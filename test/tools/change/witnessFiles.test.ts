@@ -82,9 +82,9 @@ test('setup takes no name and no address from a witness that would be more than 
   const addresses = ['10.0.0.3', '10.0.0.3\nrespawn root /bin/true', 'fe80::3%a b'].map(address => ({ address }))
   const texts = { release: '\u001b[31mdebian', architecture: '', version: '', managers: [] }
   const machine = { name: 'gamma', remote, interfaces: [{ device: 'eth0', addresses }], ...texts }
-  expect(asWitness({ ...machine, name: 'gamma\nrespawn root /bin/true' } as never)).toContain('hostnamectl')
-  const witness = asWitness(machine as never) as Exclude<ReturnType<typeof asWitness>, string>
+  expect(() => asWitness({ ...machine, name: 'gamma\nrespawn root /bin/true' } as never)).toThrow('hostnamectl')
+  const witness = asWitness(machine as never)
   expect(witness).toMatchObject({ release: '[31mdebian', interfaces: [{ addresses: [{ address: '10.0.0.3' }] }] })
   expect((await witness.remote.run([])).stdout).toBe('web; reboot?[31m\n')
-  expect(await listInstances(witness.remote)).toContain('rename it')
+  await expect(listInstances(witness.remote)).rejects.toThrow('rename it')
 })

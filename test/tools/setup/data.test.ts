@@ -37,7 +37,7 @@ describe('the protection', () => {
   const disk = { disk: ['/dev/vdb'] }
 
   test('has no default, also not with --yes', async () =>
-    expect(await answers(disk)).toContain('3 answers to "Protection'))
+    await expect(answers(disk)).rejects.toThrow('3 answers to "Protection'))
 
   test('is asked for', async () => {
     expect(await answers(disk, 'person')).toMatchObject({ personDecides: true, disk: { mount: '/var/lib/postgresql' } })
@@ -57,7 +57,7 @@ describe('the protection', () => {
     [{ ...disk, erase: ['beta=/dev/vda'] }, 'can erase only alpha=/dev/vdb, beta=/dev/vdb and beta=databases'],
     [{ database: true, erase: ['alpha=databases'] }, 'can erase only beta=databases'],
     [{ ...disk, mount: '/srv/a b' }, 'write a full path'],
-  ])('%j is refused', async (flags, why) => expect(await answers(flags)).toContain(why))
+  ])('%j is refused', async (flags, why) => await expect(answers(flags)).rejects.toThrow(why))
 
   test.each([{ mount: '/srv' }, { witness: 'gamma' }, { erase: ['beta=databases'] }, { prove: true }])(
     '%j needs a disk or a database',
@@ -105,11 +105,11 @@ describe('the DRBD resource', () => {
   })
 
   test('needs one kind of module on both', async () => {
-    expect(await choose(() => 'version 8.4.11 9.3.3')).toContain('but 9.3.3 is installed')
-    expect(await choose(name => `version ${name === 'beta' ? '9.3.3' : '8.4.11'}`)).toContain(
+    await expect(choose(() => 'version 8.4.11 9.3.3')).rejects.toThrow('but 9.3.3 is installed')
+    await expect(choose(name => `version ${name === 'beta' ? '9.3.3' : '8.4.11'}`)).rejects.toThrow(
       'install the same on both',
     )
-    expect(await choose(name => `version ${name === 'beta' ? '' : '8.4.11'}`)).toContain(
+    await expect(choose(name => `version ${name === 'beta' ? '' : '8.4.11'}`)).rejects.toThrow(
       'kernel of beta has no module drbd',
     )
   })
@@ -155,9 +155,9 @@ describe('the versions', () => {
     )
 
   test('must be of one series', async () =>
-    expect(await compare('installed mariadb-server 1:10.11.6-0', 'installed mariadb-server 1:10.6.1-0')).toContain(
-      'Install the same on both',
-    ))
+    await expect(
+      compare('installed mariadb-server 1:10.11.6-0', 'installed mariadb-server 1:10.6.1-0'),
+    ).rejects.toThrow('Install the same on both'))
 
   test('may differ in the rest, and a missing package is named', async () =>
     expect(

@@ -60,16 +60,16 @@ describe('with the real rpm', needs('root', 'rpm'), () => {
     writeFileSync(join(root, 'opt/t/a b'), 'edcba')
     expect(rpm('-K', await packAgain(root)).stdout).toContain('NOT OK')
     rmSync(join(root, 'opt/t/empty'))
-    expect(await packInstalledRpm(remoteWith(), 'tandem', root)).toContain('opt/t/empty')
-    expect(await packInstalledRpm(remoteWith(), 'other', root)).toBe('package other is not installed')
+    await expect(packInstalledRpm(remoteWith(), 'tandem', root)).rejects.toThrow('opt/t/empty')
+    await expect(packInstalledRpm(remoteWith(), 'other', root)).rejects.toThrow(/^package other is not installed$/)
   })
 
   test('--package takes an RPM for the architecture of the machine', async () => {
     expect(await findPackage(file, rhel(), rhel({ architecture: 'aarch64' }))).toMatchObject({ version: '1.2-3' })
-    expect(await findPackage(file, rhel(), rhel())).toContain('a Node.js for aarch64, but beta is x86_64')
-    expect(await findPackage(join(folder, 'spec'), rhel(), rhel())).toMatch(
+    await expect(findPackage(file, rhel(), rhel())).rejects.toThrow('a Node.js for aarch64, but beta is x86_64')
+    await expect(findPackage(join(folder, 'spec'), rhel(), rhel())).rejects.toThrow(
       /is not the package of Tandem.*\n.*noarch\.rpm/,
     )
-    expect(await findPackage(join(folder, 'none'), rhel(), rhel())).toContain('no such file')
+    await expect(findPackage(join(folder, 'none'), rhel(), rhel())).rejects.toThrow('no such file')
   })
 })

@@ -49,7 +49,7 @@ test('services have the names of RHEL', () => {
       ['bind', 'httpd', 'nagios'],
     ],
   })
-  expect(readServices('apache2', pair, installed)).toContain('did you mean httpd?')
+  expect(() => readServices('apache2', pair, installed)).toThrow('did you mean httpd?')
 })
 
 describe('the answer of dnf --assumeno', () => {
@@ -89,10 +89,10 @@ describe('the answer of dnf --assumeno', () => {
       /No match for argument.*HighAvailability/s,
     ],
     ['something new\\n', /dnf cannot install httpd on beta:\nsomething new\n.*dnf repolist/],
-  ])('%j is a problem', async (answer, problem) => expect(await plan(answer)).toMatch(problem))
+  ])('%j is a problem', async (answer, problem) => await expect(plan(answer)).rejects.toThrow(problem))
 })
 
 test('a Debian has no package for a RHEL', async () =>
-  expect(await findPackage(undefined, rhel({ name: 'alpha', installer: 'apt' }), rhel())).toMatch(
+  await expect(findPackage(undefined, rhel({ name: 'alpha', installer: 'apt' }), rhel())).rejects.toThrow(
     /beta installs with dnf, but alpha with apt\n.*--package tandem-.*\.rpm/,
   ))

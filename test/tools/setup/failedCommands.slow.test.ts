@@ -1,6 +1,7 @@
 /** A command that fails has given no answer: `tandem setup` must show its error, and refuse before it changes anything. */
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { exit } from '../../../src/common/exitCodes.ts'
+import { caught } from '../../../src/common/failure.ts'
 import { notFinished, type Remote, type Result } from '../../../src/remote/remote.ts'
 import { prove } from '../../../src/tools/setup/dialogue.ts'
 import { inspect } from '../../../src/tools/setup/machine.ts'
@@ -116,15 +117,17 @@ describe('the test move', () => {
       if (call.what.startsWith('tandem move')) moves.push(call)
       return call.what.startsWith(command) ? lost : undefined
     })
-    const { terminal, said } = newTerminal()
+    const { terminal } = newTerminal()
     const session = { flags: { prove: true }, terminal, logins: { meet: async () => pair[1] } }
-    expect(await prove(pair, record, session)).toBe(exit.failed)
-    expect([said.err, moves]).toEqual([`tandem: ${lost.stderr}\n`, []])
+    await expect(prove(pair, record, session)).rejects.toThrow(lost.stderr)
+    expect(moves).toEqual([])
   })
 
   async function failureOf(instead: (call: Call) => Result | undefined): Promise<string> {
     const trial = { pair: await pairWith(instead), record, survey: joinSurveys([{ ports: [80] }]), writers: [] }
-    return runTrial(trial, { terminal: newTerminal().terminal, interrupt: new AbortController().signal })
+    return (await caught(
+      runTrial(trial, { terminal: newTerminal().terminal, interrupt: new AbortController().signal }),
+    ))!.message
   }
 
   test('does not blame a firewall for a lost connection', async () =>

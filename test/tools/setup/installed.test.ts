@@ -7,7 +7,7 @@ test.each(Object.entries({ ...notFinished, failed: 1 }))(
   'a list of services that ends as %s is not an empty one',
   async (_, code) => {
     const run = async () => ({ code, stdout: '', stderr: '' })
-    const found = await findInstalled({ name: 'beta', remote: { run } } as unknown as Machine)
-    expect(found).toMatch(/^cannot list the services of beta/)
+    const found = findInstalled({ name: 'beta', remote: { run } } as unknown as Machine)
+    await expect(found).rejects.toThrow(/^cannot list the services of beta/)
   },
 )

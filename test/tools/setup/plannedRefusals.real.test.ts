@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { caught } from '../../../src/common/failure.ts'
 import { runProgram } from '../../../src/remote/remote.ts'
 import { findFolders } from '../../../src/tools/setup/folders.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
@@ -58,23 +59,23 @@ describe('setup beside the account daemon', needs('root', 'util-linux'), () => {
 
   test('the advice for any other open export leads to a mount point that is taken', async () => {
     // Folders in /tmp are the system's.
-    expect(await foldersFor(`${top}/own`, `${top}/own`)).toContain(`Move ${top}/own into a new folder`)
+    await expect(foldersFor(`${top}/own`, `${top}/own`)).rejects.toThrow(`Move ${top}/own into a new folder`)
     const above = mkdtempSync('/srv/tandem-planned-')
     onTestFinished(() => rmSync(above, { recursive: true }))
     sh('install -d -o daemon "$1/own"', above)
-    const advised = /--mount (\S+)$/.exec((await foldersFor(`${above}/own`, `${above}/own`)) as string)?.[1]
+    const advised = /--mount (\S+)$/.exec((await caught(foldersFor(`${above}/own`, `${above}/own`)))!.message)?.[1]
     expect(await foldersFor(advised!, `${above}/own`)).toMatchObject({ mount: above })
   })
 
   test('a kernel without nosymfollow is refused', async () => {
     program('findmnt', 'case $2 in OPTIONS) echo ro,nodev ;; esac')
-    expect(await foldersFor(`${top}/own`, `${top}/own`, [])).toContain('on alpha, a safe copy needs Linux 5.10')
+    await expect(foldersFor(`${top}/own`, `${top}/own`, [])).rejects.toThrow('on alpha, a safe copy needs Linux 5.10')
   })
 
   test('settings that root cannot edit are refused, without the advice to remove their link', async () => {
     sh('echo x >own/real.cnf; ln -s real.cnf own/my.cnf')
     const here = machine('alpha')
-    const refusal = await editSteps([here], here, append([`${top}/own/my.cnf`], ['x']), '.old')
+    const refusal = (await caught(editSteps([here], here, append([`${top}/own/my.cnf`], ['x']), '.old')))?.message
     expect(refusal).toContain(`${top}/own/my.cnf is a symbolic link`)
     expect(refusal).not.toContain('remove the link')
   })

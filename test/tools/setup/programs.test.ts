@@ -16,7 +16,7 @@ function machine(programs: readonly string[], installer: Installer = 'apt'): Mac
   return { name: 'beta', version: '0.2.0', installer, remote: { name: 'beta', run } } as Machine
 }
 
-const said = (steps: Step[] | string): string => (steps as Step[]).map(({ says }) => says).join()
+const said = (steps: Step[]): string => steps.map(({ says }) => says).join()
 
 test.each([
   [[], 'apt', 'install nginx, iputils-ping and nftables with apt'],
@@ -39,7 +39,7 @@ test('the plan names each package that apt would add, and DRBD comes without the
     }
   }
   const one = { ...machine([]), remote: { name: 'beta', run } } as Machine
-  expect(renderSteps((await planInstall(one, one, {}, ['drbdadm', 'rsync'])) as Step[])).toBe(`On beta:
+  expect(renderSteps(await planInstall(one, one, {}, ['drbdadm', 'rsync']))).toBe(`On beta:
   - install rsync with apt
     (that also installs or upgrades libpopt0)
   - install drbd-utils with apt

@@ -1,17 +1,12 @@
 /** The decisions of `tandem setup`. `npm run suite -- firsthour` runs the whole command on virtual machines. */
 import { describe, expect, test } from 'vitest'
+import { caught, Failure } from '../../../src/common/failure.ts'
 import { readInterfaces } from '../../../src/common/hostNetwork.ts'
 import type { SetupAnswers } from '../../../src/tools/setup/answers.ts'
 import { filesFor, mistakesIn } from '../../../src/tools/setup/files.ts'
 import { hostsSteps } from '../../../src/tools/setup/hosts.ts'
 import { type Machine, whyNotFree, whyUnlike } from '../../../src/tools/setup/machine.ts'
-import {
-  heartbeatNetworks,
-  type Network,
-  type Pair,
-  readServiceAddress,
-  type ServiceAddress,
-} from '../../../src/tools/setup/networks.ts'
+import { heartbeatNetworks, type Pair, readServiceAddress } from '../../../src/tools/setup/networks.ts'
 import { readServices, suggestServices } from '../../../src/tools/setup/services.ts'
 import { carryOut, type Step } from '../../../src/tools/setup/steps.ts'
 import { newTerminal } from '../../cli/fake.ts'
@@ -43,7 +38,7 @@ const alpha = machine('alpha', {
 })
 const beta = machine('beta', { docker0: '172.17.0.1', eth0: '10.0.0.2', ens4: '10.9.0.2', eth2: 'fd00::2' })
 const pair: Pair = [alpha, beta]
-const address = readServiceAddress('10.0.0.100', pair) as ServiceAddress
+const address = readServiceAddress('10.0.0.100', pair)
 
 describe('the service address', () => {
   test.each([
@@ -60,11 +55,11 @@ describe('the service address', () => {
     ['172.17.0.9', 'no network that both'],
     ['10.0.0.100/16', 'wrong mask'],
     ['10.0.0.100/24/eth1', 'wrong interface'],
-  ])('%s is refused', (text, why) => expect(readServiceAddress(text, pair)).toContain(why))
+  ])('%s is refused', (text, why) => expect(() => readServiceAddress(text, pair)).toThrow(why))
 })
 
 describe('the files', () => {
-  const links = heartbeatNetworks(pair, address.network, []) as Network[]
+  const links = heartbeatNetworks(pair, address.network, [])
   const services = { words: ['nginx'], units: ['nginx'], packages: [] }
   const files = (more: Partial<SetupAnswers>) =>
     filesFor(
@@ -94,7 +89,7 @@ describe('the files', () => {
     ).toContain('the same power switch'))
 
   test('cannot name an interface that does not lead to the other node', () =>
-    expect(heartbeatNetworks(pair, address.network, ['eth3'])).toContain('eth3 does not lead to beta'))
+    expect(() => heartbeatNetworks(pair, address.network, ['eth3'])).toThrow('eth3 does not lead to beta'))
 })
 
 describe('interfaces with labels and other names', () => {
@@ -117,9 +112,9 @@ describe('interfaces with labels and other names', () => {
     ),
     having(beta, link('ens18', '10.0.0.2'), link('ens19', '10.9.0.2')),
   ]
-  const clients = (readServiceAddress('10.0.0.100', unlike) as ServiceAddress).network
+  const clients = readServiceAddress('10.0.0.100', unlike).network
   const devicesOf = (...names: string[]) =>
-    (heartbeatNetworks(unlike, clients, names) as Network[]).map(ends => ends.map(({ device }) => device).join(' '))
+    heartbeatNetworks(unlike, clients, names).map(ends => ends.map(({ device }) => device).join(' '))
 
   test('a cable whose only address has a label carries heartbeats', () =>
     expect(devicesOf()).toEqual(['eth0 ens18', 'eth1 ens19']))
@@ -131,7 +126,7 @@ describe('interfaces with labels and other names', () => {
   )
 
   test.each(['10.0.0.8', '10.9.0.1'])('%s is an address of alpha', text =>
-    expect(readServiceAddress(text, unlike)).toContain('address of alpha itself'),
+    expect(() => readServiceAddress(text, unlike)).toThrow('address of alpha itself'),
   )
 })
 
@@ -149,7 +144,7 @@ describe('services', () => {
     }))
 
   test('an unknown one must be on both machines', () =>
-    expect(readServices('shop', pair, [has('shop'), has()])).toContain('no service "shop" on beta;'))
+    expect(() => readServices('shop', pair, [has('shop'), has()])).toThrow('no service "shop" on beta;'))
 })
 
 test.each([
@@ -177,11 +172,11 @@ describe('steps', () => {
     const done: string[] = []
     const act = (name: string) => async () => {
       done.push(name)
-      return fails.includes(name) ? 'broken' : undefined
+      if (fails.includes(name)) throw new Failure('broken')
     }
     const steps = ['a', 'b', 'c'].map((says): Step => ({ node: 'beta', says, run: act(says), undo: act(`-${says}`) }))
     const { terminal } = newTerminal({ onOut: (text, interrupt) => text === `beta: ${interruptAt}\n` && interrupt() })
-    return { problem: await carryOut(steps, terminal), done: done.join(' ') }
+    return { problem: (await caught(carryOut(steps, terminal)))?.message, done: done.join(' ') }
   }
 
   test('a failure undoes the failed step and those before it', async () =>

@@ -54,7 +54,6 @@ async function setUp(flags: Partial<AnswerFlags>, whyNoLease?: string, typed?: s
     { address: '10.0.0.100', service: [], fence: ['none'], ...flags },
     terminal,
   )
-  if (typeof answers === 'string') throw new Error(answers)
   const { pace, says } = choosePace(answers, whyNoLease)
   const files = filesFor(pair, answers, [answers.address.network], Buffer.alloc(32, 'a key'), pace)
   const mistakes = mistakesIn(files, 'alpha')

@@ -30,13 +30,12 @@ const floatColumns = `SELECT ${nameFrom('TABLE_SCHEMA', 'TABLE_NAME', 'COLUMN_NA
 const findRounded = (column: string): string =>
   `SELECT 1 FROM ${column.replace(/\.`([^`]|``)*`$/, '')} WHERE ${column} <> CAST(CAST(${column} AS CHAR) AS FLOAT) LIMIT 1`
 
-/** Returns the first value of each row, or the problem. */
-type Select = (query: string) => Promise<readonly string[] | string>
+/** Returns the first value of each row. */
+type Select = (query: string) => Promise<readonly string[]>
 
 /** Why a dump cannot copy the history of all versioned tables; undefined if it can. */
 export async function whyHistoryIsLost(node: string, select: Select): Promise<string | undefined> {
   const versioned = await select(tablesVersionedById)
-  if (typeof versioned === 'string') return versioned
   if (versioned.length === 0) return undefined
   return `a dump cannot copy the history of ${listed(versioned)} on ${node}, which goes by transaction ids. Use timestamps for its versions, or drop its versioning`
 }
@@ -44,11 +43,8 @@ export async function whyHistoryIsLost(node: string, select: Select): Promise<st
 /** Why a dump would round numbers; undefined if it would not. It reads each table that has a FLOAT. */
 export async function whyFloatsAreRounded(node: string, select: Select): Promise<string | undefined> {
   const columns = await select(floatColumns)
-  if (typeof columns === 'string') return columns
   for (const column of columns) {
-    const found = await select(findRounded(column))
-    if (typeof found === 'string') return found
-    if (found.length > 0)
+    if ((await select(findRounded(column))).length > 0)
       return `the FLOAT column ${column} on ${node} has numbers that a dump rounds to six digits, as 1234567 to 1234570. Change its type to DOUBLE. Or accept rounded numbers in the copy with the option --round-floats; then give each table with a FLOAT a primary key of another type, or its replication can stop`
   }
   return undefined
