@@ -1,13 +1,13 @@
 /** `tandem migrate` for a keepalived pair, and `tandem migrate --back`: checks both nodes, shows the plan, and carries it out. */
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
-import { attempt, caught, Failure, failure } from '../../common/failure.ts'
+import { allInOrder, attempt, caught, Failure, failure, onFailure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { connect } from '../../remote/connect.ts'
 import { askText, confirm } from '../../remote/questions.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
-import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
+import { layoutOf, type Terminal } from '../../system/terminal.ts'
 import type { Imported, NodeInput, Pair } from '../import/model.ts'
 import { renderFindings } from '../import/report.ts'
 import { importKeepalived } from '../import/translate.ts'
@@ -36,7 +36,7 @@ import {
 import { usualFile, vrrpHere } from './keepalivedProcesses.ts'
 import { hasRecord } from './keepalivedService.ts'
 import { backDoneText, backText, forwardDoneText, forwardText, givenUpText } from './keepalivedTexts.ts'
-import { installAdvice, type MigrateFlags, refuse, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { installAdvice, type MigrateFlags, Refusal, type Session, surviveTerminal, withHelpers } from './session.ts'
 import { item } from './texts.ts'
 
 const { configDir } = usualFolders
@@ -56,7 +56,7 @@ interface Context extends Session {
   /** By name, so that the files are the same wherever the command is typed. */
   readonly members: Pair<Member>
   /** The network is tried only once. */
-  choices?: Choices | string
+  choices?: Choices
 }
 
 /** What is shown, and what is done after a yes. `writes` come before the helpers start. */
@@ -69,40 +69,27 @@ interface Proposal {
 const each = async <A, B>([a, b]: Pair<A>, find: (one: A) => Promise<B>): Promise<Pair<B>> =>
   Promise.all([find(a), find(b)])
 
+const asRefusal = onFailure(({ message }) => {
+  throw new Refusal(message)
+})
+
 export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
   const { width } = layoutOf(terminal, false)
   if (vrrpHere() === undefined && !hasRecord() && !existsSync(usualFile))
-    return failOn(terminal)(exit.refused, `--back returns to keepalived, but this host has no ${usualFile}`)
-  const [here, report] = await Promise.all([attempt(inspect(thisHost())), askHere('report')])
-  if (here instanceof Failure) return refuse([here.message], terminal, width)
-  if (report.obstacles.length > 0)
-    return refuse(
-      report.obstacles.map(text => `${here.name}: ${text}`),
-      terminal,
-      width,
-    )
+    throw failure`--back returns to keepalived, but this host has no ${usualFile}`
+  const [here, report] = await allInOrder([inspect(thisHost()).catch(asRefusal), askHere('report')])
+  if (report.obstacles.length > 0) throw new Refusal(...report.obstacles.map(text => `${here.name}: ${text}`))
   const logins = await loginsOf(here, report, flags, terminal)
   if (logins.length === 0)
-    return refuse(
-      [
-        `keepalived on ${here.name} does not know the other node, because only a MASTER sends; to name it, add: --peer HOST`,
-      ],
-      terminal,
-      width,
+    throw new Refusal(
+      `keepalived on ${here.name} does not know the other node, because only a MASTER sends; to name it, add: --peer HOST`,
     )
-  const login = await logIn(logins, flags, terminal)
-  if (login instanceof Failure) return failOn(terminal)(exit.failed, login.message)
-  const { remote, host } = login
+  const { remote, host } = await logIn(logins, flags, terminal)
   try {
-    const there = await attempt(inspect(remote))
-    if (there instanceof Failure) return refuse([there.message], terminal, width)
+    const there = await inspect(remote).catch(asRefusal)
     if (there.name === here.name)
-      return refuse(
-        [
-          `ssh to ${host} leads to a host that is called ${here.name} too; name the other node with --peer, or type there: hostnamectl set-hostname NAME`,
-        ],
-        terminal,
-        width,
+      throw new Refusal(
+        `ssh to ${host} leads to a host that is called ${here.name} too; name the other node with --peer, or type there: hostnamectl set-hostname NAME`,
       )
     const members: Pair<Member> = [
       { machine: here, ask: askHere },
@@ -117,7 +104,8 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
       machines: [here, there],
       members: here.name < there.name ? members : [members[1], members[0]],
     }
-    return (await installThere(context, report.version)) ?? (await checkAndChange(context))
+    await installThere(context, report.version)
+    return await checkAndChange(context)
   } finally {
     remote.close()
   }
@@ -147,47 +135,41 @@ async function logIn(
   hosts: readonly string[],
   flags: MigrateFlags,
   terminal: Terminal,
-): Promise<{ remote: Remote; host: string } | Failure> {
+): Promise<{ remote: Remote; host: string }> {
   const problems: string[] = []
   for (const host of terminal.question === undefined ? hosts : hosts.slice(0, 1)) {
     const remote = await attempt(connect(host, { ...flags, terminal }))
     if (!(remote instanceof Failure)) return { remote, host }
     problems.push(remote.message)
   }
-  return failure`${problems[0]}${flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''}`
+  const advice = flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''
+  throw new Failure(`${problems[0]}${advice}`, exit.failed)
 }
 
-/** Only Tandem can check the other node, so its package goes there before the plan. Returns an exit code if the command must end. */
-async function installThere(
-  { machines: [here, there], terminal, flags, width }: Context,
-  version: string,
-): Promise<ExitCode | undefined> {
+/** Only Tandem can check the other node, so its package goes there before the plan. */
+async function installThere({ machines: [here, there], terminal, flags }: Context, version: string): Promise<void> {
   const has = async (program: string) => (await there.remote.run(['sh', '-c', `command -v ${program}`])).code === 0
-  if (await has('tandem')) return undefined
+  if (await has('tandem')) return
   const missing = `Tandem is not installed on ${there.name}`
-  const byHand = refuse.bind(undefined, [`${missing}; ${installAdvice(version, there.name)}`], terminal, width)
-  if (flags.back || flags.dryRun || !here.isSupported || !there.isSupported) return byHand()
+  const byHand = new Refusal(`${missing}; ${installAdvice(version, there.name)}`)
+  if (flags.back || flags.dryRun || !here.isSupported || !there.isSupported) throw byHand
   if (!(await has('keepalived')))
-    return refuse(
-      [`${there.name} has no keepalived; name the other node of the pair with: --peer HOST`],
-      terminal,
-      width,
-    )
+    throw new Refusal(`${there.name} has no keepalived; name the other node of the pair with: --peer HOST`)
   const steps = await attempt(planInstall(here, there, {}, await programsOn(here)))
-  if (steps instanceof Failure) return byHand()
+  if (steps instanceof Failure) throw byHand
   terminal.out(`${missing}. The package starts nothing.\n${renderSteps(steps)}`)
-  if (!(await confirm(terminal, 'Install it now?', flags.yes))) return byHand()
-  const failed = await caught(carryOut(steps, { ...terminal, whenInterrupted: () => {} }))
-  return failed && failOn(terminal)(exit.failed, failed.message)
+  if (!(await confirm(terminal, 'Install it now?', flags.yes))) throw byHand
+  await carryOut(steps, { ...terminal, whenInterrupted: () => {} }).catch(reworded(why => why, exit.failed))
 }
 
 async function checkAndChange(context: Context, confirmed?: string): Promise<ExitCode> {
-  const { terminal, flags, width, peer } = context
+  const { terminal, flags, peer } = context
   const proposal = await propose(context).catch(async (error: Error & { exitCode?: number }) => {
+    if (error instanceof Failure) throw error
     const why = error.exitCode === exit.usage ? otherVersion(peer, (await askHere('report')).version) : error.message
-    return refuse([why], terminal, width)
+    throw new Refusal(why)
   })
-  if (typeof proposal === 'number') return proposal
+  if (proposal === undefined) return exit.done
   if (proposal.text === confirmed) return change(proposal, context)
   if (confirmed !== undefined) terminal.out('\nThe pair has changed meanwhile.\n')
   terminal.out(`${proposal.text}\n`)
@@ -214,21 +196,21 @@ async function checkAndChange(context: Context, confirmed?: string): Promise<Exi
 const otherVersion = (node: string, version: string): string =>
   `${node} has another version of Tandem; ${installAdvice(version, node)}`
 
-/** Returns the exit code if there is nothing to propose. */
-async function propose(context: Context): Promise<Proposal | ExitCode> {
+/** Undefined if there is nothing to do. */
+async function propose(context: Context): Promise<Proposal | undefined> {
   const { terminal, flags, width, peer, members } = context
   const reports = await each(members, ({ ask }) => ask('report'))
   if (reports[0].version !== reports[1].version)
-    return refuse([otherVersion(peer, reports.find(({ name }) => name !== peer)!.version)], terminal, width)
+    throw new Refusal(otherVersion(peer, reports.find(({ name }) => name !== peer)!.version))
   if (reports.every(one => (flags.back ? runsKeepalived(one) && !one.hasRecord : runsTandem(one)))) {
     terminal.out(
       `${flags.back ? 'keepalived' : 'Tandem'} already runs on ${context.machines[0].name} and ${peer}. Nothing was changed.\n`,
     )
-    return exit.done
+    return undefined
   }
   const obstacles = obstaclesOf(reports)
   const refusals = obstacles.length > 0 || flags.back ? obstacles : whyNotRunning(reports)
-  if (refusals.length > 0) return refuse(refusals, terminal, width)
+  if (refusals.length > 0) throw new Refusal(...refusals)
   const inputs = [inputOf(reports[0], members[0].ask), inputOf(reports[1], members[1].ask)] as const
   const machines = [members[0].machine, members[1].machine] as const
   const links = linksOf(machines, await importKeepalived(inputs))
@@ -236,15 +218,11 @@ async function propose(context: Context): Promise<Proposal | ExitCode> {
   const blocking = (flags.back ? blockingTheWayBack : blockingIn)(imported)
   if (blocking.length > 0) {
     terminal.err(renderFindings(blocking, width))
-    return refuse(
-      [`first correct the lines above, on both nodes${flags.back ? '' : ', and reload keepalived'}`],
-      terminal,
-      width,
-    )
+    throw new Refusal(`first correct the lines above, on both nodes${flags.back ? '' : ', and reload keepalived'}`)
   }
   if (!flags.back) return proposeTandem(context, reports, inputs, imported)
   const plan = planToKeepalived(imported, reports)
-  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  if ('refusals' in plan) throw new Refusal(...plan.refusals)
   return { text: `${reports.map(sayState).join(', and ')}.\n${backText(plan, width)}`, plan, writes: [] }
 }
 
@@ -253,10 +231,10 @@ async function proposeTandem(
   reports: Pair<KeepalivedReport>,
   inputs: Pair<NodeInput>,
   first: Imported,
-): Promise<Proposal | ExitCode> {
-  const { terminal, flags, width, members, machines } = context
+): Promise<Proposal> {
+  const { flags, width, members, machines } = context
   const refusals = refusalsOf(first, reports)
-  if (refusals.length > 0) return refuse(refusals, terminal, width)
+  if (refusals.length > 0) throw new Refusal(...refusals)
   const leases = reports.map(({ name, whyNoExactLease: why }) => why && `on ${name}, ${why}`)
   context.choices ??= await choose(
     [members[0].machine, members[1].machine],
@@ -264,9 +242,7 @@ async function proposeTandem(
     first,
     flags.ping,
     leases.find(Boolean),
-  )
-  if (typeof context.choices === 'string')
-    return failOn(terminal)(exit.refused, `${context.choices}\nNothing was changed.`)
+  ).catch(reworded(why => `${why}\nNothing was changed.`))
   const { links, ping, pace, aboutTimes } = context.choices
   const imported = await importKeepalived(inputs, {
     pace,
@@ -275,7 +251,7 @@ async function proposeTandem(
   })
   const texts = imported.texts!
   const plan = planToTandem(imported, reports, await each(members, ({ ask }) => ask('tryFiles', texts)))
-  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  if ('refusals' in plan) throw new Refusal(...plan.refusals)
   const files: readonly NewFile[] = [
     { path: `${configDir}/ha.cf`, text: texts.haCf, mode: '644' },
     { path: `${configDir}/haresources`, text: texts.haResources, mode: '644' },
@@ -284,8 +260,7 @@ async function proposeTandem(
   ]
   const writes: Step[] = []
   for (const [at, { machine }] of members.entries()) {
-    const step = await filesStep(machine, () => files)
-
+    const step = await filesStep(machine, () => files).catch(asRefusal)
     const other = links[0]?.[1 - at]
     writes.push(step, ...(other === undefined ? [] : hostsSteps(machine, members[1 - at]!.machine.name, other.address)))
   }
@@ -311,12 +286,12 @@ async function proposeTandem(
 async function change({ plan, writes }: Proposal, context: Context): Promise<ExitCode> {
   const { terminal, flags, width, machines } = context
   const isInterrupted = surviveTerminal(terminal)
-  const failed = await caught(carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} }))
-  if (failed)
-    return failOn(terminal)(
+  await carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} }).catch(
+    reworded(
+      why => `${why}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
       exit.failed,
-      `${failed.message}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
-    )
+    ),
+  )
   const [first, second] = plan.order
   const roles = [
     [first.name, { isFirst: true, keepalived: first.part }],

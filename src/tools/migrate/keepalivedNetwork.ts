@@ -1,6 +1,7 @@
 /** Finds the other node of a keepalived pair, and chooses the links, the ping node and the times as `tandem setup` does. */
 import { isIP } from 'node:net'
 import { sayDuration } from '../../common/duration.ts'
+import { attempt, Failure, failIf, failure } from '../../common/failure.ts'
 import { interfaceNamed, isLinkLocal, isMine, subnetContains } from '../../common/hostNetwork.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import type { Imported, NodeModel } from '../import/model.ts'
@@ -86,8 +87,6 @@ export interface Choices {
 }
 
 /**
- * Returns the choices, or the problem.
- *
  * @param here the one of `pair` on which this command runs
  * @param given the value of --ping
  * @param whyNoLease why the exact lease does not work on one of the nodes
@@ -98,7 +97,7 @@ export async function choose(
   imported: Imported,
   given: string | undefined,
   whyNoLease: string | undefined,
-): Promise<Choices | string> {
+): Promise<Choices> {
   const links = linksOf(pair, imported)
   const ofService = serviceAddresses(imported.nodes[0])
   const router = pair[0].gateways.find(
@@ -111,11 +110,10 @@ export async function choose(
         here === pair[0] ? whyNoHeartbeats(pair, [a, b]) : whyNoHeartbeats([here, pair[0]], [b, a]),
       ),
     ),
-    wanted === undefined ? undefined : tryPingNode(pair, wanted, ofService),
+    wanted === undefined ? undefined : attempt(tryPingNode(pair, wanted, ofService)),
   ])
-  const problem =
-    problems.find(Boolean) ?? (given !== undefined && typeof tried === 'string' ? `--ping: ${tried}` : undefined)
-  if (problem !== undefined) return problem
+  failIf(problems.find(Boolean))
+  if (given !== undefined && tried instanceof Failure) throw failure`--ping: ${tried.message}`
   const ping = typeof tried === 'number' ? { ping: wanted, pingGapMs: tried } : { ping: undefined }
   // The groups have only addresses, checks and hooks.
   const { pace, says } = choosePace(
@@ -123,26 +121,25 @@ export async function choose(
     whyNoLease,
   )
   const why =
-    typeof tried === 'string'
-      ? ` The router is none: ${tried.split(';')[0]}.`
+    tried instanceof Failure
+      ? ` The router is none: ${tried.message.split(';')[0]}.`
       : wanted === undefined && given === undefined
         ? ' To name one, add: --ping ADDRESS'
         : ''
   return { links, ping: ping.ping, pace, aboutTimes: says + why }
 }
 
-/** The gap between its answers, or why it cannot be a ping node. */
-async function tryPingNode(pair: Pair, address: string, ofService: readonly string[]): Promise<number | string> {
-  if (isIP(address) === 0) return `"${address}" is not an IP address; write the address of a router, or none`
+/** The gap between its answers. Throws if it cannot be a ping node. */
+async function tryPingNode(pair: Pair, address: string, ofService: readonly string[]): Promise<number> {
+  if (isIP(address) === 0) throw failure`"${address}" is not an IP address; write the address of a router, or none`
   if (ofService.includes(asShown(address)) || pair.some(({ interfaces }) => isMine(address, interfaces)))
-    return `${address} belongs to the pair itself; write a host outside it, or none`
+    throw failure`${address} belongs to the pair itself; write a host outside it, or none`
   for (const machine of pair) {
-    if (!(await hasProgram(machine, 'ping'))) return `${machine.name} lacks the program ping; install it, or write none`
+    if (!(await hasProgram(machine, 'ping')))
+      throw failure`${machine.name} lacks the program ping; install it, or write none`
   }
-  const problem = await whyNoPing(pair, address)
-  if (problem !== undefined) return problem
+  failIf(await whyNoPing(pair, address))
   const gapMs = await pingGapMs(pair, address, ofService.find(one => one.includes(':')) ?? '')
-  return suitsPingGap(timingOf('usual'), gapMs)
-    ? gapMs
-    : `the answers of ${address} have gaps of ${sayDuration(Math.round(gapMs))}; write a host on the network of both nodes, or none`
+  if (suitsPingGap(timingOf('usual'), gapMs)) return gapMs
+  throw failure`the answers of ${address} have gaps of ${sayDuration(Math.round(gapMs))}; write a host on the network of both nodes, or none`
 }

@@ -1,7 +1,7 @@
 /** `tandem migrate`: checks both nodes of a Heartbeat pair, shows the plan, and carries it out. fromKeepalived.ts does that for keepalived. */
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
-import { attempt, Failure } from '../../common/failure.ts'
+import { failure, onFailure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { connect } from '../../remote/connect.ts'
 import { confirm } from '../../remote/questions.ts'
@@ -11,33 +11,33 @@ import { changeOver } from './changeOver.ts'
 import { fromKeepalived, isAboutKeepalived } from './fromKeepalived.ts'
 import { type NodeReport, reportNode } from './nodeReport.ts'
 import { type Node, type Plan, planFor } from './plan.ts'
-import { installAdvice, type MigrateFlags, refuse, type Session, surviveTerminal, withHelpers } from './session.ts'
-import { doneText, failedText, planText } from './texts.ts'
+import { installAdvice, type MigrateFlags, Refusal, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { doneText, failedText, item, planText } from './texts.ts'
 
-export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
-  const fail = failOn(terminal)
-  if (process.getuid?.() !== 0) return fail(exit.refused, 'this command needs root; type: sudo tandem migrate')
+export const migrate = (flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> =>
+  fromEither(flags, terminal).catch(
+    onFailure(failed => {
+      if (!(failed instanceof Refusal)) return failOn(terminal)(failed.code, failed.message)
+      const { width } = layoutOf(terminal, false)
+      terminal.err(`${failed.reasons.map(text => item('error: ', text, width)).join('')}Nothing was changed.\n`)
+      return failed.code
+    }),
+  )
+
+async function fromEither(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
+  if (process.getuid?.() !== 0) throw failure`this command needs root; type: sudo tandem migrate`
   if (flags.back || isAboutKeepalived()) return fromKeepalived(flags, terminal)
   if (!existsSync(`${usualFolders.configDir}/ha.cf`))
-    return fail(
-      exit.refused,
-      'this command replaces Heartbeat or keepalived, but this host has no /etc/ha.d/ha.cf, and keepalived does not run; to move a group, type: tandem move GROUP --to NODE',
-    )
+    throw failure`this command replaces Heartbeat or keepalived, but this host has no /etc/ha.d/ha.cf, and keepalived does not run; to move a group, type: tandem move GROUP --to NODE`
   const { width } = layoutOf(terminal, false)
-  const here = await reportNode()
-  if (!isUsable(here)) return refuseFiles(here, 'this node', terminal, width)
+  const here = usable(await reportNode(), 'this node', terminal)
   const { self, nodes } = here.files
   if (nodes.length !== 2)
-    return refuse(
-      [
-        `ha.cf names ${nodes.length} nodes, and this command changes only a pair; "Coming from Heartbeat" in the documentation has the steps by hand`,
-      ],
-      terminal,
-      width,
+    throw new Refusal(
+      `ha.cf names ${nodes.length} nodes, and this command changes only a pair; "Coming from Heartbeat" in the documentation has the steps by hand`,
     )
   const peer = nodes.find(node => node !== self)!
-  const remote = await attempt(connect(peer, { ...flags, terminal, host: flags.peer }))
-  if (remote instanceof Failure) return fail(exit.failed, remote.message)
+  const remote = await connect(peer, { ...flags, terminal, host: flags.peer }).catch(reworded(why => why, exit.failed))
   try {
     return await checkAndChange(here, remote, { terminal, flags, width, peer, host: flags.peer })
   } finally {
@@ -45,42 +45,40 @@ export async function migrate(flags: MigrateFlags, terminal: Terminal): Promise<
   }
 }
 
-const isUsable = (report: NodeReport): report is Node => report.files !== undefined
-
-function refuseFiles({ usesPacemaker, checked }: NodeReport, name: string, terminal: Terminal, width: number) {
+function usable(report: NodeReport, name: string, terminal: Terminal): Node {
+  const { files, usesPacemaker, checked } = report
+  if (files !== undefined) return { ...report, files }
   if (!usesPacemaker) terminal.err(`${checked}\n`)
   const why = usesPacemaker
     ? `Heartbeat on ${name} runs with "crm" (Pacemaker), and Tandem cannot read that configuration; stay with Pacemaker`
     : `the files of ${name} have the errors above; correct them on both nodes`
-  return refuse([why], terminal, width)
+  throw new Refusal(why)
 }
 
-/** The report of the other node, or why there is none. */
-async function reportOf(remote: Remote, version: string): Promise<NodeReport | string> {
+async function reportOf(remote: Remote, version: string): Promise<NodeReport> {
   const result = await remote.run(['tandem', 'migrate-node', 'report'], { timeoutMs: 120_000 })
   const line = result.stdout.match(/^\{"version":.*\}$/m)?.[0]
   const report = line === undefined ? undefined : (JSON.parse(line) as NodeReport)
   const install = installAdvice(version, remote.name)
-  if (result.code === 127) return `Tandem is not installed on ${remote.name}; ${install}`
+  if (result.code === 127) throw new Refusal(`Tandem is not installed on ${remote.name}; ${install}`)
   if (result.code === exit.usage || (report !== undefined && report.version !== version))
-    return `${remote.name} has another version of Tandem; ${install}`
-  return report ?? `${remote.name} cannot be checked: ${failureOf(result)}`
+    throw new Refusal(`${remote.name} has another version of Tandem; ${install}`)
+  if (report === undefined) throw new Refusal(`${remote.name} cannot be checked: ${failureOf(result)}`)
+  return report
 }
 
 async function checkAndChange(here: Node, remote: Remote, session: Session, confirmed?: string): Promise<ExitCode> {
   const { terminal, flags, width, peer } = session
-  const there = await reportOf(remote, here.version)
-  if (typeof there === 'string') return refuse([there], terminal, width)
-  if (!isUsable(there)) return refuseFiles(there, peer, terminal, width)
+  const there = usable(await reportOf(remote, here.version), peer, terminal)
   if (there.files.self !== peer)
-    return refuse([`ssh to ${peer} leads to the node ${there.files.self}; correct /etc/hosts`], terminal, width)
+    throw new Refusal(`ssh to ${peer} leads to the node ${there.files.self}; correct /etc/hosts`)
   const nodes = [here, there]
   if (nodes.every(({ manager }) => manager === 'Tandem')) {
     terminal.out(`Tandem already runs on ${here.files.self} and ${peer}. Nothing was changed.\n`)
     return exit.done
   }
   const plan = planFor(here, there)
-  if ('refusals' in plan) return refuse(plan.refusals, terminal, width)
+  if ('refusals' in plan) throw new Refusal(...plan.refusals)
   const text = planText(plan, nodes, width)
   if (text === confirmed) return change(plan, nodes, remote, session)
   if (confirmed !== undefined) terminal.out('\nThe pair has changed meanwhile.\n')
@@ -92,8 +90,7 @@ async function checkAndChange(here: Node, remote: Remote, session: Session, conf
     return flags.dryRun ? exit.done : exit.refused
   }
   // The answer may have taken minutes, and Heartbeat may have moved a group since.
-  const now = await reportNode()
-  return isUsable(now) ? checkAndChange(now, remote, session, text) : refuseFiles(now, 'this node', terminal, width)
+  return checkAndChange(usable(await reportNode(), 'this node', terminal), remote, session, text)
 }
 
 async function change(plan: Plan, nodes: readonly Node[], remote: Remote, session: Session): Promise<ExitCode> {

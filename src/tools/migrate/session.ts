@@ -1,8 +1,7 @@
 /** What the command does for each kind of change: it refuses, starts the helpers, and outlives its terminal. */
 
 import { randomUUID } from 'node:crypto'
-import { type ExitCode, exit } from '../../common/exitCodes.ts'
-import { orElse } from '../../common/failure.ts'
+import { Failure, orElse } from '../../common/failure.ts'
 import { connect } from '../../remote/connect.ts'
 import type { RemoteFlags } from '../../remote/options.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -31,9 +30,13 @@ export interface Session {
   readonly host: string | undefined
 }
 
-export function refuse(reasons: readonly string[], terminal: Terminal, width: number): ExitCode {
-  terminal.err(`${reasons.map(text => item('error: ', text, width)).join('')}Nothing was changed.\n`)
-  return exit.refused
+/** Ends the command before it has changed anything. `migrate` prints each reason as an error. */
+export class Refusal extends Failure {
+  readonly reasons: readonly string[]
+  constructor(...reasons: readonly string[]) {
+    super(reasons.join('\n'))
+    this.reasons = reasons
+  }
 }
 
 export const installAdvice = (version: string, node: string): string =>
