@@ -11,7 +11,7 @@ import type { Member } from '../../src/tools/change/member.ts'
 import { perform } from '../../src/tools/change/nodeSide.ts'
 import { push } from '../../src/tools/change/push.ts'
 import { rotateKey } from '../../src/tools/change/rotateKey.ts'
-import type { Session } from '../../src/tools/change/session.ts'
+import type { ChangeSession } from '../../src/tools/change/session.ts'
 import { goodKeys } from '../config/reading.ts'
 import { installed } from '../madeUpHost/host.ts'
 import { needs } from '../needs.ts'
@@ -59,7 +59,7 @@ async function typed(command: typeof push, texts: Texts, beta: Member, named: st
     terminal: { out: (text: string) => (said += text) },
     members: async () => [here, beta],
   }
-  return command(session as unknown as Session).then(
+  return command(session as unknown as ChangeSession).then(
     () => said,
     ({ message, code }: Failure) => `${message} (${code})`.replaceAll(/\/\S*\/(?=ha|agents)/g, ''),
   )

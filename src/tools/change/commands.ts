@@ -10,8 +10,8 @@ import { failOn, type Terminal } from '../../system/terminal.ts'
 import { addPrepareOptions } from '../setup/prepare.ts'
 import { instanceFolders } from '../setup/witnessHost.ts'
 import type { JoinFlags } from './joinNode.ts'
-import type { Verb } from './nodeSide.ts'
-import type { ChangeFlags, Session } from './session.ts'
+import type { NodeVerb } from './nodeSide.ts'
+import type { ChangeFlags, ChangeSession } from './session.ts'
 
 const aboutAll = `
 The command logs in to the other nodes with your own ssh settings, shows its steps, and asks
@@ -63,7 +63,7 @@ key is never printed. If all hosts run release 0.5 or later, a witness gets a ke
 which does not sign for a node.
 `
 
-type Work = (session: Session) => Promise<void>
+type Work = (session: ChangeSession) => Promise<void>
 
 export function addChanges(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   const folders = (): Folders => ({ ...usualFolders, runDir: program.opts<{ runDir: string }>().runDir })
@@ -133,7 +133,7 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .command('change-step', { hidden: true })
     .argument('<verb>', 'a request of nodeSide.ts; its arguments are read as JSON from standard input')
     .option('--instance <name>', 'use the folders of tandem-witness@NAME')
-    .action(async (verb: Verb, { instance }: { instance?: string }) => {
+    .action(async (verb: NodeVerb, { instance }: { instance?: string }) => {
       if (process.getuid?.() !== 0) return finish(failOn(terminal)(exit.refused, 'only root can change the cluster'))
       const { perform } = await import('./nodeSide.ts')
       const place = instance === undefined ? folders() : { ...instanceFolders(instance), instance }

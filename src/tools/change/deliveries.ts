@@ -10,11 +10,11 @@ import { sinceLastEqual } from '../../files/pastVersions.ts'
 import { type FileSet, isScript, textOf, versionOf, versionsOf } from '../../files/sharedFiles.ts'
 import type { TrialResult } from '../../protocol/requests.ts'
 import { differenceOf } from './difference.ts'
-import { Lost, type Member } from './member.ts'
+import { type Member, NodeLost } from './member.ts'
 import type { Checked } from './nodeSide.ts'
-import type { Step } from './plan.ts'
+import type { ChangeStep } from './plan.ts'
 import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 import { refuseUnequalKeys } from './unequalKeys.ts'
 import { alertFiles, fromWitness } from './witnessAnswers.ts'
 import { followsNodes, leftOnWitness, lostAlerts, sentToWitness, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
@@ -53,7 +53,7 @@ export const travelling = (files: FileSet, named: readonly string[]): FileSet =>
 const occasionFor = (witness: Member, { joining }: Wish): Occasion => (witness === joining ? 'join' : 'push')
 
 /** What that host gets. */
-export function wantedOn(host: Member, members: readonly Member[], wish: Wish, session: Session): FileSet {
+export function wantedOn(host: Member, members: readonly Member[], wish: Wish, session: ChangeSession): FileSet {
   const files = wish.filesFor(host)
   if (!host.isWitness) return files
   const programs = alertFiles(host.instance, session.here, session.configDir).filter(name => files[name])
@@ -65,7 +65,11 @@ export function wantedOn(host: Member, members: readonly Member[], wish: Wish, s
 }
 
 /** Says which secrets the witness has or gets, and what it lacks. */
-export function noteWitness(members: readonly Member[], wish: Wish, { terminal, configDir, settings }: Session): void {
+export function noteWitness(
+  members: readonly Member[],
+  wish: Wish,
+  { terminal, configDir, settings }: ChangeSession,
+): void {
   const witness = members.find(({ isWitness }) => isWitness)
   if (witness === undefined) return
   const oneKey = whyOneKey(witness, members, occasionFor(witness, wish), settings.keys)
@@ -76,7 +80,11 @@ export function noteWitness(members: readonly Member[], wish: Wish, { terminal, 
 }
 
 /** Prints the differences and the result of the checks. Rejects if the files must not be delivered. */
-export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, session: Session): Promise<Delivery[]> {
+export async function prepareDeliveries(
+  nodes: readonly Member[],
+  wish: Wish,
+  session: ChangeSession,
+): Promise<Delivery[]> {
   refuseOldDaemons(nodes)
   noteWitness(nodes, wish, session)
   const compared = nodes.map(to => {
@@ -106,7 +114,7 @@ export async function prepareDeliveries(nodes: readonly Member[], wish: Wish, se
 
 type Compared = Pick<Delivery, 'to' | 'files'>
 
-async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, session: Session): Promise<void> {
+async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, session: ChangeSession): Promise<void> {
   const { here } = session
   const fileOn = (node: Member, name: string) => ({ now: versionOf(node.files[name]), past: node.past[name] ?? [] })
   const members = all.map(({ to }) => to)
@@ -134,7 +142,7 @@ async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, sessi
 }
 
 /** Shows each difference once, with all nodes that it applies to. */
-async function showDifferences(all: readonly Compared[], { terminal }: Session): Promise<void> {
+async function showDifferences(all: readonly Compared[], { terminal }: ChangeSession): Promise<void> {
   const shown = new Map<string, { name: string; difference: string; nodes: string[] }>()
   for (const { to, files } of all)
     for (const name of Object.keys(files).filter(one => to.files[one])) {
@@ -145,7 +153,7 @@ async function showDifferences(all: readonly Compared[], { terminal }: Session):
   for (const { name, difference, nodes } of shown.values()) terminal.out(`${name} on ${listed(nodes)}:\n${difference}`)
 }
 
-function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined, { terminal }: Session): void {
+function judge(checks: ReadonlyMap<string, Checked>, witness: string | undefined, { terminal }: ChangeSession): void {
   const all = [...checks].sort(([a], [b]) => a.localeCompare(b))
   const errors = all.flatMap(([node, { errors, invalid }]) =>
     [...errors, ...(invalid ? [invalid] : [])].map(line => `  ${node}: ${line}\n`),
@@ -187,7 +195,7 @@ function filesText(files: FileSet): string {
 export function installStep(
   { to, files, present }: Omit<Delivery, 'record'>,
   undoMs = 0,
-): Step & { result(): TrialResult | null } {
+): ChangeStep & { result(): TrialResult | null } {
   const names = Object.keys(files)
   const actions = [...(names.length > 0 ? [`write ${filesText(files)}`] : []), ...(to.status ? ['reload'] : [])]
   let result: TrialResult | null = null
@@ -206,7 +214,7 @@ export function installStep(
           await to.ask('install', { id, files: pick(present, names), from: versionsOf(files) })
           return
         } catch (error) {
-          if (error instanceof Lost || performance.now() >= endMs) throw error
+          if (error instanceof NodeLost || performance.now() >= endMs) throw error
         }
       }
     },

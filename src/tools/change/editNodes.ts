@@ -108,10 +108,10 @@ export function withoutHome(haresources: string, name: string, haCf: string): st
     .filter(node => !valuesOf(haCf, 'witness').includes(node))
     .sort()
   const homes = new Set(firstWords.flatMap(word => findNode(word.text, nodes)?.node ?? []))
-  const heir = [...takeoverNodes(nodes, homes, valuesOf(haCf, 'spare')), ...nodes].find(node => node !== name)!
+  const successor = [...takeoverNodes(nodes, homes, valuesOf(haCf, 'spare')), ...nodes].find(node => node !== name)!
   return firstWords
     .filter(word => isNode(word, name))
-    .reduce((text, word) => replaceWord(text, word, heir), haresources)
+    .reduce((text, word) => replaceWord(text, word, successor), haresources)
 }
 
 const isAmong = (word: Word, addresses: readonly string[]): boolean =>

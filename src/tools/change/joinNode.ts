@@ -16,8 +16,8 @@ import { type Delivery, installStep, prepareDeliveries, travelling } from './del
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
 import { inSafeOrder, type Member } from './member.ts'
 import { type MachineFlags, meetNewMachine, type NewMachine } from './newMachine.ts'
-import { carryOut, refuseIfBusy, type Step } from './plan.ts'
-import { passwordFiles, type Session } from './session.ts'
+import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
+import { type ChangeSession, passwordFiles } from './session.ts'
 import { addressesOnLinks } from './witnessFiles.ts'
 
 export interface JoinFlags extends MachineFlags {
@@ -25,7 +25,7 @@ export interface JoinFlags extends MachineFlags {
   readonly fence?: string
 }
 
-export async function addNode(typed: string, flags: JoinFlags, session: Session): Promise<void> {
+export async function addNode(typed: string, flags: JoinFlags, session: ChangeSession): Promise<void> {
   const { settings, terminal } = session
   const name = findNode(typed, settings.nodes)?.node ?? typed.toLowerCase()
   if (name === settings.self) throw new Failure(`${name} is this node; type the command on another node of the cluster`)
@@ -84,7 +84,7 @@ export async function addNode(typed: string, flags: JoinFlags, session: Session)
   )
 }
 
-export async function replaceNode(typed: string, flags: JoinFlags, session: Session): Promise<void> {
+export async function replaceNode(typed: string, flags: JoinFlags, session: ChangeSession): Promise<void> {
   const { settings, terminal } = session
   const name = findNode(typed, settings.nodes)?.node
   if (name === undefined)
@@ -125,7 +125,7 @@ export async function replaceNode(typed: string, flags: JoinFlags, session: Sess
   )
 }
 
-function changeOf(verb: string, node: string, flags: JoinFlags, { named }: Session) {
+function changeOf(verb: string, node: string, flags: JoinFlags, { named }: ChangeSession) {
   const { host, witness, fence, allowOtherRelease } = flags
   const options = [
     host && ['--host', host],
@@ -150,7 +150,7 @@ async function linesTo(
   joining: NewMachine,
   members: readonly Member[],
   witness: string | undefined,
-  { settings }: Session,
+  { settings }: ChangeSession,
 ): Promise<(haCf: string) => string> {
   const { name, remote } = joining
   if (name === witness) {
@@ -166,7 +166,7 @@ function prepare(
   joining: Member,
   members: readonly Member[],
   editHaCf: (haCf: string) => string,
-  session: Session,
+  session: ChangeSession,
 ): Promise<Delivery[]> {
   const { here, named, settings, configDir, terminal } = session
   const edit = (files: FileSet): FileSet =>
@@ -184,7 +184,7 @@ function prepare(
 const recordsOf = (own: Delivery, others: readonly Delivery[]) =>
   new Map([[own.to, { wanted: own.record.wanted }], ...others.map(({ to, record }) => [to, record] as const)])
 
-const startStep = (node: Member): Step => ({
+const startStep = (node: Member): ChangeStep => ({
   on: node,
   text: `start ${unitOf(node.instance)}`,
   run: () => node.ask('start', {}),
@@ -193,13 +193,13 @@ const startStep = (node: Member): Step => ({
 })
 
 /** Extends a step: it succeeds only if the listener then hears that node. */
-const hearing = (step: Step, node: string, limitMs: number, listener = step.on): Step => ({
+const hearing = (step: ChangeStep, node: string, limitMs: number, listener = step.on): ChangeStep => ({
   ...step,
   text: `${step.text}, wait ${listener === step.on ? `for the heartbeats of ${node}` : `until ${listener.name} hears it`}`,
   run: id => step.run(id).then(() => listener.ask('hear', { node, limitMs })),
 })
 
-function nextSteps(name: string, witness: string | undefined, { settings }: Session): string {
+function nextSteps(name: string, witness: string | undefined, { settings }: ChangeSession): string {
   if (name === witness) return ''
   const keeps = settings.groups.some(({ resources }) => resources.some(({ agent }) => agent === 'keep'))
   const check = `\nTo see whether the services can start there, type on ${name}: tandem check --live`

@@ -7,17 +7,17 @@ import { reloadLimitMs } from '../../protocol/requests.ts'
 import { failureOf, notFinished, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import {
+  type AnswerOf,
   type Arguments,
-  type ChangeStepAnswer,
-  type Outcome,
+  type NodeReply,
+  type NodeVerb,
   orderMs,
   perform,
   type Snapshot,
-  type Verb,
 } from './nodeSide.ts'
 
 /** A node has not answered, so it may or may not have done the step. */
-export class Lost extends Failure {}
+export class NodeLost extends Failure {}
 
 /** The host has only the files of other clusters. */
 export class NoFiles extends Failure {}
@@ -30,26 +30,26 @@ export const wrongHost = (name: string, hostName: string): Failure =>
     `the host that ssh reaches as ${name} calls itself ${hostName}; if it is the right host, type there: hostnamectl set-hostname ${name}`,
   )
 
-/** Sends a request to a node. Rejects with `Lost` or another `Failure`. */
-export type Ask = <V extends Verb>(verb: V, args: Arguments<V>) => Promise<ChangeStepAnswer<V>>
+/** Sends a request to a node. Rejects with `NodeLost` or another `Failure`. */
+export type AskNode = <V extends NodeVerb>(verb: V, args: Arguments<V>) => Promise<AnswerOf<V>>
 
 /** The fields of `Snapshot` describe the node before the change. */
 export interface Member extends Snapshot {
   readonly name: string
-  readonly ask: Ask
+  readonly ask: AskNode
   /** By the files of this node, not by its own word. */
   readonly isWitness?: boolean
   /** On a witness of several clusters: the instance of tandem-witness@.service for this one. */
   readonly instance?: string | undefined
 }
 
-export const askHere =
-  (name: string, folders: Folders): Ask =>
+export const askLocal =
+  (name: string, folders: Folders): AskNode =>
   async (verb, args) =>
     answerOf(name, await perform(folders, verb, args))
 
-export const askThere =
-  ({ name, run }: Remote, instance?: string): Ask =>
+export const askRemote =
+  ({ name, run }: Remote, instance?: string): AskNode =>
   async (verb, args) => {
     const timeoutMs = ['install', 'result', 'takeBack'].includes(verb)
       ? reloadLimitMs + 20_000
@@ -60,7 +60,7 @@ export const askThere =
     const words = ['tandem', 'change-step', ...(instance === undefined ? [] : [`--instance=${instance}`]), verb]
     const result = await run(words, { input: JSON.stringify(args), timeoutMs })
     if (result.code === notFinished.lost || result.code === notFinished.timedOut)
-      throw new Lost(`${name} does not answer`, exit.failed)
+      throw new NodeLost(`${name} does not answer`, exit.failed)
     if (result.code === 127) throw new Failure(`Tandem is not installed on ${name}; install its package there`)
     if (result.code === exit.usage)
       throw new Failure(`Tandem on ${name} is too old for this command; install the same version on all nodes`)
@@ -69,7 +69,7 @@ export const askThere =
     return answerOf(name, JSON.parse(result.stdout.trimEnd().split('\n').at(-1)!))
   }
 
-function answerOf<T>(name: string, outcome: Outcome): T {
+function answerOf<T>(name: string, outcome: NodeReply): T {
   if ('why' in outcome) throw new Failure(`${name}: ${outcome.why}`)
   return outcome.answer as T
 }

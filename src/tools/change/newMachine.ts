@@ -8,10 +8,10 @@ import { type Remote, thisHost } from '../../remote/remote.ts'
 import { inspect, type Machine, whyNotFree, whyUnlike } from '../setup/machine.ts'
 import { type PrepareFlags, planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
-import { carryOut, renderSteps } from '../setup/steps.ts'
+import { renderSteps, runOrUndo } from '../setup/steps.ts'
 import { asWitness, withoutEscapes } from '../setup/witnessHost.ts'
 import { type Member, notConfirmed, wrongHost } from './member.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 
 export interface MachineFlags extends PrepareFlags {
   /** Where ssh connects to, if not to the name of the node. */
@@ -35,7 +35,7 @@ export async function meetNewMachine(
   name: string,
   flags: MachineFlags,
   joinsAs: 'node' | 'witness',
-  session: Session,
+  session: ChangeSession,
 ): Promise<NewMachine | undefined> {
   const login = await session.logIn(name, flags.host).catch(asFailed)
   const remote = joinsAs === 'witness' ? withoutEscapes(login) : login
@@ -59,7 +59,7 @@ const hasTandem = async (remote: Remote): Promise<boolean> =>
   (await remote.run(['sh', '-c', 'command -v tandem'])).code === 0
 
 /** False after a dry run. The package stays installed if the change fails later: without files it starts nothing. */
-async function install(here: Machine, there: Machine, flags: PrepareFlags, session: Session): Promise<boolean> {
+async function install(here: Machine, there: Machine, flags: PrepareFlags, session: ChangeSession): Promise<boolean> {
   const { terminal } = session
   const steps = await planInstall(here, there, flags, await programsOn(here)).catch(asFailed)
   if (steps.length === 0) return true
@@ -71,6 +71,6 @@ async function install(here: Machine, there: Machine, flags: PrepareFlags, sessi
     return false
   }
   if (!(await confirm(terminal, 'Install?', session.flags.yes))) throw notConfirmed(terminal)
-  await carryOut(steps, terminal).catch(asFailed)
+  await runOrUndo(steps, terminal).catch(asFailed)
   return true
 }

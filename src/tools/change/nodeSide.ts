@@ -243,12 +243,12 @@ export const requests = {
   },
 }
 
-export type Verb = keyof typeof requests
-export type Arguments<V extends Verb> = Parameters<(typeof requests)[V]>[1]
-export type ChangeStepAnswer<V extends Verb> = Awaited<ReturnType<(typeof requests)[V]>>
-export type Outcome = { readonly answer: unknown } | { readonly why: string }
+export type NodeVerb = keyof typeof requests
+export type Arguments<V extends NodeVerb> = Parameters<(typeof requests)[V]>[1]
+export type AnswerOf<V extends NodeVerb> = Awaited<ReturnType<(typeof requests)[V]>>
+export type NodeReply = { readonly answer: unknown } | { readonly why: string }
 
-export async function perform(folders: Place, verb: Verb, args: object): Promise<Outcome> {
+export async function perform(folders: Place, verb: NodeVerb, args: object): Promise<NodeReply> {
   if (!Object.hasOwn(requests, verb)) return { why: 'its version of Tandem is too old; install the same on all nodes' }
   try {
     return { answer: (await requests[verb](folders, args as never)) ?? null }

@@ -6,10 +6,10 @@ import { listed } from '../../common/words.ts'
 import type { FileChange } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
 import { isDown, isServing } from '../../views/verdicts.ts'
-import { Lost, type Member, notConfirmed } from './member.ts'
-import type { Session } from './session.ts'
+import { type Member, NodeLost, notConfirmed } from './member.ts'
+import type { ChangeSession } from './session.ts'
 
-export interface Step {
+export interface ChangeStep {
   readonly on: Member
   /** Such as `write ha.cf, reload`. */
   readonly text: string
@@ -20,18 +20,18 @@ export interface Step {
   check?(id: string): Promise<void>
 }
 
-export interface Plan {
+export interface ChangePlan {
   readonly change: Pick<FileChange, 'name' | 'advice' | 'node' | 'key' | 'witnessKey'>
   /** The nodes that take part, each with its own part of the record. */
   readonly nodes: ReadonlyMap<Member, Pick<FileChange, 'wanted' | 'prepared'>>
   /** A phase begins only if the one before is complete on all nodes. If a node is lost, the others still finish the phase. */
-  readonly phases: readonly Phase[]
+  readonly phases: readonly ChangePhase[]
   /** The last lines of the output. */
   readonly result: string
 }
 
-export interface Phase {
-  readonly steps: readonly Step[]
+export interface ChangePhase {
+  readonly steps: readonly ChangeStep[]
   /** From this phase on, a failure undoes nothing. The change then stays unfinished. */
   readonly isFinal?: boolean
 }
@@ -42,7 +42,7 @@ export function refuseIfBusy(members: readonly Member[], name: string): void {
   if (other) throw new Failure(`the change "${other.name}" is not finished; first ${other.advice}`)
 }
 
-export async function carryOut(plan: Plan, { terminal, flags, here }: Session): Promise<void> {
+export async function carryOut(plan: ChangePlan, { terminal, flags, here }: ChangeSession): Promise<void> {
   const steps = plan.phases.flatMap(phase => phase.steps)
   const width = Math.max(...steps.map(({ on }) => on.name.length))
   if (steps.length > 0) terminal.out('Steps:\n')
@@ -79,9 +79,9 @@ export async function carryOut(plan: Plan, { terminal, flags, here }: Session): 
 }
 
 interface Progress {
-  readonly plan: Plan
+  readonly plan: ChangePlan
   readonly change: FileChange
-  readonly begun: Step[]
+  readonly begun: ChangeStep[]
   readonly lost: Set<Member>
   isFinal: boolean
 }
@@ -91,7 +91,7 @@ async function unlessLost(node: Member, { lost }: Progress, work: () => Promise<
   try {
     if (!lost.has(node)) await work()
   } catch (error) {
-    if (!(error instanceof Lost)) throw error
+    if (!(error instanceof NodeLost)) throw error
     lost.add(node)
   }
   return !lost.has(node)
@@ -100,7 +100,7 @@ async function unlessLost(node: Member, { lost }: Progress, work: () => Promise<
 /** The record on a witness only makes a warning there. A witness that refuses to change it must not keep the nodes from ending theirs. */
 const despiteWitness = (node: Member, work: Promise<void>): Promise<void> =>
   work.catch((error: unknown) => {
-    if (!node.isWitness || error instanceof Lost) throw error
+    if (!node.isWitness || error instanceof NodeLost) throw error
   })
 
 function lostText({ lost, change }: Progress): string {
@@ -132,7 +132,7 @@ async function retreat(progress: Progress): Promise<string> {
 }
 
 /** The groups that ran before the change, and that no node runs or is starting now. */
-async function downSince({ nodes }: Plan): Promise<readonly string[]> {
+async function downSince({ nodes }: ChangePlan): Promise<readonly string[]> {
   const running = [...nodes.keys()].flatMap(({ status }) => status?.groups.filter(isServing) ?? [])
   const down = new Set(running.map(({ name }) => name))
   for (const node of [...nodes.keys()].filter(({ status, isWitness }) => status !== undefined && !isWitness))

@@ -8,12 +8,12 @@ import { isScript, textOf, versionOf } from '../../files/sharedFiles.ts'
 import { installStep, noteWitness, prepareDeliveries, travelling, wantedOn } from './deliveries.ts'
 import { nodesIn } from './editNodes.ts'
 import { inSafeOrder, type Member } from './member.ts'
-import { carryOut, refuseIfBusy, type Step } from './plan.ts'
+import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
 import { isEarlier, refuseUnreadable } from './releases.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 import { fromWitness } from './witnessAnswers.ts'
 
-export async function push(session: Session): Promise<void> {
+export async function push(session: ChangeSession): Promise<void> {
   const { here, named, settings, terminal } = session
   refuseIfBusy([here], 'push')
   if (here.status)
@@ -73,7 +73,7 @@ export async function push(session: Session): Promise<void> {
 }
 
 /** A new line may start only after the other nodes have reloaded, and fail then. A node of release 0.2.0 tells nothing of that. */
-function tried(step: ReturnType<typeof installStep>, { terminal }: Session): Step {
+function tried(step: ReturnType<typeof installStep>, { terminal }: ChangeSession): ChangeStep {
   const { on } = step
   return {
     ...step,
@@ -89,7 +89,7 @@ function tried(step: ReturnType<typeof installStep>, { terminal }: Session): Ste
 }
 
 /** Adding and removing a node change the size of the quorum, so they need steps in another order. */
-function refuseOtherNodes(former: readonly string[], { settings }: Session): void {
+function refuseOtherNodes(former: readonly string[], { settings }: ChangeSession): void {
   const added = settings.nodes.find(node => !former.includes(node))
   const removed = former.find(node => !settings.nodes.some(one => one === node))
   if (added !== undefined)
@@ -98,7 +98,7 @@ function refuseOtherNodes(former: readonly string[], { settings }: Session): voi
     throw new Failure(`ha.cf no longer lists ${removed}; to remove that node, type: tandem node remove ${removed}`)
 }
 
-function noteLeftAlone(node: Member, { here, named, terminal }: Session): void {
+function noteLeftAlone(node: Member, { here, named, terminal }: ChangeSession): void {
   const own = Object.keys(node.files).filter(name => isScript(name) && !here.files[name])
   if (own.length > 0)
     terminal.out(`Left alone, because ${node.name} has it and this node does not: ${own.join(', ')}\n`)

@@ -9,7 +9,7 @@ import { type FileSet, textOf } from '../../files/sharedFiles.ts'
 import { unitOf } from '../setup/witnessHost.ts'
 import type { Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 
 const versionOn = ({ version }: Member): string => version ?? '0.1.0'
 
@@ -92,7 +92,7 @@ export async function refuseUnreadable(
   node: Member,
   delivered: FileSet,
   theirs: Checked,
-  { here }: Session,
+  { here }: ChangeSession,
 ): Promise<void> {
   if (!isEarlier(node, here)) return
   // Of a witness this is only ha.cf, with a text from this node: one that differs is among those delivered.

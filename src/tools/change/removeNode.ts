@@ -12,10 +12,10 @@ import { unitOf } from '../setup/witnessHost.ts'
 import { installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withoutAddresses, withoutHome, withoutNode } from './editNodes.ts'
 import { groupsOn, inSafeOrder, type Member, NoFiles } from './member.ts'
-import { carryOut, type Phase, type Plan } from './plan.ts'
-import type { Session } from './session.ts'
+import { type ChangePhase, type ChangePlan, carryOut } from './plan.ts'
+import type { ChangeSession } from './session.ts'
 
-export async function removeNode(typed: string, session: Session): Promise<void> {
+export async function removeNode(typed: string, session: ChangeSession): Promise<void> {
   const { here, settings } = session
   // ha.cf may lack the node already: after an edit by hand, or after an interruption of this command.
   const known = [
@@ -46,7 +46,7 @@ export async function removeNode(typed: string, session: Session): Promise<void>
   const { witness } = settings
   const filesFor = (): FileSet => travelling(edit(here.files), [])
   const deliveries = await prepareDeliveries(members, { filesFor, edit }, session)
-  const nodes: Plan['nodes'] = new Map([
+  const nodes: ChangePlan['nodes'] = new Map([
     ...deliveries.map(({ to, record }) => [to, record] as const),
     ...(leaving ? [[leaving, {}] as const] : []),
   ])
@@ -70,7 +70,7 @@ export async function removeNode(typed: string, session: Session): Promise<void>
 }
 
 /** Undefined if the node is dead. A node that cannot be reached must not run groups that the others then forget. */
-async function reach(name: string, members: readonly Member[], session: Session): Promise<Member | undefined> {
+async function reach(name: string, members: readonly Member[], session: ChangeSession): Promise<Member | undefined> {
   const remote = await attempt(session.logIn(name))
   const met = remote instanceof Failure ? remote : await session.meet(remote).catch(withoutFiles)
   if (!(met instanceof Failure)) return met
@@ -92,7 +92,7 @@ function withoutFiles(error: unknown): NoFiles {
   throw error
 }
 
-function standby(node: Member): Phase {
+function standby(node: Member): ChangePhase {
   if (node.status === undefined || node.isWitness) return { steps: [] }
   const groups = groupsOn(node)
   const wasStandby = node.status.nodes.some(({ here, standby }) => here && standby)
@@ -105,7 +105,7 @@ function standby(node: Member): Phase {
   return { steps: [step] }
 }
 
-const retirement = (node: Member): Phase => ({
+const retirement = (node: Member): ChangePhase => ({
   isFinal: true,
   steps: [
     {

@@ -9,9 +9,9 @@ import { type SharedFile, textOf, versionOf, withText } from '../../files/shared
 import { witnessKeyLine } from '../../files/witnessKeys.ts'
 import { installStep } from './deliveries.ts'
 import { inSafeOrder, type Member } from './member.ts'
-import { carryOut, refuseIfBusy, type Step } from './plan.ts'
+import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
 import { refuseOldDaemons } from './releases.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 import { keysOf, lineOfKey, linesOf, refuseUnequalKeys } from './unequalKeys.ts'
 import { witnessKeyFile } from './witnessFiles.ts'
 import { oneKeyText, whyOneKey } from './witnessKey.ts'
@@ -42,7 +42,7 @@ const phases: readonly { readonly text: string; edit(text: string, key: NewKey):
   },
 ]
 
-export async function rotateKey(session: Session): Promise<void> {
+export async function rotateKey(session: ChangeSession): Promise<void> {
   const { settings, here, terminal } = session
   const members = inSafeOrder(await session.members())
   refuseIfBusy(members, 'key rotate')
@@ -75,7 +75,7 @@ export async function rotateKey(session: Session): Promise<void> {
       phases.slice(0, stage).reduce((text, { edit }) => edit(text, key), textOf(file)),
     )
   }
-  function stepOf(node: Member, phase: number): Step[] {
+  function stepOf(node: Member, phase: number): ChangeStep[] {
     const [before, after] = [
       phase === 0 ? (node.files['authkeys'] ?? null) : fileAt(node, phase),
       fileAt(node, phase + 1),
@@ -103,7 +103,7 @@ export async function rotateKey(session: Session): Promise<void> {
 }
 
 /** @param begun the new key, if an interrupted run has given it to a node. */
-function refuseUnequal(nodes: readonly Member[], begun: NewKey | undefined, session: Session): void {
+function refuseUnequal(nodes: readonly Member[], begun: NewKey | undefined, session: ChangeSession): void {
   if (begun) {
     // `tandem push` is no way out here: it refuses to run until this change is finished.
     const newLine = (node: Member): string => lineOfKey(keysOf(node), begun.number) ?? begun.line

@@ -16,7 +16,7 @@ import type { RemoteFlags } from '../../remote/options.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { instanceFolders, instancesFolder, listInstances, newInstance, withoutEscapes } from '../setup/witnessHost.ts'
-import { askHere, askThere, type Member, NoFiles, wrongHost } from './member.ts'
+import { askLocal, askRemote, type Member, NoFiles, wrongHost } from './member.ts'
 import { isOfCluster, keyHash, keyTexts } from './nodeSide.ts'
 import { alertFiles, askWitness } from './witnessAnswers.ts'
 
@@ -25,7 +25,7 @@ export interface ChangeFlags extends RemoteFlags {
   readonly overwrite?: boolean
 }
 
-export interface Session {
+export interface ChangeSession {
   readonly flags: ChangeFlags
   readonly terminal: Terminal
   readonly configDir: string
@@ -48,7 +48,7 @@ export async function openSession(
   files: readonly string[],
   flags: ChangeFlags,
   terminal: Terminal,
-): Promise<Session> {
+): Promise<ChangeSession> {
   const { configDir } = folders
   if (process.getuid?.() !== 0) throw new Failure('only root can change the cluster; type the command again with sudo')
   if (folders.runDir.startsWith(instanceFolders('').runDir))
@@ -62,7 +62,7 @@ export async function openSession(
     )
   const named = files.map(file => nameIn(configDir, file))
   const more = [...named, ...passwordFiles(settings, configDir)]
-  const ask = askHere(settings.self, folders)
+  const ask = askLocal(settings.self, folders)
   const here = { ...(await ask('read', { more })), name: settings.self, ask }
   warnOfDamage(here.name, here.unread)
   const missing = named.find(name => !here.files[name])
@@ -114,7 +114,7 @@ export async function openSession(
     const { name } = remote
     const isWitness = joinsAs ? joinsAs === 'witness' : !isNode(name)
     const instance = isWitness ? await instanceOn(withoutEscapes(remote), joinsAs === 'witness') : undefined
-    const ask = isWitness ? askWitness(remote, instance, alertFiles(instance, here, configDir)) : askThere(remote)
+    const ask = isWitness ? askWitness(remote, instance, alertFiles(instance, here, configDir)) : askRemote(remote)
     // An earlier release may have given a witness any file that was ever named in a push.
     const snapshot = await ask('read', { more: isWitness ? [...more, ...Object.keys(here.past)] : more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)

@@ -6,7 +6,7 @@ import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import { textOf } from '../../files/sharedFiles.ts'
 import type { Member } from './member.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 
 export const keysOf = ({ files }: Member): string => textOf(files['authkeys'])
 
@@ -45,7 +45,7 @@ function byMerit(members: readonly Member[]): readonly Member[] {
 /** Rejects if two nodes do not fit together, and says which file to copy where. The file of a witness is made from theirs. */
 export function refuseUnequalKeys(
   members: readonly Member[],
-  { here, configDir }: Session,
+  { here, configDir }: ChangeSession,
   clash = areStrangers,
 ): void {
   const [good, ...others] = byMerit(

@@ -14,8 +14,8 @@ import { textOf } from '../../files/sharedFiles.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { isPlainName } from '../setup/witnessHost.ts'
 import type { Member } from './member.ts'
-import { type Ask, askThere, Lost } from './member.ts'
-import type { Arguments, ChangeStepAnswer, Verb } from './nodeSide.ts'
+import { type AskNode, askRemote, NodeLost } from './member.ts'
+import type { AnswerOf, Arguments, NodeVerb } from './nodeSide.ts'
 
 const oneLine = (text: string): string => clean(text).slice(0, 400)
 
@@ -69,7 +69,7 @@ const nothing = (): undefined => undefined
 
 /** A new request does not compile until it has a row here. */
 const parsers: {
-  readonly [V in Verb]: (answer: unknown, args: Arguments<V>, programs: readonly string[]) => ChangeStepAnswer<V>
+  readonly [V in NodeVerb]: (answer: unknown, args: Arguments<V>, programs: readonly string[]) => AnswerOf<V>
 } = {
   read(answer, { more }, programs) {
     const needed = ['ha.cf', 'authkeys', ...programs]
@@ -113,14 +113,14 @@ export const alertFiles = (instance: string | undefined, { files }: Member, conf
     .filter(name => !name.startsWith('..') && !['haresources', 'agents.ini'].includes(name))
 
 /** @param programs the files that it needs beside ha.cf and authkeys. */
-export function askWitness(remote: Remote, instance?: string, programs: readonly string[] = []): Ask {
+export function askWitness(remote: Remote, instance?: string, programs: readonly string[] = []): AskNode {
   const { name } = remote
-  const ask = askThere(remote, instance)
-  return async <V extends Verb>(verb: V, args: Arguments<V>): Promise<ChangeStepAnswer<V>> => {
+  const ask = askRemote(remote, instance)
+  return async <V extends NodeVerb>(verb: V, args: Arguments<V>): Promise<AnswerOf<V>> => {
     try {
-      return parsers[verb](await ask(verb, args), args, programs) as ChangeStepAnswer<V>
+      return parsers[verb](await ask(verb, args), args, programs) as AnswerOf<V>
     } catch (error) {
-      if (error instanceof Lost) throw error
+      if (error instanceof NodeLost) throw error
       if (error instanceof Failure) throw new Failure(`${oneLine(error.message)}\n${fromWitness(name)}`, error.code)
       throw new Failure(
         `the answer of the witness ${name} is not one that Tandem gives; look at that host`,

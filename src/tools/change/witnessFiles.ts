@@ -15,7 +15,7 @@ import { printedLines } from '../setup/steps.ts'
 import { instanceFolders, notForInstances, unitOf } from '../setup/witnessHost.ts'
 import { type Addresses, hasLinks, withLinksOf, withoutLines } from './editNodes.ts'
 import type { Member } from './member.ts'
-import type { Session } from './session.ts'
+import type { ChangeSession } from './session.ts'
 import { earlierHosts, type Occasion, whyOneKey } from './witnessKey.ts'
 
 /** @param members may include the witness. */
@@ -48,7 +48,7 @@ export function witnessKeyFile(
   witness: Member,
   members: readonly Member[],
   occasion: Occasion,
-  { here, settings }: Session,
+  { here, settings }: ChangeSession,
 ): SharedFile {
   const file = here.files['authkeys']!
   return whyOneKey(witness, members, occasion, settings.keys)

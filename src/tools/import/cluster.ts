@@ -6,11 +6,11 @@ import { haCfFor, type Wishes } from '../setup/texts.ts'
 import { type Pace, timesOf } from '../setup/times.ts'
 import { type Findings, shown } from './findings.ts'
 import { linksOf } from './links.ts'
-import type { NodeModel, Pair, Place } from './model.ts'
-import type { Order } from './order.ts'
+import type { Both, NodeModel, Place } from './model.ts'
+import type { HomeRule } from './order.ts'
 import { headOf, type Unit } from './units.ts'
 
-export interface Options {
+export interface ClusterOptions {
   /** By default that of `tandem setup` for groups without data. The shorter one needs a trial on the nodes. */
   readonly pace?: Pace | undefined
   readonly ping?: string | undefined
@@ -19,9 +19,9 @@ export interface Options {
 }
 
 export function writeHaCf(
-  nodes: Pair<NodeModel>,
-  all: readonly { readonly unit: Unit; readonly order: Order }[],
-  { pace = 'withoutData', ping, links: given }: Options,
+  nodes: Both<NodeModel>,
+  all: readonly { readonly unit: Unit; readonly order: HomeRule }[],
+  { pace = 'withoutData', ping, links: given }: ClusterOptions,
   findings: Findings,
 ): { readonly haCf: string; readonly autoFailback: boolean } {
   const { deadtimeMs } = timesOf[pace]
@@ -103,7 +103,7 @@ function reportPing(at: readonly Place[], ping: string | undefined, links: Wishe
   }
 }
 
-function alertLines(nodes: Pair<NodeModel>, findings: Findings): string {
+function alertLines(nodes: Both<NodeModel>, findings: Findings): string {
   const lines = new Set<string>()
   for (const { instances, syncGroups, mail } of nodes) {
     const at = [...instances, ...syncGroups].flatMap(({ mails }) => mails ?? [])

@@ -1,14 +1,14 @@
 /** Collects the findings of an import. */
-import type { Finding, Level, Place } from './model.ts'
+import type { FindingLevel, ImportFinding, Place } from './model.ts'
 
 type Places = Place | readonly (Place | undefined)[]
 type Report = (kind: string, at: Places, text: string, fix?: string, brief?: string) => void
 
-export interface Findings extends Readonly<Record<Level, Report>> {
+export interface Findings extends Readonly<Record<FindingLevel, Report>> {
   isRefused(): boolean
   /** No further finding would be listed. */
   isFull(): boolean
-  list(): readonly Finding[]
+  list(): readonly ImportFinding[]
 }
 
 /** As for Tandem's own files: with more, the file is probably no configuration. */
@@ -23,11 +23,11 @@ export const shown = (word: string): string => (word.length > longestWord ? `${w
 export const placeText = ({ file, line }: Place): string => (line === 0 ? file : `${file}:${line}`)
 
 export function newFindings(): Findings {
-  const found = new Map<string, Omit<Finding, 'at'> & { readonly at: Map<string, Place> }>()
-  const counts = new Map<Level, number>()
+  const found = new Map<string, Omit<ImportFinding, 'at'> & { readonly at: Map<string, Place> }>()
+  const counts = new Map<FindingLevel, number>()
   let overflow: Place | undefined
   const report =
-    (level: Level): Report =>
+    (level: FindingLevel): Report =>
     (kind, where, text, fix, brief) => {
       const places = [where].flat().filter(one => one !== undefined)
       const key = [level, kind, text, fix].join('\n')
@@ -46,7 +46,7 @@ export function newFindings(): Findings {
           at.set(`${placeText(place)} ${place.keyword}`, place)
         else overflow ??= place
     }
-  const tooMany = (at: Place): Finding => ({
+  const tooMany = (at: Place): ImportFinding => ({
     level: 'refusal',
     kind: 'too-many',
     at: [at],

@@ -4,7 +4,7 @@ import { writeDuration } from '../../config/values.ts'
 import type { Findings } from './findings.ts'
 import { type Hook, hooksOf } from './hooks.ts'
 import type { Address, Check, ImportedGroup, Place } from './model.ts'
-import type { Order } from './order.ts'
+import type { HomeRule } from './order.ts'
 import { both, headOf, type Unit } from './units.ts'
 
 export interface Piece {
@@ -49,7 +49,7 @@ const balancerLines = [
 
 /** @param balancerAt a line virtual_server, if both nodes have one */
 export function writeGroups(
-  all: readonly { readonly unit: Unit; readonly order: Order }[],
+  all: readonly { readonly unit: Unit; readonly order: HomeRule }[],
   balancerAt: Place | undefined,
   findings: Findings,
 ): Written {

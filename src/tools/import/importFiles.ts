@@ -6,7 +6,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { localReader } from './localReader.ts'
-import type { ImportedTexts, Pair } from './model.ts'
+import type { Both, ImportedTexts } from './model.ts'
 import { renderFindings } from './report.ts'
 import { importKeepalived } from './translate.ts'
 import { both } from './units.ts'
@@ -21,7 +21,7 @@ interface Options {
 const names = ['ha.cf', 'haresources', 'agents.ini'] as const
 
 export async function importFiles(
-  args: Pair<string>,
+  args: Both<string>,
   { to, ping, force, verbose }: Options,
   terminal: Terminal,
 ): Promise<number> {

@@ -1,13 +1,13 @@
 /** The keywords of keepalived that become nothing in Tandem's files, and what the import says about each. */
 import type { Rule, Rules } from './blocks.ts'
 import type { Findings } from './findings.ts'
-import type { Level } from './model.ts'
+import type { FindingLevel } from './model.ts'
 
 type Scope = 'top' | 'global' | 'instance' | 'group'
 
 /** The keywords of each scope, with blanks between them. `{` after a keyword: it has a block. */
 interface Row extends Partial<Record<Scope, string>> {
-  readonly level: Level
+  readonly level: FindingLevel
   readonly kind: string
   readonly text: string
   readonly fix?: string

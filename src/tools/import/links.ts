@@ -2,7 +2,7 @@
 import { listed } from '../../common/words.ts'
 import type { Wishes } from '../setup/texts.ts'
 import type { Findings } from './findings.ts'
-import type { Instance, Pair, Place } from './model.ts'
+import type { Both, Instance, Place } from './model.ts'
 import { both, type Unit } from './units.ts'
 
 export interface Links {
@@ -61,7 +61,7 @@ export function linksOf(units: readonly Unit[], findings: Findings): Links {
 }
 
 /** The address of each node, if the instances say both. */
-function ownAddresses(pair: Pair<Instance>, nodes: Pair<string>, findings: Findings): Pair<string> | undefined {
+function ownAddresses(pair: Both<Instance>, nodes: Both<string>, findings: Findings): Both<string> | undefined {
   const placesOf = (peers: Instance['peers']): readonly Place[] => peers.flatMap(({ at, listAt }) => [at, listAt])
   const allPeers = pair.flatMap(({ peers }) => peers)
   const sources = both(pair, ({ source }) => source?.value)

@@ -1,7 +1,7 @@
 /** What the import takes, and what it finds in the files of keepalived. No value here holds the password of an instance. */
 import type { Owned, ScriptFault } from '../../config/inputs.ts'
 
-export type Pair<T> = readonly [T, T]
+export type Both<T> = readonly [T, T]
 
 export type FileRead =
   /** `isPrivate`: not every user can read it. */
@@ -151,10 +151,10 @@ export interface NodeModel {
  * refusal: nothing is written. task: the files are written, but the user has work to do before the change. fault: wrong in the pair
  * as it is. difference: Tandem behaves differently. idle: the line needs no counterpart.
  */
-export type Level = 'refusal' | 'task' | 'fault' | 'difference' | 'idle'
+export type FindingLevel = 'refusal' | 'task' | 'fault' | 'difference' | 'idle'
 
-export interface Finding {
-  readonly level: Level
+export interface ImportFinding {
+  readonly level: FindingLevel
   /** A short name for programs, such as `stops-keepalived`. */
   readonly kind: string
   /** Never empty. The same finding in both files has both places. */
@@ -173,7 +173,7 @@ export interface ImportedGroup {
   /** Whether keepalived takes it back to its home. */
   readonly returns: boolean
   /** Its instances on each node, in the same order. */
-  readonly instances: Pair<readonly Instance[]>
+  readonly instances: Both<readonly Instance[]>
   /** The words of its addresses in haresources. */
   readonly addresses: readonly string[]
   /** `resource` is the word in haresources, such as `healthy::nginx`. */
@@ -191,8 +191,8 @@ export interface ImportedTexts {
 }
 
 export interface Imported {
-  readonly nodes: Pair<NodeModel>
-  readonly findings: readonly Finding[]
+  readonly nodes: Both<NodeModel>
+  readonly findings: readonly ImportFinding[]
   /** Empty or incomplete after a refusal. */
   readonly groups: readonly ImportedGroup[]
   readonly autoFailback: boolean

@@ -1,6 +1,6 @@
 /** Finds the checks of a group that can move it, and compares them between the files. */
 import { type Findings, shown } from './findings.ts'
-import type { Check, Pair, Tracked } from './model.ts'
+import type { Both, Check, Tracked } from './model.ts'
 import { isBuiltIn, priorityOf } from './priority.ts'
 import { both, headOf, trackersOf, type Unit } from './units.ts'
 
@@ -12,7 +12,7 @@ export interface Mover {
 }
 
 /** The entries of each node for one check. */
-type Uses = Pair<readonly Tracked[]>
+type Uses = Both<readonly Tracked[]>
 
 export const wordsOf = ({ command }: Check): string => command.words.join('\n')
 

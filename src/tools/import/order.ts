@@ -1,21 +1,21 @@
 /** Works out from the priorities where a group is at home, and whether it returns there. */
 import type { Findings } from './findings.ts'
-import type { Instance, Pair, Place, Setting } from './model.ts'
+import type { Both, Instance, Place, Setting } from './model.ts'
 import { type Mover, moversOf } from './movers.ts'
 import { priorityOf } from './priority.ts'
 import { both, type Unit } from './units.ts'
 
-export interface Order {
+export interface HomeRule {
   readonly home: 0 | 1
   readonly returns: Required<Setting<boolean>>
   readonly delayMs: Setting<number>
   readonly movers: readonly Mover[]
 }
 
-const priorityLines = (pair: Pair<Instance>): Pair<Place> => both(pair, ({ priority, at }) => priority.at ?? at)
+const priorityLines = (pair: Both<Instance>): Both<Place> => both(pair, ({ priority, at }) => priority.at ?? at)
 const startsAsMaster = ({ state }: Instance): boolean => state.value === 'MASTER'
 
-export function orderOf(unit: Unit, findings: Findings): Order {
+export function orderOf(unit: Unit, findings: Findings): HomeRule {
   const pairs = unit[0].instances.map((_, nth) => both(unit, ({ instances }) => instances[nth]!))
   const leads = pairs.map(([first, second]) => Math.sign(priorityOf(first, unit[0]) - priorityOf(second, unit[1])))
   if (leads.includes(1) && leads.includes(-1)) {

@@ -2,10 +2,10 @@
 import { printable } from '../../common/untrustedText.ts'
 import { wrap } from '../../system/terminal.ts'
 import { placeText } from './findings.ts'
-import type { Finding, Level, Place } from './model.ts'
+import type { FindingLevel, ImportFinding, Place } from './model.ts'
 
 /** What the user must do comes first. */
-const headings: readonly (readonly [Level, string])[] = [
+const headings: readonly (readonly [FindingLevel, string])[] = [
   ['refusal', 'Refused'],
   ['task', 'To do before the change'],
   ['fault', 'What is wrong with the pair as it is'],
@@ -17,7 +17,8 @@ const headings: readonly (readonly [Level, string])[] = [
 const mostDenseLines = 16
 
 /** Two of the differences ask something of the user. */
-const sectionOf = ({ level, kind }: Finding): Level => (kind === 'port' || kind === 'no-ping' ? 'task' : level)
+const sectionOf = ({ level, kind }: ImportFinding): FindingLevel =>
+  kind === 'port' || kind === 'no-ping' ? 'task' : level
 
 /** Such as `a.conf:3, 9 b.conf:4: router_id`, once for each keyword. Unlike `wrap`, it divides neither a path nor a pair of places. */
 function placeLines(places: readonly Place[], width: number): readonly string[] {
@@ -51,9 +52,9 @@ const sentence = (text: string): string =>
  * After a refusal, only that, the tasks and the faults are of use.
  * @param isVerbose with the lines that need no counterpart, and with the places and reasons of the usual findings
  */
-export function renderFindings(findings: readonly Finding[], width = 100, isVerbose = false): string {
+export function renderFindings(findings: readonly ImportFinding[], width = 100, isVerbose = false): string {
   const indented = (text: string): readonly string[] => wrap(text, width - 6).map(line => `      ${line}`)
-  const inFull = ({ at, text, fix }: Finding): readonly string[] => [
+  const inFull = ({ at, text, fix }: ImportFinding): readonly string[] => [
     ...placeLines(at, width),
     ...indented(sentence(text)),
     ...(fix === undefined ? [] : indented(`fix: ${fix}`)),

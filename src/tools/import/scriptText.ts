@@ -72,10 +72,10 @@ export function codeOf(text: string): readonly string[] {
   )
 }
 
-/** The line between two looks for a process in which a script waits: it has started the process in between. 0 if there is none. */
+/** The line between two searches for a process in which a script waits: it has started the process in between. 0 if there is none. */
 export function waitForStartIn(lines: readonly string[]): number {
-  const looks = lines.map(line => /\b(?:pgrep|pidof|ps)\s|killall -0/.test(line))
-  const [first, last] = [looks.indexOf(true), looks.lastIndexOf(true)]
+  const searches = lines.map(line => /\b(?:pgrep|pidof|ps)\s|killall -0/.test(line))
+  const [first, last] = [searches.indexOf(true), searches.lastIndexOf(true)]
   if (lines.some(line => /\b(?:systemctl|supervisorctl|docker|setsid)\b/.test(line))) return 0
   return lines.findIndex((line, at) => first < at && at < last && /\bsleep\b/.test(line)) + 1
 }
@@ -92,7 +92,7 @@ const runsOthers = anyOf(
   '^(env|sudo|doas|su|runuser|sg|setpriv|setsid|nohup|timeout|time|nice|ionice|chrt|taskset|prlimit|stdbuf)$',
   '^(flock|chroot|unshare|nsenter|systemd-run|systemd-cat|xargs|netns|vrf)$',
 )
-const onlyLooks =
+const onlyReads =
   /^(?:test|\[\[?|[ef]?grep|pgrep|pkill|pidof|killall|fuser|ls|stat|cat|curl|wget|touch|rm|echo|logger)$/
 const leadsCommand = /^(?:if|then|elif|else|while|until|do|exec|source|[.!{]|\w+=.*)$/
 const scriptEnding = /\.(?:sh|bash|py|pl|rb|php)$/
@@ -116,7 +116,7 @@ export function callsIn(lines: readonly string[]): readonly Call[] {
     for (const [at, written] of words.entries()) {
       const [path, program] = [written.replace(/^[\w-]+=/, ''), written.replace(/.*\//, '')]
       if (written === 'cd' && words[at + 1]?.startsWith('/')) folder = `${words[at + 1]}/`
-      if (written === 'cd' || (onlyLooks.test(program) && (at === first || isRun))) break
+      if (written === 'cd' || (onlyReads.test(program) && (at === first || isRun))) break
       const isScript = scriptEnding.test(path)
       const isPath = /^\.{0,2}\/[\w/.+@-]{1,200}$/.test(path) || (isRun && isScript && /^[\w/.-]+$/.test(path))
       if (isPath && (isScript || at === first || !data.test(path)))

@@ -11,7 +11,7 @@ import { type Call, callsIn, codeOf, signs, waitForStartIn } from './scriptText.
  * `dropped`: a check that is not carried over. keepalived has run it, so it may have done more than check. `balancer`: a script of
  * virtual_server, which stays with keepalived.
  */
-export type Role = 'check' | 'dropped' | 'notify' | 'balancer'
+export type ScriptRole = 'check' | 'dropped' | 'notify' | 'balancer'
 
 interface Script {
   /** Its path on the node; undefined for the command itself. */
@@ -31,7 +31,10 @@ const isOfPackage = (file: string): boolean =>
   isOfSystem(file) || /^\/(lib\/lsb\/|etc\/(profile|bashrc|(rc\.d\/)?init\.d\/))/.test(file)
 
 /** Returns a function that looks at one command of this node. */
-export function scriptReader(input: NodeInput, findings: Findings): (command: Command, role: Role) => Promise<void> {
+export function scriptReader(
+  input: NodeInput,
+  findings: Findings,
+): (command: Command, role: ScriptRole) => Promise<void> {
   const { reader } = input
   const known = new Map<string, Omit<Script, 'file'> | undefined>()
 
@@ -120,7 +123,7 @@ const startIn = (script: Script): number =>
   lineWith(signs.mayLeaveChild, script) ||
   waitForStartIn(script.lines)
 
-function reportSigns(scripts: readonly Script[], at: Place, role: Role, findings: Findings): void {
+function reportSigns(scripts: readonly Script[], at: Place, role: ScriptRole, findings: Findings): void {
   /** Reports the first line with the sign, and returns whether there is one. */
   const report = (
     sign: RegExp | ((script: Script) => number),

@@ -2,17 +2,17 @@
 import { agentFacts } from '../../agents/builtins.ts'
 import { secretsIn } from '../../config/checkSecrets.ts'
 import { checkSettings } from '../../config/readSettings.ts'
-import { type Options, writeHaCf } from './cluster.ts'
+import { type ClusterOptions, writeHaCf } from './cluster.ts'
 import { type Findings, newFindings, shown } from './findings.ts'
 import { balancerCheck, type Piece, type Written, writeGroups } from './groups.ts'
-import type { Check, Imported, ImportedTexts, NodeInput, NodeModel, Pair, Place } from './model.ts'
+import type { Both, Check, Imported, ImportedTexts, NodeInput, NodeModel, Place } from './model.ts'
 import { wordsOf } from './movers.ts'
 import { type NodeReading, readNode } from './node.ts'
 import { orderOf } from './order.ts'
 import { scriptReader } from './scripts.ts'
 import { both, unitsOf } from './units.ts'
 
-export async function importKeepalived(inputs: Pair<NodeInput>, options: Options = {}): Promise<Imported> {
+export async function importKeepalived(inputs: Both<NodeInput>, options: ClusterOptions = {}): Promise<Imported> {
   const findings = newFindings()
   const readings = [await readNode(inputs[0], findings), await readNode(inputs[1], findings)] as const
   const nodes = both(readings, ({ model }) => model)
@@ -25,7 +25,7 @@ export async function importKeepalived(inputs: Pair<NodeInput>, options: Options
   const { haCf, autoFailback } = writeHaCf(nodes, all, options, findings)
   const carried = written.groups.flatMap(({ checks }) => checks.map(({ check }) => check))
   reportUntracked(readings, carried, findings)
-  for (const nth of [0, 1] as const) await lookAtScripts(inputs[nth], nodes[nth], carried, findings)
+  for (const nth of [0, 1] as const) await inspectScripts(inputs[nth], nodes[nth], carried, findings)
   const commands = [
     ...nodes.flatMap(({ checks }) => checks.filter(one => isAmong(carried, one))).map(({ command }) => command),
     ...nodes.flatMap(notifiesOf),
@@ -51,7 +51,7 @@ const notifiesOf = ({ instances, syncGroups }: NodeModel) =>
 const isAmong = (checks: readonly Check[], check: Check): boolean => checks.some(one => wordsOf(one) === wordsOf(check))
 
 /** A line virtual_server, if both nodes have one. */
-function balancerOf(nodes: Pair<NodeModel>, findings: Findings): Place | undefined {
+function balancerOf(nodes: Both<NodeModel>, findings: Findings): Place | undefined {
   const all = nodes.flatMap(({ virtualServers }) => virtualServers)
   const isOnBoth = nodes.every(({ virtualServers }) => virtualServers.length > 0)
   const check = isOnBoth
@@ -64,7 +64,7 @@ function balancerOf(nodes: Pair<NodeModel>, findings: Findings): Place | undefin
 }
 
 /** A check that the other node tracks has a finding of its own. */
-function reportUntracked(readings: Pair<NodeReading>, carried: readonly Check[], findings: Findings): void {
+function reportUntracked(readings: Both<NodeReading>, carried: readonly Check[], findings: Findings): void {
   for (const { check, isNamed } of readings.flatMap(({ untracked }) => untracked)) {
     if (isAmong(carried, check) && carried.some(({ name }) => name === check.name)) continue
     const fix = isNamed
@@ -77,7 +77,7 @@ function reportUntracked(readings: Pair<NodeReading>, carried: readonly Check[],
 }
 
 /** On one machine, an absolute `include` gives both nodes the same file, although each has its own. */
-function reportSharedFiles(inputs: Pair<NodeInput>, [first, second]: Pair<NodeModel>, findings: Findings): void {
+function reportSharedFiles(inputs: Both<NodeInput>, [first, second]: Both<NodeModel>, findings: Findings): void {
   if (inputs[0].reader.isOnNode || inputs[0].path === inputs[1].path) return
   for (const file of first.files.filter(one => second.files.includes(one))) {
     const fix = 'if the nodes have different ones, give each node a folder with its files, and write a relative include'
@@ -85,25 +85,25 @@ function reportSharedFiles(inputs: Pair<NodeInput>, [first, second]: Pair<NodeMo
   }
 }
 
-async function lookAtScripts(
+async function inspectScripts(
   input: NodeInput,
   node: NodeModel,
   carried: readonly Check[],
   findings: Findings,
 ): Promise<void> {
-  const look = scriptReader(input, findings)
+  const inspect = scriptReader(input, findings)
   const tracked = [...node.instances, ...node.syncGroups].flatMap(one => one.tracked)
   const carriedWords = new Set(carried.map(wordsOf))
   // keepalived does not run a check that it ignores.
   const run = tracked.filter(({ check, ignored }) => ignored === undefined || carriedWords.has(wordsOf(check)))
   for (const check of new Set(run.map(one => one.check)))
-    if (check.tcp === undefined) await look(check.command, carriedWords.has(wordsOf(check)) ? 'check' : 'dropped')
-  for (const notify of notifiesOf(node)) await look(notify, 'notify')
-  for (const command of node.balancerCommands) await look(command, 'balancer')
+    if (check.tcp === undefined) await inspect(check.command, carriedWords.has(wordsOf(check)) ? 'check' : 'dropped')
+  for (const notify of notifiesOf(node)) await inspect(notify, 'notify')
+  for (const command of node.balancerCommands) await inspect(command, 'balancer')
 }
 
 /** Reads the texts as `tandem check` does on each node, and refuses the line of keepalived behind each error. */
-function verify(texts: ImportedTexts, written: Written, nodes: Pair<NodeModel>, findings: Findings): void {
+function verify(texts: ImportedTexts, written: Written, nodes: Both<NodeModel>, findings: Findings): void {
   const files = {
     haCf: { name: 'ha.cf', text: texts.haCf },
     haResources: { name: 'haresources', text: texts.haResources },

@@ -1,6 +1,6 @@
 /** Finds what moves together, on both nodes: each sync group, and each other instance. Compares the two files. */
 import { type Findings, shown } from './findings.ts'
-import type { Address, Instance, NodeModel, Pair, Place, SyncGroup, Tracker } from './model.ts'
+import type { Address, Both, Instance, NodeModel, Place, SyncGroup, Tracker } from './model.ts'
 import type { NodeReading } from './node.ts'
 
 /** One node's part of a group. */
@@ -11,9 +11,9 @@ export interface Side {
   readonly syncGroup: SyncGroup | undefined
 }
 
-export type Unit = Pair<Side>
+export type Unit = Both<Side>
 
-export const both = <T, U>([first, second]: Pair<T>, make: (one: T, nth: 0 | 1) => U): Pair<U> => [
+export const both = <T, U>([first, second]: Both<T>, make: (one: T, nth: 0 | 1) => U): Both<U> => [
   make(first, 0),
   make(second, 1),
 ]
@@ -26,17 +26,17 @@ export const trackersOf = ({ instances, syncGroup }: Side): readonly Tracker[] =
 
 export const headOf = ({ instances, syncGroup }: Side): Tracker => syncGroup ?? instances[0]!
 
-export function unitsOf(readings: Pair<NodeReading>, findings: Findings): readonly Unit[] {
+export function unitsOf(readings: Both<NodeReading>, findings: Findings): readonly Unit[] {
   const nodes = both(readings, ({ model }) => model)
   const partners = matchInstances(nodes, findings)
   for (const pair of partners) {
     compareAddresses(pair, nodes, findings)
     compareProtocol(pair, readings, findings)
   }
-  const groupOf = (pair: Pair<Instance>): Pair<SyncGroup | undefined> =>
+  const groupOf = (pair: Both<Instance>): Both<SyncGroup | undefined> =>
     both(nodes, ({ syncGroups }, nth) => syncGroups.find(({ members }) => members.includes(pair[nth].name)))
   const units: Unit[] = []
-  const done = new Set<Pair<Instance>>()
+  const done = new Set<Both<Instance>>()
   for (const pair of partners) {
     if (done.has(pair)) continue
     const groups = groupOf(pair)
@@ -77,7 +77,7 @@ export function unitsOf(readings: Pair<NodeReading>, findings: Findings): readon
 }
 
 /** keepalived pairs instances by virtual_router_id, and their names may differ. The addresses say most surely what is meant. */
-function matchInstances(nodes: Pair<NodeModel>, findings: Findings): readonly Pair<Instance>[] {
+function matchInstances(nodes: Both<NodeModel>, findings: Findings): readonly Both<Instance>[] {
   const [first, second] = both(nodes, ({ instances }) => instances)
   const addresses = new Map(
     [...first, ...second].map(one => [one, new Set(one.addresses.map(({ address }) => address))]),
@@ -109,7 +109,7 @@ function matchInstances(nodes: Pair<NodeModel>, findings: Findings): readonly Pa
 
 const withMask = ({ address, mask }: Address): string => `${address}/${mask}`
 
-function compareAddresses(pair: Pair<Instance>, nodes: Pair<NodeModel>, findings: Findings): void {
+function compareAddresses(pair: Both<Instance>, nodes: Both<NodeModel>, findings: Findings): void {
   both(pair, ({ addresses }, nth) => {
     const others = new Set(pair[1 - nth]!.addresses.map(withMask))
     for (const one of addresses.filter(one => !others.has(withMask(one)))) {
@@ -120,7 +120,7 @@ function compareAddresses(pair: Pair<Instance>, nodes: Pair<NodeModel>, findings
 }
 
 /** With these differences each node drops the packets of the other. */
-function compareProtocol(pair: Pair<Instance>, readings: Pair<NodeReading>, findings: Findings): void {
+function compareProtocol(pair: Both<Instance>, readings: Both<NodeReading>, findings: Findings): void {
   const compare = (
     what: string,
     of: (one: Instance, nth: 0 | 1) => { readonly value: unknown; readonly at?: Place | undefined },

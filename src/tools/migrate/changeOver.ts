@@ -6,10 +6,10 @@
  * tandemd as soon as its Heartbeat has ended. So if the connection is lost at any point, the second node has a manager.
  */
 import type { Helper } from './helperClient.ts'
-import type { HelperAnswer, Order } from './orders.ts'
+import type { HelperAnswer, HelperOrder } from './orders.ts'
 import type { Manager } from './tandemService.ts'
 
-export interface Outcome {
+export interface ChangeOverEnd {
   /** Why the change was given up; undefined if it is done. */
   readonly failure?: string
   /** What manages each node now. A node that has stopped answering is missing. */
@@ -17,13 +17,13 @@ export interface Outcome {
   readonly notes: readonly string[]
 }
 
-export interface Options {
+export interface ChangeOverOptions {
   readonly isInterrupted: () => boolean
   /** Gets a text for each step that is done, and for each failure. */
   readonly say: (text: string, node?: string) => void
 }
 
-type DoneTexts = Partial<Record<Order['step'], string>>
+type DoneTexts = Partial<Record<HelperOrder['step'], string>>
 
 const heartbeatTexts: DoneTexts = {
   prepare: 'Heartbeat will not start at boot',
@@ -34,27 +34,27 @@ const heartbeatTexts: DoneTexts = {
 
 export interface Conductor {
   /** Returns whether the step has succeeded. A node that has not answered once gets no more orders. */
-  step(node: Helper, order: Order): Promise<boolean>
-  oneByOne(a: Helper, b: Helper, order: Order): Promise<boolean>
-  onBoth(order: Order): Promise<boolean>
+  step(node: Helper, order: HelperOrder): Promise<boolean>
+  oneByOne(a: Helper, b: Helper, order: HelperOrder): Promise<boolean>
+  onBoth(order: HelperOrder): Promise<boolean>
   /** Sends `prepare`, and returns whether the change may begin. */
   prepare(): Promise<boolean>
   /** Whether Ctrl-C was pressed. That then counts as the failure. */
   isGivenUp(): boolean
   readonly last: ReadonlyMap<Helper, HelperAnswer>
   readonly lost: ReadonlySet<Helper>
-  outcome(): Outcome
+  outcome(): ChangeOverEnd
 }
 
 /** Sends the orders, and keeps the answers. */
-export function conduct(first: Helper, second: Helper, options: Options, doneTexts: DoneTexts): Conductor {
+export function conduct(first: Helper, second: Helper, options: ChangeOverOptions, doneTexts: DoneTexts): Conductor {
   const { isInterrupted, say } = options
   const last = new Map<Helper, HelperAnswer>()
   const lost = new Set<Helper>()
   const notes = new Set<string>()
   let failure: string | undefined
 
-  async function step(node: Helper, order: Order): Promise<boolean> {
+  async function step(node: Helper, order: HelperOrder): Promise<boolean> {
     if (lost.has(node)) return false
     const answer = await node.send(order)
     if (answer === undefined) lost.add(node)
@@ -67,8 +67,9 @@ export function conduct(first: Helper, second: Helper, options: Options, doneTex
     return why === undefined
   }
 
-  const oneByOne = async (a: Helper, b: Helper, order: Order) => (await step(a, order)) && (await step(b, order))
-  const onBoth = async (order: Order) => (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
+  const oneByOne = async (a: Helper, b: Helper, order: HelperOrder) => (await step(a, order)) && (await step(b, order))
+  const onBoth = async (order: HelperOrder) =>
+    (await Promise.all([step(first, order), step(second, order)])).every(Boolean)
 
   function isGivenUp(): boolean {
     if (!isInterrupted()) return false
@@ -76,7 +77,7 @@ export function conduct(first: Helper, second: Helper, options: Options, doneTex
     return true
   }
 
-  function outcome(): Outcome {
+  function outcome(): ChangeOverEnd {
     const managers = new Map([...last].flatMap(([node, { manager }]) => (lost.has(node) ? [] : [[node.name, manager]])))
     return { ...(failure !== undefined && { failure }), managers, notes: [...notes] }
   }
@@ -85,7 +86,7 @@ export function conduct(first: Helper, second: Helper, options: Options, doneTex
   return { step, oneByOne, onBoth, prepare, isGivenUp, last, lost, outcome }
 }
 
-export async function changeOver(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+export async function changeOver(first: Helper, second: Helper, options: ChangeOverOptions): Promise<ChangeOverEnd> {
   const { step, oneByOne, onBoth, prepare, last, lost, outcome } = conduct(first, second, options, heartbeatTexts)
 
   async function forward(): Promise<boolean> {

@@ -4,7 +4,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { addRemoteOptions } from '../../remote/options.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
-import type { Role } from './orders.ts'
+import type { HelperRole } from './orders.ts'
 import type { MigrateFlags } from './session.ts'
 
 const aboutMigrate = `
@@ -58,7 +58,7 @@ export function addMigrate(program: Command, terminal: Terminal, finish: (code: 
     terminal.out(`${await (await import('./keepalivedNode.ts')).answerInput()}\n`)
   })
   onNode.command('serve <run> <role>').action(async (run: string, text: string) => {
-    const role = JSON.parse(text) as Role
+    const role = JSON.parse(text) as HelperRole
     const { keepalived, isFirst } = role
     const log = (line: string): void => terminal.out(`${new Date().toISOString()} ${line}\n`)
     const { serveOrders } = await import('./helper.ts')

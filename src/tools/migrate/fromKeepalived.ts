@@ -8,17 +8,17 @@ import { connect } from '../../remote/connect.ts'
 import { askText, confirm } from '../../remote/questions.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
 import { layoutOf, type Terminal } from '../../system/terminal.ts'
-import type { Imported, NodeInput, Pair } from '../import/model.ts'
+import type { Both, Imported, NodeInput } from '../import/model.ts'
 import { renderFindings } from '../import/report.ts'
 import { importKeepalived } from '../import/translate.ts'
 import { hostsSteps } from '../setup/hosts.ts'
 import { inspect, type Machine } from '../setup/machine.ts'
 import { planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
-import { carryOut, filesStep, type NewFile, renderSteps, type Step } from '../setup/steps.ts'
+import { filesStep, type NewFile, renderSteps, runOrUndo, type Step } from '../setup/steps.ts'
 import { heartbeatPid } from './heartbeatProcesses.ts'
-import { type Choices, choose, linksOf, loginsFor } from './keepalivedNetwork.ts'
-import { type Ask, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf } from './keepalivedNode.ts'
+import { type Choices, choose, loginsFor, vrrpNetworks } from './keepalivedNetwork.ts'
+import { type AskKeepalived, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf } from './keepalivedNode.ts'
 import { toKeepalived, toTandem } from './keepalivedOrder.ts'
 import {
   blockingIn,
@@ -36,7 +36,7 @@ import {
 import { usualFile, vrrpHere } from './keepalivedProcesses.ts'
 import { hasRecord } from './keepalivedService.ts'
 import { backDoneText, backText, forwardDoneText, forwardText, givenUpText } from './keepalivedTexts.ts'
-import { installAdvice, type MigrateFlags, Refusal, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { installAdvice, type MigrateFlags, type Migration, Refused, surviveTerminal, withHelpers } from './session.ts'
 import { item } from './texts.ts'
 
 const { configDir } = usualFolders
@@ -47,14 +47,14 @@ export const isAboutKeepalived = (): boolean =>
 
 interface Member {
   readonly machine: Machine
-  readonly ask: Ask
+  readonly ask: AskKeepalived
 }
 
-interface Context extends Session {
+interface Context extends Migration {
   /** This host first. */
-  readonly machines: Pair<Machine>
+  readonly machines: Both<Machine>
   /** By name, so that the files are the same wherever the command is typed. */
-  readonly members: Pair<Member>
+  readonly members: Both<Member>
   /** The network is tried only once. */
   choices?: Choices
 }
@@ -66,11 +66,11 @@ interface Proposal {
   readonly writes: readonly Step[]
 }
 
-const each = async <A, B>([a, b]: Pair<A>, find: (one: A) => Promise<B>): Promise<Pair<B>> =>
+const each = async <A, B>([a, b]: Both<A>, find: (one: A) => Promise<B>): Promise<Both<B>> =>
   Promise.all([find(a), find(b)])
 
 const asRefusal = onFailure(({ message }) => {
-  throw new Refusal(message)
+  throw new Refused(message)
 })
 
 export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> {
@@ -78,20 +78,20 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
   if (vrrpHere() === undefined && !hasRecord() && !existsSync(usualFile))
     throw failure`--back returns to keepalived, but this host has no ${usualFile}`
   const [here, report] = await allInOrder([inspect(thisHost()).catch(asRefusal), askHere('report')])
-  if (report.obstacles.length > 0) throw new Refusal(...report.obstacles.map(text => `${here.name}: ${text}`))
+  if (report.obstacles.length > 0) throw new Refused(...report.obstacles.map(text => `${here.name}: ${text}`))
   const logins = await loginsOf(here, report, flags, terminal)
   if (logins.length === 0)
-    throw new Refusal(
+    throw new Refused(
       `keepalived on ${here.name} does not know the other node, because only a MASTER sends; to name it, add: --peer HOST`,
     )
   const { remote, host } = await logIn(logins, flags, terminal)
   try {
     const there = await inspect(remote).catch(asRefusal)
     if (there.name === here.name)
-      throw new Refusal(
+      throw new Refused(
         `ssh to ${host} leads to a host that is called ${here.name} too; name the other node with --peer, or type there: hostnamectl set-hostname NAME`,
       )
-    const members: Pair<Member> = [
+    const members: Both<Member> = [
       { machine: here, ask: askHere },
       { machine: there, ask: askOn(there.remote) },
     ]
@@ -111,7 +111,7 @@ export async function fromKeepalived(flags: MigrateFlags, terminal: Terminal): P
   }
 }
 
-const inputOf = ({ name, service, answers }: KeepalivedReport, ask: Ask): NodeInput => ({
+const inputOf = ({ name, service, answers }: KeepalivedReport, ask: AskKeepalived): NodeInput => ({
   name,
   path: service.file,
   reader: readerOf(ask, answers),
@@ -151,15 +151,15 @@ async function installThere({ machines: [here, there], terminal, flags }: Contex
   const has = async (program: string) => (await there.remote.run(['sh', '-c', `command -v ${program}`])).code === 0
   if (await has('tandem')) return
   const missing = `Tandem is not installed on ${there.name}`
-  const byHand = new Refusal(`${missing}; ${installAdvice(version, there.name)}`)
+  const byHand = new Refused(`${missing}; ${installAdvice(version, there.name)}`)
   if (flags.back || flags.dryRun || !here.isSupported || !there.isSupported) throw byHand
   if (!(await has('keepalived')))
-    throw new Refusal(`${there.name} has no keepalived; name the other node of the pair with: --peer HOST`)
+    throw new Refused(`${there.name} has no keepalived; name the other node of the pair with: --peer HOST`)
   const steps = await attempt(planInstall(here, there, {}, await programsOn(here)))
   if (steps instanceof Failure) throw byHand
   terminal.out(`${missing}. The package starts nothing.\n${renderSteps(steps)}`)
   if (!(await confirm(terminal, 'Install it now?', flags.yes))) throw byHand
-  await carryOut(steps, { ...terminal, whenInterrupted: () => {} }).catch(reworded(why => why, exit.failed))
+  await runOrUndo(steps, { ...terminal, whenInterrupted: () => {} }).catch(reworded(why => why, exit.failed))
 }
 
 async function checkAndChange(context: Context, confirmed?: string): Promise<ExitCode> {
@@ -167,7 +167,7 @@ async function checkAndChange(context: Context, confirmed?: string): Promise<Exi
   const proposal = await propose(context).catch(async (error: Error & { exitCode?: number }) => {
     if (error instanceof Failure) throw error
     const why = error.exitCode === exit.usage ? otherVersion(peer, (await askHere('report')).version) : error.message
-    throw new Refusal(why)
+    throw new Refused(why)
   })
   if (proposal === undefined) return exit.done
   if (proposal.text === confirmed) return change(proposal, context)
@@ -201,7 +201,7 @@ async function propose(context: Context): Promise<Proposal | undefined> {
   const { terminal, flags, width, peer, members } = context
   const reports = await each(members, ({ ask }) => ask('report'))
   if (reports[0].version !== reports[1].version)
-    throw new Refusal(otherVersion(peer, reports.find(({ name }) => name !== peer)!.version))
+    throw new Refused(otherVersion(peer, reports.find(({ name }) => name !== peer)!.version))
   if (reports.every(one => (flags.back ? runsKeepalived(one) && !one.hasRecord : runsTandem(one)))) {
     terminal.out(
       `${flags.back ? 'keepalived' : 'Tandem'} already runs on ${context.machines[0].name} and ${peer}. Nothing was changed.\n`,
@@ -210,31 +210,31 @@ async function propose(context: Context): Promise<Proposal | undefined> {
   }
   const obstacles = obstaclesOf(reports)
   const refusals = obstacles.length > 0 || flags.back ? obstacles : whyNotRunning(reports)
-  if (refusals.length > 0) throw new Refusal(...refusals)
+  if (refusals.length > 0) throw new Refused(...refusals)
   const inputs = [inputOf(reports[0], members[0].ask), inputOf(reports[1], members[1].ask)] as const
   const machines = [members[0].machine, members[1].machine] as const
-  const links = linksOf(machines, await importKeepalived(inputs))
+  const links = vrrpNetworks(machines, await importKeepalived(inputs))
   const imported = await importKeepalived(inputs, links.length > 0 ? { links } : {})
   const blocking = (flags.back ? blockingTheWayBack : blockingIn)(imported)
   if (blocking.length > 0) {
     terminal.err(renderFindings(blocking, width))
-    throw new Refusal(`first correct the lines above, on both nodes${flags.back ? '' : ', and reload keepalived'}`)
+    throw new Refused(`first correct the lines above, on both nodes${flags.back ? '' : ', and reload keepalived'}`)
   }
   if (!flags.back) return proposeTandem(context, reports, inputs, imported)
   const plan = planToKeepalived(imported, reports)
-  if ('refusals' in plan) throw new Refusal(...plan.refusals)
+  if ('refusals' in plan) throw new Refused(...plan.refusals)
   return { text: `${reports.map(sayState).join(', and ')}.\n${backText(plan, width)}`, plan, writes: [] }
 }
 
 async function proposeTandem(
   context: Context,
-  reports: Pair<KeepalivedReport>,
-  inputs: Pair<NodeInput>,
+  reports: Both<KeepalivedReport>,
+  inputs: Both<NodeInput>,
   first: Imported,
 ): Promise<Proposal> {
   const { flags, width, members, machines } = context
   const refusals = refusalsOf(first, reports)
-  if (refusals.length > 0) throw new Refusal(...refusals)
+  if (refusals.length > 0) throw new Refused(...refusals)
   const leases = reports.map(({ name, whyNoExactLease: why }) => why && `on ${name}, ${why}`)
   context.choices ??= await choose(
     [members[0].machine, members[1].machine],
@@ -251,7 +251,7 @@ async function proposeTandem(
   })
   const texts = imported.texts!
   const plan = planToTandem(imported, reports, await each(members, ({ ask }) => ask('tryFiles', texts)))
-  if ('refusals' in plan) throw new Refusal(...plan.refusals)
+  if ('refusals' in plan) throw new Refused(...plan.refusals)
   const files: readonly NewFile[] = [
     { path: `${configDir}/ha.cf`, text: texts.haCf, mode: '644' },
     { path: `${configDir}/haresources`, text: texts.haResources, mode: '644' },
@@ -286,7 +286,7 @@ async function proposeTandem(
 async function change({ plan, writes }: Proposal, context: Context): Promise<ExitCode> {
   const { terminal, flags, width, machines } = context
   const isInterrupted = surviveTerminal(terminal)
-  await carryOut(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} }).catch(
+  await runOrUndo(writes, { ...terminal, out: () => {}, whenInterrupted: () => {} }).catch(
     reworded(
       why => `${why}\nkeepalived serves the addresses. Correct the cause, then type again: tandem migrate`,
       exit.failed,

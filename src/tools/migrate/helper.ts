@@ -10,7 +10,7 @@ import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readJsonLines } from '../../system/jsonLines.ts'
 import { succeeds } from './initSystem.ts'
-import { type HelperAnswer, helperSocket, type Order, type Role } from './orders.ts'
+import { type HelperAnswer, type HelperOrder, type HelperRole, helperSocket } from './orders.ts'
 import type { Steps } from './steps.ts'
 
 /** Without an order for this long, the helper finishes by itself. The other node may take this long for one step. */
@@ -24,7 +24,7 @@ const idleMs = 90_000
  */
 export async function serveOrders(
   run: string,
-  role: Role,
+  role: HelperRole,
   stepsWith: (note: (text: string) => void) => Steps,
   log: (line: string) => void,
 ): Promise<void> {
@@ -36,7 +36,7 @@ export async function serveOrders(
     void alarm(text)
   })
   /** A repeated order gets the answer of the first one: the command repeats an order after it has lost its connection. */
-  const answered = new Map<Order['step'], Promise<HelperAnswer>>()
+  const answered = new Map<HelperOrder['step'], Promise<HelperAnswer>>()
   let queue: Promise<unknown> = Promise.resolve()
   let timers: NodeJS.Timeout[] = []
   let finish = (): void => {}
@@ -46,7 +46,7 @@ export async function serveOrders(
     await succeeds('logger', '-t', 'tandem-migrate', '-p', 'daemon.crit', text)
   }
 
-  function take(order: Order): Promise<HelperAnswer> {
+  function take(order: HelperOrder): Promise<HelperAnswer> {
     const known = answered.get(order.step)
     if (known !== undefined) return known
     for (const timer of timers) clearTimeout(timer)
@@ -56,7 +56,7 @@ export async function serveOrders(
     return answer
   }
 
-  async function perform(order: Order): Promise<HelperAnswer> {
+  async function perform(order: HelperOrder): Promise<HelperAnswer> {
     const failure = await steps.perform(order).catch((error: Error) => error.message)
     const manager = await steps.manager()
     log(`${order.step}: ${failure ?? 'done'}; manager: ${manager}`)
@@ -79,7 +79,7 @@ export async function serveOrders(
   }
 
   /** Asks only between two steps, and drops the answer if an order has come meanwhile. */
-  async function takeUnasked(unasked: () => Promise<Order | undefined>): Promise<void> {
+  async function takeUnasked(unasked: () => Promise<HelperOrder | undefined>): Promise<void> {
     while (!answered.has('finish')) {
       const before = queue
       await before
@@ -91,7 +91,7 @@ export async function serveOrders(
 
   const server = createServer(socket => {
     const reply = async (value: unknown): Promise<void> => {
-      const { run: from, order } = value as { run: string; order: Order }
+      const { run: from, order } = value as { run: string; order: HelperOrder }
       const refusal = { failure: 'another "tandem migrate" is at work; try again in two minutes', notes: [] }
       const answer = from === run ? await take(order) : { ...refusal, manager: await steps.manager() }
       socket.end(`${JSON.stringify(answer)}\n`)

@@ -1,12 +1,12 @@
 /** Starts the helper process of `tandem migrate` on a node, and sends it orders. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Remote } from '../../remote/remote.ts'
-import { type HelperAnswer, helperLog, helperSocket, type Order, type Role } from './orders.ts'
+import { type HelperAnswer, type HelperOrder, type HelperRole, helperLog, helperSocket } from './orders.ts'
 
 export interface Helper {
   readonly name: string
   /** Undefined if the node does not answer. It may have carried out the order all the same. */
-  send(order: Order): Promise<HelperAnswer | undefined>
+  send(order: HelperOrder): Promise<HelperAnswer | undefined>
 }
 
 /** In Perl, because Node.js can take a second to start, and the other node counts that time towards its deadtime. */
@@ -25,7 +25,7 @@ const stepLimitMs = 300_000
  */
 export async function startHelper(
   first: Remote,
-  role: Role,
+  role: HelperRole,
   run: string,
   reconnect: () => Promise<Remote | undefined>,
 ): Promise<Helper> {
@@ -33,7 +33,7 @@ export async function startHelper(
   const serve = `exec tandem migrate-node serve "$@" </dev/null >>${helperLog} 2>&1`
   await first.run(['setsid', '-f', 'sh', '-c', serve, 'sh', run, JSON.stringify(role)])
 
-  async function send(order: Order): Promise<HelperAnswer | undefined> {
+  async function send(order: HelperOrder): Promise<HelperAnswer | undefined> {
     const tries = order.step === 'prepare' ? 200 : 1 // the helper is still starting
     const options = { input: `${JSON.stringify({ run, order })}\n`, timeoutMs: stepLimitMs }
     for (let attempt = 1; attempt <= attempts; attempt++) {

@@ -53,7 +53,7 @@ export function loginsFor(here: Machine, { dump = [], files }: KeepalivedReport,
 }
 
 /** For each interface that VRRP uses, the address of each node. */
-export function linksOf(pair: Pair, { nodes, groups }: Imported): readonly Network[] {
+export function vrrpNetworks(pair: Pair, { nodes, groups }: Imported): readonly Network[] {
   const ofService = nodes.flatMap(serviceAddresses)
   const withoutThem = (machine: Machine): Machine => ({
     ...machine,
@@ -98,7 +98,7 @@ export async function choose(
   given: string | undefined,
   whyNoLease: string | undefined,
 ): Promise<Choices> {
-  const links = linksOf(pair, imported)
+  const links = vrrpNetworks(pair, imported)
   const ofService = serviceAddresses(imported.nodes[0])
   const router = pair[0].gateways.find(
     one => !isLinkLocal(one) && pair[1].gateways.includes(one) && !ofService.includes(one),

@@ -134,7 +134,7 @@ function onlyOfRoot(reader: Reader, reasons = new Set<string>()): Reader {
   return { ...reader, file }
 }
 
-export interface Trial {
+export interface TriedFiles {
   readonly errors: readonly string[]
   readonly warnings: readonly string[]
   /** Why each failing `healthy::` check fails. */
@@ -145,7 +145,7 @@ export interface Trial {
 const misleading = 'HA223'
 
 /** Checks the files that would be written, and runs each of their checks once. */
-async function tryFiles({ haCf, haResources, agentsIni }: ImportedTexts): Promise<Trial> {
+async function tryFiles({ haCf, haResources, agentsIni }: ImportedTexts): Promise<TriedFiles> {
   const hiding = ['healthy', 'notify']
     .filter(agent => haResources.includes(` ${agent}::`))
     .flatMap(agent =>
@@ -212,16 +212,17 @@ type Questions = typeof questions
 type Name = keyof Questions
 
 /** Throws if the node gives no answer. */
-export type Ask = <N extends Name>(
+export type AskKeepalived = <N extends Name>(
   name: N,
   ...about: Parameters<Questions[N]>
 ) => Promise<Awaited<ReturnType<Questions[N]>>>
 
-export const askHere: Ask = (name, ...about) => (questions[name] as (...about: unknown[]) => Promise<never>)(...about)
+export const askHere: AskKeepalived = (name, ...about) =>
+  (questions[name] as (...about: unknown[]) => Promise<never>)(...about)
 
 /** For `tandem migrate-node ask`: reads a question from the standard input, and returns its answer as a line. */
 export async function answerInput(): Promise<string> {
-  const [name, ...about] = JSON.parse(await readAll(process.stdin)) as Parameters<Ask>
+  const [name, ...about] = JSON.parse(await readAll(process.stdin)) as Parameters<AskKeepalived>
   // As ASCII, because the terminal replaces what cannot be printed.
   return Buffer.from(JSON.stringify({ answer: await askHere(name, ...about) }))
     .toString('base64')
@@ -229,7 +230,7 @@ export async function answerInput(): Promise<string> {
 }
 
 export const askOn =
-  (remote: Remote): Ask =>
+  (remote: Remote): AskKeepalived =>
   async (name, ...about) => {
     const result = await remote.run(['tandem', 'migrate-node', 'ask'], {
       input: JSON.stringify([name, ...about]),
@@ -244,8 +245,8 @@ export const askOn =
   }
 
 /** The files of a node for the import. It asks only what `answers` lacks, and adds that. */
-export function readerOf(ask: Ask, answers: ImportAnswers): Reader {
-  const once: Ask = async (name, ...about) => {
+export function readerOf(ask: AskKeepalived, answers: ImportAnswers): Reader {
+  const once: AskKeepalived = async (name, ...about) => {
     answers[keyOf(name, ...about)] ??= await ask(name, ...about)
     return answers[keyOf(name, ...about)] as never
   }

@@ -5,7 +5,7 @@
  * made unable to add the first one's addresses; and before tandemd ends, keepalived advertises each address from its holder.
  * A node that gets no more orders learns from the heartbeats which way the other one has gone: see keepalivedSteps.ts.
  */
-import { type Conductor, conduct, type Options, type Outcome } from './changeOver.ts'
+import { type ChangeOverEnd, type ChangeOverOptions, type Conductor, conduct } from './changeOver.ts'
 import type { Helper } from './helperClient.ts'
 
 const backTexts = { 'stand-in': 'ready for keepalived', 'resume-keepalived': 'keepalived runs' } as const
@@ -24,7 +24,7 @@ async function resume(first: Helper, second: Helper, { step, last, lost }: Condu
   if (lost.has(first) || last.get(first)?.manager !== 'Tandem') await step(second, order)
 }
 
-export async function toTandem(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+export async function toTandem(first: Helper, second: Helper, options: ChangeOverOptions): Promise<ChangeOverEnd> {
   const conductor = conduct(first, second, options, forwardTexts)
   const { oneByOne, onBoth, prepare, last, lost } = conductor
   const forward = async (): Promise<boolean> =>
@@ -49,7 +49,7 @@ export async function toTandem(first: Helper, second: Helper, options: Options):
   return isDone ? outcome : conductor.outcome()
 }
 
-export async function toKeepalived(first: Helper, second: Helper, options: Options): Promise<Outcome> {
+export async function toKeepalived(first: Helper, second: Helper, options: ChangeOverOptions): Promise<ChangeOverEnd> {
   const conductor = conduct(first, second, options, backTexts)
   const { step, onBoth, prepare, isGivenUp, lost } = conductor
   if ((await prepare()) && (await onBoth({ step: 'stand-in' })) && !isGivenUp()) await resume(first, second, conductor)

@@ -4,10 +4,10 @@ import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { balancerCheck } from '../import/groups.ts'
-import type { Finding, Imported, ImportedGroup, Pair } from '../import/model.ts'
+import type { Both, Imported, ImportedGroup, ImportFinding } from '../import/model.ts'
 import { type Form, masksOf } from './addressForms.ts'
 import { differencesFrom } from './keepalivedDump.ts'
-import type { KeepalivedReport, Trial } from './keepalivedNode.ts'
+import type { KeepalivedReport, TriedFiles } from './keepalivedNode.ts'
 import type { Service } from './keepalivedService.ts'
 
 export interface InstancePart {
@@ -32,7 +32,7 @@ export interface KeepalivedPart {
 
 export interface KeepalivedPlan {
   /** The manager ends on the first node first. That is one without addresses, if there is one. */
-  readonly order: Pair<{ readonly name: string; readonly part: KeepalivedPart }>
+  readonly order: Both<{ readonly name: string; readonly part: KeepalivedPart }>
   readonly groups: readonly { readonly on: string; readonly words: readonly string[] }[]
   readonly warnings: readonly string[]
 }
@@ -42,7 +42,7 @@ export interface Refusals {
 }
 
 /** In the order of `Imported.nodes`. */
-type Reports = Pair<KeepalivedReport>
+type Reports = Both<KeepalivedReport>
 const both = [0, 1] as const
 type Side = (typeof both)[number]
 
@@ -74,7 +74,7 @@ export function sayState(report: KeepalivedReport): string {
 }
 
 /** The findings with which the pair would lose something by the change. The other tasks are only shown with the plan. */
-export const blockingIn = (imported: Imported): readonly Finding[] =>
+export const blockingIn = (imported: Imported): readonly ImportFinding[] =>
   imported.findings.filter(
     ({ level, kind, at }) =>
       level === 'refusal' ||
@@ -84,7 +84,7 @@ export const blockingIn = (imported: Imported): readonly Finding[] =>
   )
 
 /** What a script does is no reason to stay with Tandem. */
-export const blockingTheWayBack = ({ findings }: Imported): readonly Finding[] =>
+export const blockingTheWayBack = ({ findings }: Imported): readonly ImportFinding[] =>
   findings.filter(
     ({ level, kind }) => level === 'refusal' && !/^(background|stops-keepalived|starts-keepalived)$/.test(kind),
   )
@@ -190,7 +190,11 @@ function whyUnsettled(group: ImportedGroup, reports: Reports): readonly string[]
   ]
 }
 
-export function planToTandem(imported: Imported, reports: Reports, trials: Pair<Trial>): KeepalivedPlan | Refusals {
+export function planToTandem(
+  imported: Imported,
+  reports: Reports,
+  trials: Both<TriedFiles>,
+): KeepalivedPlan | Refusals {
   const refusals = both.flatMap(side => trials[side].errors.map(text => `${reports[side].name}: ${text}`))
   const warnings = both.flatMap(side => trials[side].warnings)
   for (const group of refusals.length > 0 ? [] : imported.groups) {

@@ -23,9 +23,9 @@ export interface Service extends Launch {
 const recordFile = join(usualFolders.stateDir, 'keepalived.json')
 
 export const hasRecord = (): boolean => existsSync(recordFile)
-export const removeRecord = (): void => rmSync(recordFile, { force: true })
+export const forgetService = (): void => rmSync(recordFile, { force: true })
 
-export async function saveRecord(service: Service): Promise<void> {
+export async function saveService(service: Service): Promise<void> {
   mkdirSync(usualFolders.stateDir, { recursive: true, mode: 0o750 })
   replaceNow(recordFile, `${JSON.stringify(service)}\n`, 0o600)
   await must('sync', '-f', recordFile)

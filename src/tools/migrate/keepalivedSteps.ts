@@ -22,17 +22,17 @@ import { statementsHere } from './keepalivedNode.ts'
 import type { InstancePart, KeepalivedPart } from './keepalivedPlan.ts'
 import { allKeepalived, dumpOf, killKeepalived, vrrpHere } from './keepalivedProcesses.ts'
 import {
+  forgetService,
   isBalancerOnly,
-  removeRecord,
   removeRules,
-  saveRecord,
+  saveService,
   setBalancerOnly,
   startKeepalived,
   withText,
 } from './keepalivedService.ts'
-import type { Order } from './orders.ts'
+import type { HelperOrder } from './orders.ts'
 import { signal } from './processes.ts'
-import { type Claim, standInText } from './standIn.ts'
+import { type StandInClaim, standInText } from './standIn.ts'
 import { runsOnOneNode, type Steps } from './steps.ts'
 import { daemons, interfacesHere, type Manager, setTandemAtBoot, statusHere, tandemService } from './tandemService.ts'
 import { within } from './within.ts'
@@ -92,7 +92,7 @@ const formsOf = (instances: readonly InstancePart[]): readonly Form[] => instanc
 export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (text: string) => void): Steps {
   const { service, instances, keepsBalancer, isBack } = part
   const tandem = tandemService()
-  const begun = new Set<Order['step']>()
+  const begun = new Set<HelperOrder['step']>()
   const at = { order: nowMs(), prepared: nowMs(), ended: Number.NaN }
   /** What must be put back if Tandem stays after all. */
   let disarmed: { readonly startsAtBoot: boolean; readonly hasWatchdog: boolean } | undefined
@@ -116,7 +116,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     service.startsAtBoot ? setAtBoot(service.name, verb) : undefined
 
   /** Makes keepalived read a file in which these instances are stand-ins. */
-  async function loadStandIn(claims: ReadonlyMap<string, Claim>, load: () => Promise<void>): Promise<void> {
+  async function loadStandIn(claims: ReadonlyMap<string, StandInClaim>, load: () => Promise<void>): Promise<void> {
     await withText(service.file, standInText(await statementsHere(service.file), claims), async () => {
       await load()
       const isRead = async () => (await dumpHere())?.filter(({ isStandIn }) => isStandIn).length === claims.size
@@ -129,7 +129,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
 
   async function prepare(): Promise<void> {
     if (isBack) return
-    await saveRecord(service)
+    await saveService(service)
     await setTandemAtBoot('disable')
     await keepalivedAtBoot('disable')
     await addDropIns(service.name)
@@ -244,7 +244,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     else await disarm()
     const here = await present()
     if (vrrpHere() === undefined) {
-      const claimOf = (one: InstancePart): Claim =>
+      const claimOf = (one: InstancePart): StandInClaim =>
         here.includes(one) ? (one.holds ? 'holds' : 'has') : one.holds ? 'may hold' : 'waits'
       await addDropIns(service.name)
       if (keepsBalancer) await keepalivedAtBoot('disable')
@@ -323,7 +323,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
       if (now !== 'Tandem' && (isBack || !Number.isNaN(at.ended))) editHaCf(withoutHandOverTimes)
       if (now === 'keepalived') {
         await keepalivedAtBoot('enable')
-        removeRecord()
+        forgetService()
       } else if (vrrpHere() !== undefined)
         note(
           `keepalived on ${hostname()} runs with a stand-in for its file, and moves no address; do not stop or reload it`,
@@ -337,7 +337,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     return (await dumpHere())?.some(({ isStandIn }) => !isStandIn) ? 'keepalived' : 'none'
   }
 
-  const work: Partial<Record<Order['step'], () => Promise<void>>> = {
+  const work: Partial<Record<HelperOrder['step'], () => Promise<void>>> = {
     prepare: () =>
       prepare().finally(() => {
         at.prepared = nowMs()
@@ -352,7 +352,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     finish,
   }
 
-  async function perform({ step }: Order): Promise<void> {
+  async function perform({ step }: HelperOrder): Promise<void> {
     begun.add(step)
     try {
       await work[step]?.()
@@ -361,7 +361,7 @@ export function keepalivedSteps(part: KeepalivedPart, isFirst: boolean, note: (t
     }
   }
 
-  async function unasked(): Promise<Order | undefined> {
+  async function unasked(): Promise<HelperOrder | undefined> {
     if (isOnTheWay()) {
       if (!begun.has('start-tandem')) return { step: 'start-tandem' }
       return !begun.has('set-times') && nowMs() - at.order > quietMs ? { step: 'settle' } : undefined

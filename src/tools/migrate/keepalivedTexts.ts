@@ -1,6 +1,6 @@
 /** What `tandem migrate` prints about a keepalived pair: its plans, and the results. */
 import { listed } from '../../common/words.ts'
-import type { Outcome } from './changeOver.ts'
+import type { ChangeOverEnd } from './changeOver.ts'
 import type { KeepalivedPlan } from './keepalivedPlan.ts'
 import { helperLog } from './orders.ts'
 import { item, stateLines } from './texts.ts'
@@ -54,7 +54,7 @@ export function backText(plan: KeepalivedPlan, width: number): string {
   )
 }
 
-export function forwardDoneText({ managers }: Outcome, names: readonly string[], width: number): string {
+export function forwardDoneText({ managers }: ChangeOverEnd, names: readonly string[], width: number): string {
   const lost = names.filter(name => !managers.has(name))
   return [
     ...lost.map(name =>
@@ -69,7 +69,7 @@ export function forwardDoneText({ managers }: Outcome, names: readonly string[],
   ].join('')
 }
 
-export function backDoneText({ managers }: Outcome, names: readonly string[], width: number): string {
+export function backDoneText({ managers }: ChangeOverEnd, names: readonly string[], width: number): string {
   const warning = (name: string): string =>
     `the login to ${name} was lost after its keepalived had started; that node completes the change by itself. To see that keepalived starts at boot, type there: systemctl is-enabled keepalived`
   return [
@@ -79,7 +79,7 @@ export function backDoneText({ managers }: Outcome, names: readonly string[], wi
 }
 
 /** The state after a change that was given up, which program serves, and what to type. */
-export function givenUpText(outcome: Outcome, plan: KeepalivedPlan, width: number): string {
+export function givenUpText(outcome: ChangeOverEnd, plan: KeepalivedPlan, width: number): string {
   const { failure, managers } = outcome
   const names = plan.order.map(({ name }) => name).sort()
   const again = plan.order[0].part.isBack ? back : 'tandem migrate'

@@ -10,14 +10,14 @@ import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
 import { changeOver } from './changeOver.ts'
 import { fromKeepalived, isAboutKeepalived } from './fromKeepalived.ts'
 import { type NodeReport, reportNode } from './nodeReport.ts'
-import { type Node, type Plan, planFor } from './plan.ts'
-import { installAdvice, type MigrateFlags, Refusal, type Session, surviveTerminal, withHelpers } from './session.ts'
+import { type HeartbeatPlan, type Node, planFor } from './plan.ts'
+import { installAdvice, type MigrateFlags, type Migration, Refused, surviveTerminal, withHelpers } from './session.ts'
 import { doneText, failedText, item, planText } from './texts.ts'
 
 export const migrate = (flags: MigrateFlags, terminal: Terminal): Promise<ExitCode> =>
   fromEither(flags, terminal).catch(
     onFailure(failed => {
-      if (!(failed instanceof Refusal)) return failOn(terminal)(failed.code, failed.message)
+      if (!(failed instanceof Refused)) return failOn(terminal)(failed.code, failed.message)
       const { width } = layoutOf(terminal, false)
       terminal.err(`${failed.reasons.map(text => item('error: ', text, width)).join('')}Nothing was changed.\n`)
       return failed.code
@@ -33,7 +33,7 @@ async function fromEither(flags: MigrateFlags, terminal: Terminal): Promise<Exit
   const here = usable(await reportNode(), 'this node', terminal)
   const { self, nodes } = here.files
   if (nodes.length !== 2)
-    throw new Refusal(
+    throw new Refused(
       `ha.cf names ${nodes.length} nodes, and this command changes only a pair; "Coming from Heartbeat" in the documentation has the steps by hand`,
     )
   const peer = nodes.find(node => node !== self)!
@@ -52,7 +52,7 @@ function usable(report: NodeReport, name: string, terminal: Terminal): Node {
   const why = usesPacemaker
     ? `Heartbeat on ${name} runs with "crm" (Pacemaker), and Tandem cannot read that configuration; stay with Pacemaker`
     : `the files of ${name} have the errors above; correct them on both nodes`
-  throw new Refusal(why)
+  throw new Refused(why)
 }
 
 async function reportOf(remote: Remote, version: string): Promise<NodeReport> {
@@ -60,25 +60,25 @@ async function reportOf(remote: Remote, version: string): Promise<NodeReport> {
   const line = result.stdout.match(/^\{"version":.*\}$/m)?.[0]
   const report = line === undefined ? undefined : (JSON.parse(line) as NodeReport)
   const install = installAdvice(version, remote.name)
-  if (result.code === 127) throw new Refusal(`Tandem is not installed on ${remote.name}; ${install}`)
+  if (result.code === 127) throw new Refused(`Tandem is not installed on ${remote.name}; ${install}`)
   if (result.code === exit.usage || (report !== undefined && report.version !== version))
-    throw new Refusal(`${remote.name} has another version of Tandem; ${install}`)
-  if (report === undefined) throw new Refusal(`${remote.name} cannot be checked: ${failureOf(result)}`)
+    throw new Refused(`${remote.name} has another version of Tandem; ${install}`)
+  if (report === undefined) throw new Refused(`${remote.name} cannot be checked: ${failureOf(result)}`)
   return report
 }
 
-async function checkAndChange(here: Node, remote: Remote, session: Session, confirmed?: string): Promise<ExitCode> {
+async function checkAndChange(here: Node, remote: Remote, session: Migration, confirmed?: string): Promise<ExitCode> {
   const { terminal, flags, width, peer } = session
   const there = usable(await reportOf(remote, here.version), peer, terminal)
   if (there.files.self !== peer)
-    throw new Refusal(`ssh to ${peer} leads to the node ${there.files.self}; correct /etc/hosts`)
+    throw new Refused(`ssh to ${peer} leads to the node ${there.files.self}; correct /etc/hosts`)
   const nodes = [here, there]
   if (nodes.every(({ manager }) => manager === 'Tandem')) {
     terminal.out(`Tandem already runs on ${here.files.self} and ${peer}. Nothing was changed.\n`)
     return exit.done
   }
   const plan = planFor(here, there)
-  if ('refusals' in plan) throw new Refusal(...plan.refusals)
+  if ('refusals' in plan) throw new Refused(...plan.refusals)
   const text = planText(plan, nodes, width)
   if (text === confirmed) return change(plan, nodes, remote, session)
   if (confirmed !== undefined) terminal.out('\nThe pair has changed meanwhile.\n')
@@ -93,7 +93,12 @@ async function checkAndChange(here: Node, remote: Remote, session: Session, conf
   return checkAndChange(usable(await reportNode(), 'this node', terminal), remote, session, text)
 }
 
-async function change(plan: Plan, nodes: readonly Node[], remote: Remote, session: Session): Promise<ExitCode> {
+async function change(
+  plan: HeartbeatPlan,
+  nodes: readonly Node[],
+  remote: Remote,
+  session: Migration,
+): Promise<ExitCode> {
   const { terminal, width } = session
   const roles = [
     [plan.first, { isFirst: true, graceMs: plan.graceMs }],

@@ -8,7 +8,7 @@ export const helperSocket = join(usualFolders.runDir, 'migrate.sock')
 export const helperLog = '/var/log/tandem-migrate.log'
 
 /** The part of a node in the change. */
-export interface Role {
+export interface HelperRole {
   /** The manager that is replaced ends here first. */
   readonly isFirst: boolean
   /** Only for a first node that runs groups: how long it may be silent before the other node could start them too. */
@@ -17,7 +17,7 @@ export interface Role {
   readonly keepalived?: KeepalivedPart
 }
 
-export type Order =
+export type HelperOrder =
   /** Keeps the manager that is replaced from starting at boot. It runs on. */
   | { readonly step: 'prepare' }
   /** Kills Heartbeat. The second node then starts tandemd without another order, because Heartbeat has ended on both. */

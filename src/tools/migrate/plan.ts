@@ -9,7 +9,7 @@ import type { FilesReport, NodeReport, RunningReport } from './nodeReport.ts'
 export type Node = NodeReport & { readonly files: FilesReport }
 type Running = Node & { readonly running: RunningReport }
 
-export interface Plan {
+export interface HeartbeatPlan {
   /** Heartbeat ends on this node first. */
   readonly first: string
   readonly second: string
@@ -23,7 +23,7 @@ export interface Plan {
 const leastGraceMs = 1_500
 
 /** Returns the plan, or the reasons against the change. Each reason says what to do. */
-export function planFor(here: Node, there: Node): Plan | { readonly refusals: readonly string[] } {
+export function planFor(here: Node, there: Node): HeartbeatPlan | { readonly refusals: readonly string[] } {
   const general = [...differences(here, there), ...withoutHeartbeat(here, there), ...withoutHeartbeat(there, here)]
   if (general.length > 0 || !isRunning(here) || !isRunning(there)) return { refusals: general }
   const nodes = [here, there]

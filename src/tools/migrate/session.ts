@@ -8,9 +8,9 @@ import { type Remote, thisHost } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import type { Options, Outcome } from './changeOver.ts'
+import type { ChangeOverEnd, ChangeOverOptions } from './changeOver.ts'
 import { type Helper, startHelper } from './helperClient.ts'
-import type { Role } from './orders.ts'
+import type { HelperRole } from './orders.ts'
 import { item } from './texts.ts'
 
 export interface MigrateFlags extends RemoteFlags {
@@ -20,7 +20,7 @@ export interface MigrateFlags extends RemoteFlags {
   readonly ping?: string | undefined
 }
 
-export interface Session {
+export interface Migration {
   readonly terminal: Terminal
   readonly flags: MigrateFlags
   readonly width: number
@@ -31,7 +31,7 @@ export interface Session {
 }
 
 /** Ends the command before it has changed anything. `migrate` prints each reason as an error. */
-export class Refusal extends Failure {
+export class Refused extends Failure {
   readonly reasons: readonly string[]
   constructor(...reasons: readonly string[]) {
     super(reasons.join('\n'))
@@ -42,16 +42,16 @@ export class Refusal extends Failure {
 export const installAdvice = (version: string, node: string): string =>
   `copy the package of version ${version} to ${node}, and type there: ${ownInstaller() === 'dnf' ? 'dnf install ./tandem-[0-9]*.rpm' : 'apt install ./tandem_*.deb'}`
 
-type NodeRole = readonly [name: string, role: Role]
+type NodeRole = readonly [name: string, role: HelperRole]
 
 /** Starts a helper on each node, and lets `order` give the orders. */
 export async function withHelpers(
   roles: readonly [first: NodeRole, second: NodeRole],
   remote: Remote,
-  { terminal, flags, width, peer, host }: Session,
+  { terminal, flags, width, peer, host }: Migration,
   isInterrupted: () => boolean,
-  order: (first: Helper, second: Helper, options: Options) => Promise<Outcome>,
-): Promise<Outcome> {
+  order: (first: Helper, second: Helper, options: ChangeOverOptions) => Promise<ChangeOverEnd>,
+): Promise<ChangeOverEnd> {
   const run = randomUUID()
   const reconnect = () => connect(peer, { ...flags, terminal, host }).catch(orElse(undefined))
   const helperOn = ([name, role]: NodeRole): Promise<Helper> => {

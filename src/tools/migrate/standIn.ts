@@ -8,7 +8,7 @@ import { nowhere } from './keepalivedDump.ts'
 
 /** Whether this node is to hold the addresses of an instance, and whether it has them now. The higher claim becomes MASTER. */
 const priorities = { holds: 254, has: 253, 'may hold': 2, waits: 1 } as const
-export type Claim = keyof typeof priorities
+export type StandInClaim = keyof typeof priorities
 
 const tells = /^(notify(_\w+)?|smtp_alert)$/
 const elects = /^(state|priority|nopreempt|preempt|preempt_delay)$/
@@ -18,7 +18,7 @@ const lists = /^virtual_ipaddress(_excluded)?$/
 const keywordOf = ({ words }: Entry): string => words[0] ?? ''
 
 /** @param claims by the name of the instance. The other instances stay as they are. */
-export function standInText(entries: readonly Entry[], claims: ReadonlyMap<string, Claim>): string {
+export function standInText(entries: readonly Entry[], claims: ReadonlyMap<string, StandInClaim>): string {
   const linesOf = (entry: Entry): readonly string[] => {
     const [keyword, name = ''] = entry.words
     const { block = [] } = entry
@@ -35,7 +35,7 @@ export function standInText(entries: readonly Entry[], claims: ReadonlyMap<strin
   return `${[...head, ...entries.flatMap(linesOf)].join('\n')}\n`
 }
 
-function instanceLines(block: readonly Entry[], claim: Claim): readonly string[] {
+function instanceLines(block: readonly Entry[], claim: StandInClaim): readonly string[] {
   const kept = block.filter(one => ![tells, elects, adds].some(form => form.test(keywordOf(one))))
   const placeless = (list: Entry) =>
     wrapped(list, list.block?.map(one => `${keywordOf(one)} dev ${nowhere} no_track`) ?? [])

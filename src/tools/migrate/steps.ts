@@ -7,7 +7,7 @@ import { heartbeatPid } from './heartbeatProcesses.ts'
 import { endHeartbeat, makeHaCfReadable, startHeartbeat } from './heartbeatService.ts'
 import { addDropIns, removeDropIns, setAtBoot, startsAtBoot } from './initSystem.ts'
 import { stopGroups } from './localGroups.ts'
-import type { Order, Role } from './orders.ts'
+import type { HelperOrder, HelperRole } from './orders.ts'
 import {
   addressesHere,
   type Manager,
@@ -22,16 +22,16 @@ const startLimitMs = 30_000
 
 export interface Steps {
   /** Throws if the step fails. */
-  perform(order: Order): Promise<void>
+  perform(order: HelperOrder): Promise<void>
   manager(): Promise<Manager>
   /** The step that this node must take now, although it has no order for it. */
-  unasked?(): Promise<Order | undefined>
+  unasked?(): Promise<HelperOrder | undefined>
   /** Only for a node that may be without a manager for a limited time after this order: then `run` stops all its groups. */
-  readonly release?: { afterMs(order: Order): number; run(): Promise<void> }
+  readonly release?: { afterMs(order: HelperOrder): number; run(): Promise<void> }
 }
 
 /** @param note gets what the administrator must know. */
-export function stepsHere(settings: Settings, role: Role, note: (text: string) => void): Steps {
+export function stepsHere(settings: Settings, role: HelperRole, note: (text: string) => void): Steps {
   const { self, groups, timing } = settings
   const tandem = tandemService()
   let startedAtBoot = false
@@ -95,7 +95,7 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
     })
   }
 
-  async function perform(order: Order): Promise<void> {
+  async function perform(order: HelperOrder): Promise<void> {
     if (order.step === 'start-tandem') await ending
     else await ending.catch(() => undefined)
     switch (order.step) {
@@ -128,7 +128,7 @@ export function stepsHere(settings: Settings, role: Role, note: (text: string) =
   const { graceMs } = role
   if (graceMs === undefined) return { perform, manager: managerHere }
   // The other node may have a manager, which would start the groups of this node. A new Heartbeat first waits for `initdead`.
-  const afterMs = ({ step }: Order): number => (step === 'release' ? timing.initdeadMs : graceMs) / 2
+  const afterMs = ({ step }: HelperOrder): number => (step === 'release' ? timing.initdeadMs : graceMs) / 2
   return { perform, manager: managerHere, release: { afterMs, run: () => release('all') } }
 }
 

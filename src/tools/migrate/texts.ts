@@ -1,9 +1,9 @@
 /** What `tandem migrate` prints: its plan, and the result. */
 import { wrap } from '../../system/terminal.ts'
 import { advice } from './advice.ts'
-import type { Outcome } from './changeOver.ts'
+import type { ChangeOverEnd } from './changeOver.ts'
 import { helperLog } from './orders.ts'
-import type { Node, Plan } from './plan.ts'
+import type { HeartbeatPlan, Node } from './plan.ts'
 
 /** A paragraph that begins with `bullet`. Its other lines are indented by the width of `bullet`. */
 export const item = (bullet: string, text: string, width: number): string =>
@@ -11,7 +11,11 @@ export const item = (bullet: string, text: string, width: number): string =>
     .map((line, at) => `${at === 0 ? bullet : ' '.repeat(bullet.length)}${line}\n`)
     .join('')
 
-export function planText({ first, second, groups, warnings }: Plan, nodes: readonly Node[], width: number): string {
+export function planText(
+  { first, second, groups, warnings }: HeartbeatPlan,
+  nodes: readonly Node[],
+  width: number,
+): string {
   const watchdog = nodes.some(({ running, files, hasSystemd }) => running?.watchdog && files.watchdog && hasSystemd)
   const atBoot = nodes.every(({ hasSystemd }) => hasSystemd) ? ', now and at each boot' : ''
   const steps = [
@@ -35,7 +39,7 @@ export function planText({ first, second, groups, warnings }: Plan, nodes: reado
   ].join('')
 }
 
-export function doneText({ first, second }: Plan, nodes: readonly Node[], width: number): string {
+export function doneText({ first, second }: HeartbeatPlan, nodes: readonly Node[], width: number): string {
   const on = (name: string) => advice(nodes.find(({ files }) => files.self === name)!.hasSystemd)
   const row = (name: string, command: string): string =>
     `  ${`${name}#`.padEnd(Math.max(first.length, second.length) + 1)} ${command}\n`
@@ -51,7 +55,7 @@ export function doneText({ first, second }: Plan, nodes: readonly Node[], width:
   ].join('')
 }
 
-export function stateLines(managers: Outcome['managers'], names: readonly string[]): string {
+export function stateLines(managers: ChangeOverEnd['managers'], names: readonly string[]): string {
   const states = {
     Heartbeat: 'runs Heartbeat',
     keepalived: 'runs keepalived',
@@ -63,7 +67,7 @@ export function stateLines(managers: Outcome['managers'], names: readonly string
 }
 
 /** The state after a change that was given up, and what to type. */
-export function failedText({ failure, managers }: Outcome, names: readonly string[], width: number): string {
+export function failedText({ failure, managers }: ChangeOverEnd, names: readonly string[], width: number): string {
   const isBack = names.every(name => managers.get(name) === 'Heartbeat')
   const again = 'type again: tandem migrate'
   const next = isBack

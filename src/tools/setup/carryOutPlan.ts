@@ -20,7 +20,7 @@ import { shell } from './shell.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
 import { isTrue, patient, printedLines, runSteps, type Step, script } from './steps.ts'
 
-export interface Run {
+export interface GuardedRun {
   readonly terminal: Terminal
   readonly bar: ProgressBar
   /** Ctrl-C, or the loss of the terminal. */
@@ -32,7 +32,7 @@ export interface Run {
 const again = 'type the same command again'
 
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
-export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: Run): Promise<void> {
+export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: GuardedRun): Promise<void> {
   const { terminal, interrupt } = run
   const here = pair[0].remote
   let [record, failed] = await runRecorded(here, first, plan.before, terminal, interrupt)
@@ -74,7 +74,7 @@ export async function sayUndone(here: Remote, outline: Outline): Promise<string>
 export async function undoAll(
   here: Remote,
   record: SetupRecord,
-  { terminal, reach }: Pick<Run, 'terminal' | 'reach'>,
+  { terminal, reach }: Pick<GuardedRun, 'terminal' | 'reach'>,
 ): Promise<void> {
   const isChangedHere = record.undo.some(({ node }) => node === here.name)
   const harm = isChangedHere && record.mayUndo !== undefined ? await attempt(printedLines(here, record.mayUndo)) : []
@@ -154,7 +154,7 @@ export const lastSteps = (pair: Pair, outline: Outline, bar: ProgressBar): Step[
 ]
 
 /** Each of these steps may be repeated. @param stoppedMs when this command stopped the service. */
-export async function finish(pair: Pair, outline: Outline, run: Run, stoppedMs?: number): Promise<void> {
+export async function finish(pair: Pair, outline: Outline, run: GuardedRun, stoppedMs?: number): Promise<void> {
   const { terminal, interrupt, bar } = run
   const [here, there] = pair
   const tooLate = failHandedOver(here.remote)

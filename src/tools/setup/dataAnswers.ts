@@ -8,7 +8,7 @@ import type { Pair } from './networks.ts'
 import { type Ask, matching } from './questions.ts'
 import { recipesOf } from './recipes.ts'
 import type { Services } from './services.ts'
-import type { Reason } from './steps.ts'
+import type { WhyNot } from './steps.ts'
 
 export interface DataFlags {
   readonly disk?: readonly string[]
@@ -47,7 +47,7 @@ export const wantsDisk = ({ disk = [] }: DataFlags): boolean => disk.length > 0
 export const wantsData = (flags: DataFlags): boolean => wantsDisk(flags) || flags.database === true
 
 /** Refuses options that would have no effect, or that contradict each other. */
-export function whyNotForData(flags: DataFlags): Reason {
+export function whyNotForData(flags: DataFlags): WhyNot {
   if (flags.mount !== undefined && !wantsDisk(flags)) return '--mount needs the option --disk DEVICE'
   if (flags.roundFloats && !flags.database) return '--round-floats needs the option --database'
   if (wantsData(flags))
@@ -103,7 +103,7 @@ async function askDisk(
   return { devices, mount }
 }
 
-export function whyNoMount(text: string): Reason {
+export function whyNoMount(text: string): WhyNot {
   // haresources separates words by blanks, and arguments by `::`.
   if (!/^\/[\w./+@-]*$/.test(text)) return 'write a full path of letters, digits and . _ + @ -, such as /srv/data'
   const path = posix.resolve(text)

@@ -27,7 +27,7 @@ import {
   firstSettingsSteps,
   hasDebianPassword,
   hasRootPassword,
-  lookAtServer,
+  inspectServer,
   newPasswords,
   ownFilesStep,
   reachStep,
@@ -52,7 +52,7 @@ import { chooseResource, deviceOf, fileOf, resourceText } from './drbdResource.t
 import type { Storage } from './files.ts'
 import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
 import type { Machine } from './machine.ts'
-import { findNeeds, lookAtPaths, type Paths } from './needs.ts'
+import { findNeeds, type Paths, surveyPaths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
 import { sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
@@ -137,12 +137,12 @@ async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const settings = settingsOf(databases)
   await allInOrder(pair.map(machine => checkNoPipes(machine, settings)))
   const moved = data.disk ? await surveyServices(here, units, answers.group) : await surveyUnits(here, units)
-  const server = unit === undefined ? undefined : await lookAtServer(here, unit, data.roundFloats)
+  const server = unit === undefined ? undefined : await inspectServer(here, unit, data.roundFloats)
   const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}
   const all = joinSurveys([moved, server?.survey ?? {}, ofUnit])
   failIf(all.obstacles[0])
   const usual = data.disk ? recipesOf(units).flatMap(({ mount }) => mount?.[here.installer] ?? []) : []
-  return { moved: joinSurveys([moved]), server, all, paths: await lookAtPaths(here, all, usual) }
+  return { moved: joinSurveys([moved]), server, all, paths: await surveyPaths(here, all, usual) }
 }
 
 /** Plans, and changes nothing. */

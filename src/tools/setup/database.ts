@@ -47,11 +47,11 @@ import {
   type NewFile,
   patient,
   printedLines,
-  type Reason,
   restoreLine,
   type Step,
   script,
   undoneBy,
+  type WhyNot,
   writeFiles,
 } from './steps.ts'
 import { type Survey, timeZone } from './survey.ts'
@@ -167,7 +167,7 @@ export async function sayWriters(
   { remote, name }: Machine,
   accepted: readonly string[] = [],
   own: string = accounts.own,
-): Promise<Reason> {
+): Promise<WhyNot> {
   const rowsOf = (text: string) =>
     query(remote, text).catch(reworded(why => `the privileges of the accounts on ${name} cannot be read: ${why}`))
   const [version] = await rowsOf('SELECT @@version')
@@ -181,7 +181,7 @@ export async function sayWriters(
   ].join('\n')
 }
 
-export async function lookAtServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server> {
+export async function inspectServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server> {
   await checkServer(here)
   const running = await askServer(here, unit)
   // MEMORY too: a replica that was restarted lacks those rows, and stops at the first change of one.

@@ -7,7 +7,7 @@ import { confirm } from '../../remote/questions.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { wrap } from '../../system/terminal.ts'
 import type { SetupAnswers } from './answers.ts'
-import { carryOutPlan, failHandedOver, finish, type Run, sayUndone, undoAll } from './carryOutPlan.ts'
+import { carryOutPlan, failHandedOver, finish, type GuardedRun, sayUndone, undoAll } from './carryOutPlan.ts'
 import type { DataAnswers } from './dataAnswers.ts'
 import { serverUnit, usualServer } from './database.ts'
 import { chooseDisks } from './disks.ts'
@@ -19,7 +19,7 @@ import { offerProofs } from './proofs.ts'
 import { recipesOf } from './recipes.ts'
 import { hasData, removeRecord, type SetupRecord } from './record.ts'
 import { endGuard } from './services.ts'
-import { barOn, refuseOn, type Session, showStatus } from './session.ts'
+import { barOn, refuseOn, type SetupSession, showStatus } from './session.ts'
 import { askStatus, isSettled } from './start.ts'
 import { renderSteps, runSteps } from './steps.ts'
 import { holderOf, toProve } from './trial.ts'
@@ -32,7 +32,7 @@ export async function installServiceHere(
   pair: Pair,
   answers: SetupAnswers,
   { disk, hasDatabase, erased }: DataAnswers,
-  { flags, terminal }: Session,
+  { flags, terminal }: SetupSession,
 ): Promise<SetupAnswers> {
   const [here] = pair
   const [lacking = [], ofOther = []] = answers.services.packages
@@ -50,7 +50,7 @@ export async function installServiceHere(
 
 /** Logs in to a host of the record. Another machine at that address must not get its steps. */
 const reachIn =
-  ({ hosts }: SetupRecord, { logins }: Session) =>
+  ({ hosts }: SetupRecord, { logins }: SetupSession) =>
   async (name: string): Promise<Machine> => {
     const { target } = hosts.find(host => host.name === name)!
     const machine = await logins.meet(target)
@@ -59,7 +59,11 @@ const reachIn =
   }
 
 /** While `work` runs, Ctrl-C and a lost terminal only ask it to end. */
-async function guarded<T>(record: SetupRecord, session: Session, work: (run: Run) => Promise<T>): Promise<T> {
+async function guarded<T>(
+  record: SetupRecord,
+  session: SetupSession,
+  work: (run: GuardedRun) => Promise<T>,
+): Promise<T> {
   const { terminal } = session
   const interrupt = new AbortController()
   const release = holdSignals(() => {
@@ -70,14 +74,19 @@ async function guarded<T>(record: SetupRecord, session: Session, work: (run: Run
   return work({ terminal, bar: barOn(terminal), interrupt: interrupt.signal, reach }).finally(release)
 }
 
-export async function runPlan(pair: Pair, plan: Plan, hosts: SetupRecord['hosts'], session: Session): Promise<number> {
+export async function runPlan(
+  pair: Pair,
+  plan: Plan,
+  hosts: SetupRecord['hosts'],
+  session: SetupSession,
+): Promise<number> {
   const { outline, mayUndo } = plan
   const record: SetupRecord = { version: 2, hosts, outline, isHandedOver: false, mayUndo, undo: [] }
   await guarded(record, session, run => carryOutPlan(pair, plan, record, run))
   return hasData(outline) ? conclude(pair, record, session) : concludeWithoutData(record, session)
 }
 
-async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }: Session): Promise<number> {
+async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }: SetupSession): Promise<number> {
   const next = outline.hasSwitches ? 'tandem fence prove\n  tandem drill node' : 'tandem drill'
   terminal.out(`\nThe pair runs. To see that a fail-over works, type:\n  ${next}\n\n`)
   await showStatus(flags, terminal)
@@ -85,7 +94,7 @@ async function concludeWithoutData({ outline }: SetupRecord, { flags, terminal }
 }
 
 /** Undoes or finishes a setup that was broken off. Returns the exit code; undefined if a new setup may begin. */
-export async function goOn(here: Machine, record: SetupRecord, session: Session): Promise<number | undefined> {
+export async function goOn(here: Machine, record: SetupRecord, session: SetupSession): Promise<number | undefined> {
   const { flags, terminal } = session
   const undo = () => guarded(record, session, run => undoAll(here.remote, record, run))
   const earlier = `An earlier "tandem setup" with ${record.hosts[0]!.name} was broken off`
@@ -121,7 +130,7 @@ export async function goOn(here: Machine, record: SetupRecord, session: Session)
   return flags.undo ? exit.done : undefined
 }
 
-async function finishEarlier(here: Machine, record: SetupRecord, session: Session): Promise<number> {
+async function finishEarlier(here: Machine, record: SetupRecord, session: SetupSession): Promise<number> {
   if (session.flags.undo)
     return refuseOn(session.terminal)(
       'the service may have written new data since, so that setup cannot be undone; leave out --undo',
@@ -131,7 +140,7 @@ async function finishEarlier(here: Machine, record: SetupRecord, session: Sessio
   return conclude([here, there], record, session)
 }
 
-async function conclude(pair: Pair, record: SetupRecord, session: Session): Promise<number> {
+async function conclude(pair: Pair, record: SetupRecord, session: SetupSession): Promise<number> {
   const { terminal } = session
   const { outline } = record
   const kept = outline.disk?.kept.filter(path => existsSync(path)) ?? []
@@ -152,7 +161,7 @@ async function conclude(pair: Pair, record: SetupRecord, session: Session): Prom
 export async function prove(
   pair: Pair,
   { hosts, outline }: Pick<SetupRecord, 'hosts' | 'outline'>,
-  session: Session,
+  session: SetupSession,
 ): Promise<number> {
   const { flags, terminal } = session
   const [here, there] = pair

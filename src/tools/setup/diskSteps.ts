@@ -5,9 +5,9 @@
 import { caught, failure, orElse, reworded } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { ProgressBar } from '../../system/progress.ts'
-import { type Disk, lookAtDisk, saySignatures } from './disks.ts'
+import { type Disk, inspectDisk, saySignatures } from './disks.ts'
 import { type DrbdResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
-import { type Folders, nameOnDisk } from './folders.ts'
+import { type DataFolders, nameOnDisk } from './folders.ts'
 import type { Machine } from './machine.ts'
 import { workDir } from './record.ts'
 import { shell, withTrust } from './shell.ts'
@@ -25,7 +25,7 @@ import {
 
 export interface NewDisk {
   readonly resource: DrbdResource
-  readonly folders: Folders
+  readonly folders: DataFolders
   /** Of the new file system. An undo erases no other. */
   readonly uuid: string
   /** The original folders get this ending. */
@@ -51,7 +51,7 @@ export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: N
     erases: erases !== '',
     async run() {
       // The question before the steps may have waited for hours.
-      const now = await lookAtDisk(machine, disk.device)
+      const now = await inspectDisk(machine, disk.device)
       if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
         throw failure`${disk.device} has changed since it was checked`
       if (erases !== '') await script(remote, shell('erase-disk'), [disk.device])
@@ -75,13 +75,13 @@ export function fileSystemStep({ remote, name }: Machine, disk: Disk, { resource
 }
 
 /** The mount point comes last. */
-const copyArgs = ({ mount, linked }: Folders): string[] => [
+const copyArgs = ({ mount, linked }: DataFolders): string[] => [
   ...linked.flatMap(path => [path, nameOnDisk(path)]),
   mount,
   '',
 ]
 
-const allOf = ({ mount, linked, bytes }: Folders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
+const allOf = ({ mount, linked, bytes }: DataFolders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
 
 export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
   const used = async (): Promise<number> =>

@@ -19,7 +19,7 @@ export interface Disk {
 }
 
 /** Refuses a disk that is missing or in use. */
-export async function lookAtDisk({ remote, name }: Machine, device: string): Promise<Disk> {
+export async function inspectDisk({ remote, name }: Machine, device: string): Promise<Disk> {
   const lines = await printedLines(remote, shell('look-at-disk'), [device]).catch(
     reworded(why => `cannot look at ${device} on ${name}: ${why}`),
   )
@@ -56,7 +56,7 @@ export async function chooseDisks(
   devices: readonly string[],
   erased: readonly string[],
 ): Promise<readonly [Disk, Disk]> {
-  const [own, other] = await allInOrder([lookAtDisk(pair[0], devices[0]!), lookAtDisk(pair[1], devices[1]!)])
+  const [own, other] = await allInOrder([inspectDisk(pair[0], devices[0]!), inspectDisk(pair[1], devices[1]!)])
   const refusals = [own, other].flatMap((disk, at) => {
     const word = `${pair[at]!.name}=${disk.device}`
     if (disk.signatures.length === 0 || erased.includes(word)) return []

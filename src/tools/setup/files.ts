@@ -6,7 +6,7 @@ import { readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
 import type { SetupAnswers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
-import type { NewFile, Reason } from './steps.ts'
+import type { NewFile, WhyNot } from './steps.ts'
 import { type ProtectionLines, textsFor } from './texts.ts'
 import type { Pace } from './times.ts'
 
@@ -61,7 +61,7 @@ export function filesFor(
 }
 
 /** The errors that the files have on any machine. `tandem check` finds the others after the installation. */
-export function mistakesIn(files: readonly NewFile[], nodeName: string): Reason {
+export function mistakesIn(files: readonly NewFile[], nodeName: string): WhyNot {
   const source = (at: number) => ({ name: files[at]!.path, text: files[at]!.text })
   const sources = {
     haCf: source(0),

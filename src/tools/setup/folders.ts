@@ -7,7 +7,7 @@ import type { Pair } from './networks.ts'
 import { shell, withTrust } from './shell.ts'
 import { endless, printedLines, script, valuesOf } from './steps.ts'
 
-export interface Folders {
+export interface DataFolders {
   readonly mount: string
   /** Folders outside the mount point. Each becomes a symbolic link to its copy on the disk. */
   readonly linked: readonly string[]
@@ -37,7 +37,7 @@ export const ofSystem =
 /** The name of a linked folder on the disk, such as `var-lib-nagios4`. */
 export const nameOnDisk = (path: string): string => path.slice(1).replaceAll('/', '-')
 
-export interface Wanted {
+export interface WantedFolders {
   /** Those of these folders that exist move to the disk, also if they are not below the mount point. */
   readonly moving: readonly string[]
   /** Real paths with data that are not the service's own, so that the administrator must choose the mount point. */
@@ -51,9 +51,9 @@ export interface Wanted {
 export async function findFolders(
   pair: Pair,
   mount: string,
-  wanted: Wanted,
+  wanted: WantedFolders,
   warn: (text: string) => void,
-): Promise<Folders> {
+): Promise<DataFolders> {
   const [here] = pair
   const { moving, inside } = wanted
   const outside = outermost(moving).filter(path => !isWithin(path, mount) && !isWithin(mount, path))
@@ -111,7 +111,7 @@ async function checkOwners(
   pair: Pair,
   mount: string,
   linked: readonly string[],
-  { reported, ofRoot, inside }: Wanted,
+  { reported, ofRoot, inside }: WantedFolders,
 ): Promise<void> {
   const printed = await allInOrder(
     pair.map(({ remote }) => printedLines(remote, shell('look-at-owners'), [mount, ...linked])),
@@ -165,5 +165,5 @@ async function checkLinks([here, there]: Pair, all: readonly string[], warn: (te
 }
 
 /** Whether a new ext4 on such a disk has room for the data. Its tables, its journal and the reserve of root take about an eighth. */
-export const hasRoom = (diskBytes: number, { bytes, files, mostBusyBytes }: Folders): boolean =>
+export const hasRoom = (diskBytes: number, { bytes, files, mostBusyBytes }: DataFolders): boolean =>
   bytes + mostBusyBytes + files * 1024 <= diskBytes * 0.85 - 16 * 2 ** 20

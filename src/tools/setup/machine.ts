@@ -6,7 +6,7 @@ import { type Interface, readInterfaces } from '../../common/hostNetwork.ts'
 import { type Installer, installCommand } from '../../common/packages.ts'
 import { gatewaysIn } from '../../files/readFiles.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
-import type { Reason } from './steps.ts'
+import type { WhyNot } from './steps.ts'
 
 export interface Machine {
   /** Has the name that the machine needs in ha.cf, also if ssh has reached it by another name. */
@@ -96,7 +96,7 @@ export async function inspect(remote: Remote): Promise<Machine> {
 }
 
 /** Why the machine cannot join any cluster. */
-export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Reason {
+export function whyNotFree({ name, isSupported, managers, nodes }: Machine): WhyNot {
   if (!isSupported)
     return `${name} is not a Debian with systemd, nor of the RHEL family; install Tandem there by hand, as docs/tasks/install.md describes`
   const other = managers.find(unit => unit !== 'tandemd')
@@ -113,7 +113,7 @@ export function whyNotFree({ name, isSupported, managers, nodes }: Machine): Rea
 }
 
 /** Why `there` is no partner for `here`. */
-export function whyUnlike(here: Machine, there: Machine, allowOtherRelease: boolean): Reason {
+export function whyUnlike(here: Machine, there: Machine, allowOtherRelease: boolean): WhyNot {
   if (there.name === here.name)
     return `the other machine is called ${here.name} too\nName a machine that is not this one, or type there: hostnamectl set-hostname NAME`
   if (there.release === here.release || allowOtherRelease) return undefined

@@ -8,7 +8,7 @@ import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
-import { patient, printedLines, type Reason, valuesOf } from './steps.ts'
+import { patient, printedLines, valuesOf, type WhyNot } from './steps.ts'
 import { type Client, joinSurveys, notRunning, pathsIn, type Survey, timeZone } from './survey.ts'
 
 /** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields. */
@@ -89,7 +89,7 @@ function placeOfSettings(lines: readonly string[]): Pick<RunningServer, 'lastFil
 }
 
 /** These values go into option files, agents.ini and commands. */
-function whyNotPlain(variables: Variables, port: number): Reason {
+function whyNotPlain(variables: Variables, port: number): WhyNot {
   if (!Number.isInteger(port) || port < 1 || port > 65_535) return 'a port that is not a number from 1 to 65535'
   const forms = {
     datadir: /^\/[^\\]*$/,
@@ -183,7 +183,7 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
 }
 
 /** Why these lines of an option file would have no effect. */
-export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): Reason {
+export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): WhyNot {
   const opposite = (line: string): string =>
     line.replace(/^--skip.networking$/, '--skip-networking=ON').replace(/^--(skip|disable).(log.bin)$/, '--$2=OFF')
   const found = fixed.find(one =>
@@ -249,7 +249,7 @@ export const neededLines: readonly string[] = [
   'bind_address = *',
 ]
 
-export async function whyReplica(remote: Remote, version: string): Promise<Reason> {
+export async function whyReplica(remote: Remote, version: string): Promise<WhyNot> {
   const statement =
     flavourOf(version) === 'MariaDB' ? 'SHOW ALL SLAVES STATUS' : statementsFor(version).replicaStatus[0]
   const sources = await attempt(query(remote, statement))

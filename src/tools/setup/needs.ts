@@ -39,7 +39,7 @@ export interface Paths {
 }
 
 /** @param more folders that root names. */
-export async function lookAtPaths({ remote }: Machine, survey: Survey, more: readonly string[]): Promise<Paths> {
+export async function surveyPaths({ remote }: Machine, survey: Survey, more: readonly string[]): Promise<Paths> {
   const isOfHost = (path: string): boolean => /^\/(dev|proc|sys)(\/|$)/.test(path)
   const namedByRoot = new Set([...survey.ofRoot, ...more])
   const asked = (kind: string, paths: readonly string[]): string[] =>

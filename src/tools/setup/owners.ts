@@ -1,7 +1,7 @@
 /** A disk stores owners as numbers, so the owners of the data need the same numbers on both machines. */
 import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
-import type { Folders } from './folders.ts'
+import type { DataFolders } from './folders.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { printedLines, type Step, script } from './steps.ts'
@@ -63,7 +63,7 @@ async function compare([here, there]: Pair, table: Table, numbers: readonly stri
  * Returns the step that creates missing accounts on the other machine, if there are any. It must run before packages are
  * installed there, which would choose numbers of their own.
  */
-export async function ownersSteps(pair: Pair, { uids, gids }: Pick<Folders, 'uids' | 'gids'>): Promise<Step[]> {
+export async function ownersSteps(pair: Pair, { uids, gids }: Pick<DataFolders, 'uids' | 'gids'>): Promise<Step[]> {
   const users = await compare(pair, 'passwd', uids.map(String))
   const groups = await compare(pair, 'group', [...gids.map(String), ...users.missing.map(entry => entry[3]!)])
   const commands = [

@@ -11,7 +11,7 @@ import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import { hasProgram } from './programs.ts'
 import { isService } from './services.ts'
-import type { Reason, Step } from './steps.ts'
+import type { Step, WhyNot } from './steps.ts'
 import { type Pace, timesOf, timingOf } from './times.ts'
 
 export interface Choice {
@@ -38,7 +38,7 @@ const sayDeadtime = (pace: Pace): string => sayDuration(timesOf[pace].deadtimeMs
 const hasOnlyAddresses = ({ services, data }: Known): boolean => data === undefined && !services.words.some(isService)
 
 /** Why a healthy host might count as dead with these times. The measurement is short, so it gets the large reserve of a delay. */
-function whyUnsteady(known: Known, pace: Pace): Reason {
+function whyUnsteady(known: Known, pace: Pace): WhyNot {
   const { nodes = [], hostGapMs = 0 } = known
   const onAzure = nodes.find(({ platform }) => platform === 'azure')
   if (onAzure) return `${onAzure.name} runs on Azure, which pauses its guests for several seconds`
@@ -48,7 +48,7 @@ function whyUnsteady(known: Known, pace: Pace): Reason {
 }
 
 /** Apart from the exact lease. */
-function whyNotWitnessed(known: Known): Reason {
+function whyNotWitnessed(known: Known): WhyNot {
   const { data, nodes = [], hostGapMs } = known
   if (data?.witness === undefined) return 'the group has data'
   if (data.hasSwitches || data.watchdog !== undefined)
@@ -65,7 +65,7 @@ export const wantsExactLease = (known: Known): boolean =>
     : hasOnlyAddresses(known) && known.ping !== undefined && suits(known, 'addresses')
 
 /** @param whyNoLease why the exact lease has failed its trial on a machine. */
-export function choosePace(known: Known, whyNoLease: Reason): Choice {
+export function choosePace(known: Known, whyNoLease: WhyNot): Choice {
   const [wanted, why] = known.data ? paceForData(known, whyNoLease) : paceWithoutData(known, whyNoLease)
   const unsteady = wanted === 'steady' ? whyUnsteady(known, wanted) : undefined
   const pace = unsteady === undefined ? wanted : 'usual'
@@ -75,7 +75,7 @@ export function choosePace(known: Known, whyNoLease: Reason): Choice {
   }
 }
 
-function paceForData(known: Known, whyNoLease: Reason): readonly [Pace, why: string] {
+function paceForData(known: Known, whyNoLease: WhyNot): readonly [Pace, why: string] {
   const why =
     whyNotWitnessed(known) ??
     (whyNoLease && `${sayDeadtime('witnessed')} would need the exact lease, but ${whyNoLease}`)
@@ -84,7 +84,7 @@ function paceForData(known: Known, whyNoLease: Reason): readonly [Pace, why: str
     : ['steady', why]
 }
 
-function paceWithoutData(known: Known, whyNoLease: Reason): readonly [Pace, why: string] {
+function paceWithoutData(known: Known, whyNoLease: WhyNot): readonly [Pace, why: string] {
   const ifNoData = `--data none gives ${sayDeadtime('withoutData')}`
   const wanted = hasOnlyAddresses(known) ? 'addresses' : known.hasNoData ? 'withoutData' : 'steady'
   if (!suits(known, wanted)) {
@@ -99,7 +99,7 @@ function paceWithoutData(known: Known, whyNoLease: Reason): readonly [Pace, why:
   return known.hasNoData ? ['withoutData', lack] : ['steady', `${lack}. ${ifNoData}`]
 }
 
-async function whyNoExactLease({ remote }: Machine): Promise<Reason> {
+async function whyNoExactLease({ remote }: Machine): Promise<WhyNot> {
   const { args, input } = exactLeaseTrial()
   const result = await remote.run(['nft', ...args], { input })
   if (result.code !== 0)
@@ -115,7 +115,7 @@ async function whyNoExactLease({ remote }: Machine): Promise<Reason> {
  */
 export async function planLease(machine: Machine, isDryRun: boolean, failed: (why: string) => void): Promise<Step[]> {
   const { installer, name } = machine
-  const report = (why: Reason): undefined => void (why !== undefined && failed(why))
+  const report = (why: WhyNot): undefined => void (why !== undefined && failed(why))
   const tryIt = async (): Promise<undefined> => report(await whyNoExactLease(machine))
   const cannotInstall = onFailure(() => report(`${installer} cannot install nftables on ${name}`))
   const steps = await ((await hasProgram(machine, 'nft'))

@@ -17,7 +17,7 @@ import { programsOn } from './programs.ts'
 import type { Outline } from './record.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
-import { filesStep, type NewFile, type Reason, type Step } from './steps.ts'
+import { filesStep, type NewFile, type Step, type WhyNot } from './steps.ts'
 import { filesForWitness, findWitnessLink, witnessSteps } from './witness.ts'
 
 export interface PlanFlags extends PrepareFlags {
@@ -106,7 +106,7 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
 
 /** The times still change if one of the `steps` installs nftables, and its trial then fails. */
 async function planPace(pair: Pair, answers: Known, flags: PlanFlags, warn: (text: string) => void) {
-  let whyNoLease: Reason
+  let whyNoLease: WhyNot
   let isPlanned = false
   const leaseFailed = (why: string): void => {
     if (whyNoLease === undefined && isPlanned) warn(choosePace(answers, why).says)

@@ -7,7 +7,7 @@ import { printable } from '../../common/untrustedText.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
-import { patient, printedLines, type Reason, withArgs } from './steps.ts'
+import { patient, printedLines, type WhyNot, withArgs } from './steps.ts'
 import { type Client, joinSurveys, notRunning, pathsIn, type Survey } from './survey.ts'
 
 interface Server {
@@ -108,7 +108,7 @@ async function factsOf(server: Server): Promise<Facts> {
 /** The settings on which the plan depends. */
 const decisive = /^(port|data_directory|\w+_file|unix_socket_directories|shared_preload_libraries|logging_collector)$/
 
-function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): Reason {
+function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): WhyNot {
   const current = (name: string): string => settings.find(one => one.name === name)?.setting ?? ''
   if (isStandby) return 'is the standby of another server; make the pair of that server'
   if (current('synchronous_standby_names') !== '')

@@ -23,7 +23,7 @@ export const whyUnfit = (here: Machine, there: Machine, flags: PrepareFlags): st
 
 /**
  * Returns the steps that give `machine` the Tandem of `here`, the `programs` and the `others` packages. Nothing is
- * installed until `carryOut` runs the steps.
+ * installed until `runOrUndo` runs the steps.
  */
 export async function planInstall(
   here: Machine,

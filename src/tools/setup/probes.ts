@@ -6,7 +6,7 @@ import { heartbeatPort } from '../../config/links.ts'
 import { failureOf, type Remote, type Result } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair, ServiceAddress } from './networks.ts'
-import type { Reason } from './steps.ts'
+import type { WhyNot } from './steps.ts'
 
 /** Exit codes of the two ends of the exchange. */
 const [heard, notHeard, cannotListen] = [0, 3, 4]
@@ -71,7 +71,7 @@ async function exchangeWith(remote: Remote, [mine, theirs]: Network): Promise<re
 }
 
 /** Checks that UDP packets to the heartbeat port pass in both directions. */
-export async function whyNoHeartbeats(pair: Pair, network: Network): Promise<Reason> {
+export async function whyNoHeartbeats(pair: Pair, network: Network): Promise<WhyNot> {
   const results = (await exchangeWith(pair[1].remote, network)).map((result, at) => ({
     machine: pair[at]!,
     own: network[at]!,
@@ -113,21 +113,21 @@ const neighbour = `ip neigh flush to "$1"
 perl -MIO::Socket::IP -e 'IO::Socket::IP->new(Proto => "udp", PeerHost => $ARGV[0], PeerPort => 9)->send(".")' "$1"
 sleep 2; ip neigh show to "$1"`
 
-export async function whyNotUnused([here]: Pair, { address }: ServiceAddress): Promise<Reason> {
+export async function whyNotUnused([here]: Pair, { address }: ServiceAddress): Promise<WhyNot> {
   const { stdout } = await here.remote.run(['sh', '-c', neighbour, 'sh', address])
   const mac = /lladdr (\S+)/.exec(stdout)?.[1]
   return mac && `another host has the address ${address} (its MAC address is ${mac}); write an unused address`
 }
 
 /** A machine without the program ping is not asked. A later step installs the program, and `tandem status` shows the result. */
-export async function whyNoPing(pair: Pair, address: string): Promise<Reason> {
+export async function whyNoPing(pair: Pair, address: string): Promise<WhyNot> {
   const results = await Promise.all(pair.map(({ remote }) => remote.run(['ping', '-n', '-c1', '-w3', '--', address])))
   const deaf = pair.find((_, at) => ![0, 127].includes(results[at]!.code))
   return deaf && `${address} does not answer a ping from ${deaf.name}; write a router that does, or none`
 }
 
 /** Where nothing listens yet, an open port refuses the connection. A firewall answers otherwise, or not at all. */
-export async function whyPortIsClosed(pair: Pair, network: Network, port: number, user: string): Promise<Reason> {
+export async function whyPortIsClosed(pair: Pair, network: Network, port: number, user: string): Promise<WhyNot> {
   for (const [at, { remote, name }] of pair.entries()) {
     const [from, to] = [network[at]!.address, network[1 - at]!.address]
     const { code, stderr } = await remote.run(['bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"', to, `${port}`], {

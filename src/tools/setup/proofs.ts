@@ -14,14 +14,14 @@ import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import { confirm } from '../../remote/questions.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { type Run, undoAll } from './carryOutPlan.ts'
+import { type GuardedRun, undoAll } from './carryOutPlan.ts'
 import { semiSyncLine } from './database.ts'
 import type { Pair } from './networks.ts'
 import { runRecorded, type SetupRecord } from './record.ts'
 import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
-import { carryOut, readTexts, type Step, script, writeStep } from './steps.ts'
-import { checkWriters, forgetFailure, holderOf, runTrial, surveyForTrial, type Trial, toProve } from './trial.ts'
+import { readTexts, runOrUndo, type Step, script, writeStep } from './steps.ts'
+import { checkAccounts, forgetFailure, holderOf, runTrial, surveyForTrial, type TestMove, toProve } from './trial.ts'
 import { clientSteps, keepWriting, newPassword } from './writers.ts'
 
 export interface Offer {
@@ -29,7 +29,7 @@ export interface Offer {
   /** For the steps of the test clients. */
   readonly record: SetupRecord
   /** Runs work that Ctrl-C must not cut short. */
-  readonly guarded: <T>(work: (run: Run) => Promise<T>) => Promise<T>
+  readonly guarded: <T>(work: (run: GuardedRun) => Promise<T>) => Promise<T>
   readonly terminal: Terminal
   /** The option `--prove`: yes to all offers. `--yes` alone moves nothing, and switches no machine off. */
   readonly isWanted: boolean
@@ -52,7 +52,7 @@ export async function offerProofs(offer: Offer): Promise<Proven> {
     isWanted || (mayAsk && confirm(terminal, `\n${question}`, false, usual))
   if (!(await agrees(`Try the service on ${other}? It moves there and back, so clients are interrupted twice.`, true)))
     return { isTried: false, left: [] }
-  await checkWriters(here, record.outline).catch(
+  await checkAccounts(here, record.outline).catch(
     reworded(why => `The pair is set up, but the service was not moved: ${why}\nThen type: ${toProve(record.hosts)}`),
   )
   await forgetFailure(pair, group)
@@ -84,7 +84,7 @@ export async function offerProofs(offer: Offer): Promise<Proven> {
 /** Lets the test clients write during the work, judges their writes, and removes all that they have needed. */
 function whileWriting(
   { pair: [here, known], record, guarded }: Offer,
-  work: (trial: Trial, run: Run) => Promise<void>,
+  work: (trial: TestMove, run: GuardedRun) => Promise<void>,
 ): Promise<void> {
   const { address, group, units } = record.outline
   return guarded(async run => {
@@ -98,7 +98,7 @@ function whileWriting(
     const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
     const [begun, unprepared] = await runRecorded(here.remote, record, steps, terminal, interrupt)
     const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
-    const trial: Trial = { pair: [here, { ...known, remote }], record, survey, writers }
+    const trial: TestMove = { pair: [here, { ...known, remote }], record, survey, writers }
     // The writers must be ended, and their account removed, whatever has failed.
     const failures = [unprepared ?? (await caught(work(trial, run)))]
     const holder = await holderOf(here.remote, group)
@@ -120,7 +120,7 @@ function whileWriting(
   })
 }
 
-async function runDrill({ record: { outline }, writers }: Trial, { terminal }: Run): Promise<void> {
+async function runDrill({ record: { outline }, writers }: TestMove, { terminal }: GuardedRun): Promise<void> {
   const nextWrites = () => allInOrder(writers.map(writer => writer.next()))
   const flags = { runDir: usualFolders.runDir, yes: true, dryRun: false, json: false }
   await nextWrites().catch(reworded(why => `no drill was run, because ${why}`))
@@ -159,7 +159,7 @@ export async function turnToWrite(
   return advised?.turnMs === usualTurnMs || programs.size > 1 ? undefined : advised
 }
 
-async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<void> {
+async function writeTurn({ pair, terminal }: Offer, { reach }: GuardedRun): Promise<void> {
   const [{ remote: here }, { name: other }] = pair
   const { configDir, stateDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
@@ -191,7 +191,7 @@ async function writeTurn({ pair, terminal }: Offer, { reach }: Run): Promise<voi
   })
   const nodes = [there, here]
   const before = new Map(paths.map((path, at) => [path, texts[at]]))
-  return carryOut(
+  return runOrUndo(
     [
       ...nodes.map(remote => writeStep(remote, `write "${line}" into ha.cf`, () => files, before)),
       ...nodes.map(reload),

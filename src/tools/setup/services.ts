@@ -59,7 +59,7 @@ export interface Services {
 export const isService = (word: string): boolean => !/^(healthy|notify|IPaddr2?|IPv6addr)::/.test(word)
 
 /** The unit that a word of haresources starts; undefined for other resources, which `tandem check` judges. */
-export function unitOf(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
+export function unitOfWord(word: string, { units, scripts }: Installed, { installer }: Machine): string | undefined {
   const [agent = '', ...args] = word.split('::')
   if (scripts.includes(agent)) return undefined
   const ours = builtin(agent)
@@ -71,7 +71,7 @@ export function unitOf(word: string, { units, scripts }: Installed, { installer 
 /** Reads the names of services, or `none`. Throws if a machine lacks one and its package is unknown. */
 export function readServices(text: string, pair: Pair, installed: readonly Installed[]): Services {
   const words = text.split(/[\s,]+/).filter(word => word !== '' && word !== 'none')
-  const units = words.flatMap(word => unitOf(word, installed[0]!, pair[0]) ?? [])
+  const units = words.flatMap(word => unitOfWord(word, installed[0]!, pair[0]) ?? [])
   const lacking = installed.map(has => units.filter(unit => !has.units.has(unit.replace(/@.*/, '@'))))
   const packages = lacking.map((some, at) => some.map(unit => packageOfService(pair[at]!.installer, unit)))
   const unknown = lacking.flat()[packages.flat().indexOf(undefined)]

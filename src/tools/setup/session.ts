@@ -18,7 +18,7 @@ export interface SetupFlags extends RemoteFlags, AnswerFlags, PlanFlags {
   readonly undo?: boolean
 }
 
-export interface Session {
+export interface SetupSession {
   /** The other machine, as `[USER@]HOST`. */
   readonly target: string
   readonly flags: SetupFlags

@@ -18,7 +18,7 @@ import { makePlan, type Plan } from './plan.ts'
 import { whyUnfit } from './prepare.ts'
 import { asker } from './questions.ts'
 import { claimHost, hasData, readRecord } from './record.ts'
-import { barOn, openLogins, refuseOn, type Session, type SetupFlags, showStatus } from './session.ts'
+import { barOn, openLogins, refuseOn, type SetupFlags, type SetupSession, showStatus } from './session.ts'
 import { readTexts, renderSteps } from './steps.ts'
 import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
@@ -35,7 +35,7 @@ export function setup(target: string, flags: SetupFlags, terminal: Terminal): Pr
 const changing = <T>(work: Promise<T>, terminal: Terminal): Promise<T | number> =>
   work.catch(onFailure(({ message }) => failOn(terminal)(exit.failed, message)))
 
-async function beginOrGoOn(session: Session): Promise<number> {
+async function beginOrGoOn(session: SetupSession): Promise<number> {
   const { target, flags, terminal } = session
   if (process.getuid?.() !== 0) throw failure`only root can set up a cluster: run this with sudo`
   const here = await inspect(thisHost())
@@ -60,7 +60,7 @@ function withoutErasedDisks(flags: SetupFlags, terminal: Terminal): SetupFlags {
   return { ...flags, erase: kept }
 }
 
-async function begin(here: Machine, session: Session): Promise<number> {
+async function begin(here: Machine, session: SetupSession): Promise<number> {
   const there = await session.logins.meet(session.target)
   const pair = [here, there] as const
   if (here.nodes?.includes(there.name) && here.nodes.includes(here.name)) return again(pair, session)
@@ -71,7 +71,7 @@ async function begin(here: Machine, session: Session): Promise<number> {
   return makePair(pair, session)
 }
 
-async function makePair(pair: Pair, session: Session): Promise<number> {
+async function makePair(pair: Pair, session: SetupSession): Promise<number> {
   const { flags, terminal, logins } = session
   const given = await collectAnswers(pair, flags, terminal)
   const witness = given.data?.witness === undefined ? undefined : asWitness(await logins.meet(given.data.witness))
@@ -122,7 +122,7 @@ function renderPlan(
 }
 
 /** This host is in a cluster with the other machine already. Only `--prove` does something; otherwise the command says what to type. */
-async function again(pair: Pair, session: Session): Promise<number> {
+async function again(pair: Pair, session: SetupSession): Promise<number> {
   const { flags, terminal, target } = session
   const [here, there] = pair
   const already = `${here.name} and ${there.name} are already a cluster`

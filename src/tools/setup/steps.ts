@@ -10,7 +10,7 @@ import { type Terminal, wrap } from '../../system/terminal.ts'
 import { shell, withTrust } from './shell.ts'
 
 /** What a function `why…` has found against something, and what to type. Undefined: nothing. An error is thrown instead. */
-export type Reason = string | undefined
+export type WhyNot = string | undefined
 
 /**
  * An undo is a shell script, so that a later call of the command can run it after a power cut. It must work whether the step has run
@@ -119,7 +119,7 @@ export function renderSteps(steps: readonly Step[]): string {
  * For commands that keep no record. Runs the steps in order, and prints each. After a failure or Ctrl-C it undoes them in reverse order, and throws the failure
  * together with what could not be undone.
  */
-export async function carryOut(steps: readonly Step[], terminal: Terminal): Promise<void> {
+export async function runOrUndo(steps: readonly Step[], terminal: Terminal): Promise<void> {
   const interrupt = new AbortController()
   terminal.whenInterrupted(() => {
     interrupt.abort()

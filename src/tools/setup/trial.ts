@@ -14,14 +14,14 @@ import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/verdicts.ts'
-import type { Run } from './carryOutPlan.ts'
+import type { GuardedRun } from './carryOutPlan.ts'
 import { isDatabase, sayWriters, serverUnit, usualServer } from './database.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
 import { surveyServices } from './recipes.ts'
 import type { Outline, SetupRecord } from './record.ts'
-import { findInstalled, unitOf } from './services.ts'
+import { findInstalled, unitOfWord } from './services.ts'
 import { shell } from './shell.ts'
 import { askStatus, untilStatus, waitStep } from './start.ts'
 import { isTrue, patient, printedLines, runSteps, type Step } from './steps.ts'
@@ -55,7 +55,7 @@ export async function outlineOf(here: Machine, name: string | undefined): Promis
     throw failure`${group.name} runs on ${holder}\nType there: tandem setup ${here.name} --prove`
   const installed = await findInstalled(here)
   const [mount] = group.resources.flatMap(resource => mountOf(resource)?.directory ?? [])
-  const units = group.resources.flatMap(one => (one.address ? [] : (unitOf(one.name, installed, here) ?? [])))
+  const units = group.resources.flatMap(one => (one.address ? [] : (unitOfWord(one.name, installed, here) ?? [])))
   return {
     group: group.name,
     address: address.address,
@@ -76,7 +76,7 @@ export async function surveyForTrial(here: Machine, { units, group, disk, databa
 }
 
 /** An application may still use the own address of this host. If it is privileged, a move would split its data. */
-export async function checkWriters(here: Machine, { group, database }: Outline): Promise<void> {
+export async function checkAccounts(here: Machine, { group, database }: Outline): Promise<void> {
   if (database === undefined) return
   const { configDir } = usualFolders
   const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
@@ -131,7 +131,7 @@ async function bringBack([here]: Pair, { group, database }: Outline, terminal: T
     : `The service has not returned to ${name}: ${failed.message}\n${data} To see what to do, type: tandem status`
 }
 
-export interface Trial {
+export interface TestMove {
   readonly pair: Pair
   readonly record: SetupRecord
   readonly survey: Survey
@@ -139,7 +139,10 @@ export interface Trial {
 }
 
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
-export async function runTrial({ pair, record, survey, writers }: Trial, { terminal, interrupt }: Run): Promise<void> {
+export async function runTrial(
+  { pair, record, survey, writers }: TestMove,
+  { terminal, interrupt }: GuardedRun,
+): Promise<void> {
   const [here, there] = pair
   const { outline } = record
   const { group, address, units, database } = outline

@@ -7,10 +7,10 @@ import about from '../../../package.json' with { type: 'json' }
 import type { Failure } from '../../../src/common/failure.ts'
 import { readPresent } from '../../../src/files/configuration.ts'
 import { readShared } from '../../../src/files/sharedFiles.ts'
-import { askHere, type Member } from '../../../src/tools/change/member.ts'
+import { askLocal, type Member } from '../../../src/tools/change/member.ts'
 import { push } from '../../../src/tools/change/push.ts'
 import { rotateKey } from '../../../src/tools/change/rotateKey.ts'
-import type { Session } from '../../../src/tools/change/session.ts'
+import type { ChangeSession } from '../../../src/tools/change/session.ts'
 import { installed } from '../../madeUpHost/host.ts'
 import { needs } from '../../needs.ts'
 
@@ -45,7 +45,7 @@ function pairWith(keys: readonly string[], more: Record<string, Partial<Member>>
       nodes: names.map(one => ({ name: one, state: one === name ? 'up' : 'dead' })),
       groups: [{ on: name === 'alpha' ? [name] : [] }],
     },
-    ask: askHere(name, { configDir: folderOf(name), stateDir: join(base, `${name}.state`), runDir: base }),
+    ask: askLocal(name, { configDir: folderOf(name), stateDir: join(base, `${name}.state`), runDir: base }),
     ...more[name],
   })
 
@@ -61,7 +61,7 @@ function pairWith(keys: readonly string[], more: Record<string, Partial<Member>>
       terminal: { out: (text: string) => (said += text) },
       members: async () => members,
     }
-    return (command.startsWith('push') ? push : rotateKey)(session as unknown as Session).then(
+    return (command.startsWith('push') ? push : rotateKey)(session as unknown as ChangeSession).then(
       () => said,
       (error: Failure) => `refused: ${error.message}`,
     )

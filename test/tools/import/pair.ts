@@ -1,8 +1,8 @@
 /** Imports a keepalived pair whose files are in memory. */
 import { expect } from 'vitest'
-import type { Options } from '../../../src/tools/import/cluster.ts'
+import type { ClusterOptions } from '../../../src/tools/import/cluster.ts'
 import { placeText } from '../../../src/tools/import/findings.ts'
-import type { Imported, ImportedTexts, Level, Pair, Reader } from '../../../src/tools/import/model.ts'
+import type { Both, FindingLevel, Imported, ImportedTexts, Reader } from '../../../src/tools/import/model.ts'
 import { importKeepalived } from '../../../src/tools/import/translate.ts'
 
 type Files = Readonly<Record<string, string | Uint8Array>>
@@ -10,9 +10,9 @@ type Files = Readonly<Record<string, string | Uint8Array>>
 interface Extras {
   readonly files?: Files
   readonly reader?: Partial<Reader>
-  readonly options?: Options
+  readonly options?: ClusterOptions
   /** Of the two main files; `a` and `b` by default. */
-  readonly paths?: Pair<string>
+  readonly paths?: Both<string>
 }
 
 /** `priority 150` becomes 100 on beta, unless that has a text of its own. */
@@ -50,7 +50,7 @@ export const script = (lines = '', command = '"/bin/true"'): string =>
 export const track = 'track_script { chk }'
 
 /** Each place of these findings, as `KIND FILE:LINE KEYWORD`. */
-export const found = ({ findings }: Imported, level: Level): readonly string[] =>
+export const found = ({ findings }: Imported, level: FindingLevel): readonly string[] =>
   findings
     .filter(one => one.level === level)
     .flatMap(({ kind, at }) => at.map(one => `${kind} ${placeText(one)} ${one.keyword}`.trim()))

@@ -2,13 +2,13 @@
 import { describe, expect, test } from 'vitest'
 import { changeOver } from '../../../src/tools/migrate/changeOver.ts'
 import type { Helper } from '../../../src/tools/migrate/helperClient.ts'
-import type { Order } from '../../../src/tools/migrate/orders.ts'
+import type { HelperOrder } from '../../../src/tools/migrate/orders.ts'
 import type { Manager } from '../../../src/tools/migrate/tandemService.ts'
 
 type Name = 'first' | 'second'
 interface Fault {
   readonly on: Name
-  readonly step: Order['step']
+  readonly step: HelperOrder['step']
   readonly how: 'fails' | 'order is lost' | 'answer is lost'
 }
 
@@ -18,7 +18,7 @@ async function play(faults: readonly Fault[], isInterrupted = false) {
   const orders: string[] = []
   const faultAt = (on: Name, step: string) => faults.find(fault => fault.on === on && fault.step === step)?.how
 
-  function perform(name: Name, step: Order['step']): void {
+  function perform(name: Name, step: HelperOrder['step']): void {
     if (faultAt(name, step) === 'fails') return
     if (step === 'end-heartbeat' || (step === 'end-tandem' && managers[name] === 'Tandem')) managers[name] = 'none'
     if (step === 'start-tandem') managers[name] = 'Tandem'
@@ -41,7 +41,7 @@ async function play(faults: readonly Fault[], isInterrupted = false) {
   return { outcome: await changeOver(helper('first'), helper('second'), options), managers, orders }
 }
 
-const faultsAt = (steps: readonly Order['step'][], hows: readonly Fault['how'][]): readonly Fault[] =>
+const faultsAt = (steps: readonly HelperOrder['step'][], hows: readonly Fault['how'][]): readonly Fault[] =>
   (['first', 'second'] as const).flatMap(on => steps.flatMap(step => hows.map(how => ({ on, step, how }))))
 const forward = ['prepare', 'end-heartbeat', 'start-tandem', 'verify'] as const
 const losses = ['order is lost', 'answer is lost'] as const
@@ -78,7 +78,7 @@ describe('the change', () => {
 })
 
 test('the first node stops all its groups only if Heartbeat has kept running on the second one', async () => {
-  const ordersAfter = async (step: Order['step']) => (await play([{ on: 'second', step, how: 'fails' }])).orders
+  const ordersAfter = async (step: HelperOrder['step']) => (await play([{ on: 'second', step, how: 'fails' }])).orders
   expect(await ordersAfter('end-heartbeat')).toContain('first release all')
   expect(await ordersAfter('start-tandem')).toContain('first release foreign')
 })

@@ -11,7 +11,7 @@ import { forKeepalived, forTandem } from '../../../src/tools/migrate/addressForm
 import { withHandOverTimes, withoutHandOverTimes } from '../../../src/tools/migrate/handOverTimes.ts'
 import { type Dumped, readDump, whyNoDump } from '../../../src/tools/migrate/keepalivedDump.ts'
 import { loginsFor } from '../../../src/tools/migrate/keepalivedNetwork.ts'
-import type { KeepalivedReport, Trial } from '../../../src/tools/migrate/keepalivedNode.ts'
+import type { KeepalivedReport, TriedFiles } from '../../../src/tools/migrate/keepalivedNode.ts'
 import {
   blockingIn,
   blockingTheWayBack,
@@ -80,8 +80,8 @@ function report(
   }
 }
 const [alpha, beta] = [report('alpha', true), report('beta', false)]
-const well: Trial = { errors: [], warnings: [], sick: {} }
-const sick: Trial = { ...well, sick: { 'healthy::well': 'exit code 1' } }
+const well: TriedFiles = { errors: [], warnings: [], sick: {} }
+const sick: TriedFiles = { ...well, sick: { 'healthy::well': 'exit code 1' } }
 const refused = (text: string) => ({ refusals: [expect.stringContaining(text)] })
 
 test('reads a dump only when it is complete', () => {

@@ -8,7 +8,7 @@ import { hostsSteps } from '../../../src/tools/setup/hosts.ts'
 import { type Machine, whyNotFree, whyUnlike } from '../../../src/tools/setup/machine.ts'
 import { heartbeatNetworks, type Pair, readServiceAddress } from '../../../src/tools/setup/networks.ts'
 import { readServices, suggestServices } from '../../../src/tools/setup/services.ts'
-import { carryOut, type Step } from '../../../src/tools/setup/steps.ts'
+import { runOrUndo, type Step } from '../../../src/tools/setup/steps.ts'
 import { newTerminal } from '../../cli/fake.ts'
 
 function machine(name: string, addresses: Record<string, string>, more: Partial<Machine> = {}): Machine {
@@ -176,7 +176,7 @@ describe('steps', () => {
     }
     const steps = ['a', 'b', 'c'].map((says): Step => ({ node: 'beta', says, run: act(says), undo: act(`-${says}`) }))
     const { terminal } = newTerminal({ onOut: (text, interrupt) => text === `beta: ${interruptAt}\n` && interrupt() })
-    return { problem: (await caught(carryOut(steps, terminal)))?.message, done: done.join(' ') }
+    return { problem: (await caught(runOrUndo(steps, terminal)))?.message, done: done.join(' ') }
   }
 
   test('a failure undoes the failed step and those before it', async () =>
