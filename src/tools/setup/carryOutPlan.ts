@@ -14,7 +14,7 @@ import { isWithin } from './folders.ts'
 import type { Pair } from './networks.ts'
 import type { Plan } from './plan.ts'
 import { recipesOf, surveyServices } from './recipes.ts'
-import { hasData, type Outline, removeRecord, runRecorded, type SetupRecord, saveRecord, undoOn } from './record.ts'
+import { hasData, type Outline, recorded, removeRecord, type SetupRecord, saveRecord, undoOn } from './record.ts'
 import { endGuard, guardFiles, startAgain } from './services.ts'
 import { shell } from './shell.ts'
 import { askStatus, fenceTestStep, startStep, waitStep } from './start.ts'
@@ -32,15 +32,17 @@ export interface GuardedRun {
 const again = 'type the same command again'
 
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
-export async function carryOutPlan(pair: Pair, plan: Plan, first: SetupRecord, run: GuardedRun): Promise<void> {
+export async function carryOutPlan(pair: Pair, plan: Plan, record: SetupRecord, run: GuardedRun): Promise<void> {
   const { terminal, interrupt } = run
   const here = pair[0].remote
-  let [record, failed] = await runRecorded(here, first, plan.before, terminal, interrupt)
+  const runAll = (steps: readonly Step[]) => caught(runSteps(recorded(steps, record, here), terminal, interrupt))
+  let failed = await runAll(plan.before)
   const stoppedMs = performance.now()
-  if (!failed) [record, failed] = await runRecorded(here, record, plan.stopped, terminal, interrupt)
+  failed ??= await runAll(plan.stopped)
   if (!failed && !hasData(plan.outline)) return removeRecord(here)
   // Without the other node, tandemd would not start the service. The undo does.
-  failed ??= await caught(script(pair[1].remote, ':').then(() => saveRecord(here, { ...first, isHandedOver: true })))
+  failed ??= await caught(script(pair[1].remote, ':'))
+  failed ??= await caught(saveRecord(here, { ...record, isHandedOver: true, undo: [] }))
   if (!failed) return finish(pair, plan.outline, run, stoppedMs)
   const why = failed.message
   const hasErased = plan.before.some(
@@ -71,11 +73,7 @@ export async function sayUndone(here: Remote, outline: Outline): Promise<string>
  * The steps of this host need no other host, and bring its service back. So only the newer steps of the other node come before them.
  * A failure says what is left, and what to type.
  */
-export async function undoAll(
-  here: Remote,
-  record: SetupRecord,
-  { terminal, reach }: Pick<GuardedRun, 'terminal' | 'reach'>,
-): Promise<void> {
+export async function undoAll(here: Remote, record: SetupRecord, { terminal, reach }: GuardedRun): Promise<void> {
   const isChangedHere = record.undo.some(({ node }) => node === here.name)
   const harm = isChangedHere && record.mayUndo !== undefined ? await attempt(printedLines(here, record.mayUndo)) : []
   if (harm instanceof Failure)
@@ -83,20 +81,16 @@ export async function undoAll(
   if (harm.length > 0)
     throw failure`Nothing was undone: ${harm.join(' ')}.\nFinish the pair by hand, with the commands "systemctl unmask tandemd" and "systemctl enable --now tandemd" on both nodes. Then remove ${setupRecordPath}, and on both nodes ${guardFiles}.`
   const newer = record.undo.findLastIndex(({ node }) => node === here.name) + 1
-  const undoThere = (name: string, rest: SetupRecord, from?: number) =>
-    reach(name).then(
-      remote => undoOn(remote, here, rest, terminal, from),
-      onFailure(failed => [rest, failed] as const),
-    )
+  const others = record.hosts.filter(host => record.undo.some(({ node }) => node === host.name))
+  const undoThere = async (name: string, from?: number) => undoOn(await reach(name), here, record, terminal, from)
   // Their failure shows again below. With data they are harmless, and the login may take long.
-  const isOtherNewer = !hasData(record.outline) && newer < record.undo.length
-  const [rest] = isOtherNewer ? await undoThere(record.undo[newer]!.node, record, newer) : [record]
-  let [left, failed] = await undoOn(here, here, rest, terminal)
-  if (failed && record.isOnTrial) throw failure`${failed.message}\nCorrect that cause, then ${again}.`
-  if (failed)
-    throw failure`${failed.message}\nThe service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
-  for (const { name } of record.hosts.filter(host => record.undo.some(({ node }) => node === host.name))) {
-    ;[left, failed] = await undoThere(name, left)
+  if (!hasData(record.outline) && newer < record.undo.length) await caught(undoThere(record.undo[newer]!.node, newer))
+  const advice = record.isOnTrial
+    ? `Correct that cause, then ${again}.`
+    : `The service may be stopped, but no data are lost. Correct that cause, then ${again}: it undoes the rest first.`
+  await undoOn(here, here, record, terminal).catch(reworded(why => `${why}\n${advice}`))
+  for (const { name } of others) {
+    const failed = await caught(undoThere(name))
     if (failed)
       throw failure`${failed.message}\n${record.isOnTrial ? '' : `${await sayUndone(here, record.outline)} `}Steps on ${name} are still to be undone: when ${name} works again, ${again}.`
   }

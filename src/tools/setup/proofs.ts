@@ -6,21 +6,20 @@ import { allInOrder, attempt, caught, failIf, failure, reworded } from '../../co
 import { servesUnheardMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { clean } from '../../common/untrustedText.ts'
-import { readSettings } from '../../config/readSettings.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type AdvisedTurn, advisedTurn, readMeasured } from '../../daemon/fencing/turnAdvice.ts'
 import { drillCommand } from '../../features/drill/command.ts'
-import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
+import { readPresent } from '../../files/configuration.ts'
 import { confirm } from '../../remote/questions.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type GuardedRun, undoAll } from './carryOutPlan.ts'
 import { semiSyncLine } from './database.ts'
 import type { Pair } from './networks.ts'
-import { runRecorded, type SetupRecord } from './record.ts'
+import { recorded, type SetupRecord } from './record.ts'
 import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
-import { readTexts, runOrUndo, type Step, script, writeStep } from './steps.ts'
+import { readTexts, runOrUndo, runSteps, type Step, script, writeStep } from './steps.ts'
 import { checkAccounts, forgetFailure, holderOf, runTrial, surveyForTrial, type TestMove, toProve } from './trial.ts'
 import { clientSteps, keepWriting, newPassword } from './writers.ts'
 
@@ -96,7 +95,7 @@ function whileWriting(
     const [nodes, password] = [[here.remote, remote], newPassword()]
     const clients = survey.clients.map(client => client(address))
     const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
-    const [begun, unprepared] = await runRecorded(here.remote, record, steps, terminal, interrupt)
+    const unprepared = await caught(runSteps(recorded(steps, record, here.remote), terminal, interrupt))
     const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
     const trial: TestMove = { pair: [here, { ...known, remote }], record, survey, writers }
     // The writers must be ended, and their account removed, whatever has failed.
@@ -114,7 +113,7 @@ function whileWriting(
     failures.push(
       holder === undefined
         ? failure`The test data and their account are still there. When the service runs, type the same command again.`
-        : await caught(undoAll(here.remote, begun, run)),
+        : await caught(undoAll(here.remote, record, run)),
     )
     failIf(failures.flatMap(failed => failed?.message ?? []).join('\n') || undefined)
   })
@@ -162,7 +161,7 @@ export async function turnToWrite(
 async function writeTurn({ pair, terminal }: Offer, { reach }: GuardedRun): Promise<void> {
   const [{ remote: here }, { name: other }] = pair
   const { configDir, stateDir } = usualFolders
-  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  const { settings } = readPresent(configDir, undefined)
   if (settings === undefined) throw failure`the files in ${configDir} have errors; to see them, type: tandem check`
   const paths = ['ha.cf', 'agents.ini'].map(name => `${configDir}/${name}`)
   const texts = await readTexts(here, paths)

@@ -3,14 +3,14 @@
  * can undo the steps or finish them, whatever has ended this one.
  */
 import * as v from 'valibot'
-import { caught, type Failure, failure } from '../../common/failure.ts'
+import { caught, failure } from '../../common/failure.ts'
 import { setupRecordPath } from '../../common/folders.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { shell } from './shell.ts'
-import { patient, readTexts, runSteps, type Step, script, writeFiles } from './steps.ts'
+import { patient, readTexts, type Step, script, writeFiles } from './steps.ts'
 
 /** For files that must be gone after a boot. */
 export const workDir = '/run/tandem-setup'
@@ -78,61 +78,38 @@ export const hasState = async (remote: Remote, stateDir: string): Promise<boolea
 /** A second command would take the steps of a running one for leftovers, and undo them. */
 export const claimHost = (here: Remote): Promise<void> => script(here, shell('claim-host'), [`${process.pid}`])
 
-/** Runs steps as `runSteps` does, and has the undo of each in the record before it begins. Returns the new record also after a failure. */
-export async function runRecorded(
-  here: Remote,
-  first: SetupRecord,
-  steps: readonly Step[],
-  terminal: Terminal,
-  interrupt: AbortSignal,
-): Promise<readonly [SetupRecord, Failure | undefined]> {
-  let record = first
-  const recorded = (step: Step): Step => {
-    const { node, says, undo } = step
-    if (undo === undefined) return step
-    return {
-      ...step,
-      async run() {
-        const earlier = record.undo
-        const note = (): Promise<void> => {
-          record = { ...record, undo: [...earlier, { node, says, script: undo.script() }] }
-          return saveRecord(here, record)
-        }
-        const failed = await caught(note().then(() => step.run(interrupt)))
-        const unsaved = undo.script() === record.undo.at(-1)!.script ? undefined : await caught(note())
-        if (failed || unsaved) throw failed ?? unsaved
-      },
-    }
-  }
-  const failed = await caught(runSteps(steps.map(recorded), terminal, interrupt))
-  return [record, failed]
-}
+/** The same steps, but each adds its undo to `record`, and saves that before it begins. */
+export const recorded = (steps: readonly Step[], record: SetupRecord, here: Remote): Step[] =>
+  steps.map(({ node, says, undo, run }) => ({
+    node,
+    says,
+    async run(interrupt) {
+      if (undo === undefined) return run(interrupt)
+      const entry = { node, says, script: undo.script() }
+      record.undo.push(entry)
+      const failed = await caught(saveRecord(here, record).then(() => run(interrupt)))
+      const knowsMore = undo.script() !== entry.script
+      entry.script = undo.script()
+      const unsaved = knowsMore ? await caught(saveRecord(here, record)) : undefined
+      if (failed || unsaved) throw failed ?? unsaved
+    },
+  }))
 
 /**
- * Undoes the steps of one host, the newest first, and takes each out of the record. It ends at the first failure, because an older
- * undo may be safe only after a newer one. Returns the record that is left, and that failure.
+ * Undoes the steps of one host, the newest first, and takes each out of `record`. It ends at the first failure, because an older
+ * undo may be safe only after a newer one.
  * @param from the place of the oldest step to undo.
  */
-export async function undoOn(
-  remote: Remote,
-  here: Remote,
-  record: SetupRecord,
-  terminal: Terminal,
-  from = 0,
-): Promise<readonly [SetupRecord, Failure | undefined]> {
-  let left = record
-  for (const step of record.undo
-    .slice(from)
-    .filter(({ node }) => node === remote.name)
-    .toReversed()) {
+export async function undoOn(remote: Remote, here: Remote, record: SetupRecord, terminal: Terminal, from = 0) {
+  const steps = record.undo.slice(from).filter(({ node }) => node === remote.name)
+  for (const step of steps.toReversed()) {
     terminal.out(`${step.node}: undo: ${step.says}\n`)
     // Without sync, a power cut could bring back a step that the record no longer has.
     const failed = await caught(script(remote, `(${step.script}\n); sync`, [], patient))
-    if (failed) return [left, failure`this undo has failed on ${step.node}: ${step.says}\n${failed.message}`]
-    left = { ...left, undo: left.undo.filter(one => one !== step) }
-    const unsaved = await caught(saveRecord(here, left))
+    if (failed) throw failure`this undo has failed on ${step.node}: ${step.says}\n${failed.message}`
+    record.undo = record.undo.filter(one => one !== step)
+    const unsaved = await caught(saveRecord(here, record))
     // A full disk must not keep the service down. Each undo may be repeated.
     if (unsaved) terminal.err(`tandem: ${setupRecordPath} cannot be written: ${unsaved.message}\n`)
   }
-  return [left, undefined]
 }

@@ -5,7 +5,7 @@ import { caught, Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { printable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
-import { failureOf, notFinished, type Remote, type RunOptions } from '../../remote/remote.ts'
+import { failureOf, notFinished, type Remote, type Result, type RunOptions } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
 import { shell, withTrust } from './shell.ts'
 
@@ -56,41 +56,30 @@ export function undoneBy(
   return { undo: Object.assign(() => script(remote, now(), [], patient), { script: now }) }
 }
 
-/** Runs a shell script on the node, with `args` as $1, $2 and so on. Throws a `Failure` with its last words unless it ends with 0. */
-export async function script(
-  remote: Remote,
-  text: string,
-  args: readonly string[] = [],
-  options: RunOptions = {},
-): Promise<void> {
-  await printedLines(remote, text, args, options)
-}
+/** Runs a shell script on the node, with `args` as $1, $2 and so on. */
+type Script<T> = (remote: Remote, text: string, args?: readonly string[], options?: RunOptions) => Promise<T>
+
+const resultOf: Script<Result> = (remote, text, args = [], options = {}) =>
+  remote.run(['sh', '-ec', text, 'sh', ...args], options)
 
 /**
- * Runs a script as `script` does. Returns the lines that it prints, without empty ones. Neither they nor the failure have control
- * characters, because a service may have chosen the text.
+ * Returns the lines that the script prints, without empty ones. Unless it ends with 0, throws a `Failure` with its last words. Neither has
+ * control characters, because a service may have chosen the text.
  */
-export async function printedLines(
-  remote: Remote,
-  text: string,
-  args: readonly string[] = [],
-  options: RunOptions = {},
-): Promise<string[]> {
-  const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
+export const printedLines: Script<string[]> = async (...call) => {
+  const result = await resultOf(...call)
   const linesOf = (said: string): string[] => said.split('\n').map(line => printable(line.replace(/\r$/, '')))
   if (result.code === 0) return linesOf(result.stdout).filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
   throw new Failure(isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result)))
 }
 
+/** The same, where the lines do not matter. */
+export const script: Script<void> = async (...call) => void (await printedLines(...call))
+
 /** Whether a script that tests something ends with 0. One that is cut off has not said no, so that throws. */
-export async function isTrue(
-  remote: Remote,
-  text: string,
-  args: readonly string[] = [],
-  options: RunOptions = {},
-): Promise<boolean> {
-  const result = await remote.run(['sh', '-ec', text, 'sh', ...args], options)
+export const isTrue: Script<boolean> = async (...call) => {
+  const result = await resultOf(...call)
   if (result.code === notFinished.lost || result.code === notFinished.timedOut) throw new Failure(failureOf(result))
   return result.code === 0
 }
@@ -160,7 +149,7 @@ async function undo(steps: readonly Step[], terminal: Terminal): Promise<string>
 /** The content of each text file on the node, undefined for a missing one. */
 export async function readTexts(remote: Remote, paths: readonly string[]): Promise<(string | undefined)[]> {
   const each = `for path; do if [ -e "$path" ]; then printf +; read_file "$path"; fi; printf '\\0'; done`
-  const result = await remote.run(['sh', '-ec', withTrust(each), 'sh', ...paths])
+  const result = await resultOf(remote, withTrust(each), paths)
   if (result.code !== 0) throw failure`cannot read files on ${remote.name}: ${failureOf(result)}`
   return result.stdout.split('\0', paths.length).map(text => (text === '' ? undefined : text.slice(1)))
 }

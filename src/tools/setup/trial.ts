@@ -7,9 +7,8 @@ import { allInOrder, attempt, caught, Failure, failIf, failure, reworded } from 
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
-import { readSettings } from '../../config/readSettings.ts'
 import { serviceAddresses } from '../../daemon/network/interfaces.ts'
-import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
+import { readPresent } from '../../files/configuration.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import type { Terminal } from '../../system/terminal.ts'
@@ -41,7 +40,7 @@ export async function holderOf(here: Remote, group: string): Promise<string | un
 /** For a pair that exists: the outline of the group with that name, or of its first with a disk or a database. */
 export async function outlineOf(here: Machine, name: string | undefined): Promise<Outline> {
   const { configDir } = usualFolders
-  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  const { settings } = readPresent(configDir, undefined)
   if (settings === undefined) throw failure`the files in ${configDir} have errors\nTo see them, type: tandem check`
   const group = settings.groups.find(
     one => (name ?? one.name) === one.name && one.resources.some(resource => mountOf(resource) || isDatabase(resource)),
@@ -79,7 +78,7 @@ export async function surveyForTrial(here: Machine, { units, group, disk, databa
 export async function checkAccounts(here: Machine, { group, database }: Outline): Promise<void> {
   if (database === undefined) return
   const { configDir } = usualFolders
-  const { settings } = readSettings(readFiles(configDir), hostFacts(configDir, scriptFinder(configDir)))
+  const { settings } = readPresent(configDir, undefined)
   const resource = settings?.groups.find(({ name }) => name === group)?.resources.find(isDatabase)
   const operations = resource && settings!.operations.get(resource.name)
   const read = operations && readMysqlSettings(resource.args, resource.name, settings!.self, operations)
