@@ -158,7 +158,6 @@ async function checkLinks([here, there]: Pair, all: readonly string[], warn: (te
   const sayLink = (target: string): string =>
     `a symbolic link in ${listed(all)} leads to ${target}, which is not replicated`
   const [missing] = await printedLines(there.remote, 'for path; do [ -d "$path" ] || echo "$path"; done', targets)
-
   if (missing !== undefined)
     throw failure`${sayLink(missing)}, and which ${there.name} lacks\nMove that folder below ${all[0]}. Or, if each node may have its own, create it on ${there.name}.`
   for (const target of targets) warn(sayLink(target))

@@ -1,5 +1,5 @@
 /** Installs packages on a node with apt or dnf. */
-import { caught, failure, reworded } from '../../common/failure.ts'
+import { attempt, caught, Failure, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Installer } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'
@@ -39,14 +39,9 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
   const names = [...(own ? [`tandem ${own.version}`] : []), ...others]
   if (names.length === 0) return []
   const tool = tools[installer]
-  const all = await tool
-    .check(remote, wanted, isDryRun)
-    .catch(
-      reworded(
-        why =>
-          `${installer} cannot install ${listed(names)} on ${remote.name}:\n${why}\n${tool.advise(why, remote.name)}`,
-      ),
-    )
+  const all = await attempt(tool.check(remote, wanted, isDryRun))
+  if (all instanceof Failure)
+    throw failure`${installer} cannot install ${listed(names)} on ${remote.name}:\n${all.message}\n${tool.advise(all.message, remote.name)}`
   const more = [...new Set(all)].filter(name => name !== 'tandem' && !others.includes(name)).sort()
   // Only the names of what this step has added. Until a later undo, the administrator may install more.
   let removeAdded = ':'

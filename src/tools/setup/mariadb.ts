@@ -164,7 +164,6 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       cure: `type in its client: RESET PERSIST ${nameIn(line)}`,
     })),
   ]
-
   const server = { machine, unit, variables, user, program, fixed, survey, ...placeOfSettings(lines) }
   const kept = ['datadir', 'socket', ...(setting('port') === '0' ? [] : ['port'])].map(
     name => `${name} = ${setting(name)}`,

@@ -27,7 +27,6 @@ export async function sayOtherUsers(
   const found = await allInOrder(
     pair.map(({ remote }) => printedLines(remote, shell('find-service-users'), [pattern, ...units], patient)),
   )
-
   const on = (key: string) => pair.flatMap(({ name }, at) => valuesOf(found[at]!, key).map(text => ({ name, text })))
   const guard = `ip -o addr show to ${address} | grep -q . &&`
   const jobs = on('job').map(({ name, text }) => {

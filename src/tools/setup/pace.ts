@@ -115,15 +115,16 @@ async function whyNoExactLease({ remote }: Machine): Promise<WhyNot> {
  */
 export async function planLease(machine: Machine, isDryRun: boolean, failed: (why: string) => void): Promise<Step[]> {
   const { installer, name } = machine
-  const report = (why: WhyNot): undefined => void (why !== undefined && failed(why))
-  const tryIt = async (): Promise<undefined> => report(await whyNoExactLease(machine))
-  const cannotInstall = onFailure(() => report(`${installer} cannot install nftables on ${name}`))
-  const steps = await ((await hasProgram(machine, 'nft'))
-    ? tryIt()
-    : installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun).catch(cannotInstall))
+  const cannotInstall = onFailure(() => failed(`${installer} cannot install nftables on ${name}`))
+  async function tryLease(): Promise<void> {
+    const why = await whyNoExactLease(machine)
+    if (why !== undefined) failed(why)
+  }
+  if (await hasProgram(machine, 'nft')) return tryLease().then(() => [])
+  const steps = await installSteps(machine, { own: undefined, others: ['nftables'] }, isDryRun).catch(cannotInstall)
   return (steps ?? []).map(step => ({
     ...step,
     says: `${step.says}, and try the exact lease; if that fails, write longer times`,
-    run: () => step.run().then(tryIt, cannotInstall),
+    run: () => step.run().then(tryLease, cannotInstall),
   }))
 }

@@ -174,7 +174,6 @@ async function findLinks(
   warn: (text: string) => void,
 ): Promise<Network[]> {
   const networks = heartbeatNetworks(pair, clients, devices)
-
   const problems = await Promise.all(networks.map(network => whyNoHeartbeats(pair, network)))
   failIf(devices.length > 0 ? problems.find(Boolean) : problems[0])
   for (const [at, why] of problems.entries())
