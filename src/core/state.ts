@@ -99,6 +99,7 @@ interface Disk {
   readonly epochFloor: number
 }
 
+/** All that one node knows. `invariants.ts` lists what is always true of it. */
 export interface Cluster {
   readonly config: ClusterConfig
   readonly members: Membership

@@ -3,11 +3,12 @@
 import { type GroupName, isHealthCheck, type Job, type NodeId, wasKilled } from '../../src/common/types.ts'
 import { isInvalid } from '../../src/core/copies.ts'
 import type { Event, OrderAnswer } from '../../src/core/events.ts'
+import { invariants } from '../../src/core/invariants.ts'
 import type { Note } from '../../src/core/note.ts'
 import { isStoppedByOperator } from '../../src/core/operatorStops.ts'
 import { isLeftOut } from '../../src/core/records.ts'
 import { listsOtherNodes } from '../../src/core/silence.ts'
-import type { Cluster } from '../../src/core/state.ts'
+import { type Cluster, hasChanged } from '../../src/core/state.ts'
 import { isInMaintenance } from '../../src/core/suspension.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import type { SimHost } from '../../src/forecast/hosts/types.ts'
@@ -15,6 +16,9 @@ import { judgeWithinMs } from '../../src/membership/membership.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { hasData } from '../../src/resources/safetyClass.ts'
 import { DataHistory } from './dataHistory.ts'
+
+const allInvariants = Object.entries(invariants)
+const timesOnly = new Set(['members', 'outside', 'heldAtMs', 'decidedAtMs'])
 
 /** All rules. The base classes have the rules for heartbeats and take-overs; this class adds those for jobs and decisions. */
 export class Law extends DataHistory {
@@ -144,7 +148,15 @@ export class Law extends DataHistory {
 
   // --- reports and decisions ----------------------------------------------------------------------------------------------
 
+  private checkInvariants(host: SimHost, before: Cluster, after: Cluster): void {
+    // Most steps only note a heartbeat. No invariant reads the times that change with that.
+    const isSame = !hasChanged(before, after, timesOnly) && before.members.peers === after.members.peers
+    for (const [says, holds] of isSame ? [] : allInvariants)
+      this.check(holds(after), 'invariant', () => `${host.node}: ${says}`)
+  }
+
   stepped(host: SimHost, event: Event, before: Cluster, after: Cluster): void {
+    this.checkInvariants(host, before, after)
     // The end of an isolation gives the peers a new deadtime, and these rules learn of it only from the note after this step.
     const isBack = before.standing.isolated !== false && after.standing.isolated === false
     // No note comes if the node then finds that it may have been replaced, and so is isolated again.
