@@ -5,11 +5,14 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
-import { isHealthy, isLessSick, isSick, lacksVerdict, sickText } from './health.ts'
-import { whyUnable } from './hosting.ts'
+
+import { isHard, purposes } from './fitness.ts'
+import { isHealthy, isSick, sickText } from './health.ts'
+import { isHeardThere, reasonsAgainst, textOf, whyRankedAfter, whyUnable } from './hosting.ts'
+
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
-import { type Cluster, groupOf } from './state.ts'
+import { type Cluster, groupOf, groupState } from './state.ts'
 import { byQuorum, pingedAtMs, votesAgainst } from './votes.ts'
 import { isRival } from './yielding.ts'
 
@@ -46,7 +49,7 @@ function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
   const remarks = [
     ...(why === undefined ? [] : [why]),
     ...(lacksCarrier(c, group, node) ? [noCarrierText] : []),
-    ...(peer?.health === 'dead' ? [] : healthRemarks(c, group, node)),
+    ...(peer?.health === 'dead' ? [] : [...healthRemarks(c, group, node), ...startRemarks(c, group, node)]),
   ]
   if (peer !== undefined) return peerView(c, group, peer, remarks)
   const { run } = c.groups.get(group.name)!
@@ -70,6 +73,11 @@ function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[
   if (isSick(c, group, node)) return [sickText(c, group, node)]
   return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
+
+const startRemarks = (c: Cluster, group: Group, node: NodeId): readonly string[] =>
+  reasonsAgainst(c, group, node, 'promise').flatMap(reason =>
+    isHard(reason) || reason.startsAnyway ? [] : reason.says,
+  )
 
 function onlyTrue(flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> {
   const set: Record<string, true> = {}
@@ -160,11 +168,13 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   if (why !== undefined) return why
   if (because === 'takeover' || because === 'moved') return `could take it, but an operator moved it to ${owner}`
   if (because === 'adopted') return `could take it, but it runs on ${owner}`
-  if ((isSick(c, group, node) && !isSick(c, group, owner)) || isLessSick(c, group, owner, node))
-    return sickText(c, group, node)
-  if (lacksVerdict(c, group, node) && isHealthy(c, group, owner)) return 'reports no result of its health checks'
-  if (lacksCarrier(c, group, node) && !lacksCarrier(c, group, owner)) return noCarrierText
-  if (because === 'ping-lost' && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
+  const purpose = purposes.find(one => one === because)
+  const reason = (purpose && reasonsAgainst(c, group, node, purpose)[0]) ?? whyRankedAfter(c, group, node, owner)
+  if (reason !== undefined) return textOf(c, group, node, reason)
+  const isGiven = groupState(c, group.name).assignment.owner === c.config.self
+  if (isGiven && !isHeardThere(c, node)) return 'does not hear this node'
+  if ((because === 'ping-lost' || because === 'carrier-lost') && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
     return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`
-  return `could take it, but comes after ${owner} in haresources`
+  const isLater = group.homes.indexOf(node) > group.homes.indexOf(owner)
+  return `could take it, but ${isLater ? `comes after ${owner} in haresources` : becauseOf(because, owner, groupState(c, group.name).assignment.owner)}`
 }

@@ -13,7 +13,7 @@ import { voteAgeMs } from './votes.ts'
 
 const table = Object.values(unfit)
 const forbidding = new Map(purposes.map(purpose => [purpose, table.filter(row => row.forbids.includes(purpose))]))
-const ranked = table.filter(row => row.rank !== undefined)
+const ranked = table.filter(row => row.rank !== undefined).sort((a, b) => b.rank! - a.rank!)
 
 /**
  * All reasons against that node for that purpose, in the order of the table.
@@ -135,6 +135,13 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
 }
 
 const rankOf = (x: Candidate): number => ranked.reduce((bits, row) => (row.when(x) ? bits | row.rank! : bits), 0)
+
+/** The reason for which `candidates` puts that node after the other one; undefined: none does. */
+export function whyRankedAfter(c: Cluster, group: Group, node: NodeId, other: NodeId): Unfitness | undefined {
+  const [x, better] = [candidateOf(c, group, node), candidateOf(c, group, other)]
+  const isSicker = bitCount(x.claim?.failing ?? 0) > bitCount(better.claim?.failing ?? 0)
+  return ranked.find(row => row.when(x) && !row.when(better)) ?? (isSicker ? unfit.sick : undefined)
+}
 
 const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))
 

@@ -69,6 +69,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
     })
   }
   return {
+    groups: fullConfig.groups,
     notes,
     post,
     hear,
@@ -120,6 +121,20 @@ describe('a decision contains the known facts and the rejected alternatives', ()
       { choice: 'stay', node: alpha, why: 'alpha died: silent for 10 s, deadtime is 10 s' },
       { choice: 'go', node: gamma, why: 'gamma could take it, but comes after beta in haresources' },
     ])
+  })
+
+  test.each([
+    [{ unready: true }, {}, 'gamma could not start it'],
+    [{}, { lowMemory: true }, 'gamma has almost no free memory'],
+  ])('with the reason for which an earlier node of haresources is passed over: %o %o', (claim, flags, why) => {
+    const [group] = newCore().groups
+    const node = newCore({ groups: [{ ...group!, homes: [alpha, gamma, beta] }] })
+    node.pass(5, [alpha, gamma])
+    for (let second = 0; second < 11; second++) {
+      node.hear(gamma, claim, { dead: new Set([alpha]), ...flags })
+      node.pass(1, [])
+    }
+    expect(node.decision().rejected[1]).toEqual({ choice: 'go', node: gamma, why })
   })
 
   test('if no other node is alive or able', () => {
