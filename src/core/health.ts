@@ -12,8 +12,7 @@ import { listed } from '../common/words.ts'
 import { describesOtherwise } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import type { Effect, Event } from './events.ts'
-import { type Cluster, groupOf, groupState, note, type Verdict, withGroup } from './state.ts'
-import { isLongSilent } from './takeover.ts'
+import { type Cluster, groupOf, groupState, isLongSilent, note, type Verdict, withGroup } from './state.ts'
 
 /** Stores the verdict of the checks on this node. Only a change between passing and failing is told. */
 export function learnVerdict(

@@ -15,7 +15,7 @@ import type {
   SyncReport,
 } from '../common/types.ts'
 import { addressFlags, groupFlags } from '../common/types.ts'
-import { laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
+import { deadtimeOf, laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'
 import type {
@@ -463,6 +463,13 @@ export const groupOf = (c: Cluster, name: GroupName): Group => c.config.groups.f
  */
 export const isLagging = (c: Cluster, nowMs: number): boolean =>
   c.readMarkWasLate || nowMs - c.members.readMarkAtMs > laggingAfterMs(c.config.timing)
+
+/** True if that peer counts as alive only because this node has given it a new deadtime, as after its own isolation. */
+export function isLongSilent({ members }: Cluster, node: NodeId): boolean {
+  const peer = members.peers.get(node)
+  if (peer?.health !== 'late') return false
+  return members.readMarkAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
+}
 
 /**
  * The key for what an operator has declared about a group on a dead node. It contains `boot`, a random number that changes at

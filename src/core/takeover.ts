@@ -5,7 +5,7 @@
  */
 
 import { type Group, type NodeFlags, type NodeId, noNodeFlags } from '../common/types.ts'
-import { deadtimeOf, type Peer, warntimeOf } from '../membership/membership.ts'
+import { type Peer, warntimeOf } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
 import { claimOf, flagsHere } from './claims.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
@@ -16,6 +16,7 @@ import { hasPledge } from './pledges.ts'
 import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
 import type { Cluster, Silence } from './state.ts'
+import { isLongSilent } from './state.ts'
 import { isHeldBack } from './suspension.ts'
 import { byQuorum, isPair, quorumOf } from './votes.ts'
 
@@ -126,13 +127,6 @@ export function takerAmong(c: Cluster, group: Group, [first, ...others]: readonl
   const isFit = (node: NodeId): boolean =>
     isNoSicker(c, group, node, first) && !lacksCarrier(c, group, node) && !claimOf(c, group, node)?.unready
   return [first, ...others.filter(isFit)].toSorted((a, b) => pingsReachedBy(c, b) - pingsReachedBy(c, a))[0] // rule: promise-follows-ipfail
-}
-
-/** True if that peer counts as alive only because this node has given it a new deadtime, as after its own isolation. */
-export function isLongSilent({ members }: Cluster, node: NodeId): boolean {
-  const peer = members.peers.get(node)
-  if (peer?.health !== 'late') return false
-  return members.readMarkAtMs - members.traces.get(node)!.arrivedAtMs >= deadtimeOf(members, peer) // rule: silence-counts-from-last-heartbeat
 }
 
 const votersOn = (c: Cluster, from: NodeId): readonly NodeId[] =>
