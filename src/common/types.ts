@@ -423,6 +423,8 @@ export const nodeFlags = [
   'reliesOnPledge',
   /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. Not set beside an earlier release. */
   'hasCounters',
+  /** The node ranks the nodes for a take-over by `core/fitness.ts`. Other ranks there need another such flag. */
+  'ranksByTable',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>

@@ -28,6 +28,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksDirtyFlag: !c.disk.writable,
   longGrace: true,
+  ranksByTable: true,
   hiddenPledge: hasHiddenPledge(c),
   reliesOnPledge: reliesOnPledge(c),
   keepsRecords: c.records !== undefined,

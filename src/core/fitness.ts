@@ -183,7 +183,7 @@ const rows = {
     ...sick,
     when: x => x.claim?.sick,
     forbids: ['promise', 'failback'], // rule: failback-only-to-healthy-home
-    rank: 16, // rule: sick-node-is-last-choice
+    rank: 5, // rule: sick-node-is-last-choice
     startsAnyway: true,
   },
   // A group of a sick node, or without carrier, serves nobody where it is.
@@ -253,14 +253,16 @@ const rows = {
   outdated: {
     when: x => x.claim?.outdated,
     says: 'has an outdated copy of the data',
-    forbids: ['promise', ...allBut(anyMove, 'failed-stop')], // rule: no-move-to-outdated-data
+    shows: 'what to do',
+    forbids: ['order', 'promise', ...allBut(anyMove, 'failed-stop')], // rule: no-move-to-outdated-data
+    rank: 6, // rule: outdated-copy-is-last-choice
   },
   unready: {
     when: x => x.claim?.unready,
     says: 'could not start it',
     shows: 'what is missing',
     forbids: ['order', 'promise', ...anyMove], // rule: no-move-to-unready-node
-    rank: 6,
+    rank: 3,
   },
   // Its own disk may have lost the quorum too. Then the freeze is better: it ends without an error.
   noSuccessor: {
@@ -284,8 +286,8 @@ const rows = {
     says: 'reaches no ping node',
     forbids: ['unhealthy'],
   },
-  lowDisk: { when: x => x.flags?.lowDisk, says: 'has almost no free disk space', forbids: ['failback'], rank: 8 },
-  lowMemory: { when: x => x.flags?.lowMemory, says: 'has almost no free memory', forbids: ['failback'], rank: 8 },
+  lowDisk: { when: x => x.flags?.lowDisk, says: 'has almost no free disk space', forbids: ['failback'], rank: 4 },
+  lowMemory: { when: x => x.flags?.lowMemory, says: 'has almost no free memory', forbids: ['failback'], rank: 4 },
 } satisfies Record<string, Unfitness>
 
 export const unfit: Readonly<Record<keyof typeof rows, Unfitness>> = rows

@@ -5,9 +5,11 @@ import type { Group, NodeFlags, NodeId } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'
+import type { Risk } from './events.ts'
 import { type Candidate, isHard, type Purpose, purposes, type Unfitness, unfit } from './fitness.ts'
 import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
+import { choosesInvalid } from './refusals.ts'
 import { type Cluster, groupState } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
@@ -83,13 +85,13 @@ export function whyNotOrdered(c: Cluster, group: Group, node: NodeId): string | 
   return reason && `${node} ${textOf(c, group, node, reason)}${fix === undefined ? '' : `; ${fix}`}`
 }
 
-/**
- * Why an order does not move a running group to that node; undefined: it does.
- * @param isAccepted the operator accepts that the group may not start there.
- */
-export function whyNotMoved(c: Cluster, group: Group, to: NodeId, isAccepted = false): string | undefined {
+/** Why an order does not move a running group to that node; undefined: it does, perhaps because the operator accepts a risk. */
+export function whyNotMoved(c: Cluster, group: Group, to: NodeId, accept?: Risk): string | undefined {
   const on = holders(c, group)
-  const reason = reasonsAgainst(c, group, to, 'order').find(one => !isHard(one) && (one.fix || !isAccepted))
+  const acceptsOutage = accept === 'outage' || choosesInvalid(c, group, to, accept)
+  const isAccepted = (one: Unfitness): boolean =>
+    (acceptsOutage && one.fix === undefined) || (accept === 'stale-disk' && one === unfit.outdated)
+  const reason = reasonsAgainst(c, group, to, 'order').find(one => !isHard(one) && !isAccepted(one))
   if (reason === undefined || on.length === 0) return undefined
   const says = textOf(c, group, to, reason)
   const status = `"tandem status"${to === c.config.self ? '' : ` on ${to}`}`
@@ -127,14 +129,24 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
   if (able.length < 2) return able
   const all = able.map(node => candidateOf(c, group, node))
-  // All nodes must rank alike, and one of an earlier release does not count the checks.
+  // All nodes must rank alike, or each might leave the group to another one. Story: outdated-beside-older-release.
+  // An earlier release does not count the checks.
   const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
   const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
+  const rankOf = all.every(({ flags }) => flags!.ranksByTable) ? rankByTable : rankOfRelease04 // rule: all-nodes-rank-alike
   const places = all.map(x => ({ node: x.node, rank: rankOf(x), failing: failing(x) }))
   return places.sort((a, b) => a.rank - b.rank || a.failing - b.failing).map(({ node }) => node)
 }
 
-const rankOf = (x: Candidate): number => ranked.reduce((bits, row) => (row.when(x) ? bits | row.rank! : bits), 0)
+/** One reason outweighs all of lower ranks together. */
+const rankByTable = (x: Candidate): number =>
+  ranked.reduce((bits, row) => (row.when(x) ? bits | (1 << row.rank!) : bits), 0)
+
+function rankOfRelease04(x: Candidate): number {
+  const has = (...rows: readonly Unfitness[]): boolean => rows.some(row => row.when(x))
+  const start = has(unfit.unready) ? 4 : has(unfit.noCarrier, unfit.unableToServe) ? 2 : 0
+  return (has(unfit.sick) ? 16 : has(unfit.noVerdict) ? 1 : 0) + (has(unfit.lowDisk, unfit.lowMemory) ? 8 : 0) + start
+}
 
 /** The reason for which `candidates` puts that node after the other one; undefined: none does. */
 export function whyRankedAfter(c: Cluster, group: Group, node: NodeId, other: NodeId): Unfitness | undefined {

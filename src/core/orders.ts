@@ -19,7 +19,6 @@ import { startsHereFirst } from './newestData.ts'
 import type { Note } from './note.ts'
 import { isStoppedByOperator, start, stop } from './operatorStops.ts'
 import {
-  acceptsUnfit,
   give,
   newestHereText,
   noEpoch,
@@ -144,7 +143,7 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Ruling {
       whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
       (notTaken && `${group.name} cannot be taken: ${notTaken}`) ??
       (comes ? whyOtherFiles(c, group) : undefined) ?? // rule: no-takeover-with-other-files
-      (comes ? whyNotMoved(c, group, c.config.self, acceptsUnfit(c, group, c.config.self, accept)) : undefined)
+      (comes ? whyNotMoved(c, group, c.config.self, accept) : undefined)
     if (against !== undefined) return [c, refuse(against)]
   }
   let next: Cluster = { ...c, standby: false, accepted: accepting(c, wanted, accept) }
@@ -332,7 +331,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Rulin
       ? undefined
       : (whyNotTaken(c, group, order.accept, words) ?? // rule: move-needs-certain-owner
         whyOtherFiles(c, group) ??
-        whyNotMoved(c, group, to, acceptsUnfit(c, group, to, order.accept))))
+        whyNotMoved(c, group, to, order.accept)))
   if (against !== undefined) return [c, refuse(against)]
   const comes = to === c.config.self && !isThere
   const chosen = comes && order.accept === 'stale-disk' ? withSharers(c, group) : []

@@ -5,7 +5,7 @@ import type { Group, NodeId } from '../common/types.ts'
 import { closestWord } from '../config/problem.ts'
 import { describesOtherwise, hasOtherFiles, otherFilesText } from './changedFiles.ts'
 import { isInvalid, isPartial } from './copies.ts'
-import type { OrderAnswer, Risk } from './events.ts'
+import type { OrderAnswer } from './events.ts'
 import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
 
 export type Ruling = readonly [Cluster, OrderAnswer]
@@ -67,10 +67,6 @@ export function noGroup({ config }: Cluster, name: string): string {
 /** Whether an order chooses an invalid copy that is whole. Its agent may object for that very reason, which then does not count. */
 export const choosesInvalid = (c: Cluster, group: Group, to: NodeId, accept: string | undefined): boolean =>
   accept === 'stale-disk' && isInvalid(c, group, to) && !isPartial(c, group, to)
-
-/** Whether an order accepts that the group may not start on that node. */
-export const acceptsUnfit = (c: Cluster, group: Group, to: NodeId, accept: Risk | undefined): boolean =>
-  accept === 'outage' || choosesInvalid(c, group, to, accept)
 
 /** Why this node does not give a group away: it has the newest data, and the group has not started here yet. */
 export const newestHereText = ({ config }: Cluster, { name }: Group, to: NodeId): string =>

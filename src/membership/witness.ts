@@ -58,6 +58,7 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     fences: false,
     unreplicated: false,
     reversed: false,
+    ranksByTable: false,
     rehearsing: false,
     noTakeover: false,
     takesOnlyAddresses: false,

@@ -8,6 +8,7 @@
 import { dirtyFlagMutants } from './dirtyFlags.ts'
 import { fenceTurnMutants } from './fenceTurn.ts'
 import { firstCheckMutants } from './firstCheck.ts'
+import { fitnessMutants } from './fitness.ts'
 import { healthMutants } from './health.ts'
 import { leaseMutants } from './leases.ts'
 import { lostNodeMutants } from './lostNodes.ts'
@@ -51,6 +52,7 @@ export const mutants: readonly Mutant[] = [
   ...fenceTurnMutants,
   ...healthMutants,
   ...firstCheckMutants,
+  ...fitnessMutants,
   ...dirtyFlagMutants,
   ...promiseMutants,
   ...recordMutants,

@@ -111,6 +111,7 @@ export class SimulatedWorld extends VirtualTime implements World {
         report: {
           ...datagram.report,
           longGrace: false,
+          ranksByTable: false,
           keepsRecords: false,
           records: undefined,
           hasCounters: false,

@@ -1,0 +1,18 @@
+/** Mutants of the ranks in the table of fitness, and of what an outdated copy forbids. */
+import type { Mutant } from './list.ts'
+
+export const fitnessMutants: readonly Mutant[] = [
+  { name: 'an outdated copy is as good a choice as any', rule: 'outdated-copy-is-last-choice', becomes: '' },
+  {
+    name: 'an order moves a running group to an outdated copy',
+    rule: 'no-move-to-outdated-data',
+    part: "'order', ",
+    becomes: '',
+  },
+  {
+    name: 'an outdated copy is ranked down beside an older release',
+    rule: 'all-nodes-rank-alike',
+    part: 'flags!.ranksByTable',
+    becomes: 'true',
+  },
+]
