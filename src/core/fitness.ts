@@ -253,7 +253,6 @@ const rows = {
   outdated: {
     when: x => x.claim?.outdated,
     says: 'has an outdated copy of the data',
-    shows: 'what to do',
     forbids: ['order', 'promise', ...allBut(anyMove, 'failed-stop')], // rule: no-move-to-outdated-data
     rank: 6, // rule: outdated-copy-is-last-choice
   },
