@@ -206,7 +206,7 @@ const rows = {
   onlyOneWithoutCarrier: {
     when: x => x.claim?.noCarrier && !lacksCarrier(x.c, x.group, x.from), // rule: successor-needs-carrier
     says: noCarrier,
-    forbids: ['unhealthy'],
+    forbids: ['unhealthy', 'ping-lost'],
   },
   noVerdict: {
     when: x => lacksVerdict(x.c, x.group, x.node),

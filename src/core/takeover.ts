@@ -7,11 +7,11 @@
 import { type Group, type NodeFlags, type NodeId, noNodeFlags } from '../common/types.ts'
 import { type Peer, warntimeOf } from '../membership/membership.ts'
 import { safetyClass } from '../resources/safetyClass.ts'
-import { claimOf, flagsHere } from './claims.ts'
-import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
+import { flagsHere } from './claims.ts'
+import { pingsReachedBy } from './connectivity.ts'
 import { turnBeginsMs } from './fenceTurn.ts'
 import { askAfterMs, firstTurn } from './fencing.ts'
-import { isNoSicker } from './health.ts'
+import { isFit } from './hosting.ts'
 import { hasPledge } from './pledges.ts'
 import { isLeftOut, whyNoRecordFor } from './records.ts'
 import { decidesAlone, type Evidence, needsFencing, policyTowards, verdictBy } from './silence.ts'
@@ -124,9 +124,8 @@ const refusals: readonly Refusal[] = [
 /** The node on which the group starts. With ipfail, the first of the able nodes passes it on to one that reaches more ping nodes. */
 export function takerAmong(c: Cluster, group: Group, [first, ...others]: readonly NodeId[]): NodeId | undefined {
   if (first === undefined || !c.config.ipfail) return first
-  const isFit = (node: NodeId): boolean =>
-    isNoSicker(c, group, node, first) && !lacksCarrier(c, group, node) && !claimOf(c, group, node)?.unready
-  return [first, ...others.filter(isFit)].toSorted((a, b) => pingsReachedBy(c, b) - pingsReachedBy(c, a))[0] // rule: promise-follows-ipfail
+  const fit = others.filter(node => isFit(c, group, node, 'ping-lost', first))
+  return [first, ...fit].toSorted((a, b) => pingsReachedBy(c, b) - pingsReachedBy(c, a))[0] // rule: promise-follows-ipfail
 }
 
 const votersOn = (c: Cluster, from: NodeId): readonly NodeId[] =>
