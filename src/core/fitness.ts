@@ -247,13 +247,13 @@ const rows = {
   noReadinessCheck: {
     when: x => x.claim?.lacksReadinessCheck && (!x.rivals || awaitsFirstCheck(x.c, x.group, x.node)),
     says: 'has not yet checked its copy of the data',
-    forbids: ['order', ...allBut(anyMove, 'failed-stop', 'frozen-disk')], // rule: first-check-before-move
+    forbids: ['order', ...anyMove], // rule: first-check-before-move
     passes: true,
   },
   outdated: {
     when: x => x.claim?.outdated,
     says: 'has an outdated copy of the data',
-    forbids: ['order', 'promise', ...allBut(anyMove, 'failed-stop')], // rule: no-move-to-outdated-data
+    forbids: ['order', 'promise', ...anyMove], // rule: no-move-to-outdated-data
     rank: 6, // rule: outdated-copy-is-last-choice
   },
   unready: {

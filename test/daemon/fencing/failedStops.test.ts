@@ -57,6 +57,12 @@ test.each<[string, (core: Core) => void]>([
   expect(orders[0]!.aborted).toBe(true)
 })
 
+const withDisk = {
+  ...groups[1]!,
+  resources: [
+    { name: 'r0', agent: 'drbddisk', args: [], address: false, facts: { holdsData: true, replicates: true } },
+  ],
+} as const
 const after = (order: Order): Scene => ({ before: core => core.order(order) })
 function failToStopWeb(core: Core): void {
   core.order({ verb: 'move', group: web, to: beta })
@@ -72,6 +78,8 @@ test.each<[string, Scene]>([
   ['a stop has failed on alpha too', { before: failToStopWeb }],
   ['beta has another ha.cf', { report: { configDigest: 77 } }],
   ['the data on alpha are not current', { lacking: () => 'r0 is Inconsistent' }],
+  ['the copy on alpha is outdated', { before: core => core.post({ type: 'outdated', group: db, is: true }) }],
+  ['alpha has not checked its copy yet', { config: { groups: [groups[0]!, withDisk] } }],
   ['another group can run only on beta', { config: { groups: [{ ...groups[0]!, homes: [beta] }, groups[1]!] } }],
   ['a power switch is faulty', { problems: () => [{ level: 'error', code: 'FENCE', text: 'wrong plug' }] }],
   ['an operator proves fencing', { underWay: () => 'a proof' }],
