@@ -191,7 +191,7 @@ const rows = {
     when: x => x.claim?.unableToServe,
     says: 'could not keep its address answering',
     forbids: ['promise', 'failback', 'silent-address', 'ping-lost'], // rule: no-move-to-unable-node
-    rank: 2,
+    rank: 3,
     startsAnyway: true,
   },
   // For the other moves, `connectivity.ts` compares the carriers over time.
@@ -199,7 +199,7 @@ const rows = {
     when: x => x.claim?.noCarrier,
     says: noCarrier,
     forbids: ['promise', 'silent-address', 'failed-stop'],
-    rank: 2, // rule: prefer-home-with-carrier
+    rank: 3, // rule: prefer-home-with-carrier
     startsAnyway: true,
   },
   // The carrier counts before the checks. Otherwise a sick node with carrier and a healthy one without would pass the group to and fro.
@@ -212,7 +212,7 @@ const rows = {
     when: x => lacksVerdict(x.c, x.group, x.node),
     says: noVerdict,
     forbids: ['promise', ...allBut(betterPlace, 'carrier-lost')], // rule: successor-must-be-healthy
-    rank: 1,
+    rank: 2,
     startsAnyway: true,
   },
   // If what all nodes need has failed, one of them is always the first to notice.
@@ -261,7 +261,7 @@ const rows = {
     says: 'could not start it',
     shows: 'what is missing',
     forbids: ['order', 'promise', ...anyMove], // rule: no-move-to-unready-node
-    rank: 3,
+    rank: 4,
   },
   // Its own disk may have lost the quorum too. Then the freeze is better: it ends without an error.
   noSuccessor: {
@@ -285,8 +285,8 @@ const rows = {
     says: 'reaches no ping node',
     forbids: ['unhealthy'],
   },
-  lowDisk: { when: x => x.flags?.lowDisk, says: 'has almost no free disk space', forbids: ['failback'], rank: 4 },
-  lowMemory: { when: x => x.flags?.lowMemory, says: 'has almost no free memory', forbids: ['failback'], rank: 4 },
+  lowDisk: { when: x => x.flags?.lowDisk, says: 'has almost no free disk space', forbids: ['failback'], rank: 1 },
+  lowMemory: { when: x => x.flags?.lowMemory, says: 'has almost no free memory', forbids: ['failback'], rank: 1 },
 } satisfies Record<string, Unfitness>
 
 export const unfit: Readonly<Record<keyof typeof rows, Unfitness>> = rows
