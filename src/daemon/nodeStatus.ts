@@ -61,7 +61,7 @@ export function nodeStatus(
     takeovers: groupHistory.takeovers,
     standing: [
       ...watchdogProblems(settings, heartbeat.status()),
-      ...cableProblems(settings, deviceFinder()),
+      ...cableProblems(settings, deviceFinder(), network.serviceInterfaces()),
       ...fencer.problems(),
       ...resources.missingAgents(),
       ...checks.problems(resources.copies.isTold),

@@ -4,6 +4,7 @@
  * That takes a pair whose heartbeats all use one interface: with a second link the node tells its peer, and with a third node a
  * quorum decides.
  */
+import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -13,10 +14,14 @@ import { serviceAddresses } from '../network/interfaces.ts'
 
 type Wiring = Pick<Settings, 'nodes' | 'links' | 'pings' | 'groups' | 'fences' | 'splitPolicy' | 'unfencedTakeover'>
 
-/** @param deviceOf the interface of this host in whose subnet an address is. */
+/**
+ * @param deviceOf the interface of this host in whose subnet an address is.
+ * @param known the interfaces of the service addresses, which haresources may call by an alternative name.
+ */
 export function cableProblems(
   settings: Wiring,
   deviceOf: (address: string) => string | undefined,
+  known: readonly Interface[],
 ): readonly StatusProblem[] {
   const { nodes, links, pings, groups, fences, splitPolicy } = settings
   const [cable, second] = new Set(links.filter(({ own }) => !own).map(({ device }) => device))
@@ -25,7 +30,9 @@ export function cableProblems(
     return []
   const devicesOf = (group: Group): readonly string[] =>
     serviceAddresses(group)
-      .flatMap(({ device, address }) => device ?? deviceOf(address) ?? [])
+      .flatMap(({ device, address }) =>
+        device ? (interfaceNamed(device, known)?.device ?? device) : (deviceOf(address) ?? []),
+      )
       .filter(device => device !== 'lo')
   const pinged = pings.flatMap(({ addresses }) => addresses).map(address => address.split('%')[1] ?? deviceOf(address))
   const isOther = (device: string | undefined): device is string => device !== undefined && device !== cable

@@ -23,7 +23,9 @@ function problems(links: string[], ping: string, line: string[], more = {}): rea
     splitPolicy: 'ask',
     ...more,
   }
-  return cableProblems(settings as never, deviceOf).map(({ text, fix }) => `${text}; ${fix}`)
+  return cableProblems(settings as never, deviceOf, [{ device: 'eth0', altNames: ['clients'] }] as never).map(
+    ({ text, fix }) => `${text}; ${fix}`,
+  )
 }
 
 const fenced = { fences: new Map([[alpha, []]]) }
@@ -33,6 +35,7 @@ test.each([
   ['the same with fencing', ['eth0'], '10.0.0.254', [inside, 'nginx'], fenced],
   ['a router with only addresses', ['eth0'], '192.0.2.254', [inside, outside], {}],
   ['an address on lo', ['eth0'], '10.0.0.254', [inside, '192.0.2.10/32/lo', 'nginx'], {}],
+  ['one cable under two names', ['eth0'], '10.0.0.254', ['10.0.0.1/24/clients', 'nginx'], {}],
   ['heartbeats on both sides', ['eth0', 'eth1'], '192.0.2.254', [inside, outside, 'nginx'], {}],
   ['a cable for the heartbeats alone', ['eth1'], '10.0.0.254', [inside, 'nginx'], {}],
 ])('no cable is named: %s', (_, links, ping, line, more) => {
