@@ -88,7 +88,10 @@ export function claimChanged(was: Cluster, now: Cluster): ((group: GroupName) =>
   if (!isSame) return () => true
   if (was.groups === now.groups) return undefined
   const changed = new Set<GroupName>()
-  now.groups.forEach((state, name) => void (hasChanged(groupState(was, name), state, unreported) && changed.add(name)))
+  now.groups.forEach((state, name) => {
+    const before = was.groups.get(name)!
+    if (before !== state && hasChanged(before, state, unreported)) changed.add(name)
+  })
   return changed.size === 0 ? undefined : group => changed.has(group)
 }
 

@@ -398,10 +398,13 @@ export const initialAssignment = (group: Group): Assignment => ({
 
 export const groupState = ({ groups }: Pick<Cluster, 'groups'>, name: GroupName): GroupState => groups.get(name)!
 
-export const withGroup = (c: Cluster, name: GroupName, change: Partial<GroupState>): Cluster => ({
-  ...c,
-  groups: new Map(c.groups).set(name, { ...groupState(c, name), ...change }),
-})
+export function withGroup(c: Cluster, name: GroupName, change: Partial<GroupState>): Cluster {
+  const groups = new Map(c.groups).set(name, { ...groupState(c, name), ...change })
+  const known = { ...lists.get(c.groups) }
+  for (const fact in change) if (fact in known) known[fact as keyof GroupState] = undefined
+  lists.set(groups, known)
+  return { ...c, groups }
+}
 
 /** Returns `c` itself if the group has that value already. */
 export const withFact = <Fact extends keyof GroupState>(
@@ -416,8 +419,11 @@ export function withFactOnlyFor(c: Cluster, fact: 'newest' | 'noData', names: re
   return [...groupsWith(c, fact), ...names].reduce((next, name) => withFact(next, name, fact, names.includes(name)), c)
 }
 
-/** Most steps change no group, and most facts are set for none. So each list is made only once for a map of the groups. */
-const lists = new WeakMap<Cluster['groups'], Partial<Record<keyof GroupState, readonly GroupName[]>>>()
+/** The answers of `groupsWith`, which each step needs. They are kept until their fact changes for some group. */
+const lists = new WeakMap<
+  Cluster['groups'],
+  { -readonly [Fact in keyof GroupState]?: readonly GroupName[] | undefined }
+>()
 
 /** The groups for which that fact is set. */
 export function groupsWith({ groups }: Pick<Cluster, 'groups'>, fact: keyof GroupState): readonly GroupName[] {
