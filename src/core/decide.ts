@@ -53,7 +53,8 @@ import { everReleased, isReleased, updateYields } from './yielding.ts'
 
 export function decide(c: Cluster, nowMs: number, idleTest: IdleTest = idleIn): Next<Cluster, Effect> {
   const effects: Effect[] = []
-  // A move may wait for nothing but an acknowledgement, which changes no report.
+  // After a stall, a move waits until the successor acknowledges this node. That changes no report, so without this flag no decision
+  // would follow (test/stories/silent-address-lapses.txt).
   const awaitsHeartbeat = [...c.members.peers.values()].some(
     ({ node, health }) => health === 'up' && !isHeardThere(c, node),
   )
@@ -93,7 +94,8 @@ export function wanted(c: Cluster, group: Group): Want {
     return !c.lagging && successorAfterFailures(c, group) ? 'stop' : 'stay' // rule: failed-group-stops-only-for-successor
   if (assignment.owner === c.config.self) {
     if (leavesToOthers(c, group)) return 'stop'
-    // After a failed try, the group looks like one that is being restarted, which few obstacles prevent.
+    // After the first try of a stop has failed, the group looks like one that is being restarted, and would start again
+    // (test/stories/failed-stop-is-no-restart.txt).
     const isStopping = run.stopTries > 0 && run.toRestart === undefined
     if (isStopping && !c.lagging && mustStopPartialGroup(c, group)) return 'stop' // rule: failed-stop-is-no-restart
     const against = c.lagging ? undefined : obstacles(c, group)

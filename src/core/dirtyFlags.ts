@@ -34,7 +34,8 @@ export function isDirtyFlagSaved({ dirtyFlags, disk }: Cluster, name: GroupName)
 export function mayHaveForgotten(c: Cluster, { name }: Group, { node, report, left }: Peer): boolean {
   if (!c.dirtyFlags.dirty.has(name) || node === c.config.witness) return false
   if (groupState(c, name).newest || c.disk.saved.newestData.includes(name)) return false // rule: own-record-outweighs-dirty-flag
-  // What the peer recalls ends with its shutdown. That is enough only for a node that was there while the group ran.
+  // A peer that cannot write forgets at its shutdown that it has the newer data. A node that boots meanwhile must not rely on its
+  // memory (test/stories/unsaved-left-before-return.txt).
   const recalls = report?.claims.get(name)?.recalls === true && (!left || c.dirtyFlags.seen.has(name))
   return c.groups.get(name)!.run.up === 0 && !recalls
 }

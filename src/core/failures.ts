@@ -45,7 +45,7 @@ export function expireFailures(c: Cluster, group: Group, nowMs: number): Cluster
   if (holds(state.run) || state.assignment.owner === c.config.self) return c
   const owner = c.members.peers.get(state.assignment.owner)
   const there = owner?.report?.claims.get(group.name)
-  // On a sick node, a start may wait for its check until its time is up.
+  // The start on a sick owner may wait for its check until the time limit. This node is well again, and must be a successor before that.
   const waitsThere = repaired && there?.state === 'starting' && there.sick // rule: repair-counts-beside-sick-start
   if (owner?.health !== 'up' || !(there?.state === 'running' || waitsThere)) return c
   return withGroup(c, group.name, {

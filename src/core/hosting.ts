@@ -129,7 +129,7 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
   if (able.length < 2) return able
   const all = able.map(node => candidateOf(c, group, node))
-  // All nodes must rank alike, or each might leave the group to another one. Story: outdated-beside-older-release.
+  // All nodes must rank alike, or each might leave the group to another one. See test/stories/outdated-beside-older-release.txt.
   // An earlier release does not count the checks.
   const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
   const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over

@@ -25,7 +25,8 @@ export function updateDirtyFlags(c: Cluster): Cluster {
     return dirtyFlags.dirty.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: dirty-flag-outlives-repair
   }
   const groups = withData(c)
-  // A new manager that finds a group running, and hears no peer, cannot tell whether it has run alone.
+  // A new manager that finds a group running, and hears no peer, cannot tell whether the group has run alone
+  // (test/stories/unsaved-new-manager.txt).
   const isSure = ({ name }: Group): boolean => isInContact(peer) || groupState(c, name).newest
   const seen = groups.filter(group => dirtyFlags.seen.has(group.name) || (hasStarted(c, group) && isSure(group))) // rule: only-seen-groups-are-recalled
   const recalled = seen.filter(group => !disk.writable || there(group)?.dirty) // rule: node-tells-what-it-recalls
@@ -46,7 +47,7 @@ export function updateDirtyFlags(c: Cluster): Cluster {
 /** If `to` runs the group without a record, is its partner `from` kept from starting older data later? */
 function isCovered(c: Cluster, group: Group, from: NodeId, to: NodeId): boolean {
   if (!withData(c).includes(group)) return recordOf(c, group) === undefined
-  // A report from before this fault may be of a dirty flag that has been removed since.
+  // The peer may have removed its dirty flag after its last report. So only a report from after the disk here failed counts.
   const isCurrent = to !== c.config.self || knowsSince(c, from, c.disk.failsSinceMs) // rule: dirty-flag-must-be-current
   return isCurrent && claimOf(c, group, from)?.dirtySaved === true // rule: no-unsaved-takeover-without-dirty-flag
 }

@@ -331,7 +331,8 @@ function resourceFailed(
   if (run.job !== undefined || at >= run.up || run.toRestart !== undefined || run.failed !== undefined) return [c, []]
   const group = groupOf(c, name)
   const resource = group.resources[at]!
-  // The trial judges the new line. A restart or a move would come before its way back.
+  // A resource of a changed line fails during the trial. The core must not restart or move the group, because the trial is about to
+  // bring the former line back.
   if (isTried(run, resource) && run.up === group.resources.length) {
     const trial = { ...run.trial!, relapse: { at, why, atMs: nowMs } }
     return [withGroup(c, name, { run: { ...run, trial } }), []]

@@ -85,7 +85,7 @@ function moved(
     movedAtMs: isOrdered ? was.movedAtMs : [...was.movedAtMs, nowMs].slice(-mostMoves),
     returnedAtMs: owner === home ? nowMs : undefined,
     shortStays: isLong ? 0 : was.shortStays + (isShort ? 1 : 0),
-    // The home may seem well all the time, as when a resource has failed there.
+    // A home on which a resource has failed stays up and healthy all the time. Its wait must begin again all the same.
     wellSinceMs: isShort ? undefined : was.wellSinceMs,
   }
 }

@@ -108,7 +108,8 @@ const isHeldBySharer = (c: Cluster, group: Group): boolean =>
 
 function byWhom({ groups, config }: Cluster, { name }: Group, because: Reason): Assignment['by'] {
   if (because === 'adopted' && config.onTrial?.get(name)?.isOrdered) return 'operator'
-  // An earlier release sends a follower home without its leader, again and again. It leaves the move of an operator alone.
+  // With auto_failback, a node of an earlier release would send the follower home without its leader, and this node would fetch it
+  // back, without end. That node leaves the move of an operator alone.
   return because === 'same-device' && groups.get(name)!.assignment.because === 'failback' ? 'operator' : 'policy'
 }
 
@@ -218,7 +219,8 @@ function takenFrom(isSo: (owner: Peer) => boolean): To {
     const owner = c.members.peers.get(ownerOf(c, group))
     if (owner === undefined || !isSo(owner) || !hasReleased(c, group, owner)) return undefined
     if (owner.health !== 'dead' && nowMs < settledAtMs(c, owner)) return undefined // rule: first-heartbeats-release-nothing
-    // To take a group that has failed on its owner too is a new attempt. A mere restart of the owner must not lift their limits.
+    // The group has failed on both nodes, and the owner restarts its manager. Taking the group now is a new attempt, so the limits
+    // of `retries.ts` apply.
     const isBarred = owner.left ? waitsForOrder(c, group) : waitsAfterKill(c.groups.get(group.name)!.run, group)
     if (isBarred && owner.report?.claims.get(group.name)?.failed) return undefined // rule: last-resort-obeys-limits-of-attempts
     const [best] = [...candidates(c, group), ...lastResorts(c, group)] // rule: failed-node-is-last-resort
@@ -358,7 +360,8 @@ export function isHomeward(c: Cluster, group: Group): boolean {
 function homeThatIsBack(c: Cluster, group: Group, nowMs: number): NodeId | undefined {
   const home = group.homes[0]!
   if (!mayGive(c, group) || !isHomeward(c, group) || nowMs < returnAtMs(c, group)) return undefined
-  // A third node may tell of the move before the home tells why it gave the group away.
+  // The home has given the group away, and a third node has told of that first. The last report of the home is from before its
+  // fault, and would draw the group back at once.
   if (claimOf(c, group, home)?.assignment.owner === home) return undefined
   const isGood = isFit(c, group, home, 'failback') && isAsGood(c, group, home) // rule: failback-only-to-fit-home
   return isGood && successors(c, group).includes(home) ? home : undefined

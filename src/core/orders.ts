@@ -180,7 +180,7 @@ function goOnAlone(c: Cluster, { scope, reason = 'no reason given' }: Extract<Or
     ]
   const declared = declareLost(c, reason)
   const { isolated } = judge(declared, c.members.readMarkAtMs)
-  // A pledge to a living peer refuses no order with that risk. The start still waits for its end.
+  // This node may have pledged to a living peer to start nothing. With `two-holders` that refuses no order, and only delays the start.
   const [next, answer] = takeover({ ...declared, standing: { ...c.standing, isolated } }, scope, 'two-holders')
   if (!answer.ok) return [c, answer]
   const starts = ({ name, resources }: Group): boolean => {

@@ -139,7 +139,8 @@ function groupsToRestore(c: Cluster): readonly GroupName[] {
     // run on without a failed resource (`stay`), and groups that surely run only here while haresources differs (`isSurelyHere`).
     const isSurelyHere = isOnlyHere(c, group) && areReportsFresh(c) && whyOtherFiles(c, group) === undefined // rule: no-address-back-with-other-files
     const keeps = (want === 'run' && run.failed === undefined) || want === 'stay' || isSurelyHere
-    // The lease may have ended without this node knowing yet. Beside a rival, that must first count as a lapse.
+    // The lease has ended unnoticed, and the silent peer finds the address free. If this node added it again before it has judged the
+    // lapse, both nodes would have it.
     const isUnjudged = run.job === undefined && !groupState(c, group.name).lapsed && hasRival
     if (isUnjudged) return false
     return keeps && run.job?.op !== 'stop' // rule: no-lease-renewal-while-stopping

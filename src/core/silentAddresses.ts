@@ -117,7 +117,8 @@ function changeOf(c: Cluster, group: Group, nowMs: number): Partial<Inability> |
   if (cause === undefined) return undefined
   const { assignment, run } = c.groups.get(group.name)!
   const isOwner = assignment.owner === c.config.self
-  // A new manager takes the home for the owner until it hears otherwise.
+  // A new manager on the banned home counts as the owner until it hears a peer. That is no return of the group, and must not end the
+  // ban (test/stories/silent-address-ban-and-reload.txt).
   const isBack = isOwner && (!isUnmoved(c, group) || run.up > 0) // rule: ban-outlasts-first-assignment
   if (untilMs !== undefined) return isBack || nowMs >= untilMs ? { cause: undefined } : undefined // rule: ban-ends
   if (!isOwner) {

@@ -478,7 +478,8 @@ function needsLostNodes(c: Cluster, group: Group, obstacle: Obstacle, isForAll =
 export function whyNotTaken(c: Cluster, group: Group, accept: Risk | undefined, words?: string): string | undefined {
   const { assignment, run } = c.groups.get(group.name)!
   if (assignment.owner === c.config.self && run.up === group.resources.length) return undefined
-  // That risk changes the record at once, so the order must not be taken if another obstacle hides behind the one that it lifts.
+  // --accept-stale-disk changes the record at once. If a second obstacle then kept the group down, the old copy would start when the
+  // partner returns (test/stories/record-futile-order.txt).
   const changesRecord = accept === 'stale-disk' && recordOf(c, group) !== undefined // rule: futile-order-leaves-record
   const [first] = obstacles(changesRecord ? { ...c, accepted: accepting(c, [group], accept) } : c, group).filter(
     ({ passes, override, isNotOffered }) => !passes && (isNotOffered || override === undefined || override !== accept),
