@@ -40,7 +40,7 @@ test('each setting of the list is used', () => {
 
 test.each([true, false])('a resource differs from that of setup in just its further settings; DRBD 9: %s', isNine => {
   const ends = ['n1', 'n2'].map(host => ({ host, disk: '/dev/ubdb', address: `10.77.0.${host[1]}` }))
-  const ofSetup = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, secret: 'of-the-laboratory', ends }, true)
+  const ofSetup = resourceText({ name: 'r0', minor: 0, port: 7788, isNine, secret: 'of-the-lab', ends }, true)
   const optionsIn = (text: string) => Object.fromEntries(readResources(text).get('r0')!.options)
   expect(resourceFile({ isNine, hasHandler: true })).toBe(ofSetup)
   expect(optionsIn(resourceFile({ isNine, hasHandler: true }, { timeout: 25, 'c-max-rate': '4M' }))).toEqual({
