@@ -9,7 +9,10 @@
 # A kept address has a class: `leased`, `maintained` (it may have a longer lease), or `stopping` (its lifetime is left alone).
 # A doomed address is also *ended* until tandemd has been told. Until then no `keep` counts for it: another node may have taken it.
 package Lease::Addresses;
-use Lease::Common;
+use Common;
+use Exporter 'import';
+
+our @EXPORT_OK = qw(end_of);
 
 sub new ($class, $terms) {
   return bless {
@@ -19,6 +22,11 @@ sub new ($class, $terms) {
     # The news for tandemd. `silent` has the classes whose packets the gate has dropped.
     ended => {}, ended_at => 0, silent => {}, silent_at => 0, reopened_at => 0,
   }, $class;
+}
+
+# Of one time for each lease, that which counts for a class of addresses. In maintenance, either lease is enough.
+sub end_of ($ends, $class) {
+  return $class eq 'maintained' ? max($ends->{leased}, $ends->{maintained}) : $ends->{leased};
 }
 
 sub kept ($self) { $self->{kept} }

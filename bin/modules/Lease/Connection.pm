@@ -1,6 +1,6 @@
 # A socket that carries lines of words, to another process or to a child. Only `tell_whole` waits for the other side, which may be frozen.
 package Lease::Connection;
-use Lease::Common;
+use Common;
 use Errno;
 use Socket qw(AF_UNIX SOCK_STREAM SOL_SOCKET SO_PEERCRED MSG_DONTWAIT);
 use Linux;

@@ -1,7 +1,8 @@
 # The exact lease: decides when the timers of the nftables tables are set, and to what. While the timer `guard` runs, the tables drop
 # the packets of an address whose own timer has run out.
 package Lease::Gate;
-use Lease::Common;
+use Common;
+use Lease::Addresses qw(end_of);
 use Lease::Timers;
 
 sub new ($class, $kernel, $terms, $addresses) {

@@ -1,6 +1,6 @@
 # All that the other modules ask of the machine. It decides nothing. The tests replace it by test/bin/renewer/FakeKernel.pm.
 package Lease::Kernel;
-use Lease::Common;
+use Common;
 use Errno;
 use Fcntl qw(O_RDONLY O_NONBLOCK);
 use Socket qw(AF_INET AF_INET6 SOCK_RAW MSG_DONTWAIT);

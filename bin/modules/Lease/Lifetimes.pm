@@ -1,7 +1,7 @@
 # Decides when the lifetimes of the addresses are renewed, and when doomed addresses are removed. Both can wait for a lock of the
 # kernel, so a child does them (Worker.pm), one *job* at a time.
 package Lease::Lifetimes;
-use Lease::Common;
+use Common;
 use Lease::Worker;
 
 # $tell has the functions `removed`, which gets the doomed addresses that are gone, and `cut`: no lifetime is too long any more.

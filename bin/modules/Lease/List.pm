@@ -1,7 +1,7 @@
 # The file with the addresses that the next process must remove if this one dies: after a flush of the firewall, no timer ends their
 # lease. Only its first line counts. A child writes it, because the disk may hang.
 package Lease::List;
-use Lease::Common;
+use Common;
 
 # $file is open for reading and writing, or undef.
 sub new ($class, $kernel, $file) {

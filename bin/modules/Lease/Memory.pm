@@ -1,7 +1,7 @@
 # With the term `realtime`: the priority of this process, and the locks on its memory and on the program files of tandem-beat.
 # Node.js cannot lock its memory, but the pages of a file stay for all processes if one has locked them. A child, the *holder*, does.
 package Lease::Memory;
-use Lease::Common;
+use Common;
 
 sub new ($class, $kernel, $terms) {
   return bless { kernel => $kernel, terms => $terms, holder => undef, held_for => 0, kib => 0, why_not => '', locked_for => 0 }, $class;

@@ -1,6 +1,6 @@
 # Asks the ping nodes, but only while a peer is away. Then the lease needs their answers, also if tandemd cannot ask.
 package Lease::Pings;
-use Lease::Common;
+use Common;
 use Packets;
 use Socket qw(AI_NUMERICHOST SOCK_RAW getaddrinfo);
 

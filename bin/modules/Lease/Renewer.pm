@@ -1,7 +1,7 @@
 # Obeys the lines of tandemd and tandem-beat, and lets each part do what is due. It uses the machine only through `kernel`.
 package Lease::Renewer;
-use Lease::Common;
-use Lease::Addresses;
+use Common;
+use Lease::Addresses qw(end_of);
 use Lease::Gate;
 use Lease::Lifetimes;
 use Lease::List;

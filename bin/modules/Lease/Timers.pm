@@ -3,7 +3,7 @@
 # A timer counts from the arrival of its frame, which a frozen sender could delay for any time. So a renewal first takes a *ticket*,
 # a short timer. Its other frames count only while the ticket runs, and their lengths count from its end.
 package Lease::Timers;
-use Lease::Common;
+use Common;
 
 my %numbers = (guard => 1, leased => 2, maintained => 4); # tickets have higher ones
 my ($first_ticket, $longest_ticket) = (8, 400);

@@ -3,7 +3,7 @@
 # A job is a line: the longest lifetime, when the lifetimes of the two classes must end, and each address with its class or `doomed`.
 # Its answer: when the first lifetime of each class ends, whether the job is done, and how many addresses were not there.
 package Lease::Worker;
-use Lease::Common;
+use Common;
 use Packets;
 
 sub new ($class, $kernel, $terms) { bless { kernel => $kernel, terms => $terms, packed => {}, prefixes => {} }, $class }

@@ -1,7 +1,7 @@
 # Stands in for bin/modules/Lease/Kernel.pm, in virtual time: two tables of nftables, the addresses of an interface, and child processes.
 # It prints what a client sees, and each call that changes something.
 package FakeKernel;
-use Lease::Common;
+use Common;
 use Socket qw(AF_UNIX SOCK_STREAM);
 use Packets;
 
@@ -127,7 +127,7 @@ sub child ($self, $work, $on_line, $on_end = undef) {
 
 # The work runs anew for each line, at once, and on a clock of its own. Its answer arrives when that clock says.
 package FakeChild;
-use Lease::Common;
+use Common;
 
 sub tell ($self, $line) {
   my $kernel = $self->{kernel};

@@ -35,7 +35,7 @@ test('it does not connect to the socket to which a link leads', async () => {
 })
 
 test('it does not open the file to which the name of a mapped file leads', () => {
-  const program = `use Lease::Common; use Lease::Kernel;
+  const program = `use Common; use Lease::Kernel;
     chdir shift; Linux::find_calls();
     for (qw(mapped marker)) { open my $new, '>', $_; print $new 'x' x 4096 }
     open my $file, '<', 'mapped'; Linux::map_file($file, 0, 4096) or die $!;

@@ -2,12 +2,12 @@
 # Plays scripts against the rules of bin/lease and FakeKernel.pm. `perl -I FOLDER` names the folder with the modules. A line `.` ends a
 # script. `%steps` has the other lines; in them, `+N` means N milliseconds from now.
 BEGIN { unshift @INC, __FILE__ =~ s{[^/]*$}{.}r }
-use Lease::Common;
+use Common;
 use Lease::Renewer;
 use FakeKernel;
 
 package Listener {
-  use Lease::Common;
+  use Common;
   sub tell ($self, $text) { $self->{kernel}->note("$self->{name} $_") for split /\n/, $text }
   sub pid ($) { 1 }
 }
