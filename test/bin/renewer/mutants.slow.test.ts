@@ -1,14 +1,9 @@
-/** Each mutant changes the line in bin/modules/Lease/ that ends with its label `# rule: NAME`. A scene must then fail. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { mutate, ruleLines } from '../../mutants/list.ts'
+/** The mutants of bin/modules/Lease/. */
+import { type PerlMutant, testMutants } from '../perlMutants.ts'
 import { playAll } from './play.ts'
 import { scenes } from './scenes.ts'
 
-/** The label, what the code becomes, and the part of the line that is replaced. */
-const mutants: readonly (readonly [rule: string, becomes: string, part?: string])[] = [
+const mutants: readonly PerlMutant[] = [
   ['inherited-address-ends', 'scalar(', '$self->doom('],
   ['address-goes-with-its-lease', '$self->use_kept; return 1;'],
   ['lease-has-longest-length', 'return $until;'],
@@ -59,39 +54,4 @@ const mutants: readonly (readonly [rule: string, becomes: string, part?: string]
   ['successor-keeps-the-addresses', ''],
 ]
 
-const modules = readdirSync('bin/modules/Lease').map(name => ({
-  name,
-  text: readFileSync(`bin/modules/Lease/${name}`, 'utf8'),
-}))
-
-test('each label occurs once, and a mutant uses it', () => {
-  const labels = modules.flatMap(({ text }) => [...text.matchAll(ruleLines)].map(([, , , rule]) => rule))
-  expect(labels.toSorted()).toEqual([...new Set(mutants.map(([rule]) => rule))].toSorted())
-})
-
-function fails(judge: () => void): boolean {
-  try {
-    judge()
-    return false
-  } catch {
-    return true
-  }
-}
-
-test.for(mutants)('a scene fails without the rule %s', ([rule, becomes, part]) => {
-  const folder = mkdtempSync(join(tmpdir(), 'tandem-mutant-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  cpSync('bin/modules', folder, { recursive: true })
-  const changed = modules.flatMap(({ name, text }) => {
-    const mutated = mutate(text, { name: rule, rule, becomes, part })
-    return mutated === text ? [] : { name, mutated }
-  })
-  expect(changed).toHaveLength(1)
-  writeFileSync(join(folder, 'Lease', changed[0]!.name), changed[0]!.mutated)
-  // A mutant that crashes or warns makes this throw: it has not tested its rule.
-  const played = playAll(
-    scenes.map(([, script]) => script),
-    folder,
-  )
-  expect(scenes.filter(([, , judge], at) => fails(() => judge(played[at]!)))).not.toEqual([])
-})
+testMutants('Lease', mutants, () => scenes, playAll)

@@ -1,9 +1,9 @@
 /** Plays scripts of play.pl, and tells what a client, tandemd and tandem-beat have seen. Times count from the start of a script. */
-import { spawnSync } from 'node:child_process'
 import { lengthsMs } from '../../../src/agents/address/gateRules.ts'
 import { termsLine } from '../../../src/agents/address/lease.ts'
 import type { RenewerState } from '../../../src/agents/address/renewer.ts'
 import type { Timing } from '../../../src/common/types.ts'
+import { eventsIn, playerOf } from '../perlScenes.ts'
 
 /** The clock of FakeKernel.pm at the start. */
 export const zeroMs = 1_000_000
@@ -40,11 +40,7 @@ export const keeping = (
 export const times = (count: number, script: string) => `${script}\n`.repeat(count)
 
 function seenIn(text: string) {
-  const events = [...text.matchAll(/^(\d+) (\w+) (.*)$/gm)].map(([, time, kind, what]) => ({
-    atMs: Number(time) - zeroMs,
-    kind,
-    what,
-  }))
+  const events = eventsIn(text, zeroMs)
   const of = (wanted: string) => events.filter(({ kind }) => kind === wanted)
   const states = (name = one) => events.filter(({ what }) => what === name)
   return {
@@ -63,11 +59,4 @@ function seenIn(text: string) {
 
 export type Seen = ReturnType<typeof seenIn>
 
-/** @param modules the folder of the modules; a mutant has another one. */
-export function playAll(scripts: readonly string[], modules = 'bin/modules'): Seen[] {
-  const input = scripts.map(script => `${script}\n.\n`).join('')
-  const options = { input, encoding: 'utf8', maxBuffer: 2 ** 30 } as const
-  const { status, stdout, stderr } = spawnSync('perl', ['-I', modules, 'test/bin/renewer/play.pl'], options)
-  if (status !== 0 || stderr !== '') throw new Error(`play.pl has failed: ${stderr}`)
-  return stdout.split(/^\.\n/m).slice(0, -1).map(seenIn)
-}
+export const playAll = playerOf('test/bin/renewer/play.pl', seenIn)

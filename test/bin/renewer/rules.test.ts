@@ -3,12 +3,12 @@ import { expect, test } from 'vitest'
 import { lateEndMs } from '../../../src/common/lease.ts'
 import { seed } from '../../seed.ts'
 import { rounds } from '../../size.ts'
+import { testScenes } from '../perlScenes.ts'
 import { generate } from './generate.ts'
 import { playAll } from './play.ts'
 import { scenes } from './scenes.ts'
 
-const played = playAll(scenes.map(([, script]) => script))
-for (const [at, [title, , judge]] of scenes.entries()) test(title, () => judge(played[at]!))
+testScenes(scenes, playAll)
 
 test('whatever the orders and faults are, an address never answers longer than it was allowed to', () => {
   const count = rounds({ short: 60, long: 3_000 })

@@ -1,8 +1,9 @@
 /** What bin/lease must do, as scripts for play.pl, each with its judge. The mutants play them too. */
 import { expect } from 'vitest'
+import type { Scene as PerlScene } from '../perlScenes.ts'
 import { byLifetime, exact, keeping, one, other, type Seen, started, terms, times, zeroMs } from './play.ts'
 
-type Scene = readonly [title: string, script: string, judge: (seen: Seen) => void]
+type Scene = PerlScene<Seen>
 
 const extended = (count: number) => times(count, 'wait 100\nbeat until +850')
 const lastReport = (seen: Seen) => seen.reports().at(-1)!
