@@ -167,7 +167,7 @@ describe('perl -c', needs('perl-base'), () => {
     })
 
   test('finds an undeclared variable that was planted in bin/last-resort', () => {
-    const planted = readFileSync('bin/last-resort', 'utf8').replace(/^sub \w+ \{/m, '$& print $planted;')
+    const planted = readFileSync('bin/last-resort', 'utf8').replace(/^exit\b/m, 'print $planted; $&')
     expect(perlCheck(planted)).toEqual({ passed: false, said: expect.stringContaining('Global symbol "$planted"') })
   })
 })
