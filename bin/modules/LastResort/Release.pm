@@ -84,12 +84,13 @@ sub start_guard ($self, $deadline) {
   return $system->start_timer($system->now + 0.5, sub { $deadline - $self->time_for_removal }, sub { $self->remove_addresses });
 }
 
-# The guard begins early enough for a slow host: `ip` runs once for the routes, and three times for each address.
+# The guard begins early enough for a slow host: `ip` runs once to list the routes, twice for each, and three times for each address.
 sub time_for_removal ($self) {
   my $system = $self->{system};
+  my $held = $self->{folder}->held;
   my $asked_at = $system->now;
-  $self->{network}->routes;
-  return ($system->now - $asked_at) * (1 + 3 * $self->{folder}->held->addresses); # rule: slow-host-begins-earlier
+  my @routes = $self->{routes}->of_service_addresses($held);
+  return ($system->now - $asked_at) * (1 + 2 * @routes + 3 * $held->addresses); # rule: slow-host-begins-earlier
 }
 
 sub remove_addresses ($self) {

@@ -75,6 +75,7 @@ const mutants: readonly PerlMutant[] = [
   ['helper-is-killed-first', 'main control', 'control main'],
   ['surviving-tandemd-counts', 'return;'],
   ['slow-host-begins-earlier', 'return 0.04;'],
+  ['slow-host-begins-earlier', '', ' + 2 * @routes'],
   ['routes-outlive-the-guard', ''],
   ['maintained-group-is-not-given-away', '()', '@{ $held->{untouched} }'],
 

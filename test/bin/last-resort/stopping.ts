@@ -358,6 +358,11 @@ export const routes: readonly Scene<Seen>[] = [
     },
   ],
   [
+    'the guard allows time for that where programs start slowly',
+    hangingTandemd(held(address), ...sourced, takes('ip', 500), takes('systemctl kill', 2_000)),
+    seen => expect(seen.msOf(removal)).toBeLessThanOrEqual(20_000),
+  ],
+  [
     'routes that went with a lease return during the wait, the gateway last',
     host(held(address), ...sourced) + at(2_000, expires) + at(5_000, tandemd('active')),
     seen => {
