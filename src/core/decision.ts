@@ -5,14 +5,12 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
-
 import { isHard, purposes } from './fitness.ts'
 import { isHealthy, isSick, sickText } from './health.ts'
 import { isHeardThere, reasonsAgainst, textOf, whyRankedAfter, whyUnable } from './hosting.ts'
-
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
-import { type Cluster, groupOf, groupState } from './state.ts'
+import { type Cluster, groupOf, groupState, type Silence } from './state.ts'
 import { byQuorum, pingedAtMs, votesAgainst } from './votes.ts'
 import { isRival } from './yielding.ts'
 
@@ -85,6 +83,9 @@ function onlyTrue(flags: { readonly [Name in keyof NodeView]?: boolean | undefin
   return set
 }
 
+/** The silences that have another name in the history and in the JSON of `tandem explain`. */
+const storedSilences: Partial<Record<Silence, string>> = { 'has-pledge': 'exempt', 'pledged-no-start': 'promised' }
+
 function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string[]): NodeView {
   const { node, health, report } = peer
   const claim = report?.claims.get(group.name)
@@ -107,7 +108,7 @@ function peerView(c: Cluster, group: Group, peer: Peer, against: readonly string
     ...(report === undefined || c.config.pings.length === 0 ? {} : { pings: report.pings }),
     ...(claim === undefined ? {} : { claim: claim.state }),
     ...(remarks.length === 0 ? {} : { remarks }),
-    ...(health === 'dead' && !peer.left ? { silence: silenceOf(c, peer) } : {}),
+    ...(health === 'dead' && !peer.left ? { silence: storedSilences[silenceOf(c, peer)] ?? silenceOf(c, peer) } : {}),
     ...onlyTrue({
       failed: claim?.failed,
       standby: report?.standby,

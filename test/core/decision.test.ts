@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Assignment, Claim, GroupName, LinkName, NodeId, Report } from '../../src/common/types.ts'
+import { decisionOf } from '../../src/core/decision.ts'
 import type { ClusterConfig, Effect, Event } from '../../src/core/events.ts'
 import type { Decision, Note } from '../../src/core/note.ts'
 import { type Cluster, nothingSaved } from '../../src/core/state.ts'
@@ -70,6 +71,7 @@ function newCore(config: Partial<ClusterConfig> = {}) {
   }
   return {
     groups: fullConfig.groups,
+    cluster: () => cluster,
     notes,
     post,
     hear,
@@ -121,6 +123,18 @@ describe('a decision contains the known facts and the rejected alternatives', ()
       { choice: 'stay', node: alpha, why: 'alpha died: silent for 10 s, deadtime is 10 s' },
       { choice: 'go', node: gamma, why: 'gamma could take it, but comes after beta in haresources' },
     ])
+  })
+
+  test.each([
+    ['has-pledge', 'exempt'],
+    ['pledged-no-start', 'promised'],
+  ] as const)('with the silence %s as the word that the history has for it: %s', (silence, word) => {
+    const node = newCore()
+    node.pass(5, [alpha, gamma])
+    node.pass(11, [gamma])
+    const c = node.cluster()
+    const silent = { ...c, standing: { ...c.standing, silences: new Map([[alpha, silence]]) } }
+    expect(decisionOf(silent, node.groups[0]!, home, gamma).inputs[0]).toMatchObject({ node: alpha, silence: word })
   })
 
   test.each([
