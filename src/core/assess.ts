@@ -87,7 +87,7 @@ function notesOf(was: Cluster, now: Cluster): readonly Effect[] {
 }
 
 /**
- * What this node may do when its manager starts. The previous manager may have pledged the peers to start no groups, and they may
+ * What this node may do when its manager starts. The previous manager may have pledged to start no groups, and the peers may
  * still rely on that. So, if the settings allow such a pledge, it counts as having lasted until now
  * (test/stories/pledge-over-new-files.txt).
  */

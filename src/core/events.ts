@@ -136,7 +136,7 @@ export interface GroupFailures {
 export interface Known extends FormerTimes {
   /** ha.cf listed ping nodes. */
   readonly pings: boolean
-  /** With these settings, this node may have pledged its peers to start no groups (flag `startsNothing`). */
+  /** With these settings, this node may have pledged to start no groups (flag `startsNothing`). */
   readonly mayPledge: boolean
   readonly splitPolicy: SplitPolicy
   /** The other node of a pair. After a third node is added, this stays set until the other node has the new ha.cf too. */
