@@ -423,7 +423,7 @@ export const nodeFlags = [
   'reliesOnPledge',
   /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. Not set beside an earlier release. */
   'hasCounters',
-  /** The node ranks the nodes for a take-over by `core/fitness.ts`. Other ranks there need another such flag. */
+  /** The node ranks the nodes for a take-over by `core/fitness.ts`. A new rank there needs another flag: `rankNeeds`. */
   'ranksByTable',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]

@@ -5,7 +5,7 @@
  */
 
 import { shellWord } from '../common/shellWord.ts'
-import type { Claim, Group, NodeFlags, NodeId } from '../common/types.ts'
+import type { Claim, Group, NodeFlag, NodeFlags, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { describesOtherwise } from './changedFiles.ts'
@@ -57,15 +57,17 @@ export interface Unfitness {
   readonly says: string
   /** A reason that allows a take-over forbids an order only while the group runs, and `--accept-outage` overrides it. */
   readonly forbids: readonly Purpose[]
-  /** Among the nodes that can take over, one with a higher rank comes later. All nodes must rank alike: see `candidates`. */
+  /** Among the nodes that can take over, one with a higher rank comes later. Reasons may share a rank. */
   readonly rank?: number
+  /** A rank that a release lacks counts only if all those nodes report this new flag, because all must rank alike. */
+  readonly rankNeeds?: NodeFlag
   /** Follows `says`, where there is room. */
   readonly detail?: (x: Candidate) => string
   /** What `tandem status` on that node shows about it. */
   readonly shows?: string
   /** What an order that is refused for it advises instead of `--accept-outage`, which then overrides nothing. */
   readonly fix?: (x: Candidate) => string
-  /** The group would start there, but might not work. */
+  /** For a promise: the status says that the group would start there but might not work. Without it: that it would NOT start. */
   readonly startsAnyway?: true
   /** It ends by itself within seconds. */
   readonly passes?: true

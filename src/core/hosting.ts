@@ -2,6 +2,7 @@
 
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, NodeFlags, NodeId } from '../common/types.ts'
+import { mostNamedChecks, type NodeFlag } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'
@@ -129,18 +130,24 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
   const able = group.homes.filter(node => node !== except && canRun(c, group, node)) // rule: home-must-be-able
   if (able.length < 2) return able
   const all = able.map(node => candidateOf(c, group, node))
-  // All nodes must rank alike, or each might leave the group to another one. See test/stories/outdated-beside-older-release.txt.
-  // An earlier release does not count the checks.
-  const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
-  const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
-  const rankOf = all.every(({ flags }) => flags!.ranksByTable) ? rankByTable : rankOfRelease04 // rule: all-nodes-rank-alike
-  const places = all.map(x => ({ node: x.node, rank: rankOf(x), failing: failing(x) }))
-  return places.sort((a, b) => a.rank - b.rank || a.failing - b.failing).map(({ node }) => node)
+  const placeOf = ranking(all)
+  return all.sort((a, b) => placeOf(a) - placeOf(b)).map(({ node }) => node)
 }
 
-/** One reason outweighs all of lower ranks together. */
-const rankByTable = (x: Candidate): number =>
-  ranked.reduce((bits, row) => (row.when(x) ? bits | (1 << row.rank!) : bits), 0)
+/**
+ * All nodes must rank alike, or each might leave the group to another one (test/stories/outdated-beside-older-release.txt). So only
+ * what all of these nodes know counts. One reason outweighs all of lower ranks together, and then the fewest failing checks win.
+ */
+function ranking(all: readonly Candidate[]): (x: Candidate) => number {
+  const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
+  const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
+  const allHave = (flag: NodeFlag): boolean => all.every(({ flags }) => flags?.[flag])
+  const known = ranked.filter(row => row.rankNeeds === undefined || allHave(row.rankNeeds))
+  const byTable = (x: Candidate): number =>
+    known.reduce((bits, row) => (row.when(x) ? bits | (1 << row.rank!) : bits), 0)
+  const rankOf = allHave('ranksByTable') ? byTable : rankOfRelease04 // rule: all-nodes-rank-alike
+  return x => rankOf(x) * (mostNamedChecks + 1) + failing(x)
+}
 
 function rankOfRelease04(x: Candidate): number {
   const has = (...rows: readonly Unfitness[]): boolean => rows.some(row => row.when(x))
@@ -151,8 +158,8 @@ function rankOfRelease04(x: Candidate): number {
 /** The reason for which `candidates` puts that node after the other one; undefined: none does. */
 export function whyRankedAfter(c: Cluster, group: Group, node: NodeId, other: NodeId): Unfitness | undefined {
   const [x, better] = [candidateOf(c, group, node), candidateOf(c, group, other)]
-  const isSicker = bitCount(x.claim?.failing ?? 0) > bitCount(better.claim?.failing ?? 0)
-  return ranked.find(row => row.when(x) && !row.when(better)) ?? (isSicker ? unfit.sick : undefined)
+  const placeOf = ranking(candidates(c, group).map(one => candidateOf(c, group, one)))
+  return placeOf(x) > placeOf(better) ? (ranked.find(row => row.when(x) && !row.when(better)) ?? unfit.sick) : undefined
 }
 
 const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))

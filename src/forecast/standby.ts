@@ -1,6 +1,7 @@
 /** Which node would take over a group if its node lost power now. This uses the true state of the world, not only what nodes know. */
 import type { ModelGroup } from '../common/model.ts'
 import type { NodeId } from '../common/types.ts'
+import { unfit } from '../core/fitness.ts'
 import { reasonsAgainst, successors, whyUnable } from '../core/hosting.ts'
 import { outlookOf } from '../core/takeover.ts'
 import { byQuorum, isPair, quorumOf } from '../core/votes.ts'
@@ -10,6 +11,9 @@ import type { ForecastWorld } from './world.ts'
 /** `why` is missing if tandemd does not run on the active node, or an operator has suspended fail-over. */
 type Standby = { readonly node: string } | { readonly why?: string }
 
+/** The world knows the checks and the cables better than the last report of a node does. */
+const judgedByWorld = [unfit.sick, unfit.noVerdict, unfit.oldVerdict, unfit.noCarrier]
+
 export function standbyOf(world: ForecastWorld, group: ModelGroup, active: string): Standby {
   const line = world.groupOf(group.name)
   const c = world.host(active).manager?.cluster
@@ -17,7 +21,7 @@ export function standbyOf(world: ForecastWorld, group: ModelGroup, active: strin
   const able = successors(c, line)
   const reasons: string[] = []
   for (const node of new Set([...able, ...line.homes.filter(one => one !== active)])) {
-    const reason = reasonsAgainst(c, line, node, 'promise').find(one => !one.startsAnyway)
+    const reason = reasonsAgainst(c, line, node, 'promise').find(one => !judgedByWorld.includes(one))
     const isUp = world.working.includes(world.host(node))
     const isUnheard = isUp && c.members.peers.get(node)?.health !== 'up'
     let why: string | undefined

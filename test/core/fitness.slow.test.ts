@@ -1,5 +1,5 @@
 /** For each combination of faults on beta and gamma, all who ask about a node must agree: the move, status, explain and the orders. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { fitnessFlags, type NodeId } from '../../src/common/types.ts'
 import type { Event, Order } from '../../src/core/events.ts'
 import { isHard, type Unfitness, unfit } from '../../src/core/fitness.ts'
@@ -174,8 +174,10 @@ describe('the table', () => {
 })
 
 describe('all nodes must rank alike, or each may leave a group to the other', () => {
-  test('so other ranks than those of the last release need a new node flag, as ranksByTable is', () => {
-    const ranks = Object.entries(unfit).flatMap(([name, { rank }]) => (rank ? `${rank} ${name}` : []))
+  test('so these ranks stay, and a new one names a new node flag in rankNeeds', () => {
+    const ranks = Object.entries(unfit).flatMap(([name, { rank, rankNeeds }]) =>
+      rank && !rankNeeds ? `${rank} ${name}` : [],
+    )
     expect(ranks.sort()).toEqual([
       '1 lowDisk',
       '1 lowMemory',
@@ -186,6 +188,26 @@ describe('all nodes must rank alike, or each may leave a group to the other', ()
       '5 sick',
       '6 outdated',
     ])
+  })
+
+  test('so a node reports each flag that a rank needs', () => {
+    const unreported = Object.values(unfit).filter(
+      ({ rankNeeds }) => rankNeeds && !well.cores[beta]!.lastReport![rankNeeds],
+    )
+    expect(
+      unreported.map(({ rankNeeds }) => rankNeeds),
+      'set it in flagsHere of src/core/claims.ts',
+    ).toEqual([])
+  })
+
+  test('so a rank counts only while the nodes have the flag that it needs', () => {
+    const takerWith = (longGrace: boolean) =>
+      takeOvers({ ...withFaults({ beta: ['outdated'] }), onWire: report => ({ ...report, longGrace }) }).map(
+        ({ now }) => now.owner,
+      )
+    Object.assign(unfit.outdated, { rankNeeds: 'longGrace' })
+    onTestFinished(() => void Object.assign(unfit.outdated, { rankNeeds: undefined }))
+    expect([takerWith(true), takerWith(false)]).toEqual([[gamma], [beta]])
   })
 
   test('so beside release 0.4.0 its ranks count', () => {

@@ -12,7 +12,7 @@ export const fitnessMutants: readonly Mutant[] = [
   {
     name: 'an outdated copy is ranked down beside an older release',
     rule: 'all-nodes-rank-alike',
-    part: 'flags!.ranksByTable',
+    part: "allHave('ranksByTable')",
     becomes: 'true',
   },
 ]
