@@ -5,6 +5,7 @@
  * The rules work on a snapshot. It comes from the output of `ip`, on this or another machine, or from `os.networkInterfaces()`.
  */
 import { canonicalIpv6, ipv4Number, ipv4Text, ipv6Words } from './addresses.ts'
+import { unlessThrows } from './unlessThrows.ts'
 
 /** One address on one interface. */
 export interface ShownAddress {
@@ -293,12 +294,8 @@ interface RawRoute extends RawHop {
 }
 
 function readJson(line: string): readonly object[] {
-  try {
-    const value: unknown = JSON.parse(line)
-    return Array.isArray(value) ? value.filter(one => typeof one === 'object' && one !== null) : []
-  } catch {
-    return []
-  }
+  const value: unknown = unlessThrows(() => JSON.parse(line))
+  return Array.isArray(value) ? value.filter(one => typeof one === 'object' && one !== null) : []
 }
 
 function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {

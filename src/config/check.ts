@@ -1,5 +1,6 @@
 /** The value of `check` in agents.ini: a TCP port, a URL or a command that shows whether a resource works. */
 import { isIpv4 } from '../common/addresses.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { withoutCheckSecrets } from './checkSecrets.ts'
 import { closestWord, type ProblemText } from './problem.ts'
 import { shownValue } from './secretParts.ts'
@@ -155,14 +156,7 @@ function readPlace(text: string, scheme: string): Read {
 
 const parseUrl = (text: string): URL | undefined => (URL.canParse(text) ? new URL(text) : undefined)
 
-function isDecodable(login: string): boolean {
-  try {
-    decodeURIComponent(login)
-    return true
-  } catch {
-    return false
-  }
-}
+const isDecodable = (login: string): boolean => unlessThrows(() => decodeURIComponent(login)) !== undefined
 
 /** One piece of a word: text in single quotes, text in double quotes, a character after a backslash, or other characters. */
 const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs

@@ -5,6 +5,7 @@
 
 import { escapedName, keptOfName } from '../common/escapedName.ts'
 import { shellWord } from '../common/shellWord.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { secretsIn } from './checkSecrets.ts'
 import {
   argumentsParts,
@@ -125,13 +126,7 @@ function valuesOf(word: string, parts: readonly SecretPart[]): readonly Entry[] 
   })
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text
-  }
-}
+const decoded = (text: string): string => unlessThrows(() => decodeURIComponent(text)) ?? text
 
 const keyLength = 3
 

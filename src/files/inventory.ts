@@ -23,6 +23,7 @@ import {
 } from '../common/serviceFiles.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { type Group, isService, type NodeId, type Resource } from '../common/types.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { isPrintable, isShellSafe } from '../common/untrustedText.ts'
 import type { Settings } from '../config/settings.ts'
 import { hasData, isStorage } from '../resources/safetyClass.ts'
@@ -119,13 +120,7 @@ async function textOf(path: string): Promise<string> {
 }
 
 /** Another link could lead to a file that the account which has made it may not read. */
-function isOwnLink(path: string): boolean {
-  try {
-    return Boolean(followOwnLinks(path))
-  } catch {
-    return false
-  }
-}
+const isOwnLink = (path: string): boolean => Boolean(unlessThrows(() => followOwnLinks(path)))
 
 const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '/var/lib/rpm/rpmdb.sqlite-wal']
 

@@ -2,11 +2,11 @@
  * Finds out for the heartbeat process what it cannot see itself: the addresses on interfaces without carrier, and the alternative
  * names of interfaces.
  */
-import { networkInterfaces } from 'node:os'
 import type { LinkStats } from '../beat/lines.ts'
-import { fromActiveInterfaces, type Interface, interfaceNamed, isMine, readHostNetwork } from '../common/hostNetwork.ts'
+import { type Interface, interfaceNamed, isMine, readHostNetwork } from '../common/hostNetwork.ts'
 import { type LinkFacts, placed } from '../config/links.ts'
 import type { Link } from '../config/settings.ts'
+import { activeInterfaces } from '../system/activeInterfaces.ts'
 import { nowMs } from '../system/clock.ts'
 import { realProbe } from '../system/probe.ts'
 
@@ -61,12 +61,4 @@ function isInDoubt(links: readonly Link[], stats: readonly LinkStats[]): boolean
     const told = stats.find(one => one.link === link.name)
     return told !== undefined && !told.open && (!told.own || placed(link, active).own !== link.own)
   })
-}
-
-function activeInterfaces(): readonly Interface[] {
-  try {
-    return fromActiveInterfaces(networkInterfaces())
-  } catch {
-    return [] // no free file handle
-  }
 }

@@ -10,6 +10,7 @@ import { unitExists, unitName } from '../agents/systemd/lookup.ts'
 import { comparable } from '../common/addresses.ts'
 import { type Interface, readInterfaces } from '../common/hostNetwork.ts'
 import type { NodeId, Resource, ResourceFacts } from '../common/types.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from '../config/inputs.ts'
 import { mostFileBytes } from '../config/limits.ts'
 import type { Operations } from '../config/operations.ts'
@@ -242,13 +243,7 @@ function showDefaultRoutes(family: string): string {
  * Lists the interfaces with their addresses. If `ip` fails, the list is empty, and the configuration check cannot notice that a
  * service address is the permanent address of this host.
  */
-function showInterfaces(): readonly Interface[] {
-  try {
-    return readInterfaces(runIp('-j', 'addr', 'show'))
-  } catch {
-    return []
-  }
-}
+const showInterfaces = (): readonly Interface[] => unlessThrows(() => readInterfaces(runIp('-j', 'addr', 'show'))) ?? []
 
 /** Empty if `ip` fails. */
 const runIp = (...args: readonly string[]): string =>

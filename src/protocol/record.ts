@@ -7,6 +7,7 @@ import type { Reason } from '../common/reasons.ts'
 import type { Epoch, Job } from '../common/types.ts'
 import type { DecisionSettings, NodeView, Rejected } from '../core/note.ts'
 import type { Level, Line } from '../core/noteText.ts'
+import { parseJson } from '../system/storedFile.ts'
 import type { TypeOf } from './fields.ts'
 
 /** A group moves: from now on, another node should run it. */
@@ -102,14 +103,8 @@ const Kept = v.looseObject({
 })
 
 /** Parses a line of the history; undefined if it is not a valid record of this version. */
-export function parseRecord(line: string): HistoryRecord | undefined {
-  try {
-    const parsed = v.safeParse(Kept, JSON.parse(line))
-    return parsed.success ? (parsed.output as unknown as HistoryRecord) : undefined
-  } catch {
-    return undefined
-  }
-}
+export const parseRecord = (line: string): HistoryRecord | undefined =>
+  parseJson(Kept, line) as HistoryRecord | undefined
 
 /** The highest `limit` of a query. It is more records than the two history files can contain. */
 export const recordsMax = 100_000

@@ -4,6 +4,7 @@
  */
 import { statSync } from 'node:fs'
 import { isIP, type LookupFunction, type Socket } from 'node:net'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { nowMs, ownRound } from './clock.ts'
 import { readText } from './optionalFiles.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
@@ -126,12 +127,8 @@ function fixedAddresses(host: string): readonly string[] {
 }
 
 function stampOf(path: string): string {
-  try {
-    const { ino, size, ctimeMs } = statSync(path)
-    return `${ino} ${size} ${ctimeMs}`
-  } catch {
-    return ''
-  }
+  const file = unlessThrows(() => statSync(path))
+  return file ? `${file.ino} ${file.size} ${file.ctimeMs}` : ''
 }
 
 /** All addresses that this text of /etc/hosts has for a name. */

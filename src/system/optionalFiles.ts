@@ -1,6 +1,7 @@
 /** Files and folders that a host may lack. What cannot be read counts as missing. */
 import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { unlessThrows } from '../common/unlessThrows.ts'
 
 /** A pipe or a device counts as empty: to read it might never end. */
 export function readIfThere(path: string): string | undefined {
@@ -19,12 +20,6 @@ export function readIfThere(path: string): string | undefined {
 
 export const readText = (path: string): string => readIfThere(path) ?? ''
 
-export function namesIn(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder).sort()
-  } catch {
-    return []
-  }
-}
+export const namesIn = (folder: string): readonly string[] => unlessThrows(() => readdirSync(folder).sort()) ?? []
 
 export const filesIn = (folder: string): readonly string[] => namesIn(folder).map(name => join(folder, name))

@@ -1,6 +1,7 @@
 /** Who can change or replace a file. bin/modules/Way.pm finds that out for the work of child processes. */
 import { lstatSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import type { Owned } from '../config/inputs.ts'
 
 const mostLinks = 40
@@ -56,9 +57,6 @@ export function ownedOf(path: string): readonly Owned[] {
 /** The links that stand for the file itself, and not for one of its folders. */
 function linksToFile(path: string, left = mostLinks): readonly string[] {
   const link = join(wayTo(dirname(path)).real, basename(path))
-  try {
-    return left === 0 ? [] : [link, ...linksToFile(resolve(dirname(link), readlinkSync(link)), left - 1)]
-  } catch {
-    return [] // it is no link
-  }
+  const target = left === 0 ? undefined : unlessThrows(() => readlinkSync(link))
+  return target === undefined ? [] : [link, ...linksToFile(resolve(dirname(link), target), left - 1)]
 }

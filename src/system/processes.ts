@@ -1,4 +1,6 @@
 /** Whether a process still runs, and signals to its group. */
+
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { readIfThere } from './optionalFiles.ts'
 
 /** Fields of /proc/PID/stat, see proc(5). */
@@ -33,10 +35,5 @@ export function descendantsOf(pid: number): readonly number[] {
 }
 
 /** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
-export function signalGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(-pid, signal)
-  } catch {
-    return false
-  }
-}
+export const signalGroup = (pid: number, signal: NodeJS.Signals | 0): boolean =>
+  unlessThrows(() => process.kill(-pid, signal)) ?? false

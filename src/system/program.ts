@@ -13,6 +13,7 @@ import { accessSync, closeSync, constants, existsSync, openSync, readSync, statS
 import { getPriority, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../common/duration.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { monotonicClock, ownTime } from './clock.ts'
 import { readIfThere } from './optionalFiles.ts'
 import { processStat } from './processes.ts'
@@ -142,11 +143,8 @@ export function withDefaultLimits(
 
 /** Gives a child the default priority. What it has started by now keeps that of the manager, so this suits only short checks. */
 export function resetNice(pid: number): void {
-  try {
-    setPriority(pid, 0)
-  } catch {
-    // The child has ended, or the manager has a lower priority and no right to raise it.
-  }
+  // Fails if the child has ended, or if the manager has a lower priority and no right to raise it.
+  unlessThrows(() => setPriority(pid, 0))
 }
 
 function* resets(keepsNice: boolean): Generator<string> {

@@ -5,6 +5,7 @@
 import { existsSync, lstatSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
 import { shellWord } from '../common/shellWord.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { printable } from '../common/untrustedText.ts'
 import { oddCharacterIn } from '../config/characters.ts'
 import type { ScriptFault } from '../config/inputs.ts'
@@ -95,10 +96,4 @@ function linkFault(path: string): ScriptFault | undefined {
 }
 
 /** `sed -i` would replace a link by a file. */
-function targetOf(path: string): string {
-  try {
-    return realpathSync(path)
-  } catch {
-    return path
-  }
-}
+const targetOf = (path: string): string => unlessThrows(() => realpathSync(path)) ?? path

@@ -4,6 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Package } from '../common/packages.ts'
+import { unlessThrows } from '../common/unlessThrows.ts'
 import { atDeadline, type Clock, ownRound, ownTime, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
 import { readText } from './optionalFiles.ts'
@@ -216,11 +217,8 @@ export async function endEarlier(logDir: string, clock: Clock): Promise<void> {
 
 /** Records a running start or stop, so that a new manager finds it. Call the returned function when the operation has ended. */
 function recordRunning(path: string, pid: number, action: string): () => void {
-  try {
-    writeFileSync(path, `${pid} ${startTime(pid)} ${action}\n`, { mode: 0o600 })
-  } catch {
-    // The folder is probably full. Continue without the file: it is needed only if the manager restarts during this operation.
-  }
+  // If the folder is full, continue without the file: it is needed only if the manager restarts during this operation.
+  unlessThrows(() => writeFileSync(path, `${pid} ${startTime(pid)} ${action}\n`, { mode: 0o600 }))
   return () => rmSync(path, { force: true })
 }
 

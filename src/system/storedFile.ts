@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import * as v from 'valibot'
+import { unlessThrows } from '../common/unlessThrows.ts'
 
 export type Say = (text: string) => void
 
@@ -47,11 +48,7 @@ export function readStoredNow<T>(
 
 /** Undefined if the text is no JSON of that schema. For what can be learnt again, or whose caller deals with the damage. */
 export function parseJson<T>(schema: v.GenericSchema<unknown, T>, text: string | undefined): T | undefined {
-  try {
-    return text === undefined ? undefined : checked(schema, text)
-  } catch {
-    return undefined
-  }
+  return text === undefined ? undefined : unlessThrows(() => checked(schema, text))
 }
 
 function reportUnread(path: string, error: NodeJS.ErrnoException, loss: string, say: Say): undefined {

@@ -1,5 +1,6 @@
 /** Watches a folder and its subfolders with inotify. */
 import { type FSWatcher, watch } from 'node:fs'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import type { Scan } from './scan.ts'
 
 export interface FolderWatcher {
@@ -20,11 +21,10 @@ export function newWatcher(changed: () => void): FolderWatcher {
       const before = watched.size
       for (const [path, inode] of folders) {
         if (watched.has(path)) continue
-        try {
-          watched.set(path, { inode, watcher: watch(path, { persistent: false }, changed).on('error', changed) })
-        } catch {
-          // The folder is gone, or the host has no watches left. The regular scan finds its changes.
-        }
+        // If the folder is gone, or the host has no watches left, the regular scan finds its changes.
+        unlessThrows(() =>
+          watched.set(path, { inode, watcher: watch(path, { persistent: false }, changed).on('error', changed) }),
+        )
       }
       return watched.size > before
     },

@@ -1,6 +1,7 @@
 /** Gets and reads the XML in which OCF agents and fence programs describe themselves (ra-api-1). */
 import { basename } from 'node:path'
 import { type X2jOptions, XMLParser } from 'fast-xml-parser'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import type { MetaData, Parameter } from '../../config/inputs.ts'
 import { fixedEnvironment, outputNow, resultNow } from '../../system/program.ts'
 import { whyNotAsRoot } from '../../system/rootPrograms.ts'
@@ -26,7 +27,8 @@ const options: X2jOptions = {
 
 /** Parses the XML in which an agent or fence program describes itself. Returns undefined for any other text. */
 export function readMetaData(xml: string): MetaData | undefined {
-  const agent = parse(xml)['resource-agent']?.[0]
+  const root = unlessThrows((): Element => new XMLParser(options).parse(xml))
+  const agent = root?.['resource-agent']?.[0]
   if (agent === undefined) return undefined
   const actions = (agent.actions?.[0]?.action ?? []).map(({ $ = {} }) => $)
   return {
@@ -34,14 +36,6 @@ export function readMetaData(xml: string): MetaData | undefined {
     parameters: (agent.parameters?.[0]?.parameter ?? []).map(readParameter),
     actions: actions.flatMap(({ name }) => name ?? []),
     needsUnfencing: actions.some(({ automatic }) => isTrue(automatic)),
-  }
-}
-
-function parse(xml: string): Element {
-  try {
-    return new XMLParser(options).parse(xml)
-  } catch {
-    return {}
   }
 }
 

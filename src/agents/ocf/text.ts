@@ -1,17 +1,15 @@
 /** What the text of an OCF agent tells without running it. Most agents are shell scripts; for others the answers are rougher. */
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { unlessThrows } from '../../common/unlessThrows.ts'
+import { readIfThere } from '../../system/optionalFiles.ts'
 
 /** A larger file is a compiled program. */
 const mostBytes = 2_000_000
 
 function readText(path: string): string {
-  try {
-    const file = statSync(path)
-    return file.isFile() && file.size <= mostBytes ? readFileSync(path, 'utf8') : ''
-  } catch {
-    return ''
-  }
+  const file = unlessThrows(() => statSync(path))
+  return file?.isFile() && file.size <= mostBytes ? (readIfThere(path) ?? '') : ''
 }
 
 /** The text of an agent, and of the libraries and descriptions that it names, if they lie beside it or in its folder under lib. */

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { exactSeconds } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { setupRecordPath, usualFolders } from '../../common/folders.ts'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import { type AnswerTo, type ControlRequest, type Ending, termsOf, type Verb } from '../../protocol/requests.ts'
 import { loginName } from '../../system/login.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
@@ -117,12 +118,8 @@ function talk<V extends Verb>(
 }
 
 function parse(text: string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
-  } catch {
-    return undefined
-  }
+  const value: unknown = unlessThrows(() => JSON.parse(text))
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined
 }
 
 const unfinishedSetup =

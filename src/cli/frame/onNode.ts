@@ -5,6 +5,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { failureCode } from './pluginCodes.ts'
 
@@ -28,13 +29,8 @@ const commandNotFound = 127
 
 const isHere = (node: string): boolean => [hostname(), hostname().split('.')[0]].includes(node.toLowerCase())
 
-function isMissing(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false }) === undefined
-  } catch {
-    return false
-  }
-}
+const isMissing = (path: string): boolean =>
+  unlessThrows(() => statSync(path, { throwIfNoEntry: false }) === undefined) ?? false
 
 /** By ha.cf of this host, if there is one. An address or an alias of ssh may lead to the witness, so only a node is trusted. */
 async function mayBeWitness(host: string): Promise<boolean> {

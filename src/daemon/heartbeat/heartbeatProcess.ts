@@ -4,6 +4,7 @@ import { closeSync, constants, existsSync, mkdirSync, openSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { dirname, join } from 'node:path'
 import { formatLine, parseLine } from '../../beat/wireNames.ts'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import { highestGen } from '../../membership/packet.ts'
 import { nowMs } from '../../system/clock.ts'
 import { connectForJsonLines } from '../../system/jsonLines.ts'
@@ -13,13 +14,7 @@ import { outputNow, startProcess } from '../../system/program.ts'
 const O_PATH = 0o10000000
 
 /** Follows no link: the folder belongs to the account of tandem-beat, which could lead root to any socket. */
-function holdName(path: string): number | undefined {
-  try {
-    return openSync(path, O_PATH | constants.O_NOFOLLOW)
-  } catch {
-    return undefined
-  }
-}
+const holdName = (path: string): number | undefined => unlessThrows(() => openSync(path, O_PATH | constants.O_NOFOLLOW))
 
 export interface HeartbeatProcess {
   send(line: object): void
@@ -184,12 +179,8 @@ function launch(
  * heartbeat process without a log is better than none.
  */
 function openLog(runDir: string): number | undefined {
-  try {
-    mkdirSync(runDir, { recursive: true, mode: 0o755 })
-    return openSync(join(runDir, 'beat.log'), 'a', 0o640)
-  } catch {
-    return undefined
-  }
+  unlessThrows(() => mkdirSync(runDir, { recursive: true, mode: 0o755 }))
+  return unlessThrows(() => openSync(join(runDir, 'beat.log'), 'a', 0o640))
 }
 
 let allowed: boolean | undefined

@@ -5,6 +5,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import { shownCommand } from '../../config/secretParts.ts'
 import type { Respawn } from '../../config/settings.ts'
 import { readText } from '../../system/optionalFiles.ts'
@@ -60,11 +61,8 @@ export function keepRespawning(runDir: string, journal: Pick<Journal, 'say'>): R
 
   function savePids(): void {
     const pids = [...children.values()].flatMap(({ pid }) => (pid === undefined ? [] : `${pid} ${startTimeOf(pid)}\n`))
-    try {
-      writeFileSync(pidFile, pids.join(''), { mode: 0o600 })
-    } catch {
-      // The run folder is full. If tandemd is killed now, the next one cannot end these programs.
-    }
+    // If the run folder is full and tandemd is killed now, the next one cannot end these programs.
+    unlessThrows(() => writeFileSync(pidFile, pids.join(''), { mode: 0o600 }))
   }
 
   function use(lines: readonly Respawn[]): void {

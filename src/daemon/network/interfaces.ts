@@ -14,16 +14,8 @@ import {
   subnetOf,
 } from '../../common/hostNetwork.ts'
 import type { Group } from '../../common/types.ts'
+import { activeInterfaces } from '../../system/activeInterfaces.ts'
 import type { Probe, StartProbe } from '../../system/probe.ts'
-
-/** Interfaces that are up and have carrier and an address. Fast, because it starts no program. */
-export function activeInterfaces(): readonly Interface[] {
-  try {
-    return fromActiveInterfaces(networkInterfaces())
-  } catch {
-    return []
-  }
-}
 
 export const isRunning = (at: Interface | undefined): boolean => at?.up === true && at.carrier
 

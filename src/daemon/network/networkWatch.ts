@@ -6,20 +6,14 @@ import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isFreeOfData } from '../../resources/safetyClass.ts'
+import { activeInterfaces } from '../../system/activeInterfaces.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { type TextFiles, textFiles } from '../../system/durableFiles.ts'
 import { realProbe, tryConnect } from '../../system/probe.ts'
 import { type AddressClient, askAddresses } from './askAddresses.ts'
 import { watchCarrier } from './carrier.ts'
 import { learnHardwareAddresses } from './hardware.ts'
-import {
-  activeInterfaces,
-  networkUpdater,
-  noNetwork,
-  serviceAddresses,
-  serviceTest,
-  sourceAddress,
-} from './interfaces.ts'
+import { networkUpdater, noNetwork, serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
 import { lookAtOwnAddresses } from './ownLook.ts'
 import { type QuestionTools, startQuestion } from './peerQuestions.ts'
 import { openPingNodes } from './pingNodes.ts'

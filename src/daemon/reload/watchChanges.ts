@@ -5,6 +5,8 @@
  * peer already uses the new files, this node installs them too, and the nodes do not keep different settings. The word
  * of a witness is not enough for that.
  */
+
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import type { ConfigProblem } from '../../config/problem.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Level } from '../../core/noteText.ts'
@@ -115,13 +117,8 @@ export function watchChanges({
   setInterval(noteVersions, noteMs).unref()
 
   /** A file that cannot be read must not end tandemd: it then counts as missing. */
-  function versionsNow(names: readonly string[]): Versions {
-    try {
-      return versionsOf(readNamed(configDir, names))
-    } catch {
-      return {}
-    }
-  }
+  const versionsNow = (names: readonly string[]): Versions =>
+    unlessThrows(() => versionsOf(readNamed(configDir, names))) ?? {}
 
   return {
     noteReload() {

@@ -1,18 +1,11 @@
 /** Looks at the processes of this host, any of which may end at any time. */
 import { readlinkSync } from 'node:fs'
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { readProcessStat } from '../../system/processes.ts'
 
 /** Files in /proc disappear when their process ends. */
-function orEmpty<T>(read: () => T): T | '' {
-  try {
-    return read()
-  } catch {
-    return ''
-  }
-}
-
-export const linkOf = (path: string): string => orEmpty(() => readlinkSync(path))
+export const linkOf = (path: string): string => unlessThrows(() => readlinkSync(path)) ?? ''
 
 export const allPids = (): readonly number[] =>
   namesIn('/proc')
@@ -31,5 +24,5 @@ export const isAlive = (pid: number): boolean => !['Z', undefined].includes(read
 
 /** Does nothing if the process has ended. */
 export function signal(pid: number, name: NodeJS.Signals): void {
-  if (pid > 1) orEmpty(() => process.kill(pid, name))
+  if (pid > 1) unlessThrows(() => process.kill(pid, name))
 }

@@ -5,6 +5,7 @@
  *     lesson/crash/freeze-alpha    the cluster of a lesson, with other actions than those of the lesson
  *     lesson/crash/                the cluster of a lesson, without any action
  */
+import { unlessThrows } from '../../../common/unlessThrows.ts'
 
 /** An action by the `id` of its choice. Without a time, it follows when the cluster has settled after the step before it. */
 export interface RouteStep {
@@ -28,13 +29,8 @@ function readStep(text: string): RouteStep {
   return { id: decoded(id), ...(time !== undefined && { atMs: Math.round(Number(time) * 1000) }) }
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return text // a stray % sign; the view then says that it knows no such action
-  }
-}
+/** A stray % sign stays; the view then says that it knows no such action. */
+const decoded = (text: string): string => unlessThrows(() => decodeURIComponent(text)) ?? text
 
 export function linkTo({ lesson, steps }: PageRoute): string {
   const actions = steps?.map(({ id, atMs }, index) => {
