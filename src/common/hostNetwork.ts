@@ -5,6 +5,7 @@
  * The rules work on a snapshot. It comes from the output of `ip`, on this or another machine, or from `os.networkInterfaces()`.
  */
 import { canonicalIpv6, ipv4Number, ipv4Text, ipv6Words } from './addresses.ts'
+import { groupBy } from './collections.ts'
 import { unlessThrows } from './unlessThrows.ts'
 
 /** One address on one interface. */
@@ -195,8 +196,7 @@ const indexes = new WeakMap<readonly ShownAddress[], AddressIndex>()
 function indexOf({ addresses }: Interface): AddressIndex {
   const known = indexes.get(addresses)
   if (known) return known
-  const byAddress = new Map<string, ShownAddress[]>()
-  for (const one of addresses) byAddress.set(one.address, [...(byAddress.get(one.address) ?? []), one])
+  const byAddress = groupBy(addresses, one => one.address)
   const index = { byAddress, withSubnet: addresses.filter(one => one.prefix < fullPrefix(one.address)) }
   indexes.set(addresses, index)
   return index
@@ -235,12 +235,9 @@ interface ActiveAddress {
 export function fromActiveInterfaces(
   active: Readonly<Record<string, readonly ActiveAddress[] | undefined>>,
 ): readonly Interface[] {
-  const byDevice = new Map<string, ActiveAddress[]>()
-  for (const [label, addresses = []] of Object.entries(active)) {
-    const [device = ''] = label.split(':')
-    byDevice.set(device, [...(byDevice.get(device) ?? []), ...addresses])
-  }
-  return [...byDevice].map(([device, all]) => {
+  const byDevice = groupBy(Object.entries(active), ([label]) => label.split(':')[0]!)
+  return [...byDevice].map(([device, labels]) => {
+    const all = labels.flatMap(([, addresses = []]) => addresses)
     const mac = all.find(one => one.mac !== '00:00:00:00:00:00')?.mac
     const link = { device, index: 0, mac, up: true, carrier: true }
     const addresses = all.map(({ address, cidr }): ShownAddress => {

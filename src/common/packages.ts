@@ -1,4 +1,5 @@
 /** The packages that have programs, services and OCF agents, in Debian and in the RHEL family. Messages and `tandem setup` use them. */
+import { entryOf } from './collections.ts'
 
 /** `apt` stands for Debian and Ubuntu, `dnf` for the RHEL family. */
 export type Installer = 'apt' | 'dnf'
@@ -7,9 +8,6 @@ export type Installer = 'apt' | 'dnf'
 export type Package = string | Readonly<Record<Installer, string>>
 
 type Table<T> = Readonly<Record<string, T>>
-
-const lookUp = <T>(table: Table<T>, name: string): T | undefined =>
-  Object.hasOwn(table, name) ? table[name] : undefined
 
 export const installerOf = (exists: (path: string) => boolean): Installer =>
   exists('/usr/bin/dnf') && !exists('/usr/bin/apt-get') ? 'dnf' : 'apt'
@@ -30,7 +28,7 @@ const command = (installer: Installer, name: string): string =>
 
 /** What the installer calls a package. */
 export const packageName = (installer: Installer, name: Package): string =>
-  typeof name === 'string' ? (installer === 'dnf' && lookUp(inRhel, name)) || name : name[installer]
+  typeof name === 'string' ? (installer === 'dnf' && entryOf(inRhel, name)) || name : name[installer]
 
 /** The command that installs a package. */
 export const installCommand = (installer: Installer, name: Package): string =>
@@ -102,11 +100,11 @@ const elsewhere: Readonly<Record<Installer, Table<string>>> = {
 
 /** The name of a service in this distribution, if `name` is from another one. */
 export const ownNameOf = (installer: Installer, name: string): string | undefined =>
-  lookUp(elsewhere[installer === 'dnf' ? 'dnf' : 'apt'], name)
+  entryOf(elsewhere[installer === 'dnf' ? 'dnf' : 'apt'], name)
 
 /** The package of a service, by the name of its unit in this distribution; undefined if it is not known. */
 export function packageOfService(installer: Installer, name: string): string | undefined {
-  const found = lookUp(services[installer === 'dnf' ? 'dnf' : 'apt'], name)
+  const found = entryOf(services[installer === 'dnf' ? 'dnf' : 'apt'], name)
   return found === true ? name : found
 }
 

@@ -6,6 +6,7 @@
  * direction only, the peer still receives these heartbeats, and knows that it can keep its groups.
  */
 
+import { sameEntries } from '../common/collections.ts'
 import { stopMarginMs } from '../common/lease.ts'
 import type { Isolation } from '../common/reasons.ts'
 import type { Next, NodeId, Timing } from '../common/types.ts'
@@ -141,9 +142,6 @@ export function judge(c: Cluster, nowMs: number): Standing {
   const told = { isolated, startsNothing, pledgeEndedMs, isIdle, idleUntilMs }
   return { ...told, silences, disarmed, maintained: new Set(maintained) }
 }
-
-const sameEntries = (a: Standing['silences'], b: Standing['silences']): boolean =>
-  a.size === b.size && (a.size === 0 || [...a].every(([node, silence]) => b.get(node) === silence))
 
 /**
  * True if this node must not start any group while that peer is silent. This node then pledges in its heartbeats to start nothing

@@ -10,12 +10,13 @@
  * a hash of the resources of each group. A group with the same hash on both nodes starts as usual. Groups with different hashes may
  * share resources, so only one node at a time may run any of them.
  */
+
+import { sameList } from '../common/collections.ts'
 import { contentsOf } from '../common/digest.ts'
 import { shorterTimes } from '../common/lease.ts'
 import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
 import type { Peer } from '../membership/membership.ts'
-import { sameList } from '../membership/report.ts'
 import type { ClusterConfig, Known, Saved } from './events.ts'
 import type { Cluster } from './state.ts'
 import { groupState } from './state.ts'

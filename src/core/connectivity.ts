@@ -4,6 +4,8 @@
  * Two nodes that lose the same router do not notice it at the same instant, and the report of a peer is always a little old. So
  * when a peer seems better connected than this node, this node waits, and acts only if a later report of the peer still shows that.
  */
+
+import { sameEntries } from '../common/collections.ts'
 import { endsWithLease } from '../common/lease.ts'
 import { pingEveryMs } from '../common/pingRule.ts'
 import type { Epoch, Group, GroupName, NodeId, Report, Timing } from '../common/types.ts'
@@ -110,9 +112,7 @@ function orderedTo(c: Cluster, nowMs: number): Connectivity['ordered'] {
     const known = before.get(name)
     ordered.set(name, known !== undefined && sameEpoch(known.epoch, epoch) ? known : { epoch, hereSinceMs: nowMs })
   }
-  return ordered.size === before.size && [...ordered].every(([name, one]) => before.get(name) === one)
-    ? before
-    : ordered
+  return sameEntries(ordered, before) ? before : ordered
 }
 
 function differencesOf(
@@ -145,16 +145,13 @@ function differencesOf(
       put(keyFor(name, node), is, carrierWaitOf(group, timing))
     }
   }
-  return same(before, found) ? before : found
+  return sameEntries(before, found) ? before : found
 }
 
 const keyFor = (group: GroupName, node: NodeId): string => `${group}/${node}`
 
 const compare = (theirs: number, { pings, mostPings }: Pick<Connectivity, 'pings' | 'mostPings'>): Difference['is'] =>
   theirs > mostPings ? 'better' : theirs < pings ? 'worse' : 'level' // rule: hand-over-only-to-more-ping-nodes
-
-const same = (a: Connectivity['differences'], b: Connectivity['differences']): boolean =>
-  a.size === b.size && [...a].every(([key, contrast]) => b.get(key) === contrast)
 
 /**
  * Updates how long a peer has been better or worse connected than this node. Returns `noDifference` once both have been equally

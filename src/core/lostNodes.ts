@@ -6,6 +6,7 @@
  * come back meanwhile.
  */
 import { type Advised, advise, toType } from '../common/advice.ts'
+import { sameEntries } from '../common/collections.ts'
 import { supportOf } from '../common/lease.ts'
 import { isolatedText, isolations } from '../common/reasons.ts'
 import type { Group, NodeId } from '../common/types.ts'
@@ -111,8 +112,7 @@ export const lostVoters = ({ lost }: Cluster): readonly NodeId[] =>
 /** The order, to be saved; the saved map itself if nothing changed. */
 export function lostToSave({ lost, leaving, disk: { saved } }: Cluster): Saved['lost'] {
   if (lost.size === 0 || leaving !== undefined) return undefined // rule: shutdown-ends-lost-nodes
-  const isSame = saved.lost?.size === lost.size && [...lost].every(([node, one]) => saved.lost!.get(node) === one)
-  return isSame ? saved.lost : lost
+  return saved.lost && sameEntries(lost, saved.lost) ? saved.lost : lost
 }
 
 /** Whether so many nodes are silent that the others are no quorum. */

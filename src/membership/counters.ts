@@ -1,4 +1,6 @@
 /** Encodes and compares the counters of a host, and what it knows of its copies (`core/counters.ts`, `core/copies.ts`). */
+
+import { sameList } from '../common/collections.ts'
 import {
   type Counter,
   copyOrders,
@@ -75,15 +77,6 @@ export function readCounters(from: Reader, nodes: readonly NodeId[]): Pick<Repor
   return { counters: readList(from, mostCounters, counter), copies: readList(from, mostCopies, copy) }
 }
 
-function sameLists<One>(
-  a: readonly One[] | undefined,
-  b: readonly One[] | undefined,
-  isSame: (a: One, b: One) => boolean,
-): boolean {
-  if (a === b || a === undefined || b === undefined) return a === b
-  return a.length === b.length && a.every((one, at) => isSame(one, b[at]!))
-}
-
 const plainFields = ['id', 'invalid', 'surplus', 'order', 'isSaved', 'isPartial'] as const
 
 const sameCopy = (a: ToldCopy, b: ToldCopy): boolean =>
@@ -92,5 +85,5 @@ const sameCopy = (a: ToldCopy, b: ToldCopy): boolean =>
   a.choice?.minter === b.choice?.minter
 
 export const sameCounters = (a: Report, b: Report): boolean =>
-  sameLists(a.counters, b.counters, (x, y) => x.node === y.node && x.count === y.count) &&
-  sameLists(a.copies, b.copies, sameCopy)
+  sameList(a.counters, b.counters, (x, y) => x.node === y.node && x.count === y.count) &&
+  sameList(a.copies, b.copies, sameCopy)

@@ -51,14 +51,9 @@ export function readRecords(from: Reader, nodes: readonly NodeId[]): readonly To
 
 const sameBallot = (a: Epoch, b: Epoch): boolean => a.counter === b.counter && a.minter === b.minter
 
-const sameRecord = (a: ToldRecord, b: ToldRecord): boolean =>
+export const sameRecord = (a: ToldRecord, b: ToldRecord): boolean =>
   a.id === b.id &&
   a.only === b.only &&
   a.isInSync === b.isInSync &&
   sameBallot(a.highestBallot, b.highestBallot) &&
   sameBallot(a.ballot, b.ballot)
-
-export function sameRecords(a: Report['records'], b: Report['records']): boolean {
-  if (a === b || a === undefined || b === undefined) return a === b
-  return a.length === b.length && a.every((one, at) => sameRecord(one, b[at]!))
-}

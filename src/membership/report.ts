@@ -1,5 +1,6 @@
 /** Encodes and compares reports: the part of a heartbeat about the groups and the state of its sender. */
 
+import { sameList } from '../common/collections.ts'
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import { mostNodes, type NodeId, nodeFlags, type Report, splitPolicies } from '../common/types.ts'
 import {
@@ -16,7 +17,7 @@ import {
 import { readClaims, sameClaim, writeClaims } from './claims.ts'
 import { type Codebook, nodeAt } from './codebook.ts'
 import { readCounters, sameCounters, writeCounters } from './counters.ts'
-import { readRecords, sameRecords, writeRecords } from './records.ts'
+import { readRecords, sameRecord, writeRecords } from './records.ts'
 import { readSuspension, sameSuspension, writeSuspension } from './suspension.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
@@ -195,15 +196,12 @@ export function sameReport(a: Report, b: Report): boolean {
     sameNodes(a.dead, b.dead) &&
     sameNodes(a.idle, b.idle) &&
     sameList(a.pledgedTo ?? [], b.pledgedTo ?? []) &&
-    sameRecords(a.records, b.records) &&
+    sameList(a.records, b.records, sameRecord) &&
     sameCounters(a, b) &&
     sameSuspension(a.suspension, b.suspension) &&
     sameClaims(a.claims, b.claims)
   )
 }
-
-export const sameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
-  a === b || (a.length === b.length && a.every((node, at) => node === b[at]))
 
 function sameClaims(a: Report['claims'], b: Report['claims']): boolean {
   if (a === b) return true

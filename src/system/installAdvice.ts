@@ -1,5 +1,6 @@
 /** What to install on this host for a missing program, service or OCF agent. */
 import { existsSync } from 'node:fs'
+import { entryOf } from '../common/collections.ts'
 import { type Installer, installCommand, installerOf, type Package, serviceAdvice } from '../common/packages.ts'
 
 export const ownInstaller = (): Installer => installerOf(existsSync)
@@ -35,16 +36,13 @@ const ocfAgents: Readonly<Record<string, string>> = {
   pacemaker: 'pacemaker-resource-agents',
 }
 
-const lookUp = <T>(table: Readonly<Record<string, T>>, name: string): T | undefined =>
-  Object.hasOwn(table, name) ? table[name] : undefined
-
 /**
  * Returns, for example, `perl is not installed; apt-get install perl`.
  * @param program its name or path.
  * @param given its package, if it is not a common program.
  */
 export function notInstalled(program: string, given?: Package): string {
-  const from = given ?? lookUp(programs, program.slice(program.lastIndexOf('/') + 1))
+  const from = given ?? entryOf(programs, program.slice(program.lastIndexOf('/') + 1))
   return `${program} is not installed${from === undefined ? '' : `; ${toInstall(from)}`}`
 }
 
@@ -56,6 +54,6 @@ export const knowsService = (name: string): boolean => serviceAdvice(ownInstalle
 
 /** Tells the operator how to install the OCF agents of a provider. */
 export function installOcf(provider: string): string {
-  const found = lookUp(ocfAgents, provider)
+  const found = entryOf(ocfAgents, provider)
   return found === undefined ? 'install the package that provides it' : toInstall(found)
 }

@@ -3,6 +3,7 @@
  * So every batch ends with a query, and its output shows whether the changes took effect.
  */
 import { edgesOf } from '../../common/addresses.ts'
+import { groupBy } from '../../common/collections.ts'
 import {
   type Interface,
   interfaceNamed,
@@ -86,14 +87,7 @@ interface RouteQuestions {
  * in it: every route to such an address either covers the whole network or lies within it.
  */
 export function routeQuestions(addresses: readonly string[]): RouteQuestions {
-  const blocks = new Map<string, string[]>()
-  for (const address of addresses) {
-    const block = blockOf(address)
-    const same = blocks.get(block)
-    if (same) same.push(address)
-    else blocks.set(block, [address])
-  }
-  const asked = [...blocks].map(([block, within]) => {
+  const asked = [...groupBy(addresses, blockOf)].map(([block, within]) => {
     const lines =
       within.length === 1
         ? [routesLine('match', within[0]!)]

@@ -2,6 +2,7 @@
 import type { BindContext, Bound } from '../../agents/base/agent.ts'
 import { isProblem } from '../../agents/base/results.ts'
 import { resolve } from '../../agents/resolve.ts'
+import { sameList } from '../../common/collections.ts'
 import type { Group, GroupName, NodeId, Resource } from '../../common/types.ts'
 import { readAgentsIni } from '../../config/agentsIni.ts'
 import { piecesOf } from '../../config/agentsIniSections.ts'
@@ -86,10 +87,7 @@ function groupsIn({ haResources }: ConfigFiles, host: HostFacts): readonly Group
 }
 
 /** Whether two resources control the same thing: the same address, systemd unit, or first argument of an agent. */
-export function controlsSame(one: string, other: string): boolean {
-  const [a, b] = [controlledBy(one), controlledBy(other)]
-  return a.length === b.length && a.every((piece, index) => piece === b[index])
-}
+export const controlsSame = (one: string, other: string): boolean => sameList(controlledBy(one), controlledBy(other))
 
 function controlledBy(word: string): readonly string[] {
   const [agent = '', ...args] = piecesOf(word)
