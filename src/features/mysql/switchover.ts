@@ -8,7 +8,7 @@ import { type Pair, type PairHost, readFully, withDatabaseOf } from '../../agent
 import { hasAllCommits, whyNoMove } from '../../agents/mysql/pair/promotionRule.ts'
 import { type DatabaseState, readState } from '../../agents/mysql/server/databaseState.ts'
 import { subtract } from '../../agents/mysql/sql/gtids.ts'
-import { DatabaseError } from '../../agents/mysql/sql/session.ts'
+import { DatabaseError, ifDatabaseFails } from '../../agents/mysql/sql/session.ts'
 import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { withFix } from '../../common/advice.ts'
@@ -169,10 +169,7 @@ async function compare(
   couldCommit: boolean,
   terminal: Terminal,
 ): Promise<string | undefined> {
-  const old = await withDatabaseOf(pair, from, readState).catch((error: unknown) => {
-    if (error instanceof DatabaseError && error.kind === 'not-running') return undefined
-    throw error
-  })
+  const old = await withDatabaseOf(pair, from, readState).catch(ifDatabaseFails(undefined, 'not-running'))
   const now = await withDatabaseOf(pair, to, readState)
   if (now.readOnly) return `the database of ${to} is still read-only after the move`
   if (old === undefined) {

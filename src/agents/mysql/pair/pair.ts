@@ -59,9 +59,13 @@ async function withSession<T>(opening: Promise<Session>, work: (session: Session
   }
 }
 
+/** Opens a session with the database of this node or of another one. */
+export const withAny = <T>(pair: Pair, node: string, work: (session: Session) => Promise<T>): Promise<T> =>
+  node === pair.node ? withOwn(pair, work) : withDatabaseOf(pair, node, work)
+
 /** As `readState`, and with all that tells whether rows are at risk. @param session one with the database of `node`. */
 export const readFully = (pair: Pair, session: Session, node: string): Promise<DatabaseState> =>
-  readInDepth(session, work => (node === pair.node ? withOwn(pair, work) : withDatabaseOf(pair, node, work)))
+  readInDepth(session, work => withAny(pair, node, work))
 
 /** Reads the state of all other databases at the same time, so that this takes only as long as the slowest answer. */
 export async function readOthers(

@@ -11,7 +11,7 @@ import {
   unlessRefused,
   waitsForReplica,
 } from '../server/processList.ts'
-import { DatabaseError, type Session } from '../sql/session.ts'
+import { ifDatabaseFails, type Session } from '../sql/session.ts'
 import { type Flavour, quotedName } from '../sql/statements.ts'
 
 /** A lock must be in the way at two such looks in a row, so a short statement may end by itself. */
@@ -25,10 +25,8 @@ export async function whileEndingBlockers<T>(pair: Pair, work: () => Promise<T>)
     for (let looks = 0; ; ) {
       await pause(pair.host.clock, lookEveryMs)
       if (isOver) return
-      looks = await withOwn(pair, session => free(pair, session, looks, () => isOver)).catch((error: unknown) => {
-        if (error instanceof DatabaseError) return 0 // the promotion reports that itself
-        throw error
-      })
+      // The promotion itself reports an error of the database.
+      looks = await withOwn(pair, session => free(pair, session, looks, () => isOver)).catch(ifDatabaseFails(0))
     }
   }
   const watching = watch()

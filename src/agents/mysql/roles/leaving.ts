@@ -6,7 +6,7 @@ import { ownMs, pause } from '../../../system/clock.ts'
 import { execute, executeSlowly, type Pair, readOthers, withDatabaseOf, withOwn } from '../pair/pair.ts'
 import { findPrimary, hasReceivedAll, type Situation, sourceNode } from '../pair/promotionRule.ts'
 import { type DatabaseState, readState } from '../server/databaseState.ts'
-import { DatabaseError, type Session } from '../sql/session.ts'
+import { ifDatabaseFails, type Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
 import { release, restoreTimeout } from './commitWaits.ts'
 
@@ -52,10 +52,7 @@ export async function leaveRunning(pair: Pair): Promise<void> {
 
 /** Undefined if the server has ended before Tandem. */
 const readOwn = (pair: Pair): Promise<DatabaseState | undefined> =>
-  withOwn(pair, readState).catch((error: unknown) => {
-    if (error instanceof DatabaseError && error.kind === 'not-running') return undefined
-    throw error
-  })
+  withOwn(pair, readState).catch(ifDatabaseFails(undefined, 'not-running'))
 
 /** The next primary fetches the last commits from the former one, and then expects it to become its replica. */
 async function awaitPrimary(pair: Pair, own: DatabaseState | undefined): Promise<ReturnType<typeof findPrimary>> {
@@ -100,11 +97,6 @@ export async function isReplicaBack(pair: Pair, { own, others }: Situation): Pro
     }
   }
   const replicas = [...others].flatMap(([node, state]) => (state && confirmsFor(pair, state) ? node : []))
-  const answers = replicas.map(node =>
-    withDatabaseOf(pair, node, hasCaughtUp).catch((error: unknown) => {
-      if (error instanceof DatabaseError) return false
-      throw error
-    }),
-  )
+  const answers = replicas.map(node => withDatabaseOf(pair, node, hasCaughtUp).catch(ifDatabaseFails(false)))
   return (await Promise.all(answers)).includes(true)
 }

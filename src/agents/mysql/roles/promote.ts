@@ -42,7 +42,7 @@ import {
 } from '../server/databaseState.ts'
 import { keepRelayLog } from '../server/logFiles.ts'
 import { hasReached, includesAll, isSamePosition } from '../sql/gtids.ts'
-import { DatabaseError, type Session } from '../sql/session.ts'
+import { ifDatabaseFails, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor, unsupported } from '../sql/statements.ts'
 import { hasAbortedSince } from './aborts.ts'
 import { semiSyncOfPrimary, standingOf, untilAlone } from './commitWaits.ts'
@@ -146,10 +146,7 @@ async function findFilledDatabase(pair: Pair, session: Session): Promise<string 
   const here = await listDatabases(session)
   for (const node of pair.settings.addresses.keys()) {
     if (node === pair.node) continue
-    const there = await withDatabaseOf(pair, node, listDatabases).catch((error: unknown) => {
-      if (error instanceof DatabaseError) return []
-      throw error
-    })
+    const there = await withDatabaseOf(pair, node, listDatabases).catch(ifDatabaseFails([]))
     const missing = there.filter(name => !here.includes(name))
     if (missing.length > 0)
       return `the server of ${node} has databases that are missing on ${pair.node} (${missing.join(', ')}): start the group on ${node}`

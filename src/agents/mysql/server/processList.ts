@@ -1,7 +1,7 @@
 /** The sessions of a database: which of them wait, for what, and which may be the cause. */
 
 import type { MysqlSettings } from '../config/settings.ts'
-import { DatabaseError, type Row, type Session } from '../sql/session.ts'
+import { ifDatabaseFails, type Row, type Session } from '../sql/session.ts'
 
 const forReplica = /semi-sync ACK/i
 
@@ -71,10 +71,7 @@ const idsOf = async (session: Session, query: string): Promise<readonly number[]
 
 /** @param otherwise the result if the server answers with an error. */
 export const unlessRefused = <T>(work: Promise<T>, otherwise: T): Promise<T> =>
-  work.catch((error: unknown) => {
-    if (error instanceof DatabaseError && error.kind === 'error') return otherwise
-    throw error
-  })
+  work.catch(ifDatabaseFails(otherwise, 'error'))
 
 export interface SqlClient {
   readonly id: number

@@ -61,6 +61,14 @@ export class DatabaseError extends Error {
   }
 }
 
+/** For `catch`: gives `otherwise` for an error of the database, if `kind` is given only for that kind. Throws any other error again. */
+export const ifDatabaseFails =
+  <T>(otherwise: T, kind?: DatabaseError['kind']) =>
+  (error: unknown): T => {
+    if (error instanceof DatabaseError && (kind === undefined || error.kind === kind)) return otherwise
+    throw error
+  }
+
 interface DriverError {
   readonly code?: string
   readonly errno?: number

@@ -39,7 +39,7 @@ import { toReseed } from '../server/adviceCommands.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, reportedFailure } from '../server/databaseState.ts'
 import { causeText, findFullFolder, stopsAllCommits, type Watch } from '../server/holdUps.ts'
 import { formatGtids, type Gtids, hasReached, parseGtids, subtract } from '../sql/gtids.ts'
-import { DatabaseError, type Session } from '../sql/session.ts'
+import { DatabaseError, ifDatabaseFails, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
 import { saveErrant } from './errant.ts'
 import { ownToSkip } from './goneBack.ts'
@@ -449,10 +449,7 @@ async function missingCopies(pair: Pair, session: Session, { others }: Situation
   const found: DataProblem[] = []
   for (const [node, state] of others) {
     if (!state?.readOnly || state.replica !== undefined || state.gtids.size > 0) continue
-    const there = await withDatabaseOf(pair, node, listDatabases).catch((error: unknown) => {
-      if (error instanceof DatabaseError) return undefined
-      throw error
-    })
+    const there = await withDatabaseOf(pair, node, listDatabases).catch(ifDatabaseFails(undefined))
     const missing = (await listDatabases(session)).filter(name => there?.includes(name) === false).join(', ')
     const advice = advise('wait if a copy is being made', toReseed(pair.settings, node))
     if (missing !== '') found.push({ level: 'warning', text: notCopiedText(node, pair.node, missing), ...advice })

@@ -9,13 +9,13 @@ import {
   type ReplicaProgress,
   type RiskRecords,
 } from '../pair/missingRows.ts'
-import { execute, executeSlowly, type Pair, readFully, withDatabaseOf, withOwn } from '../pair/pair.ts'
+import { execute, executeSlowly, type Pair, readFully, withAny } from '../pair/pair.ts'
 import { findPrimary, type Others, type Situation, sourceNode } from '../pair/promotionRule.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { isPaused } from '../server/holdUps.ts'
 import { includesAll, parseGtids, subtract } from '../sql/gtids.ts'
 import { usualForm } from '../sql/riskySettings.ts'
-import { DatabaseError, type Session } from '../sql/session.ts'
+import { ifDatabaseFails, type Session } from '../sql/session.ts'
 import { statementsFor } from '../sql/statements.ts'
 import { hasGoneBack, markOf, readStartPosition } from './goneBack.ts'
 import { doneSince, findSkipped, hasHalted, readHalt, timeOf } from './skips.ts'
@@ -139,14 +139,8 @@ const sinceOf = (risk: FoundRisk, lacks: string, before: ReplicaProgress): strin
   risk.node === lacks && !risk.setting.startsWith('gtid_purged') ? before[lacks]?.positions : undefined
 
 /** Asks the database of a node. Returns `otherwise` if that fails: the next check asks again. */
-async function ask<T>(pair: Pair, node: string, otherwise: T, work: (session: Session) => Promise<T>): Promise<T> {
-  try {
-    return await (node === pair.node ? withOwn(pair, work) : withDatabaseOf(pair, node, work))
-  } catch (error) {
-    if (error instanceof DatabaseError) return otherwise
-    throw error
-  }
-}
+const ask = <T>(pair: Pair, node: string, otherwise: T, work: (session: Session) => Promise<T>): Promise<T> =>
+  withAny(pair, node, work).catch(ifDatabaseFails(otherwise))
 
 interface Followed {
   readonly halt?: ReplicaHalt | undefined
