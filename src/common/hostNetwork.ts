@@ -9,13 +9,7 @@ import { groupBy } from './collections.ts'
 import { unlessThrows } from './unlessThrows.ts'
 
 /** One address on one interface. */
-export interface ShownAddress {
-  readonly device: string
-  readonly index: number
-  /** The MAC address of the interface; undefined if it is not an Ethernet interface. */
-  readonly mac: string | undefined
-  readonly up: boolean
-  readonly carrier: boolean
+export interface ShownAddress extends Pick<Interface, 'device' | 'index' | 'mac' | 'up' | 'carrier'> {
   readonly family: 4 | 6
   readonly address: string
   readonly prefix: number
@@ -35,6 +29,7 @@ export interface Interface {
   /** The bridge or bond whose port it is. That one gets all its packets, so a port can carry no address. */
   readonly portOf?: string
   readonly index: number
+  /** Undefined if it is not an Ethernet interface. */
   readonly mac: string | undefined
   readonly up: boolean
   readonly carrier: boolean

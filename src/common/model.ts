@@ -3,36 +3,28 @@
  * users without privileges and the browser read it. All times are in milliseconds.
  */
 import {
+  type ClusterPolicy,
   type FailureLimits,
   type fitnessFlags,
   type Resource,
   type ResourceFacts,
-  type SplitPolicy,
-  type Timing,
   typeOf,
 } from './types.ts'
 
-export interface Model {
+export interface Model extends ClusterPolicy {
   readonly schema: 'tandem/model/v1'
   readonly cluster: string
   /** Sorted by code point. The witness is one of them. */
   readonly nodes: readonly string[]
   readonly witness?: string
-  readonly timing: Timing
   /** The networks with heartbeats or service addresses. The first one is a network of the clients. */
   readonly networks: readonly ModelNetwork[]
   /** The names of the ping nodes. They are on the first network. */
   readonly pings: readonly string[]
-  readonly deadpingMs: number
-  readonly ipfail: boolean
-  readonly autoFailback: boolean
   readonly failbackDelayMs?: number
-  readonly splitPolicy: SplitPolicy
   readonly unfencedTakeover: boolean
   /** Empty if ha.cf has no `fence` lines. */
   readonly fences: readonly ModelFence[]
-  /** ha.cf lists the two nodes against the alphabetical order. The order decides which one fences first. */
-  readonly reversed?: true
   /** The short turn of `fence_turn`. The model of a running cluster has it only if it is in force. */
   readonly fenceTurnMs?: number
   /** ha.cf has `failed_stop fence`. */

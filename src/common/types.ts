@@ -32,6 +32,23 @@ export interface Timing {
   readonly exactLease?: true
 }
 
+/** The settings of ha.cf that reach the core, the model and the simulated hosts as they are. */
+export interface ClusterPolicy {
+  readonly timing: Timing
+  readonly autoFailback: boolean
+  /** What one of two nodes does when it no longer hears the other. Three nodes and more decide by quorum. */
+  readonly splitPolicy: SplitPolicy
+  /** A ping node that has not answered for this long counts as dead. */
+  readonly deadpingMs: number
+  /** Whether a node that reaches fewer ping nodes than another node hands over its groups to that node. */
+  readonly ipfail: boolean
+  /**
+   * Set if the cluster has two nodes and fence lines, and ha.cf lists the nodes against the alphabetical order. After a network
+   * split, the order in ha.cf can decide which node fences the other first.
+   */
+  readonly reversed?: true
+}
+
 /** How many failures of a running resource Tandem tolerates. These limits must be equal on all nodes. */
 export interface FailureLimits {
   /** How often a resource is restarted on one node before its group moves. */

@@ -1,5 +1,6 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
 import { sayDuration } from '../common/duration.ts'
+import type { FailureLimits } from '../common/types.ts'
 import { type Check, type CheckTarget, readCheck, readHostName, readStatuses, readUser } from './check.ts'
 import type { ProblemText } from './problem.ts'
 import { parseDuration, truth, wholeNumber } from './values.ts'
@@ -208,19 +209,12 @@ export const isKey = ({ name, isPerNode }: AgentKey, written: string): boolean =
 
 export const readKeyValue = ({ kind, read = readers[kind] }: AgentKey, text: string): ReadValue => read(text)
 
-export interface Operations {
+export interface Operations extends FailureLimits {
   readonly monitorIntervalMs: number | 'off'
   /** The three timeouts. If one is undefined, the default for this kind of agent applies. */
   readonly monitorTimeoutMs: number | undefined
   readonly startTimeoutMs: number | undefined
   readonly stopTimeoutMs: number | undefined
-  /** How often a failed resource is restarted on the same node before its group moves. */
-  readonly retries: number
-  /** How many times the group may move because this resource fails. */
-  readonly failoverLimit: number
-  /** Set if agents.ini has a line for `failover_limit`, even with the default value. */
-  readonly isLimitWritten?: true
-  readonly forgetAfterMs: number
   readonly check?: Check
   /** See shortNames.ts. */
   readonly shortName?: string

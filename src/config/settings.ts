@@ -1,5 +1,5 @@
 /** The settings from ha.cf, haresources, authkeys and agents.ini. The rest of Tandem uses them and does not read the files. */
-import type { Group, LinkName, NodeId, SplitPolicy, Timing } from '../common/types.ts'
+import type { ClusterPolicy, Group, LinkName, NodeId } from '../common/types.ts'
 import type { Operations } from './operations.ts'
 import type { ShortNames } from './shortNames.ts'
 
@@ -90,26 +90,17 @@ export interface PingNode {
   readonly addresses: readonly string[]
 }
 
-export interface Settings {
+export interface Settings extends ClusterPolicy {
   readonly clusterName: string
   readonly self: NodeId
   /** All nodes, including this one, sorted by code point; at most 16. */
   readonly nodes: readonly NodeId[]
   /** The node that only votes on which nodes are dead, and never runs groups. Undefined: there is no such node. */
   readonly witness?: NodeId
-  readonly timing: Timing
   /** False with `exact_lease off`. Whether this node has the exact lease is in `timing`. */
   readonly exactLease: boolean
   readonly links: readonly Link[]
   readonly pings: readonly PingNode[]
-  /** A ping node that has not answered for this long counts as dead. */
-  readonly deadpingMs: number
-  /** Whether a node that reaches fewer ping nodes than another node hands over its groups to that node. */
-  readonly ipfail: boolean
-  /**
-   * What one of two nodes does when it no longer hears the other. Not used with three or more nodes: there the quorum decides.
-   */
-  readonly splitPolicy: SplitPolicy
   /**
    * The value of `unfenced_takeover` in ha.cf; undefined if the line is missing. False: in a cluster without fencing, a group with
    * data is not taken over automatically from a node that has stopped sending heartbeats. Otherwise `splitPolicy` decides.
@@ -120,7 +111,6 @@ export interface Settings {
   readonly groups: readonly Group[]
   /** How each resource is monitored, started and stopped, by the name of the resource in haresources. */
   readonly operations: ReadonlyMap<string, Operations>
-  readonly autoFailback: boolean
   /**
    * `failback_delay`: the least time for which a home must have been up and healthy before a group returns. Undefined if the line
    * is missing or has no effect, so it is longer than deadtime.
@@ -132,11 +122,6 @@ export interface Settings {
   readonly alerts: readonly AlertWay[]
   /** The `fence` lines of each node, in the order in which they are tried. Empty if the cluster has no fencing. */
   readonly fences: ReadonlyMap<NodeId, readonly FenceWay[]>
-  /**
-   * Set if the cluster has two nodes and fence lines, and ha.cf lists the nodes against the alphabetical order. After a network
-   * split, the order in ha.cf can decide which node fences the other first.
-   */
-  readonly reversed?: true
   /** `fence_turn`, if it is shorter than usual and the cluster has two nodes. Not in `configDigest`: heartbeats carry it. */
   readonly fenceTurnMs?: number
   /** `failed_stop fence`: a node that could not stop a group is switched off. */

@@ -7,6 +7,7 @@ import type { InabilityCause } from '../common/reasons.ts'
 import type {
   AddressFlag,
   Assignment,
+  ClusterPolicy,
   CopyCondition,
   CopyState,
   Counter,
@@ -26,7 +27,6 @@ import type {
   StopOrders,
   Suspension,
   SyncReport,
-  Timing,
 } from '../common/types.ts'
 import type { Heard } from '../membership/membership.ts'
 import type { Trial } from '../resources/run.ts'
@@ -274,6 +274,7 @@ export type Event =
       readonly atMs: number
       /** When the probe ended, if the manager was delayed and may have learnt of that later. */
       readonly endedAtMs?: number
+      /** `unable`: the probes could not be sent, so nothing is known. `silent`: they were sent, and not answered. */
       readonly outcome: AskOutcome
       readonly by?: string
     }
@@ -389,7 +390,7 @@ export type Effect =
   /** Everything is stopped and the other nodes know it: the daemon may end. */
   | { readonly type: 'exit' }
 
-export interface ClusterConfig {
+export interface ClusterConfig extends ClusterPolicy {
   readonly self: NodeId
   /** Sorted by code point, this node included. */
   readonly nodes: readonly NodeId[]
@@ -397,18 +398,12 @@ export interface ClusterConfig {
   readonly witness?: NodeId | undefined
   /** The `configDigest` of a witness that lacks the `fence` lines, and nothing else. */
   readonly witnessDigest?: number | undefined
-  readonly timing: Timing
   readonly groups: readonly Group[]
-  readonly autoFailback: boolean
   /** The least wait before a group returns to its home, if that is longer than deadtime. */
   readonly failbackDelayMs?: number | undefined
   readonly fencing: boolean
-  /** Only for two nodes with fencing: ha.cf lists them in reverse alphabetical order. The order decides which one fences first. */
-  readonly reversed?: true
   /** Only for two nodes with fencing: the short turn that ha.cf states. */
   readonly fenceTurnMs?: number | undefined
-  /** Only for a cluster of two nodes. Three nodes and more decide by quorum. */
-  readonly splitPolicy: SplitPolicy
   /** False: a group with data is never taken over from a silent node that has not been fenced. */
   readonly unfencedTakeover?: boolean
   /**
@@ -416,10 +411,6 @@ export interface ClusterConfig {
    * is cut off.
    */
   readonly pings: readonly string[]
-  /** A ping node that has not answered for this time is dead. */
-  readonly deadpingMs: number
-  /** A node that reaches fewer ping nodes than another one gives its groups away. */
-  readonly ipfail: boolean
   readonly configDigest: number
   readonly groupsDigest: number
   /**

@@ -11,7 +11,7 @@
  */
 import { exactSeconds } from '../common/duration.ts'
 import type { Group, GroupName, Next } from '../common/types.ts'
-import { holds, type Run } from '../resources/run.ts'
+import { type Complaint, holds, type Run } from '../resources/run.ts'
 import { describesOtherwise } from './changedFiles.ts'
 import { obstacles } from './starting.ts'
 import { type Cluster, groupOf } from './state.ts'
@@ -63,11 +63,6 @@ export type TrialEffect =
   | { readonly type: 'look'; readonly group: Group; readonly positions: readonly number[] }
   /** From now on, a failure of the group has its usual effects. */
   | { readonly type: 'release'; readonly group: GroupName }
-
-export interface Complaint {
-  readonly at: number
-  readonly why: string
-}
 
 export const beginTrial = (open: readonly NewLine[], nowMs: number): LineTrial => ({
   phase: 'trying',

@@ -8,23 +8,19 @@
  */
 import { shellWord } from '../common/shellWord.ts'
 import { maintainedAt } from '../common/suspension.ts'
-import { type Group, type GroupName, holdsNothing, isService, type NodeId } from '../common/types.ts'
+import { type Group, type GroupName, holdsNothing, isService } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { hasData } from '../resources/safetyClass.ts'
 import { holders } from './claims.ts'
-import type { Saved } from './events.ts'
+import type { ClusterConfig, Saved } from './events.ts'
 import { killedStartIn, removed } from './newLines.ts'
 import type { Cluster } from './state.ts'
 import { continues, hasOtherServices, type Relation, relations } from './succession.ts'
 import { isInMaintenance } from './suspension.ts'
 
 /** The settings from the new configuration files that this node checks before it accepts them. */
-interface NewFiles {
-  readonly self: NodeId
-  readonly nodes: readonly NodeId[]
-  readonly witness?: NodeId | undefined
-  readonly groups: readonly Group[]
+interface NewFiles extends Pick<ClusterConfig, 'self' | 'nodes' | 'witness' | 'groups'> {
   /** These are the former files, after a change that has failed. They may lack a whole group that the change has started. */
   readonly isWayBack?: boolean
 }

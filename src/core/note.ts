@@ -17,14 +17,7 @@ import type { Change } from '../membership/membership.ts'
 export type Note =
   | Change
   | { readonly code: 'link-up' | 'link-dead'; readonly node: NodeId; readonly link: LinkName }
-  | {
-      readonly code: 'assigned'
-      readonly group: GroupName
-      readonly was: Assignment
-      readonly now: Assignment
-      readonly mintedHere: boolean
-      readonly decision: Decision
-    }
+  | (Move & { readonly code: 'assigned'; readonly mintedHere: boolean })
   | { readonly code: 'job-started'; readonly job: Job; readonly resources: readonly string[] }
   | { readonly code: 'job-done'; readonly job: Job; readonly resources: readonly string[]; readonly drainMs?: number }
   | { readonly code: 'job-failed'; readonly job: Job; readonly resources: readonly string[]; readonly why: string }

@@ -8,7 +8,6 @@ import type { Saved, Trials } from '../core/events.ts'
 import {
   advanceTrial,
   beginTrial,
-  type Complaint,
   isUndecided,
   type LineTrial,
   learnLook,
@@ -20,6 +19,7 @@ import { continuedLines, runningGroups, serviceOnOtherStorage, trialsOf } from '
 import { restoreScripts } from '../files/change.ts'
 import type { OpenTrial } from '../files/openTrial.ts'
 import type { Ending, TrialResult } from '../protocol/requests.ts'
+import type { Complaint } from '../resources/run.ts'
 import { pause } from '../system/clock.ts'
 import type { Node } from './node.ts'
 import type { Present } from './present.ts'

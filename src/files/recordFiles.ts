@@ -15,7 +15,7 @@ export interface RecordStore {
   /** Queues a record for writing. Never throws and never waits. */
   add(record: HistoryRecord): void
   /** Finds records, including those that are not written yet. Rejects if the files cannot be read in time. */
-  list(query: RecordQuery): Promise<FoundRecords>
+  list(query: RecordQuery): Promise<FoundInFiles>
   /** Resolves after an attempt to write all records. */
   flushed(): Promise<void>
   /** At the end of the process: writes all remaining records, without a sync. Returns the error if they are lost. */
@@ -197,7 +197,7 @@ async function isTorn(file: string): Promise<boolean> {
   }
 }
 
-interface FoundRecords {
+export interface FoundInFiles {
   /** Oldest first. */
   readonly records: readonly HistoryRecord[]
   /** How many lines were not valid records: incomplete after a crash, or damaged. */
@@ -225,7 +225,7 @@ export async function readRecords(
   query: RecordQuery,
   waiting: readonly HistoryRecord[] = [],
   hide: Hide = hideNothing,
-): Promise<FoundRecords> {
+): Promise<FoundInFiles> {
   const newest: HistoryRecord[] = []
   let skipped = 0
   const seen = new Set<string>()

@@ -4,17 +4,12 @@
  * The statistics include nodes whose heartbeats arrive but never acknowledge ours. Such a node does not hear this node, and
  * operators need to see that. No decision depends on the statistics.
  */
-import type { LinkName, NodeId } from '../common/types.ts'
+import type { NodeId } from '../common/types.ts'
 import type { BeatCounts, BeatPeer, BeatState, LastEchoes } from './beatState.ts'
 import { bootTag, type Datagram } from './datagram.ts'
+import type { Path } from './path.ts'
 
-export interface PathStats {
-  readonly link: LinkName
-  readonly up: boolean
-  readonly received: number
-  readonly copies: number
-  readonly lost: number
-  readonly longestGapMs: number
+export interface PathStats extends Pick<Path, 'link' | 'up' | 'received' | 'copies' | 'lost' | 'longestGapMs'> {
   /** The longest gap of the last ten seconds or so. A heartbeat process of an earlier version does not send it. */
   readonly recentGapMs?: number
   /** The time since the last datagram. Null: there was none. */

@@ -30,7 +30,7 @@ export interface Datagram {
   readonly from: NodeId
   /** Counts the starts of the heartbeat process of the sender. Saved to disk before it is sent. At most 48 bits. */
   readonly gen: number
-  /** Random, new for each start of the heartbeat process. 32 hexadecimal digits. */
+  /** Random, new for each start of the heartbeat process; earlier reports then no longer count. 32 hexadecimal digits. */
   readonly boot: string
   /** The number of this heartbeat since the start. It is the same on all links. */
   readonly seq: number

@@ -1,17 +1,12 @@
 /** What this node knows about each peer from its heartbeats. `judgement.ts` decides what silence means. */
 import type { Fenced } from '../common/reasons.ts'
 import type { Health, LinkName, NodeId, Report, Timing } from '../common/types.ts'
+import type { Datagram } from './datagram.ts'
 import { managerGraceMs } from './grace.ts'
 import { supportedUntilMs } from './report.ts'
 
 /** A heartbeat of a peer, as the heartbeat process passes it to the manager. Replayed heartbeats are not passed on. */
-export interface Heard {
-  readonly from: NodeId
-  /** Counts the starts of the heartbeat process of the sender. Only shown to operators. */
-  readonly gen: number
-  /** Random ID of the heartbeat process of the sender. A new ID means a restart, and earlier reports then no longer count. */
-  readonly boot: string
-  readonly seq: number
+export interface Heard extends Omit<Datagram, 'version' | 'reads' | 'echoes'> {
   /** When the heartbeat arrived, in milliseconds of the monotonic clock. */
   readonly atMs: number
   /** The earliest time at which the sender can have written the report, by the clock of this node. */
@@ -19,12 +14,6 @@ export interface Heard {
   readonly link: LinkName
   /** When this node sent the newest heartbeat that the peer has counted as a sign of life. Undefined: there is none. */
   readonly echoedSentAtMs: number | undefined
-  /** The time since the manager of the sender was last active. */
-  readonly managerAgeMs: number
-  readonly realtime: boolean
-  readonly deadtimeMs: number
-  readonly keepaliveMs: number
-  readonly report: Report
   /** While read marks are skipped: when the unchanged heartbeats arrived that this one stands for. */
   readonly earlierAtMs?: readonly number[] | undefined
   /** While read marks are skipped: the latest one that was left out. It was punctual, and this peer was heard. */

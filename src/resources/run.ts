@@ -69,12 +69,12 @@ export interface Run {
    * resource fails, all stays as it is, so that the daemon can take the change back.
    */
   readonly trial?:
-    | (Trial & { readonly failed?: TrialFailure; readonly relapse?: TrialFailure & { readonly atMs: number } })
+    | (Trial & { readonly failed?: Complaint; readonly relapse?: Complaint & { readonly atMs: number } })
     | undefined
 }
 
 /** `failed`: of a start. `relapse`: the latest complaint of a check; the service may only be slow to come up. */
-interface TrialFailure {
+export interface Complaint {
   readonly at: number
   readonly why: string
 }

@@ -2,10 +2,8 @@
 import type { Timing } from '../../common/types.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type LongLived, type NoAnswer, patiently } from '../../system/longLived.ts'
-import { buildLine, errorIn, type GateClass, lengthsMs, removalLine } from './gateRules.ts'
+import { buildLine, type Classes, errorIn, lengthsMs, removalLine } from './gateRules.ts'
 import type { RenewerState } from './renewer.ts'
-
-type Classes = ReadonlyMap<string, GateClass>
 
 export interface Gate {
   /**

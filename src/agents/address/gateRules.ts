@@ -12,7 +12,7 @@ import type { Timing } from '../../common/types.ts'
 
 /** leased: answers while the lease runs. maintained: also while the longer one runs. */
 export type GateClass = 'leased' | 'maintained'
-type Classes = ReadonlyMap<string, GateClass>
+export type Classes = ReadonlyMap<string, GateClass>
 
 /** Tables beside the real ones. They take only the frames with their number. */
 export interface GateTrial {

@@ -1,15 +1,10 @@
 /** Reads the events that `ip monitor` prints. */
+import type { Interface } from '../../common/hostNetwork.ts'
 
 /** The events of `ip -o monitor address link route` that Tandem needs. */
 export type NetworkEvent =
   | { readonly type: 'deleted' | 'added'; readonly device: string; readonly address: string }
-  | {
-      readonly type: 'link'
-      readonly index: number
-      readonly device: string
-      readonly carrier: boolean
-      readonly mac: string | undefined
-    }
+  | ({ readonly type: 'link' } & Pick<Interface, 'index' | 'device' | 'carrier' | 'mac'>)
   /** A route was added or deleted. `network` is undefined for a default route. */
   | { readonly type: 'route'; readonly network: string | undefined; readonly prefix: number }
 

@@ -66,22 +66,16 @@ function readPlace(
 }
 
 /** A service address with everything that is needed to configure it. */
-export interface PlacedAddress {
+export interface PlacedAddress extends ServiceAddress {
   /** `scoped` of the address as it is written. The keeper, the announcer and the exact lease know it by this. */
   readonly key: string
-  readonly family: 4 | 6
-  readonly address: string
   /** The length of the mask, as configured in the kernel. */
   readonly prefix: number
   readonly device: string
-  readonly label?: string
-  readonly broadcast?: string
   /** The mask from haresources or, if none is written, that of the subnet. Determines the broadcast address; shown to operators. */
   readonly writtenPrefix: number
   /** Set if the host has an address of its own in this subnet with the same mask, and thus with the same broadcast address. */
   readonly beside?: true
-  /** True if the address must never expire, because routes might use it as their source address. See `ServiceAddress`. */
-  readonly lasts?: boolean
 }
 
 /**

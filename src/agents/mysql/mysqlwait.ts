@@ -8,6 +8,7 @@ import { type Agent, type BindContext, type Bound, type DataReport, type Timeout
 import type { Host } from '../base/host.ts'
 import { cannot, done, failed, type Hindrance, isProblem, might, type ResourceProblem } from '../base/results.ts'
 import { type Credentials, credentialsKey, optionFileDoubts, readCredentials } from './config/credentials.ts'
+import type { HostPort } from './config/settings.ts'
 import { meansReadOnly } from './server/databaseState.ts'
 import { DatabaseError, databaseClient } from './sql/session.ts'
 
@@ -66,13 +67,11 @@ export const mysqlwait: Agent = {
   },
 }
 
-interface Database extends Pick<Credentials, 'user' | 'password' | 'tls'> {
+interface Database extends Pick<Credentials, 'user' | 'password' | 'tls'>, HostPort {
   /** Host and port, for messages. */
   readonly place: string
   /** The file, or the section of agents.ini, that sets the account; for messages. */
   readonly accountPlace: string
-  readonly host: string
-  readonly port: number
   readonly answerWithinMs: number
 }
 

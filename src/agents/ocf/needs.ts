@@ -6,7 +6,7 @@ import type { ProblemText } from '../../config/problem.ts'
 import { agentText, canPromote, hasSingleMode, pacemakerPrograms } from './text.ts'
 
 /** An OCF agent with the parameters of one resource. */
-interface Used {
+export interface OcfAgent {
   readonly provider: string
   readonly type: string
   readonly parameters: Readonly<Record<string, string>>
@@ -17,7 +17,7 @@ export const sentenceOf = ({ text, why, fix }: ProblemText): string => `${text},
 /** What is known about an agent of ClusterLabs or LINBIT beyond what its text tells. */
 interface Known {
   /** The parameter with which the agent needs Pacemaker; '': it always does; undefined: not with these parameters. */
-  mode?(parameters: Used['parameters']): string | undefined
+  mode?(parameters: OcfAgent['parameters']): string | undefined
   /** The agent refuses to start unless it is promotable. */
   readonly refuses?: true
   readonly why?: string
@@ -74,10 +74,10 @@ const known: Readonly<Record<string, Known>> = {
   ),
 }
 
-const knownOf = ({ provider, type }: Used): Known => known[`${provider}:${type}`] ?? {}
+const knownOf = ({ provider, type }: OcfAgent): Known => known[`${provider}:${type}`] ?? {}
 
 /** What the agent in this file lacks under Tandem with these parameters. At most one need: promotion includes the programs. */
-export function needsOf(agent: Used, file: string): readonly ProblemText[] {
+export function needsOf(agent: OcfAgent, file: string): readonly ProblemText[] {
   const { mode: modeOf = () => '', refuses, why, fix } = knownOf(agent)
   const mode = modeOf(agent.parameters)
   if (mode === undefined) return []
@@ -108,7 +108,7 @@ export function needsOf(agent: Used, file: string): readonly ProblemText[] {
 }
 
 /** Why the resource cannot start; undefined if it might. */
-export function refusalOf(agent: Used, file: string): string | undefined {
+export function refusalOf(agent: OcfAgent, file: string): string | undefined {
   const [need] = knownOf(agent).refuses ? needsOf(agent, file) : []
   // An agent of this name that is not promotable is another one.
   return need && canPromote(agentText(file)) ? sentenceOf(need) : undefined

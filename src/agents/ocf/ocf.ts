@@ -6,16 +6,10 @@ import type { Host } from '../base/host.ts'
 import { cannot, done, failed, might, type ResourceProblem, type Seen, thenCheck, turnedAway } from '../base/results.ts'
 import { lastStopOf, limitOf, outcomeOf, runScript, type Script, type ScriptAction } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
-import { needsOf, refusalOf, sentenceOf } from './needs.ts'
+import { needsOf, type OcfAgent, refusalOf, sentenceOf } from './needs.ts'
 import { agentText, callsCloud } from './text.ts'
 
 export const ocfRoot = '/usr/lib/ocf'
-
-export interface OcfAgent {
-  readonly provider: string
-  readonly type: string
-  readonly parameters: Readonly<Record<string, string>>
-}
 
 export const ocfPath = ({ provider, type }: Pick<OcfAgent, 'provider' | 'type'>): string =>
   `${ocfRoot}/resource.d/${provider}/${type}`

@@ -6,7 +6,8 @@ import { closestWord } from '../../config/problem.ts'
 import { isExecutable } from '../../system/program.ts'
 import { isProblem } from '../base/results.ts'
 import { ocfMetaData } from './metaData.ts'
-import { type OcfAgent, ocfPath, parseOcf } from './ocf.ts'
+import type { OcfAgent } from './needs.ts'
+import { ocfPath, parseOcf } from './ocf.ts'
 import { agentText } from './text.ts'
 
 /** Agents read these through their shell library. */

@@ -1,5 +1,6 @@
 /** Asks systemd about units, and reads its answers. */
 import { explain, type Ran } from '../../system/ran.ts'
+import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from '../base/host.ts'
 
 export interface Unit {
@@ -26,12 +27,8 @@ const refusal =
 export const isUnknown = (value: object): value is Unknown => 'unknown' in value
 
 /** For which resource `systemctl` is run, and with which time limit. */
-export interface Asker {
+export interface Asker extends Pick<RunRequest, 'resource' | 'action' | 'timeoutMs' | 'cancel'> {
   readonly host: Host
-  readonly resource: string
-  readonly action: string
-  readonly timeoutMs: number
-  readonly cancel?: AbortSignal
 }
 
 export const systemctl = ({ host, ...request }: Asker, ...args: readonly string[]): Promise<Ran> =>

@@ -2,6 +2,9 @@
 import type { Command } from 'commander'
 import { usualFolders } from '../../common/folders.ts'
 import type { Terminal } from '../../system/terminal.ts'
+import type { GlobalFlags } from '../frame/program.ts'
+import type { AgentOptions } from './list.ts'
+import type { AgentTestOptions } from './testResource.ts'
 
 const aboutTest = `
 An agent is a program that starts, stops and monitors a resource. This command really starts
@@ -24,18 +27,10 @@ you press Ctrl-C during the test, the command still stops the resource before it
 Exit codes: 0 the agent follows the rules, 1 it breaks a rule, 2 no such resource, 4 not
 tested (the reason is printed).`
 
-interface Flags {
-  readonly configDir: string
-  readonly json: boolean
-}
-interface TestFlags extends Flags {
-  readonly dryRun: boolean
-  readonly acceptTwoHolders: boolean
-  readonly acceptOutage: boolean
-}
+type Flags = Omit<AgentOptions, keyof GlobalFlags>
 
 export function addAgents(program: Command, terminal: Terminal, finish: (code: number) => void): void {
-  const globals = () => program.opts<{ runDir: string; color: boolean }>()
+  const globals = () => program.opts<GlobalFlags>()
   const agent = program
     .command('agent')
     .description('List, describe and test agents: the programs that start and stop resources')
@@ -67,7 +62,7 @@ export function addAgents(program: Command, terminal: Terminal, finish: (code: n
     )
     .option('--accept-outage', 'test the resource even if it is running on this host; the test stops it', false)
     .addHelpText('after', aboutTest)
-    .action(async (resource: string, flags: TestFlags) => {
+    .action(async (resource: string, flags: Omit<AgentTestOptions, keyof GlobalFlags>) => {
       const { agentTest } = await import('./testResource.ts')
       finish(await agentTest(resource, { ...globals(), ...flags }, terminal))
     })

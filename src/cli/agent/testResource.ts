@@ -25,13 +25,11 @@ import { runner } from '../../system/runner.ts'
 import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { readStatus } from '../status/statusCommand.ts'
 import { kindText } from './describe.ts'
+import type { AgentOptions } from './list.ts'
 import { controlsSame, readTyped, type TypedResource } from './typedResource.ts'
 
-export interface AgentTestOptions {
-  readonly configDir: string
+export interface AgentTestOptions extends AgentOptions {
   readonly runDir: string
-  readonly color: boolean
-  readonly json: boolean
   readonly dryRun: boolean
   /** The operator has checked that no other node runs the resource. Required for a resource that is in haresources. */
   readonly acceptTwoHolders: boolean

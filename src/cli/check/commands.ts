@@ -5,11 +5,9 @@ import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { failOn, type Terminal, wantsColor } from '../../system/terminal.ts'
 import type { GlobalFlags } from '../frame/program.ts'
+import type { CheckOptions } from './check.ts'
 
-interface CheckFlags {
-  readonly configDir: string
-  readonly node?: string
-  readonly format: 'text' | 'json' | 'gcc'
+interface CheckFlags extends Pick<CheckOptions, 'configDir' | 'node' | 'format'> {
   readonly live: boolean
   readonly facts: readonly string[]
   readonly ssh: boolean

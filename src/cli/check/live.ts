@@ -23,15 +23,12 @@ import type { StatusProblem } from '../../protocol/status.ts'
 import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
 import { runner } from '../../system/runner.ts'
-import type { CheckResult } from './check.ts'
+import type { CheckOptions, CheckResult } from './check.ts'
 import { differences, type LiveFinding } from './differences.ts'
 import { type Facts, factsBySsh, factsFromFile, gatherFacts, type PeerFacts } from './facts.ts'
 
-export interface LiveOptions {
-  readonly configDir: string
+export interface LiveOptions extends Pick<CheckOptions, 'configDir' | 'format' | 'color'> {
   readonly runDir: string
-  readonly format: 'text' | 'json' | 'gcc'
-  readonly color: boolean
   /** The files given with `--facts`. Each contains the output of `tandem facts` on one or more nodes. */
   readonly files: readonly string[]
   /** Whether to run `tandem facts` by ssh on the nodes for which `files` has no file. */

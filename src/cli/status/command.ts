@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander'
 import type { Terminal } from '../../system/terminal.ts'
 import type { GlobalFlags } from '../frame/program.ts'
 import { pluginCommand } from './plugin.ts'
-import { namesCommand, statusCommand } from './statusCommand.ts'
+import { namesCommand, type StatusOptions, statusCommand } from './statusCommand.ts'
 
 const aboutStatus = `
 Exit codes of "tandem status":
@@ -37,13 +37,7 @@ nftables silences the address.
 
 A node is "sick" if a healthy:: check fails there. The status on that node says why.`
 
-interface StatusFlags {
-  readonly json: boolean
-  readonly links: boolean
-  readonly watch: boolean
-  readonly plugin?: boolean
-  readonly here?: boolean
-}
+type StatusFlags = Omit<StatusOptions, keyof GlobalFlags | 'group'> & { readonly plugin?: boolean }
 
 export function addStatus(program: Command, terminal: Terminal, finish: (code: number) => void): void {
   program

@@ -3,18 +3,13 @@ import { readEvent } from '../../agents/address/ipOutput.ts'
 import { find } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, type Interface, interfaceNamed, interfaceOf, portText } from '../../common/hostNetwork.ts'
 import type { Group, GroupName } from '../../common/types.ts'
+import type { Event } from '../../core/events.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'
 import { isRunning, listNetwork, noNetwork, serviceAddresses, serviceTest } from './interfaces.ts'
 
 /** Posted when the carrier of an interface changes. Before the first event the interface counts as up. */
-export interface CarrierEvent {
-  readonly type: 'carrier'
-  readonly device: string
-  readonly up: boolean
-  /** The groups with an address on this interface. */
-  readonly groups: readonly GroupName[]
-}
+export type CarrierEvent = Extract<Event, { type: 'carrier' }>
 
 interface CarrierOptions {
   readonly groups: readonly Group[]

@@ -8,19 +8,20 @@ import { tenths } from '../../common/duration.ts'
 import { hasPassedNoRouter, pingEveryMs, pingLimitMs, pingRetryMs } from '../../common/pingRule.ts'
 import type { Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
+import type { Event } from '../../core/events.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import { graceMs, nextProbe, noAnswers, type PingAnswers, skips, withEcho, withLinkAnswer } from './pingAnswers.ts'
 import { isPoor, noGaps, type PingGaps, usualGapMs, withGap } from './pingGaps.ts'
-import { openPings, type PingEvent, type PingsOptions } from './pings.ts'
+import { openPings, type PingsOptions } from './pings.ts'
 import type { LinkProbe, Reply } from './prober.ts'
 
 type OnLink = Pick<LinkProbe, 'device' | 'from'>
 
 export interface PingNodesOptions extends Omit<PingsOptions, 'keepaliveMs' | 'onEcho'> {
   readonly timing: Timing
-  readonly post: (event: PingEvent) => void
+  readonly post: (event: Extract<Event, { type: 'ping' }>) => void
   /** Where the address can be asked by ARP or neighbour discovery; undefined: it is behind a router. */
   readonly linkTo: (address: string) => OnLink | undefined
   /** Whether such answers may count for this address; see `PingFacts`. */

@@ -6,13 +6,6 @@ import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { addressesOf } from '../../system/hostNames.ts'
 import type { Prober, Reply } from './prober.ts'
 
-/** A ping node has answered a request. `atMs` is the monotonic time at which the request was sent. */
-export interface PingEvent {
-  readonly type: 'ping'
-  readonly name: string
-  readonly atMs: number
-}
-
 export interface PingsOptions {
   readonly pings: readonly PingNode[]
   readonly keepaliveMs: number

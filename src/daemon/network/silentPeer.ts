@@ -7,7 +7,7 @@ import { canonicalIpv6 } from '../../common/addresses.ts'
 import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { AskOutcome } from '../../core/events.ts'
+import type { Event } from '../../core/events.ts'
 import { longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
 import { type Clock, ownMs } from '../../system/clock.ts'
 import { type Probe, type StartProbe, sparingly } from '../../system/probe.ts'
@@ -26,17 +26,7 @@ import {
 } from './questions.ts'
 
 /** The result of a check of a silent node. `atMs`: when the check began, by the monotonic clock. */
-export interface AskedEvent {
-  readonly type: 'asked'
-  readonly node: NodeId
-  readonly atMs: number
-  /** Only after a delay of this process: the probes may have ended as early as this. */
-  readonly endedAtMs?: number
-  /** `unable`: the probes could not be sent, so nothing is known. `silent`: they were sent, and not answered. */
-  readonly outcome: AskOutcome
-  /** A short sentence: which answer came, which probes got no answer, or why no probe could be sent. */
-  readonly by: string
-}
+export type AskedEvent = Extract<Event, { type: 'asked' }> & { readonly by: string }
 
 /** What the rehearsal has found out about the answers on the network. */
 export interface Knowledge {

@@ -4,25 +4,18 @@
  */
 import { find } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, scoped } from '../../common/hostNetwork.ts'
-import type { Group, GroupName } from '../../common/types.ts'
+import type { GroupName } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
-import type { Cluster } from '../../core/state.ts'
-import type { Clock } from '../../system/clock.ts'
 import { type Stranger, strangerText } from '../../views/addresses.ts'
+import type { AskAddressOptions } from './askAddresses.ts'
 import { serviceAddresses } from './interfaces.ts'
-import type { Prober, Reply } from './prober.ts'
+import type { Reply } from './prober.ts'
 
-export interface StrangerOptions {
-  readonly groups: readonly Group[]
-  readonly clock: Clock
-  readonly prober: Prober
-  readonly state: () => Cluster
-  readonly network: () => HostNetwork
-  readonly routers: () => readonly string[]
+export interface StrangerOptions
+  extends Pick<AskAddressOptions, 'groups' | 'clock' | 'prober' | 'state' | 'network' | 'routers' | 'say'> {
   /** The own addresses of the other nodes. A host that answers for one of them is no stranger, and its own status tells of its copy. */
   readonly ofNodes: () => readonly string[]
   readonly post: (event: Extract<Event, { type: 'found' }>) => void
-  readonly say: (text: string) => void
 }
 
 export interface StrangerWatch {

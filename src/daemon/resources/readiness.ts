@@ -9,22 +9,18 @@ import type { Group, GroupName, NodeFlag } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Event } from '../../core/events.ts'
 import { awaitsFirstCheck } from '../../core/fitness.ts'
-import type { Cluster } from '../../core/state.ts'
 import { groupState, groupsWith } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { type Clock, pause } from '../../system/clock.ts'
+import type { MonitorOptions } from './monitors.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
 
-export interface ReadinessOptions {
-  readonly groups: readonly Group[]
-  readonly clock: Clock
-  state(): Cluster
+export interface ReadinessOptions extends Pick<MonitorOptions, 'groups' | 'clock' | 'state' | 'say'> {
   /** Returns what would prevent the resource at index `at` of the group from starting here. Has a time limit. */
   ready(group: Group, at: number): Promise<readonly Hindrance[]>
   /** Calls back when something has changed that may affect the result of `ready`. Returns a function that ends this. */
   follow?(group: Group, at: number, changed: () => void): () => void
-  say(text: string): void
   /** Tells the core that a group can no longer start on this node, or that it can again. */
   post(event: Extract<Event, { type: 'unready' }>): void
 }

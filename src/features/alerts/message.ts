@@ -365,10 +365,7 @@ export interface Message {
   readonly about: readonly string[]
 }
 
-interface Text {
-  readonly subject: string
-  readonly body: string
-}
+type Text = Pick<Message, 'subject' | 'body'>
 
 /** A list in an alert message has at most this many lines. The rest is only counted: `and 5 more`. */
 const linesMax = 20

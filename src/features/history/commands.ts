@@ -1,6 +1,7 @@
 /** The commands `explain`, `history` and `timeline`, with their options. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { countUpTo } from '../../cli/frame/optionValues.ts'
+import type { GlobalFlags } from '../../cli/frame/program.ts'
 import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { usualFolders } from '../../common/folders.ts'
@@ -14,10 +15,7 @@ import { clockOf, dayOf } from '../../views/localTime.ts'
 import { explainCommand } from './explain.ts'
 import { type Found, findRecords, historyCommand, type ReadOptions, reportSource } from './records.ts'
 
-interface Flags {
-  readonly format: 'text' | 'json'
-  readonly stateDir: string
-}
+type Flags = Omit<ReadOptions, keyof GlobalFlags>
 
 interface HistoryFlags extends Flags {
   readonly group?: string
@@ -38,7 +36,7 @@ export function addHistory(program: Command, terminal: Terminal, finish: (code: 
         usualFolders.stateDir,
       )
   const options = (flags: Flags): ReadOptions => {
-    const { runDir, color } = program.opts<{ runDir: string; color: boolean }>()
+    const { runDir, color } = program.opts<GlobalFlags>()
     return { runDir, color, stateDir: flags.stateDir, format: flags.format }
   }
   add(

@@ -6,7 +6,7 @@ import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { hiddenIn } from '../../config/hider.ts'
-import { readRecords, recordPaths } from '../../files/recordFiles.ts'
+import { type FoundInFiles, readRecords, recordPaths } from '../../files/recordFiles.ts'
 import { withoutFormerSecrets } from '../../files/recordNames.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
@@ -28,11 +28,8 @@ export interface HistoryOptions extends ReadOptions {
   readonly verbose: boolean
 }
 
-export interface FoundRecords {
+export interface FoundRecords extends FoundInFiles {
   readonly ok: true
-  readonly records: readonly HistoryRecord[]
-  /** How many lines of the files were damaged. */
-  readonly skipped: number
   readonly source: 'daemon' | 'files'
 }
 

@@ -1,6 +1,6 @@
 /** The files and settings of a simulated cluster. */
 import { fnv1a } from '../../common/digest.ts'
-import type { Group, NodeId, SplitPolicy, Timing } from '../../common/types.ts'
+import type { ClusterPolicy, Group, NodeId, SplitPolicy, Timing } from '../../common/types.ts'
 import type { ClusterConfig } from '../../core/events.ts'
 
 /** The content of ha.cf and haresources on one node. It differs between nodes while an administrator edits them one by one. */
@@ -19,19 +19,14 @@ export interface Files {
 }
 
 /** The files that all nodes have at the beginning, and the settings that never change. */
-export interface Setting extends Files {
+export interface Setting extends Files, ClusterPolicy {
   readonly seed: number
   /** All hosts, including those that a later edit adds to ha.cf. If undefined, the hosts are those in `nodes`. */
   readonly machines?: readonly NodeId[]
   readonly links: readonly string[]
-  readonly autoFailback: boolean
   readonly failbackDelayMs?: number | undefined
   /** The value of `unfenced_takeover` in ha.cf. The default is true. */
   readonly unfencedTakeover?: boolean
-  /** ha.cf lists the two nodes against the alphabetical order. */
-  readonly reversed?: true
-  readonly deadpingMs: number
-  readonly ipfail: boolean
   /** The longest time that a well-behaved agent needs to start or stop a resource other than an address. */
   readonly slowestAgentMs: number
 }

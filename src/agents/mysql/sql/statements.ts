@@ -1,15 +1,12 @@
 /** The SQL statements and client programs for each server: MariaDB 10.11 and later, MySQL 8.0.26 and later. */
-import type { TlsFiles } from './session.ts'
+import type { DatabaseAddress, TlsFiles } from './session.ts'
 
 export type Flavour = 'MariaDB' | 'MySQL'
 
 /** A statement with the values for its question marks. */
 export type Statement = readonly [text: string, ...values: readonly (string | number)[]]
 
-export interface SourceAddress {
-  readonly host: string
-  readonly port: number
-  readonly user: string
+export interface SourceAddress extends Pick<DatabaseAddress, 'host' | 'port' | 'user'> {
   readonly password: string
   /** Undefined: the source does not offer TLS. */
   readonly tls?: SourceTls | undefined

@@ -7,13 +7,13 @@ import { type Span, type Stretch, seconds, stretchesOf, ticksOf } from './time.t
 /** The class of a bar, and its text. */
 type Bar = readonly [look: string, text: string]
 
-interface Props {
+export interface LanesProps {
   readonly model: Model
   readonly forecast: Forecast
   readonly span: Span
 }
 
-export function Lanes({ model, forecast, span }: Props) {
+export function Lanes({ model, forecast, span }: LanesProps) {
   const actions = forecast.decisions
     .filter(({ code }) => code === 'action')
     .map(({ atMs, title }, index, all) => ({
@@ -79,7 +79,7 @@ function nodeBar({ nodes, groups }: Frame, name: string): Bar {
 }
 
 /** One lane for each group that is out or runs twice at some time. Groups with the same history share a lane. */
-function clientLanes({ model, forecast, span }: Props) {
+function clientLanes({ model, forecast, span }: LanesProps) {
   const byHistory = new Map<string, { names: string[]; bars: readonly Stretch<Bar>[] }>()
   model.groups.forEach(({ name }, index) => {
     const bars = stretchesOf(forecast, span, ({ groups }) => groups[index]!.servedBy.length).map(one => {

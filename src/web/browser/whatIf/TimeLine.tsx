@@ -1,15 +1,10 @@
 /** The keys of the player, and the lanes with a slider over them. What is still to come is dashed; playing fills it in. */
 import { useMemo } from 'preact/hooks'
-import type { Model } from '../../../common/model.ts'
-import type { Forecast } from '../../../forecast/types.ts'
-import { Lanes, shortName } from './Lanes.tsx'
-import { type Span, seconds } from './time.ts'
+import { Lanes, type LanesProps, shortName } from './Lanes.tsx'
+import { seconds } from './time.ts'
 import type { Player } from './usePlayer.ts'
 
-interface Props {
-  readonly model: Model
-  readonly forecast: Forecast
-  readonly span: Span
+interface Props extends LanesProps {
   readonly player: Player
   readonly onStartOver: () => void
 }
