@@ -32,6 +32,14 @@ export interface SourceFile {
   readonly owned?: readonly Owned[]
 }
 
+/** Without owners and modes, for files that may be a draft for other machines. */
+export const textOnly = ({ name, text, unreadable, deadLink }: SourceFile): SourceFile => ({
+  name,
+  text,
+  ...(unreadable && { unreadable }),
+  ...(deadLink && { deadLink }),
+})
+
 export interface ConfigFiles {
   readonly haCf: SourceFile
   readonly haResources: SourceFile

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
-import { mkdir, open, rename, rm } from 'node:fs/promises'
+import { mkdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { adviseIn, typed } from '../common/advice.ts'
 import { type Hide, hideNothing } from '../config/hider.ts'
@@ -17,6 +17,7 @@ import { carriedFailures } from '../core/newLines.ts'
 import type { Level } from '../core/noteText.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
+import { syncFolder, writeAndSync } from '../system/durableFiles.ts'
 import { readText } from '../system/optionalFiles.ts'
 import { type OpenTrial, readOpenTrial } from './openTrial.ts'
 import { factsIn, hostFacts, readFiles, scriptFinder } from './readFiles.ts'
@@ -251,14 +252,14 @@ export function filesCopy(stateDir: string): FilesCopy {
   async function replace(texts: ReadonlyMap<string, string>): Promise<void> {
     await rm(next, { recursive: true, force: true })
     await mkdir(next, { mode: 0o700 })
-    for (const [name, text] of texts) await writeSynced(join(next, name), text)
-    await sync(next)
+    for (const [name, text] of texts) await writeAndSync(join(next, name), text)
+    await syncFolder(next)
     if (existsSync(folder)) {
       await rm(former, { recursive: true, force: true })
       await rename(folder, former)
     }
     await rename(next, folder)
-    await sync(stateDir)
+    await syncFolder(stateDir)
     await rm(former, { recursive: true, force: true })
   }
 
@@ -298,19 +299,4 @@ export function filesCopy(stateDir: string): FilesCopy {
 export function storedHider(stateDir: string): Hide {
   const stored = filesCopy(stateDir).read()
   return stored === undefined ? hideNothing : hiderOfFiles(stored.files)
-}
-
-async function writeSynced(path: string, text: string): Promise<void> {
-  const file = await open(path, 'w', 0o600)
-  try {
-    await file.writeFile(text)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-}
-
-async function sync(folder: string): Promise<void> {
-  const handle = await open(folder, 'r')
-  await handle.sync().finally(() => handle.close())
 }

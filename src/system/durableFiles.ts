@@ -21,17 +21,26 @@ export async function writeDurably(
   mode?: number,
 ): Promise<void> {
   try {
-    await writeAndSync(files, next, text, mode)
+    await writeAndSync(next, text, files, mode)
     await files.rename(next, path)
   } catch (error) {
     await files.rm(next, { force: true }).catch(() => undefined) // leave no temporary files on a full disk
     throw error
   }
-  const folder = await files.open(dirname(path), 'r')
+  await syncFolder(dirname(path), files)
+}
+
+export async function syncFolder(path: string, files: Files = promises): Promise<void> {
+  const folder = await files.open(path, 'r')
   await folder.sync().finally(() => folder.close())
 }
 
-async function writeAndSync(files: Files, path: string, text: string | Buffer, mode?: number): Promise<void> {
+export async function writeAndSync(
+  path: string,
+  text: string | Buffer,
+  files: Files = promises,
+  mode?: number,
+): Promise<void> {
   const file = await files.open(path, 'w', 0o600)
   try {
     await file.writeFile(text)

@@ -67,8 +67,6 @@ export interface LongLivedOptions {
   readonly replaceAfter?: number
   /** Called for each line that arrives while no question waits for its answer. */
   readonly onLine?: (line: string) => void
-  /** Called for each line of the child's standard error, possibly even after `onEnd`. */
-  readonly onComplaint?: (line: string) => void
   /** True: restart the child as soon as it ends. Otherwise the next call of `ask` restarts it. */
   readonly always?: boolean
   readonly onEnd?: (why: string) => void
@@ -129,7 +127,6 @@ export function longLived(options: LongLivedOptions): LongLived {
       },
       complaint(text) {
         if (child === mine) question?.complaints.push(text)
-        options.onComplaint?.(text)
       },
       ended(why, notThere) {
         dying.get(mine)?.()

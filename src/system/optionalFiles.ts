@@ -3,20 +3,23 @@ import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync } 
 import { join } from 'node:path'
 import { unlessThrows } from '../common/unlessThrows.ts'
 
-/** A pipe or a device counts as empty: to read it might never end. */
-export function readIfThere(path: string): string | undefined {
-  try {
+/** Runs `read` on the open file, and closes that. The opening does not wait for the writer of a pipe. */
+export const readOpened = <T>(path: string, read: (file: number) => T): T | undefined =>
+  unlessThrows(() => {
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
     try {
-      const stats = fstatSync(file)
-      return stats.isFile() || stats.isDirectory() ? readFileSync(file, 'utf8') : ''
+      return read(file)
     } finally {
       closeSync(file)
     }
-  } catch {
-    return undefined
-  }
-}
+  })
+
+/** A pipe or a device counts as empty: to read it might never end. */
+export const readIfThere = (path: string): string | undefined =>
+  readOpened(path, file => {
+    const stats = fstatSync(file)
+    return stats.isFile() || stats.isDirectory() ? readFileSync(file, 'utf8') : ''
+  })
 
 export const readText = (path: string): string => readIfThere(path) ?? ''
 

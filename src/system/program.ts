@@ -9,13 +9,13 @@ import {
   spawn,
   spawnSync,
 } from 'node:child_process'
-import { accessSync, closeSync, constants, existsSync, openSync, readSync, statSync } from 'node:fs'
+import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../common/duration.ts'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { monotonicClock, ownTime } from './clock.ts'
-import { readIfThere } from './optionalFiles.ts'
+import { readIfThere, readOpened } from './optionalFiles.ts'
 import { processStat } from './processes.ts'
 
 export const fixedPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -109,17 +109,8 @@ const beginningBytes = 65_536
 export const beginningOf = (path: string): string => beginningBytesOf(path).toString()
 
 export function beginningBytesOf(path: string): Buffer {
-  try {
-    const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
-    try {
-      const buffer = Buffer.alloc(beginningBytes)
-      return buffer.subarray(0, readSync(fd, buffer, 0, beginningBytes, 0))
-    } finally {
-      closeSync(fd)
-    }
-  } catch {
-    return Buffer.alloc(0)
-  }
+  const buffer = Buffer.alloc(beginningBytes)
+  return buffer.subarray(0, readOpened(path, file => readSync(file, buffer, 0, beginningBytes, 0)) ?? 0)
 }
 
 /** The file checks with which resolve.ts looks for scripts and systemd units on this host. */

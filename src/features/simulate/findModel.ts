@@ -5,7 +5,7 @@ import { ask } from '../../cli/frame/client.ts'
 import { exit } from '../../common/exitCodes.ts'
 import type { Duration, Model } from '../../common/model.ts'
 import { type Hide, hiderFor } from '../../config/hider.ts'
-import type { SourceFile } from '../../config/inputs.ts'
+import { textOnly } from '../../config/inputs.ts'
 import { readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
 import { keysAsBefore } from '../../config/settings.ts'
@@ -43,18 +43,12 @@ export async function findModel(options: ModelOptions, color: boolean): Promise<
     return withState(running, running, 'daemon', 'The settings are those of the running daemon.', options)
 
   // Owners and modes are left out, and so is all that depends on this host: the files may be a draft for other machines.
-  const plain = ({ name, text, unreadable, deadLink }: SourceFile): SourceFile => ({
-    name,
-    text,
-    ...(unreadable && { unreadable }),
-    ...(deadLink && { deadLink }),
-  })
   const isIniSkipped = all.agentsIni?.unreadable === 'permission denied'
   const files = {
-    haCf: plain(all.haCf),
-    haResources: plain(all.haResources),
+    haCf: textOnly(all.haCf),
+    haResources: textOnly(all.haResources),
     authKeys: { name: all.authKeys.name, text: undefined },
-    ...(all.agentsIni && !isIniSkipped && { agentsIni: plain(all.agentsIni) }),
+    ...(all.agentsIni && !isIniSkipped && { agentsIni: textOnly(all.agentsIni) }),
   }
   const host = {
     nodeName: node ?? firstNodeOf(all.haCf.text ?? ''),

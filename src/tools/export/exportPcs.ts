@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { agentFacts } from '../../agents/builtins.ts'
 import { exit } from '../../common/exitCodes.ts'
-import type { ConfigFiles, SourceFile } from '../../config/inputs.ts'
+import { type ConfigFiles, textOnly } from '../../config/inputs.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import { type Reading, readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
@@ -31,12 +31,6 @@ export function exportPcs(configDir: string, terminal: Terminal): number {
  * permissions of the files. So the command also works on a copy of the files.
  */
 function readAnywhere({ haCf, haResources, authKeys, agentsIni }: ConfigFiles): Reading {
-  const textOnly = ({ name, text, unreadable, deadLink }: SourceFile): SourceFile => ({
-    name,
-    text,
-    ...(unreadable && { unreadable }),
-    ...(deadLink && { deadLink }),
-  })
   const files = {
     haCf: textOnly(haCf),
     haResources: textOnly(haResources),
