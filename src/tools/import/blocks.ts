@@ -152,14 +152,16 @@ export function numberIn(
 export const inMs = (seconds: Setting<number> | undefined): Setting<number> | undefined =>
   seconds && { ...seconds, value: Math.round(seconds.value * 1_000) }
 
-/** A keyword alone means on. Undefined for a word that keepalived does not take. */
-export function truthIn({ at, words: [, word = 'on'] }: Statement, findings: Findings): boolean | undefined {
-  if (/^(on|true|yes|off|false|no)$/.test(word)) return /^(on|true|yes)$/.test(word)
-  findings.fault(
-    'number',
-    at,
-    `"${shown(word)}" is neither on nor off, so keepalived ignores the line`,
-    'write on or off',
-  )
-  return undefined
-}
+/** A keyword that is on or off. Alone it means on. */
+export const onOrOff = (findings: Findings, take: (setting: Setting<boolean>) => void): Rules[string] => ({
+  takes: [0, 1],
+  read({ at, words: [, word = 'on'] }) {
+    if (/^(on|true|yes|off|false|no)$/.test(word)) return take({ value: /^(on|true|yes)$/.test(word), at })
+    findings.fault(
+      'number',
+      at,
+      `"${shown(word)}" is neither on nor off, so keepalived ignores the line`,
+      'write on or off',
+    )
+  },
+})

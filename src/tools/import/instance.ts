@@ -1,6 +1,6 @@
 /** Reads a vrrp_instance, and clears what keepalived clears because it does not go together. */
 import { deviceIn, familyOf, hostIn, readAddress, type WrittenAddress } from './addresses.ts'
-import { block, type Entry, flag, inMs, list, numberIn, type Rules, readBlock, truthIn, value } from './blocks.ts'
+import { block, type Entry, flag, inMs, list, numberIn, onOrOff, type Rules, readBlock, value } from './blocks.ts'
 import { type Findings, shown } from './findings.ts'
 import { otherKeywords } from './keywords.ts'
 import type { Address, Instance, Place, Setting } from './model.ts'
@@ -108,13 +108,9 @@ export function readInstance({ at, words: [, name = ''], block: entries = [] }: 
       else if (address && fitsFamily(address, item.at) && !draft.peers.some(({ value }) => value === address))
         draft.peers.push({ value: address, at: item.at, listAt })
     }),
-    strict_mode: {
-      takes: [0, 1],
-      read(entry) {
-        const isOn = truthIn(entry, findings)
-        if (isOn !== undefined) draft.strict = { value: isOn, at: entry.at }
-      },
-    },
+    strict_mode: onOrOff(findings, setting => {
+      draft.strict = setting
+    }),
     authentication: { ...block(entry => readAuthentication(entry, draft, findings)), takes: undefined },
     lvs_sync_daemon_interface: { read: entry => noteLvs(entry, scope) },
   }

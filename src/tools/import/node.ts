@@ -6,10 +6,10 @@ import {
   list,
   namedBlock,
   nest,
+  onOrOff,
   outside,
   type Rules,
   readBlock,
-  truthIn,
   value,
 } from './blocks.ts'
 import { balancerCommandsIn, defaultUser, userIn } from './commands.ts'
@@ -188,13 +188,10 @@ function withoutWeight(tracked: Tracked, why: string | undefined): Tracked {
 
 function globalRules(globals: Globals, scope: Scope): Rules {
   const { findings } = scope
-  const truth = (key: 'alert' | 'vrrpAlert'): Rules[string] => ({
-    takes: [0, 1],
-    read(entry) {
-      const isOn = truthIn(entry, findings)
-      if (isOn !== undefined) globals[key] = { value: isOn, at: entry.at }
-    },
-  })
+  const truth = (key: 'alert' | 'vrrpAlert'): Rules[string] =>
+    onOrOff(findings, setting => {
+      globals[key] = setting
+    })
   const lvs = { read: (entry: Entry) => noteLvs(entry, scope) }
   return {
     ...otherKeywords('global', findings),

@@ -1,6 +1,6 @@
 /** Reads vrrp_script and vrrp_track_process, and the lines that instances and sync groups both have. */
 import { isInterfaceName } from '../../common/addresses.ts'
-import { type Entry, flag, inMs, list, numberIn, type Rules, readBlock, truthIn, value } from './blocks.ts'
+import { type Entry, flag, inMs, list, numberIn, onOrOff, type Rules, readBlock, value } from './blocks.ts'
 import { commandIn, notifyIn, reportDefaultUser, reportPathSearch, userIn } from './commands.ts'
 import { type Findings, shown } from './findings.ts'
 import type { Check, Command, Notify, Place, Setting, Tracked } from './model.ts'
@@ -229,12 +229,8 @@ export function trackingRules(into: Tracking, scope: Scope): Rules {
     track_process: track('process'),
     track_interface: track('interface'),
     ...Object.fromEntries(['', '_master', '_backup', '_fault', '_stop'].map(ending => [`notify${ending}`, notify])),
-    smtp_alert: {
-      takes: [0, 1],
-      read(entry) {
-        const isOn = truthIn(entry, findings)
-        if (isOn !== undefined) into.alert = { value: isOn, at: entry.at }
-      },
-    },
+    smtp_alert: onOrOff(findings, setting => {
+      into.alert = setting
+    }),
   }
 }
