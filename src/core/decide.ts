@@ -153,10 +153,7 @@ function advance(c: Cluster, group: Group, nowMs: number, effects: Effect[]): Cl
   if (holdUntilMs !== undefined && holdUntilMs - nowMs < shortestLeaseMs(c.config.timing))
     return { ...c, awaitsHeartbeat: true }
   const job: Job = { ...draft, id: c.nextJob, group: group.name, holdUntilMs }
-  const resources = namesOf(
-    job,
-    group.resources.map(resource => resource.name),
-  )
+  const resources = namesOf(job, group)
   effects.push(note({ code: 'job-started', job, resources }), { type: 'run', job })
   // During repeated attempts the result of the readiness check stays, so that the next good result shows a repair.
   const begun = job.op === 'start' && run.retry.attempts === 0 ? withFact(c, group.name, 'unready', false) : c

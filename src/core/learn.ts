@@ -1,6 +1,6 @@
 /** First phase of a step: the event changes what this node knows. Only operators' orders are decided here. */
 
-import type { Claim, GroupFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
+import type { Claim, Group, GroupFlag, GroupName, Job, Next, NodeId, Outcome, Report } from '../common/types.ts'
 import { hasWaited, readMark } from '../membership/judgement.ts'
 import { type Change, type Heard, hear, hearUnproven, hearUnreadable, type Peer } from '../membership/membership.ts'
 import { sameReport } from '../membership/report.ts'
@@ -273,10 +273,7 @@ function finished(c: Cluster, id: number, outcome: Outcome): Next<Cluster, Effec
     job.op === 'stop' && !outcome.ok && outcome.isUnstarted && state.run.had === 0 && runsElsewhere(c, name)
   const after = finish(state.run, group, isIdle ? { ok: true } : outcome)
   const run = job.op === 'start' && !outcome.ok && !outcome.isWithdrawn ? withReturn(c, group, after) : after
-  const resources = namesOf(
-    job,
-    group.resources.map(resource => resource.name),
-  )
+  const resources = namesOf(job, group)
   const told: Effect[] = [
     note(
       outcome.ok
@@ -353,8 +350,8 @@ function resourceFailed(
   return [withGroup(c, name, { run: after }), told]
 }
 
-export const namesOf = (job: Pick<Job, 'first' | 'last'>, names: readonly string[]): readonly string[] =>
-  names.slice(job.first, job.last + 1)
+export const namesOf = (job: Pick<Job, 'first' | 'last'>, { resources }: Group): readonly string[] =>
+  resources.slice(job.first, job.last + 1).map(({ name }) => name)
 
 function configNotes(
   c: Cluster,

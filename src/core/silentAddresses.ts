@@ -36,15 +36,17 @@ const withInability = (c: Cluster, name: GroupName, change: Partial<Inability>):
 export const isUnableToServe = (c: Cluster, group: Group, node: NodeId): boolean =>
   claimOf(c, group, node)?.unableToServe === true
 
+export const isUp = (c: Cluster, node: NodeId): boolean =>
+  node === c.config.self || c.members.peers.get(node)?.health === 'up'
+
 /** The nodes that get no answer from an address of the group, although its owner says that it runs. */
 export function unansweredOn(c: Cluster, group: Group): readonly NodeId[] {
   const { owner, epoch } = c.groups.get(group.name)!.assignment
-  const isHeard = (node: NodeId): boolean => node === c.config.self || c.members.peers.get(node)?.health === 'up'
   const asking = group.homes.filter(node => {
-    const claim = node !== owner && isHeard(node) ? claimOf(c, group, node) : undefined
+    const claim = node !== owner && isUp(c, node) ? claimOf(c, group, node) : undefined
     return claim?.unanswered && sameEpoch(claim.assignment.epoch, epoch)
   })
-  return asking.length > 0 && isHeard(owner) && claimOf(c, group, owner)?.state === 'running' ? asking : []
+  return asking.length > 0 && isUp(c, owner) && claimOf(c, group, owner)?.state === 'running' ? asking : []
 }
 
 /** What this node has found as a client of the group. */

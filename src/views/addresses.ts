@@ -5,7 +5,7 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from '../core/claims.ts'
-import { neverAnsweredOn, nodesThatFound, unansweredOn } from '../core/silentAddresses.ts'
+import { isUp, neverAnsweredOn, nodesThatFound, unansweredOn } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
@@ -47,13 +47,11 @@ type AddressAnswer = Omit<NonNullable<GroupStatus['addresses']>[number], 'addres
 
 const wrong = (why: string): AddressAnswer => ({ answer: 'wrong', why })
 const unconfirmed = (why: string): AddressAnswer => ({ answer: 'unconfirmed', why })
-const isHeard = (c: Cluster, node: NodeId): boolean =>
-  node === c.config.self || c.members.peers.get(node)?.health === 'up'
 
 /** The node that runs the group, if it is heard. */
 function runnerOf(c: Cluster, group: Group): NodeId | undefined {
   const { owner } = c.groups.get(group.name)!.assignment
-  return isHeard(c, owner) && claimOf(c, group, owner)?.state === 'running' ? owner : undefined
+  return isUp(c, owner) && claimOf(c, group, owner)?.state === 'running' ? owner : undefined
 }
 
 export function addressStatus(c: Cluster, group: Group, facts: AddressKnowledge): Pick<GroupStatus, 'addresses'> {
@@ -96,7 +94,7 @@ function answerOfGroup(
       ? wrong(`it does not answer ${missing}`)
       : unconfirmed(`one of these addresses does not answer ${missing}; ${seeOn(missing)}`)
   if (confirming.length > 0) return { answer: 'confirmed', by: [...confirming] }
-  const [asking] = group.homes.filter(node => node !== owner && isHeard(c, node))
+  const [asking] = group.homes.filter(node => node !== owner && isUp(c, node))
   if (asking === undefined) return unconfirmed('no other node is there to ask it')
   if (asking === c.config.self)
     return unconfirmed('this node cannot ask it: its interface is down here, or it is on lo too')

@@ -6,12 +6,9 @@ import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
-import { inabilityOf, isUnableToServe, unansweredOn } from '../core/silentAddresses.ts'
+import { inabilityOf, isUnableToServe, isUp, unansweredOn } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
-
-const isHeard = (c: Cluster, node: NodeId): boolean =>
-  node === c.config.self || c.members.peers.get(node)?.health === 'up'
 
 const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(name)!.assignment.owner
 
@@ -19,8 +16,8 @@ export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'
   if (unansweredOn(c, group).length > 0) return { answers: false }
   const owner = ownerOf(c, group)
   const asks = (node: NodeId): boolean =>
-    node !== owner && isHeard(c, node) && claimOf(c, group, node)?.answered === true && !lacksCarrier(c, group, node)
-  const runs = isHeard(c, owner) && claimOf(c, group, owner)?.state === 'running'
+    node !== owner && isUp(c, node) && claimOf(c, group, node)?.answered === true && !lacksCarrier(c, group, node)
+  const runs = isUp(c, owner) && claimOf(c, group, owner)?.state === 'running'
   return runs && group.homes.some(asks) ? { answers: true } : {}
 }
 
@@ -38,7 +35,7 @@ const maintenanceAdvice = ({ name }: Group): Advised =>
 export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): StatusProblem | undefined {
   const owner = ownerOf(c, group)
   const asking = unansweredOn(c, group)
-  const isFound = isHeard(c, owner) && isUnableToServe(c, group, owner)
+  const isFound = isUp(c, owner) && isUnableToServe(c, group, owner)
   if (asking.length === 0 && !isFound) return undefined
   const error = { level: 'error', code: 'UNANSWERED' } as const
   const address = silent.length > 0 ? listed(silent) : 'an address'
@@ -74,6 +71,6 @@ export const silenceProblems = (
   c.config.groups.flatMap(group => [
     ...[silenceProblem(c, group, silent(group.name)) ?? []].flat(),
     ...group.homes
-      .filter(node => node !== ownerOf(c, group) && isHeard(c, node) && isUnableToServe(c, group, node))
+      .filter(node => node !== ownerOf(c, group) && isUp(c, node) && isUnableToServe(c, group, node))
       .map(node => formerProblem(c, group, node)),
   ])

@@ -32,8 +32,6 @@ interface Verdict {
 export interface CheckState extends Pick<Verdict, 'passes' | 'why'> {
   readonly group: GroupName
   readonly resource: string
-  /** False for the check of an ordinary resource, which is listed only while that runs here. */
-  readonly isHealthCheck: boolean
   /** The check, without what might be secret. */
   readonly check: string
 }
@@ -54,6 +52,7 @@ export interface ChecksOptions extends AimFacts {
 }
 
 export interface Checks {
+  /** The check of an ordinary resource is listed only while that runs here. */
   results(): readonly CheckState[]
   problems(): readonly StatusProblem[]
   end(): void
@@ -285,7 +284,6 @@ function watchResource(options: ChecksOptions, group: Group, one: Checked, ended
 const resultOf = (group: GroupName, { resource, check }: Checked, { passes, why }: Verdict): CheckState => ({
   group,
   resource: resource.name,
-  isHealthCheck: isHealthCheck(resource),
   check: check.target.shown,
   passes,
   ...(why !== undefined && { why }),

@@ -75,7 +75,7 @@ describe('the check of a resource', () => {
     const { failing, asked, pass, checks } = setUp()
     failing.add('web')
     expect(await pass(2_000)).toEqual([])
-    expect(checks.results()).toMatchObject([{ resource: 'web', isHealthCheck: false, why: 'down' }])
+    expect(checks.results()).toMatchObject([{ resource: 'web', why: 'down' }])
     failing.clear()
     await pass(1_000)
     failing.add('web')
@@ -131,7 +131,7 @@ describe('healthy::', () => {
     expect(verdicts(await pass(1_000))).toEqual({ web: health(web), db: health(db, 'healthy::b: down') })
     failing.clear()
     expect(await pass(1_000)).toEqual([])
-    expect(checks.results().at(-1)).toMatchObject({ group: db, isHealthCheck: true, passes: false, why: 'down' })
+    expect(checks.results().at(-1)).toMatchObject({ group: db, passes: false, why: 'down' })
     expect(verdicts(await pass(1_000)).db).toEqual(health(db))
   })
 
