@@ -232,22 +232,16 @@ export const isUp = (state: DrbdState | undefined): state is DrbdState =>
 export const isLost = (disk: string): boolean => /^(Diskless|Failed|Detaching)$/.test(disk)
 
 const rank = (disk: string): number => disks.indexOf(disk as (typeof disks)[number])
-const worst = (words: readonly string[], none: string): string =>
-  words.length === 0 ? none : words.reduce((a, b) => (rank(b) < rank(a) ? b : a))
+function worstDisk(volumes: ReadonlyMap<string, { readonly disk: string }>, none: string): string {
+  const words = [...volumes.values()].map(({ disk }) => disk)
+  return words.length === 0 ? none : words.reduce((a, b) => (rank(b) < rank(a) ? b : a))
+}
 
 /** Disk state of the worst volume on this node. */
-export const diskOf = ({ volumes }: DrbdState): string =>
-  worst(
-    [...volumes.values()].map(({ disk }) => disk),
-    'Diskless',
-  )
+export const diskOf = ({ volumes }: DrbdState): string => worstDisk(volumes, 'Diskless')
 
 /** Disk state of the worst volume on the peer. */
-export const peerDiskOf = ({ volumes }: Connection): string =>
-  worst(
-    [...volumes.values()].map(({ disk }) => disk),
-    'DUnknown',
-  )
+export const peerDiskOf = ({ volumes }: Connection): string => worstDisk(volumes, 'DUnknown')
 
 export const connectionsOf = ({ connections }: DrbdState): readonly Connection[] => [...connections.values()]
 
