@@ -4,7 +4,7 @@ import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
 import type { Datagram, Echo, Wire } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { nothingSent, type Path, type RoundTrip, type Sent } from './path.ts'
-import type { Candidate, HeartbeatAnswers, PeerSession } from './session.ts'
+import type { HeartbeatAnswers, PeerSession, SessionCandidate } from './session.ts'
 
 export interface BeatConfig {
   readonly self: NodeId
@@ -125,7 +125,7 @@ export interface BeatPeer {
   readonly name: NodeId
   readonly session: PeerSession | undefined
   readonly former: FormerStart | undefined
-  readonly candidate: Candidate | undefined
+  readonly candidate: SessionCandidate | undefined
   /** The newest protocol version that the peer is known to read; undefined: it has not been heard. */
   readonly reads: number | undefined
   readonly trip: RoundTrip
@@ -227,7 +227,7 @@ export interface BeatState {
    * The latest other process whose heartbeats had the name of this node. If it acknowledges heartbeats of this process, it is
    * running on another machine. Otherwise its heartbeats might be old ones that an attacker sends again.
    */
-  readonly twin: Candidate | undefined
+  readonly twin: SessionCandidate | undefined
   /**
    * The last pause of this process. `freshSeq` is the number of the first heartbeat that this node sent afterwards. If a heartbeat
    * of a peer acknowledges that number or a higher one, the peer certainly sent it after the pause.

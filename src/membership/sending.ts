@@ -19,7 +19,7 @@ import { ownGraceMs } from './grace.ts'
 import { send } from './path.ts'
 import { announcedDeadtimeMs } from './renewal.ts'
 import { sameNodes } from './report.ts'
-import { answer, type Candidate, type PeerSession } from './session.ts'
+import { answer, type PeerSession, type SessionCandidate } from './session.ts'
 
 /** Sends one heartbeat over all links. Has no effect before the first report of the manager. */
 export function sendHeartbeat(step: BeatStep, answerTo?: NodeAnswer): void {
@@ -131,7 +131,7 @@ function sessionEcho(peer: BeatPeer, { boot, newest, newestAtMs, counted }: Peer
   }
 }
 
-function candidateEcho(peer: BeatPeer, heard: Candidate, knownGen: number | undefined, nowMs: number): Echo {
+function candidateEcho(peer: BeatPeer, heard: SessionCandidate, knownGen: number | undefined, nowMs: number): Echo {
   const { boot, seq, atMs } = heard
   return { peer: peer.name, boot: bootTag(boot), seq, ageMs: ageMs(atMs, nowMs), counted: false, knownGen }
 }

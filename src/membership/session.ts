@@ -42,7 +42,7 @@ export interface PeerSession {
  * One run of a peer's heartbeat process, known only from heartbeats that could be replays. This node answers them, but they do not
  * count as signs of life.
  */
-export interface Candidate {
+export interface SessionCandidate {
   readonly boot: string
   readonly gen: number
   /**
@@ -92,7 +92,7 @@ export function judge(
  * Remembers the newest of the heartbeats of a peer that could be replays. A heartbeat with a lower generation (count of starts) or
  * an earlier number changes nothing.
  */
-export function candidateAfter(now: Candidate | undefined, datagram: Datagram, nowMs: number): Candidate {
+export function candidateAfter(now: SessionCandidate | undefined, datagram: Datagram, nowMs: number): SessionCandidate {
   const { boot, gen, seq } = datagram
   const isOlder = now !== undefined && (gen < now.gen || (boot === now.boot && seq <= now.seq))
   return isOlder ? now : { boot, gen, seq, atMs: nowMs }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import type { ControlRequest } from '../../src/protocol/requests.ts'
-import type { GroupState, Status } from '../../src/protocol/status.ts'
+import type { GroupStateWord, Status } from '../../src/protocol/status.ts'
 import { says, type, withDaemon } from './fake.ts'
 
 const load = (name: string): Status =>
@@ -95,7 +95,7 @@ describe('cl_status', () => {
     expect([code, out.slice(0, 6), err]).toEqual([0, 'usage:', ''])
   })
 
-  const rows: readonly (readonly [string, GroupState, readonly string[][]])[] = [
+  const rows: readonly (readonly [string, GroupStateWord, readonly string[][]])[] = [
     ['none', 'running', [['beta'], ['beta'], ['beta']]],
     ['all', 'running', [['alpha'], ['alpha'], ['alpha']]],
     ['local', 'running', [['alpha'], ['alpha'], ['beta']]],

@@ -5,7 +5,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import type {
-  GroupState,
+  GroupStateWord,
   GroupStatus,
   LinkStatus,
   NodeState,
@@ -45,7 +45,7 @@ const nodeStates: Readonly<Record<NodeState, { rank: number; tone: Tone; means: 
   up: { rank: 4, tone: 'good', means: '' },
 }
 
-const groupStates: Readonly<Record<GroupState, { rank: number; tone: Tone; means: string }>> = {
+const groupStates: Readonly<Record<GroupStateWord, { rank: number; tone: Tone; means: string }>> = {
   failed: { rank: 0, tone: 'bad', means: 'it runs on no node' },
   blocked: { rank: 1, tone: 'bad', means: 'a resource could not be stopped, so no other node starts the group' },
   stuck: { rank: 2, tone: 'bad', means: 'a resource keeps failing; only the resources before it in haresources run' },

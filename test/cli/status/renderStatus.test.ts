@@ -3,7 +3,7 @@ import { fc, test as prop } from '@fast-check/vitest'
 import { describe, expect, test } from 'vitest'
 import { renderStatus } from '../../../src/cli/status/renderStatus.ts'
 import { clean } from '../../../src/common/untrustedText.ts'
-import type { GroupState, NodeState, Status } from '../../../src/protocol/status.ts'
+import type { GroupStateWord, NodeState, Status } from '../../../src/protocol/status.ts'
 import { runs } from '../../size.ts'
 
 const folder = new URL('./stories/', import.meta.url)
@@ -104,7 +104,7 @@ const advice = `${'this node and beta would not hear each other, '.repeat(9)}so 
 const withoutSpaces = (text: string): string => text.replaceAll(/\s/g, '')
 const words = fc.array(fc.string({ maxLength: 30 }), { maxLength: 40 }).map(parts => parts.join(' '))
 const nodeState = fc.constantFrom<NodeState>('up', 'late', 'dead', 'unseen', 'sick')
-const groupState = fc.constantFrom<GroupState>(
+const groupState = fc.constantFrom<GroupStateWord>(
   'running',
   'starting',
   'stopping',
