@@ -184,7 +184,7 @@ function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
   return [...c.config.groups].sort((a, b) => urgency(a) - urgency(b)).map(({ name }) => name)
 }
 
-const awaited: readonly string[] = ['deaf', 'pledged-no-start', 'unchecked']
+const awaited: readonly string[] = ['deaf', 'pledged-no-start', 'no-verdict']
 
 /**
  * True if the start of the group waits until a peer acknowledges one of our heartbeats, or has been up for some time. `decide` must then run at each heartbeat,

@@ -229,14 +229,14 @@ const constraints: readonly Constraint[] = [
     override: 'stale-disk',
   },
   {
-    code: 'marked',
+    code: 'dirty',
     when: ({ c, group, peer }) => mayHaveForgotten(c, group, peer), // rule: no-start-of-dirty-group
     says: (_, node) =>
       `${node} may have newer data, and has no record of whether it ran the group last: it could not write its state folder, has lost it, or has another release; to start the group there, type on ${node}: tandem takeover all`,
     override: 'stale-disk',
   },
   {
-    code: 'marked',
+    code: 'dirty',
     when: ({ c, group, peer }) => hasOldRecord(c, group, peer), // rule: old-record-gives-way
     says: (_, node) =>
       `${node} may have newer data: it ran the group alone after this node could not write its state folder; to start the group there, type on ${node}: tandem takeover all`,
@@ -257,7 +257,7 @@ const constraints: readonly Constraint[] = [
     passes: true,
   },
   {
-    code: 'unchecked',
+    code: 'no-verdict',
     of: 'alive',
     when: ({ c, group, peer }) => awaitsVerdict(c, group, peer),
     says: (c, node, group) =>
@@ -287,7 +287,7 @@ export function obstacles(c: Cluster, group: Group, goesOn = isToRestart(c, grou
 }
 
 /** These do not show that another node may hold a group. */
-const onlyForItself: readonly string[] = ['stale', 'unchecked']
+const onlyForItself: readonly string[] = ['stale', 'no-verdict']
 
 /** A group starts only where all groups that mount its device could start. So they are never on two nodes, just as one group is not. */
 function obstaclesThrough(c: Cluster, sharer: Group): readonly Obstacle[] {

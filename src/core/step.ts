@@ -112,7 +112,7 @@ function groupAtStart(config: ClusterConfig, saved: Saved, records: Cluster['rec
     assignment: initialAssignment(group),
     run: withTrial(runAtStart(group, saved), config.onTrial?.get(name)), // rule: fail-counts-survive-restart
     operatorStop: saved.operatorStops.get(name) ?? neverStopped, // rule: operator-stops-survive-restart
-    lacksReadinessCheck: group.homes.includes(config.self) && needsCopy(group), // rule: new-manager-is-unchecked
+    lacksReadinessCheck: group.homes.includes(config.self) && needsCopy(group), // rule: new-manager-needs-first-check
     noData,
     newest: saved.newestData.includes(name) && !noData && followsNewestData({ config, records }, group),
     inability: banAtStart(name, saved), // rule: ban-survives-reload
