@@ -77,7 +77,7 @@ export interface Unfitness {
 const isOrderedHere = ({ peer, rivals }: Candidate): boolean => peer === undefined && rivals !== undefined
 
 /** Must an order wait before it moves the group to that node? The owner makes no readiness check, and has the group already. */
-export const awaitsFirstCheck = (c: Cluster, group: Group, node: NodeId): boolean =>
+const awaitsFirstCheck = (c: Cluster, group: Group, node: NodeId): boolean =>
   claimOf(c, group, node)?.lacksReadinessCheck === true &&
   groupState(c, group.name).assignment.owner !== node &&
   holders(c, group).some(one => one !== node)
@@ -295,3 +295,7 @@ export const unfit: Readonly<Record<keyof typeof rows, Unfitness>> = rows
 
 /** With such a reason the node cannot run the group at all. */
 export const isHard = ({ forbids }: Unfitness): boolean => forbids.includes('take-over')
+
+/** For an order: the node has found that the start would fail there. Its next check may find that repaired. */
+export const isAboutStart = (reason: Unfitness): boolean =>
+  !isHard(reason) && !reason.passes && reason.fix === undefined

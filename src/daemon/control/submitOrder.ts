@@ -5,7 +5,7 @@ import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import { movesBetween } from '../../core/decision.ts'
 import type { Order } from '../../core/events.ts'
-import { isHard, type Unfitness } from '../../core/fitness.ts'
+import { isAboutStart } from '../../core/fitness.ts'
 import { reasonsAgainst, successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { groupsOf } from '../../core/orders.ts'
@@ -70,8 +70,6 @@ function movesMeant(c: Cluster, order: Order, nowMs: number): readonly { group: 
     return to !== undefined && reasonsAgainst(c, group, to, 'order').some(isAboutStart) ? { group: group.name, to } : []
   })
 }
-
-const isAboutStart = (reason: Unfitness): boolean => !isHard(reason) && !reason.passes && reason.fix === undefined
 
 /** The groups that the order moves. Before it is carried out, tandemd checks whether they could start where they arrive. */
 export function groupsArriving(c: Cluster, order: Order): readonly Group[] {

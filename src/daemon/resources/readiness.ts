@@ -8,7 +8,8 @@ import type { Hindrance } from '../../agents/base/results.ts'
 import type { Group, GroupName, NodeFlag } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Event } from '../../core/events.ts'
-import { awaitsFirstCheck } from '../../core/fitness.ts'
+import { isAboutStart } from '../../core/fitness.ts'
+import { reasonsAgainst } from '../../core/hosting.ts'
 import { groupState, groupsWith } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
@@ -161,9 +162,9 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
     const now = state()
     const runsHere = now.groups.get(group.name)!.run.live > 0
     return [...now.members.peers.values()].some(
-      ({ node, health, report }) =>
+      ({ node, health }) =>
         health === 'up' &&
-        ((runsHere && report?.claims.get(group.name)?.unready) || awaitsFirstCheck(now, group, node)),
+        reasonsAgainst(now, group, node, 'order').some(reason => reason.passes || (runsHere && isAboutStart(reason))),
     )
   }
 

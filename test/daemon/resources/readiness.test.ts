@@ -262,3 +262,18 @@ test('checks every five minutes, logs each new shortage once, and reports its fl
   await clock.advance(600_000)
   expect(said).toEqual(['3 %'])
 })
+
+test.each(['unready', 'outdated'])(
+  'an order waits a moment for a peer that still says %s after a repair',
+  async flag => {
+    const { clock, core, looks } = around()
+    core.hear({ web: { [flag]: true } })
+    let isDone = false
+    void looks.checkNow([groups[0]!]).then(() => (isDone = true))
+    await clock.advance(1_000)
+    expect(isDone).toBe(false)
+    core.hear()
+    await clock.advance(200)
+    expect(isDone).toBe(true)
+  },
+)
