@@ -136,7 +136,7 @@ export interface PresentState {
 }
 
 /** For each of the `fitnessFlags`, the nodes that report it. */
-type FlaggedNodes = { readonly [Flag in (typeof fitnessFlags)[number] as `${Flag}On`]?: readonly string[] }
+export type FlaggedNodes = { readonly [Flag in (typeof fitnessFlags)[number] as `${Flag}On`]?: readonly string[] }
 
 export interface PresentGroup extends FlaggedNodes {
   readonly name: string

@@ -4,7 +4,7 @@ import { span } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group } from '../common/types.ts'
 import { claimOf } from '../core/claims.ts'
-import { unfit } from '../core/fitness.ts'
+import { isHard, unfit } from '../core/fitness.ts'
 import { hasChecks } from '../core/health.ts'
 import { reasonsAgainst } from '../core/hosting.ts'
 import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/moveHistory.ts'
@@ -23,16 +23,16 @@ export function failbackOf(c: Cluster, group: Group, nowMs: number): GroupStatus
   if (!isHomeward(c, group) || !isRunning || c.standing.maintained.has(name) || isStoppedByOperator(c, name))
     return undefined
   const against = reasonsAgainst(c, group, home, 'failback')
-  // A lasting reason is a problem of that node, which the status shows as such.
-  if (against.some(reason => !reason.passes)) return undefined
+  // These are problems of that node, which the status shows as such.
+  if (against.some(reason => isHard(reason) || reason.startsAnyway)) return undefined
   const order = `to move it now, type: tandem move ${shellWord(name)} --to ${home}`
   if (owner !== c.config.self)
     return { why: `waits to go back to ${home}; to see why and how long, type on ${owner}: tandem status` }
   const { shortStays = 0 } = groupState(c, name).moveHistory ?? {}
   const inS = Math.ceil((returnAtMs(c, group) - nowMs) / 1000)
   if (!Number.isFinite(inS)) return undefined
-  if (inS <= 0 && against.includes(unfit.noReadinessCheck))
-    return { why: `waits to go back to ${home}, which ${unfit.noReadinessCheck.says}`, shortStays }
+  const reason = against.find(one => !one.passes || (inS <= 0 && one === unfit.noReadinessCheck))
+  if (reason !== undefined) return { why: `waits to go back to ${home}, which ${reason.says}`, shortStays }
   if (inS <= 0)
     return against.length > 0
       ? { why: `goes back to ${home} when its checks have passed there "rise" times in a row; ${order}`, shortStays }

@@ -340,7 +340,7 @@ function liveProblems(c: Cluster, around: StatusFacts): StatusProblem[] {
       found.push({
         level: 'warning',
         code: 'ROOM',
-        text: `${node} ${says}, so groups move there only if no other node can run them`,
+        text: `${node} ${says}, so it comes after the nodes without a fault, and auto_failback returns no group to it`,
       })
   }
   for (const peer of c.members.peers.values()) {

@@ -1,6 +1,6 @@
 /** The answer to the request `model`: the settings, the measured times and the present state, for the simulator. Pure. */
 
-import type { Model, PresentGroup, PresentState } from '../../common/model.ts'
+import type { FlaggedNodes, Model, PresentGroup, PresentState } from '../../common/model.ts'
 import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
 import { fitnessFlags } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -78,6 +78,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
       const claim = claimOf(c, group, node)
       return claim !== undefined && holds(claim)
     })
+  const flagged = fitnessFlags.map(flag => [`${flag}On`, where(claim => claim[flag])])
   const sickOn = where(({ sick }) => sick)
   const isOnSilentNode = signsOfLife.includes(c.standing.silences.get(status.owner as NodeId))
   return {
@@ -88,8 +89,7 @@ function stateOf(c: Cluster, { groups, suspended }: Status, group: Group): Omit<
     ...(maintenance && { maintenanceMs: maintenance.remainingS * 1000 }),
     failedOn: status.failedOn,
     blockedOn: where(({ state }) => state === 'blocked'),
-    ...Object.fromEntries(fitnessFlags.map(flag => [`${flag}On`, where(claim => claim[flag])])),
-    unreadyOn: where(({ unready }) => unready),
+    ...(Object.fromEntries(flagged) as Required<FlaggedNodes>),
     outdatedOn: group.homes.filter(node => status.outdatedOn.includes(node) || isBehind(c, group, node)),
     noCarrierOn: where(({ noCarrier }) => noCarrier),
     ...(sickOn.length > 0 && { sickOn }),
