@@ -3,6 +3,7 @@
  * that reaches none of them knows that its own network connection has failed.
  */
 import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
+import { groupBy } from '../common/collections.ts'
 import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
@@ -65,11 +66,8 @@ function readEntry(entry: Entry, { nodes }: ClusterHosts, diagnostics: Diagnosti
 /** Whether the first word of a `ping_group` line is its name. If it is an address, the name is missing. */
 const isName = ({ text }: Word): boolean => /^[a-z_][\w.-]{0,62}$/i.test(text)
 
-function unique(addresses: readonly string[]): string[] {
-  const first = new Map<string, string>()
-  for (const address of addresses) if (!first.has(comparable(address))) first.set(comparable(address), address)
-  return [...first.values()]
-}
+const unique = (addresses: readonly string[]): string[] =>
+  [...groupBy(addresses, comparable).values()].map(([first]) => first!)
 
 function reportDuplicate(at: Word, first: Word, diagnostics: Diagnostics): void {
   const where = first.line === at.line ? 'on this line' : `in line ${first.line}`

@@ -53,27 +53,16 @@ export function renderProblems(problems: readonly ConfigProblem[], files: Config
 
 function asJson(problems: readonly ConfigProblem[], notes: readonly ConfigNote[]): object {
   const errors = problems.filter(problem => problem.level === 'error').length
+  const where = ({ file, line, column, endColumn }: Omit<ConfigNote, 'code' | 'text'>) => ({
+    file,
+    line,
+    column,
+    endColumn,
+  })
   return {
     schema: 'tandem/check/v1',
-    problems: problems.map(({ file, line, column, endColumn, level, code, text, why, fix }) => ({
-      file,
-      line,
-      column,
-      endColumn,
-      level,
-      code,
-      text,
-      why,
-      fix,
-    })),
-    notes: notes.map(({ file, line, column, endColumn, code, text }) => ({
-      file,
-      line,
-      column,
-      endColumn,
-      code,
-      text,
-    })),
+    problems: problems.map(({ level, code, text, why, fix, ...at }) => ({ ...where(at), level, code, text, why, fix })),
+    notes: notes.map(({ code, text, ...at }) => ({ ...where(at), code, text })),
     summary: { errors, warnings: problems.length - errors, notes: notes.length },
   }
 }

@@ -1,20 +1,15 @@
 /** A trial of changed lines that has not ended. It is stored with the copy of the files, so that it outlasts a restart of tandemd. */
 import * as v from 'valibot'
-import type { GroupName } from '../common/types.ts'
+import { group as groupName } from '../protocol/requests.ts'
 import { readIfThere } from '../system/optionalFiles.ts'
 import { parseJson } from '../system/storedFile.ts'
-
-const Name = v.pipe(
-  v.string(),
-  v.transform(name => name as GroupName),
-)
 
 const Stored = v.object({
   version: v.literal(1),
   /** The texts of the files to which a failure returns. */
   former: v.object({ haCf: v.string(), haResources: v.string(), agentsIni: v.optional(v.string()) }),
   /** See `NewLine`. */
-  lines: v.array(v.object({ group: Name, starts: v.pipe(v.array(v.string()), v.readonly()), isOwn: v.boolean() })),
+  lines: v.array(v.object({ group: groupName, starts: v.pipe(v.array(v.string()), v.readonly()), isOwn: v.boolean() })),
 })
 
 export type OpenTrial = v.InferOutput<typeof Stored>

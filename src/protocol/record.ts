@@ -5,13 +5,13 @@
 import * as v from 'valibot'
 import type { Reason } from '../common/reasons.ts'
 import type { Epoch, Job } from '../common/types.ts'
-import type { DecisionSettings, NodeView, Rejected } from '../core/note.ts'
+import type { Decision } from '../core/note.ts'
 import type { Level, Line } from '../core/noteText.ts'
 import { parseJson } from '../system/storedFile.ts'
 import type { TypeOf } from './fields.ts'
 
 /** A group moves: from now on, another node should run it. */
-export interface MoveRecord {
+export interface MoveRecord extends Pick<Decision, 'settings' | 'inputs' | 'rejected'> {
   readonly from: string
   readonly to: string
   readonly epoch: Epoch
@@ -29,9 +29,6 @@ export interface MoveRecord {
   readonly toldBy?: string
   /** True: the move is older than this record. The time of the record is when this node learnt of the move. */
   readonly earlier?: boolean
-  readonly settings: DecisionSettings
-  readonly inputs: readonly NodeView[]
-  readonly rejected: readonly Rejected[]
 }
 
 /** A start or stop of resources. The `atMs` of the history record that contains it is the time at which it ended. */

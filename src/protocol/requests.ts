@@ -59,7 +59,7 @@ const named = <const Verb extends string, Fields extends v.ObjectEntries>(verb: 
   v.object({ verb: v.literal(verb), ...fields })
 
 // The core refuses names that it does not know, and a time that is too short or too long for this cluster.
-const group = v.pipe(
+export const group = v.pipe(
   v.string(),
   v.transform(name => name as GroupName),
 )

@@ -3,17 +3,14 @@
  * Repeats these announcements, because a frame can get lost.
  */
 import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
+import type { ShownAddress } from '../../common/hostNetwork.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type LongLived, longerAnswerMs, usualAnswerMs } from '../../system/longLived.ts'
 
 type Place = AnnouncedAddress & { readonly key: string }
 
-export interface AnnouncedAddress {
-  readonly family: 4 | 6
-  readonly address: string
-  readonly device: string
-  readonly index: number
+export interface AnnouncedAddress extends Pick<ShownAddress, 'family' | 'address' | 'device' | 'index'> {
   readonly mac: string
   readonly isRouter: boolean
 }

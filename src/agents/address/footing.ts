@@ -125,11 +125,7 @@ export function newPlaceOf(
 }
 
 /** A route to the network of a service address. It vanishes with its source address. */
-export interface MissingRoute {
-  readonly network: string
-  readonly device: string
-  readonly source: string | undefined
-}
+export type MissingRoute = Pick<Route, 'network' | 'device' | 'source'>
 
 /** The route that the replies of the address need, if it is missing. Its source is the host's own address if there is one. */
 export function missingRoute(

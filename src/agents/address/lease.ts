@@ -13,10 +13,10 @@ import {
   lifetimeSpareMs,
 } from '../../common/lease.ts'
 import type { Timing } from '../../common/types.ts'
-import { type Clock, pause } from '../../system/clock.ts'
+import { pause } from '../../system/clock.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import type { LockedMemory, LongerHold } from '../base/addresses.ts'
-import type { Gate } from './gate.ts'
+import type { Gate, GateOptions } from './gate.ts'
 import type { GateClass } from './gateRules.ts'
 import type { Renewer, RenewerState } from './renewer.ts'
 
@@ -72,13 +72,10 @@ export interface Lease {
   close(): void
 }
 
-export interface LeaseOptions {
-  readonly clock: Clock
-  readonly timing: Timing
+export interface LeaseOptions extends Omit<GateOptions, 'nft'> {
   readonly realtime: boolean
   readonly gate: Gate
   openRenewer(onLost: (why: string) => void): Renewer
-  note(text: string): void
 }
 
 interface Kept extends Leased {

@@ -1,4 +1,6 @@
 /** Finds objects of JSON in text that a person has copied from a terminal, a mail or a web page. */
+
+import { unlessThrows } from '../../common/unlessThrows.ts'
 import { oddCharacterIn } from '../../config/characters.ts'
 import { linesOf } from '../../config/text.ts'
 
@@ -46,11 +48,7 @@ export function* objectsWith(prefix: string, copied: string): Generator<Found> {
 }
 
 function parsed(text: string): Found {
-  try {
-    return { value: JSON.parse(text) }
-  } catch {
-    return damageOf(text)
-  }
+  return unlessThrows(() => ({ value: JSON.parse(text) })) ?? damageOf(text)
 }
 
 function damageOf(text: string): Found {

@@ -8,12 +8,10 @@ import { withFix } from '../../common/advice.ts'
 import { type Group, type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Check } from '../../config/check.ts'
 import { hostsAsked } from '../../config/checkAim.ts'
-import type { Operations } from '../../config/operations.ts'
-import type { Event } from '../../core/events.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type AimFacts, wrongAim } from './checkAims.ts'
-import { refusalProblem, steadyRun } from './monitors.ts'
+import { type MonitorOptions, refusalProblem, steadyRun } from './monitors.ts'
 import { ending, repeat } from './repeat.ts'
 
 interface Verdict {
@@ -39,16 +37,12 @@ export interface CheckState extends Pick<Verdict, 'passes' | 'why'> {
 /** The verdicts of the `healthy::` checks, by resource and target. They outlive a reload. */
 export type HealthMemory = Map<string, Verdict>
 
-export interface ChecksOptions extends AimFacts {
-  readonly operations: ReadonlyMap<string, Operations>
-  readonly clock: Clock
+export interface ChecksOptions extends AimFacts, Pick<MonitorOptions, 'operations' | 'clock' | 'post' | 'say'> {
   readonly memory: HealthMemory
   /** Whether checks use the last known address of this host, because no name server answers. */
   isStale(host: string): boolean
   /** Runs a check once, and returns why it has failed, or that it was turned away. */
   run(check: Check, resource: string, cancel: AbortSignal): Promise<string | Refusal | undefined>
-  post(event: Event): void
-  say(text: string): void
 }
 
 export interface Checks {

@@ -11,14 +11,14 @@ import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
-import { type Clock, monotonicClock, nowMs } from '../../system/clock.ts'
+import { monotonicClock, nowMs } from '../../system/clock.ts'
 import { knownAddresses, lookUpState } from '../../system/hostNames.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
 import { noPeerHeard } from '../status/hearing.ts'
 import { type Checks, type HealthMemory, startChecks } from './checks.ts'
 import { copiesInCluster } from './clusterView.ts'
 import type { LocalResources, ReportingResource } from './localResources.ts'
-import { startMonitors } from './monitors.ts'
+import { type MonitorOptions, startMonitors } from './monitors.ts'
 import { type ReadinessChecks, startReadinessChecks, startShortageChecks } from './readiness.ts'
 import { keepRemarks } from './remarks.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
@@ -159,11 +159,8 @@ function logSilence({ settings, heartbeat, state, say }: PeriodicChecksOptions):
 }
 
 /** Collects the reports of resources that have data on every node, such as a replicated database. `tandem status` shows them. */
-export interface DataReportsOptions {
+export interface DataReportsOptions extends Pick<MonitorOptions, 'clock' | 'state' | 'say'> {
   readonly reporting: readonly ReportingResource[]
-  readonly clock: Clock
-  state(): Cluster
-  say(text: string): void
 }
 
 export interface DataReports {

@@ -1,21 +1,15 @@
 /** The files and settings of a simulated cluster. */
 import { fnv1a } from '../../common/digest.ts'
-import type { ClusterPolicy, Group, NodeId, SplitPolicy, Timing } from '../../common/types.ts'
+import type { ClusterPolicy, NodeId } from '../../common/types.ts'
 import type { ClusterConfig } from '../../core/events.ts'
 
 /** The content of ha.cf and haresources on one node. It differs between nodes while an administrator edits them one by one. */
-export interface Files {
-  readonly nodes: readonly NodeId[]
+export interface Files
+  extends Pick<ClusterConfig, 'nodes' | 'timing' | 'groups' | 'splitPolicy' | 'pings' | 'fenceTurnMs'> {
   /** The node that only votes and runs no groups. It is listed in `nodes` too, but has no haresources. */
   readonly witness?: NodeId
-  readonly timing: Timing
-  readonly groups: readonly Group[]
-  readonly splitPolicy: SplitPolicy
-  readonly pings: readonly string[]
   /** ha.cf has `fence` lines. */
   readonly fencing: boolean
-  /** The short turn of `fence_turn`. */
-  readonly fenceTurnMs?: number | undefined
 }
 
 /** The files that all nodes have at the beginning, and the settings that never change. */

@@ -13,7 +13,7 @@ export const owner = 255
 
 const mostPeers = 16
 
-export interface Draft extends Tracking {
+export interface Draft extends Tracking, Defaults {
   readonly at: Place
   readonly name: string
   readonly addresses: (WrittenAddress & Pick<Address, 'isExcluded' | 'listAt'>)[]
@@ -26,9 +26,7 @@ export interface Draft extends Tracking {
   preemptDelayMs?: Setting<number> | undefined
   advertMs?: Setting<number> | undefined
   source?: Instance['source']
-  strict?: Setting<boolean>
   family?: 4 | 6
-  version?: number | undefined
   authenticationAt?: Place
   authType?: string | undefined
   /** Only to compare it with that of the other node. */
