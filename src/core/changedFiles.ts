@@ -18,8 +18,7 @@ import type { Claim, Group, GroupName, NodeId, Timing } from '../common/types.ts
 import { isOfFormerGroup } from '../membership/claims.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { ClusterConfig, Known, Saved } from './events.ts'
-import type { Cluster } from './state.ts'
-import { groupState } from './state.ts'
+import { type Cluster, groupState } from './state.ts'
 
 /**
  * Whether a node with these settings can ever pledge to start no groups (`startsNothing`). Fence lines are such a pledge too: a

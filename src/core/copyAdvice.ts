@@ -5,8 +5,7 @@ import type { Group, Invalidity, NodeId } from '../common/types.ts'
 import { claimOf } from './claims.ts'
 import { copiesOn, invalidityOn, isInvalid, isPartial, mayHaveMore } from './copies.ts'
 import { isLeftOut, recordOf, whyNoRecordFor } from './records.ts'
-import type { Cluster } from './state.ts'
-import { groupState } from './state.ts'
+import { type Cluster, groupState } from './state.ts'
 
 export const otherHome = ({ homes }: Group, node: NodeId): NodeId => homes.find(one => one !== node)!
 

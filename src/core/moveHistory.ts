@@ -5,8 +5,7 @@
 import type { Assignment, Group } from '../common/types.ts'
 import { isWorse } from './connectivity.ts'
 import { isKnownWell } from './health.ts'
-import type { Cluster, MoveHistory } from './state.ts'
-import { groupState, groupsWith, withGroup } from './state.ts'
+import { type Cluster, groupState, groupsWith, type MoveHistory, withGroup } from './state.ts'
 
 /** A stay at home of this length ends the longer waits. Older moves are forgotten too. */
 export const longStayMs = 600_000

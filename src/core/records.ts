@@ -12,8 +12,7 @@ import { sameEpoch } from '../resources/epoch.ts'
 import { recordedResource } from '../resources/safetyClass.ts'
 import { isInvalid } from './copies.ts'
 import type { KeptRecord, Saved } from './events.ts'
-import type { Cluster } from './state.ts'
-import { groupState } from './state.ts'
+import { type Cluster, groupState } from './state.ts'
 import { partners } from './votes.ts'
 
 type Facts = Pick<Cluster, 'records'>

@@ -3,8 +3,7 @@
  * in place of random ones, and it checks no rules.
  */
 import { type Model, type PresentState, resourceIn } from '../common/model.ts'
-import type { Group, GroupName, Job, LinkName, NodeId } from '../common/types.ts'
-import { fitnessFlags } from '../common/types.ts'
+import { fitnessFlags, type Group, type GroupName, type Job, type LinkName, type NodeId } from '../common/types.ts'
 import type { AskOutcome } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'

@@ -10,8 +10,7 @@ import { reasonsAgainst } from '../core/hosting.ts'
 import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/moveHistory.ts'
 import { isHomeward } from '../core/moves.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
-import type { Cluster } from '../core/state.ts'
-import { groupState } from '../core/state.ts'
+import { type Cluster, groupState } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
 const timesText = (count: number): string => (count === 1 ? 'once' : `${count} times in a row`)

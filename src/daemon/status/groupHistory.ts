@@ -5,8 +5,7 @@
 import { isFailure } from '../../common/reasons.ts'
 import type { Assignment, ClaimState, Group, NodeId } from '../../common/types.ts'
 import { claimHere, claimOf, holders, holdersChanged } from '../../core/claims.ts'
-import type { Cluster } from '../../core/state.ts'
-import { isLongSilent } from '../../core/state.ts'
+import { type Cluster, isLongSilent } from '../../core/state.ts'
 import type { GroupStatus } from '../../protocol/status.ts'
 import { sameEpoch } from '../../resources/epoch.ts'
 

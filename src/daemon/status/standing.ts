@@ -5,8 +5,7 @@ import { confirmAdvice, type Isolation, isolations } from '../../common/reasons.
 import { lacksCarrier, pingsReachedBy } from '../../core/connectivity.ts'
 import { isolationAdvice, isolationText } from '../../core/lostNodes.ts'
 import { mustAsk, silenceFor, silenceText } from '../../core/silence.ts'
-import type { Cluster } from '../../core/state.ts'
-import { groupsWith } from '../../core/state.ts'
+import { type Cluster, groupsWith } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
 import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
 

@@ -13,8 +13,7 @@ import { alertProgramsIn, linesForWitness } from '../../config/witnessLines.ts'
 import { textOf } from '../../files/sharedFiles.ts'
 import type { Remote } from '../../remote/remote.ts'
 import { isPlainName } from '../setup/witnessHost.ts'
-import type { Member } from './member.ts'
-import { type AskNode, askRemote, NodeLost } from './member.ts'
+import { type AskNode, askRemote, type Member, NodeLost } from './member.ts'
 import type { AnswerOf, Arguments, NodeVerb } from './nodeSide.ts'
 
 const oneLine = (text: string): string => clean(text).slice(0, 400)
