@@ -25,7 +25,12 @@ async function copyOnce(megabytes: number) {
     await host.sh(`set -- ${megabytes}; ${fill}; ${meter}; rm /usr/local/sbin/sync`)
     const machine = { name: 'alpha', remote: { ...host, close() {} } } as unknown as Machine
     const beganMs = performance.now()
-    const folders = await findFolders([machine, machine], '/srv/shop', { moving: [], inside: [], reported: [], ofRoot: [] }, () => {})
+    const folders = await findFolders(
+      [machine, machine],
+      '/srv/shop',
+      { moving: [], inside: [], reported: [], ofRoot: [] },
+      () => {},
+    )
     const resource = { name: 'r0', minor: 0, port: 7788, isNine: false, ends: [] }
     const disk = { resource, folders, uuid: randomUUID(), ending: '' }
     const steps = [

@@ -1,7 +1,11 @@
 import type { Mutant } from './list.ts'
 
 export const firstCheckMutants: readonly Mutant[] = [
-  { name: 'a new manager counts as checked', rule: 'new-manager-needs-first-check', becomes: 'lacksReadinessCheck: false,' },
+  {
+    name: 'a new manager counts as checked',
+    rule: 'new-manager-needs-first-check',
+    becomes: 'lacksReadinessCheck: false,',
+  },
   {
     name: 'a group goes home to an unchecked node',
     rule: 'first-check-before-move',
