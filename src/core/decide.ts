@@ -45,6 +45,7 @@ import {
   neverAsked,
   nextSaveMs,
   note,
+  ownerOf,
   withFact,
   withGroup,
 } from './state.ts'
@@ -179,8 +180,7 @@ function ask(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
  * a pause of this node, and the peer may have taken them.
  */
 function askedAbout(c: Cluster, node: NodeId): readonly GroupName[] {
-  const urgency = (group: Group): number =>
-    c.groups.get(group.name)!.assignment.owner === node ? 0 : mightStart(c, group, node) ? 1 : 2
+  const urgency = (group: Group): number => (ownerOf(c, group) === node ? 0 : mightStart(c, group, node) ? 1 : 2)
   return [...c.config.groups].sort((a, b) => urgency(a) - urgency(b)).map(({ name }) => name)
 }
 

@@ -10,7 +10,7 @@ import { isHealthy, isSick, sickText } from './health.ts'
 import { isHeardThere, reasonsAgainst, textOf, whyRankedAfter, whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
-import { type Cluster, groupOf, groupState, type Silence } from './state.ts'
+import { type Cluster, groupOf, ownerOf, type Silence } from './state.ts'
 import { byQuorum, pingedAtMs, votesAgainst } from './votes.ts'
 import { isRival } from './yielding.ts'
 
@@ -132,7 +132,7 @@ function pingView(c: Cluster): Pick<NodeView, 'pingMs'> {
 
 /** Why the group did not stay on its node, and why it did not go to one of the other nodes that may run it. */
 function rejectedFor(c: Cluster, group: Group, now: Assignment): readonly Rejected[] {
-  const was = c.groups.get(group.name)!.assignment.owner
+  const was = ownerOf(c, group)
   const others = group.homes.filter(node => node !== was && node !== now.owner)
   return [
     ...(was === now.owner ? [] : [{ choice: 'stay', node: was, why: whyNotStay(c, group, was, now) } as const]),
@@ -172,10 +172,10 @@ function whyNotThere(c: Cluster, group: Group, node: NodeId, { owner, because }:
   const purpose = purposes.find(one => one === because)
   const reason = (purpose && reasonsAgainst(c, group, node, purpose)[0]) ?? whyRankedAfter(c, group, node, owner)
   if (reason !== undefined) return textOf(c, group, node, reason)
-  const isGiven = groupState(c, group.name).assignment.owner === c.config.self
+  const isGiven = ownerOf(c, group) === c.config.self
   if (isGiven && !isHeardThere(c, node)) return 'does not hear this node'
   if ((because === 'ping-lost' || because === 'carrier-lost') && pingsReachedBy(c, node) < pingsReachedBy(c, owner))
     return `reaches ${pingsReachedBy(c, node)} of ${c.config.pings.length} ping nodes`
   const isLater = group.homes.indexOf(node) > group.homes.indexOf(owner)
-  return `could take it, but ${isLater ? `comes after ${owner} in haresources` : becauseOf(because, owner, groupState(c, group.name).assignment.owner)}`
+  return `could take it, but ${isLater ? `comes after ${owner} in haresources` : becauseOf(because, owner, ownerOf(c, group))}`
 }

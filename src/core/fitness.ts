@@ -14,7 +14,7 @@ import { isCutOffUnlike, lacksCarrier } from './connectivity.ts'
 import { isInvalid } from './copies.ts'
 import { failingText, hasChecks, hasJustRecovered, isCurrent, isLessSick, isNoSicker, lacksVerdict } from './health.ts'
 import { isBehind } from './records.ts'
-import { type Cluster, groupState } from './state.ts'
+import { type Cluster, groupState, ownerOf } from './state.ts'
 
 /** The moves of `moves.ts` that leave a node on which the group could stay. */
 const betterPlace = ['failback', 'unhealthy', 'silent-address', 'carrier-lost', 'ping-lost'] as const
@@ -79,8 +79,16 @@ const isOrderedHere = ({ peer, rivals }: Candidate): boolean => peer === undefin
 /** Must an order wait before it moves the group to that node? The owner makes no readiness check, and has the group already. */
 const awaitsFirstCheck = (c: Cluster, group: Group, node: NodeId): boolean =>
   claimOf(c, group, node)?.lacksReadinessCheck === true &&
-  groupState(c, group.name).assignment.owner !== node &&
+  ownerOf(c, group) !== node &&
   holders(c, group).some(one => one !== node)
+
+/** A reason with which the node cannot run the group at all. */
+const hard = (when: Unfitness['when'], says: string, more?: Pick<Unfitness, 'detail' | 'fix'>): Unfitness => ({
+  when,
+  says,
+  forbids: purposes,
+  ...more,
+})
 
 const sick = { says: 'is sick', detail: x => `: ${failingText(x.c, x.group, x.node)}` } satisfies Partial<Unfitness>
 const noVerdict = 'has no result of its health checks yet'
@@ -88,72 +96,34 @@ const noCarrier = 'has no carrier for its address'
 
 /** Where several reasons apply, the first one is named. */
 const rows = {
-  // The node cannot run the group at all.
-  stranger: {
-    when: x => !x.peer && x.node !== x.c.config.self,
-    says: 'is not a node of this cluster',
-    forbids: purposes,
-  },
-  left: { when: x => x.peer?.left, says: 'has been shut down', forbids: purposes },
-  unseen: { when: x => x.peer?.health === 'unseen', says: 'has not been seen yet', forbids: purposes },
-  dead: { when: x => x.peer?.health === 'dead', says: 'is dead', forbids: purposes },
-  unheard: { when: x => x.flags === undefined, says: 'has not been heard yet', forbids: purposes },
-  standby: {
-    when: x => x.flags?.standby,
-    says: 'is in standby',
-    forbids: purposes,
-    fix: () => 'type there: tandem unstandby',
-  },
-  leaving: { when: x => x.flags?.leaving, says: 'is shutting down', forbids: purposes },
-  unwritable: {
-    when: x => x.flags?.unwritable,
-    says: 'cannot write its state folder',
-    forbids: purposes,
-    fix: () => 'repair that first',
-  },
-  startsNothing: {
-    when: x => x.flags?.startsNothing,
-    says: 'does not hear all other nodes, and starts nothing',
-    forbids: purposes,
-  },
+  stranger: hard(x => !x.peer && x.node !== x.c.config.self, 'is not a node of this cluster'),
+  left: hard(x => x.peer?.left, 'has been shut down'),
+  unseen: hard(x => x.peer?.health === 'unseen', 'has not been seen yet'),
+  dead: hard(x => x.peer?.health === 'dead', 'is dead'),
+  unheard: hard(x => x.flags === undefined, 'has not been heard yet'),
+  standby: hard(x => x.flags?.standby, 'is in standby', { fix: () => 'type there: tandem unstandby' }),
+  leaving: hard(x => x.flags?.leaving, 'is shutting down'),
+  unwritable: hard(x => x.flags?.unwritable, 'cannot write its state folder', { fix: () => 'repair that first' }),
+  startsNothing: hard(x => x.flags?.startsNothing, 'does not hear all other nodes, and starts nothing'),
   oldFiles: {
     when: x => x.flags?.oldFiles,
     says: 'uses an older copy of its configuration files, because the current ones have errors',
     forbids: allBut(purposes, 'order'),
   },
-  unresponsive: {
-    when: x => x.peer?.unresponsive,
-    says: 'does not respond: tandemd hangs or is down there',
-    forbids: purposes,
-  },
-  unlisted: {
-    when: x => x.claim === undefined,
-    says: 'does not list this group in its haresources',
-    forbids: purposes,
-  },
-  blocked: {
-    when: x => x.claim?.state === 'blocked',
-    says: 'could not stop the group, so it may still run there',
-    forbids: purposes,
-  },
-  invalid: {
-    when: x => !isOrderedHere(x) && isInvalid(x.c, x.group, x.node),
-    says: 'has an invalid copy of the data',
-    forbids: purposes,
+  unresponsive: hard(x => x.peer?.unresponsive, 'does not respond: tandemd hangs or is down there'),
+  unlisted: hard(x => x.claim === undefined, 'does not list this group in its haresources'),
+  blocked: hard(x => x.claim?.state === 'blocked', 'could not stop the group, so it may still run there'),
+  invalid: hard(x => !isOrderedHere(x) && isInvalid(x.c, x.group, x.node), 'has an invalid copy of the data', {
     fix: () => 'to see what to do, type: tandem status',
-  },
-  behind: {
-    when: x => !isOrderedHere(x) && isBehind(x.c, x.group, x.node), // rule: no-move-to-old-copy
-    says: 'may lack confirmed writes, until its copy has caught up',
-    forbids: purposes,
-  },
-  failed: {
-    when: x => x.claim?.failed,
-    says: 'failed to run it',
+  }),
+  behind: hard(
+    x => !isOrderedHere(x) && isBehind(x.c, x.group, x.node), // rule: no-move-to-old-copy
+    'may lack confirmed writes, until its copy has caught up',
+  ),
+  failed: hard(x => x.claim?.failed, 'failed to run it', {
     detail: x => (x.peer ? '' : `: ${groupState(x.c, x.group.name).run.failed}`),
-    forbids: purposes,
     fix: x => `repair the cause, then type on ${x.node}: tandem clear ${shellWord(x.group.name)}`,
-  },
+  }),
 
   // No reason below forbids a take-over: the service is down anyway, and the report may be out of date.
   notLessSick: {
@@ -293,7 +263,6 @@ const rows = {
 
 export const unfit: Readonly<Record<keyof typeof rows, Unfitness>> = rows
 
-/** With such a reason the node cannot run the group at all. */
 export const isHard = ({ forbids }: Unfitness): boolean => forbids.includes('take-over')
 
 /** For an order: the node has found that the start would fail there. Its next check may find that repaired. */

@@ -11,7 +11,7 @@ import { type Candidate, isHard, type Purpose, purposes, type Unfitness, unfit }
 import { takesUnsaved } from './lastNode.ts'
 import { startsHereFirst } from './newestData.ts'
 import { choosesInvalid } from './refusals.ts'
-import { type Cluster, groupState } from './state.ts'
+import { type Cluster, groupState, ownerOf } from './state.ts'
 import { voteAgeMs } from './votes.ts'
 
 const table = Object.values(unfit)
@@ -42,7 +42,7 @@ function candidateOf(c: Cluster, group: Group, node: NodeId, isOrder = false, fr
     peer,
     flags: node === c.config.self ? ownFlags(c, group, isOrder) : peer?.report,
     claim: claimOf(c, group, node),
-    from: from ?? groupState(c, group.name).assignment.owner,
+    from: from ?? ownerOf(c, group),
     rivals: isOrder ? group.homes.filter(one => canRun(c, group, one)) : undefined,
   }
 }

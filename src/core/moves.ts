@@ -35,7 +35,7 @@ import { leaderOf, sharersOf, staysForNow, withSharers } from './sharedDevices.t
 import { isFree, silence } from './silence.ts'
 import { isUnableToServe } from './silentAddresses.ts'
 import { isReleasedBy, obstacles } from './starting.ts'
-import { acceptanceOf, type Cluster, groupOf, groupState, isUnmoved, nextCounter, withGroup } from './state.ts'
+import { acceptanceOf, type Cluster, groupOf, groupState, isUnmoved, nextCounter, ownerOf, withGroup } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { partners, voteAgeMs } from './votes.ts'
 import { letsPeerGoFirst } from './yielding.ts'
@@ -130,8 +130,6 @@ function moveDue(c: Cluster, group: Group, nowMs: number): Pick<Assignment, 'own
   }
   return undefined
 }
-
-const ownerOf = (c: Cluster, group: Group): NodeId => c.groups.get(group.name)!.assignment.owner
 
 /** Returns this node if the group has never been moved and was found running only here. It then stays here, away from its home. */
 export function runsOnlyHere(c: Cluster, group: Group): NodeId | undefined {

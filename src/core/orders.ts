@@ -33,7 +33,7 @@ import { inScope, onOtherNodes, whyNoOrders } from './rightNode.ts'
 import { sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
 import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
 import { accepting, whyNotTaken } from './starting.ts'
-import { type Cluster, keyOnBoot, nextCounter, withGroup } from './state.ts'
+import { type Cluster, keyOnBoot, nextCounter, ownerOf, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
 import { partners } from './votes.ts'
 
@@ -137,7 +137,7 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined): Ruling {
   const served = c.disk.writable ? undefined : wanted.find(group => servedBy(c, group))
   if (served !== undefined) return [c, refuse(servedText(c, served))]
   for (const group of wanted) {
-    const comes = c.groups.get(group.name)!.assignment.owner !== c.config.self
+    const comes = ownerOf(c, group) !== c.config.self
     const notTaken = whyNotTaken(c, group, accept)
     const against =
       whyBlocked(c, group) ?? // rule: no-takeover-of-blocked-group
@@ -223,9 +223,7 @@ const givenUpLines = (c: Cluster, chosen: readonly Group[]): readonly string[] =
 
 /** Handles the order that this node gives groups away. With the scope `failback`, each goes to its home if that can run it. */
 function giveAway(c: Cluster, scope: Scope): Ruling {
-  const mine = c.config.groups.filter(
-    group => c.groups.get(group.name)!.assignment.owner === c.config.self && inScope(c, group, scope),
-  )
+  const mine = c.config.groups.filter(group => ownerOf(c, group) === c.config.self && inScope(c, group, scope))
   let next = c
   for (const group of mine) {
     const able = successors(c, group)
@@ -244,7 +242,7 @@ function giveAway(c: Cluster, scope: Scope): Ruling {
 }
 
 function standby(c: Cluster): Ruling {
-  const mine = c.config.groups.filter(group => c.groups.get(group.name)!.assignment.owner === c.config.self)
+  const mine = c.config.groups.filter(group => ownerOf(c, group) === c.config.self)
   const stuck = mine.find(group => holds(c.groups.get(group.name)!.run) && successors(c, group).length === 0)
   if (stuck !== undefined) return [c, refuse(noSuccessorText(c, stuck))]
   for (const group of mine) {

@@ -27,7 +27,16 @@ import {
   withId,
 } from './records.ts'
 import { isOtherList } from './silence.ts'
-import { acceptanceOf, type Cluster, groupState, groupsWith, note, withFactOnlyFor, withGroup } from './state.ts'
+import {
+  acceptanceOf,
+  type Cluster,
+  groupState,
+  groupsWith,
+  note,
+  ownerOf,
+  withFactOnlyFor,
+  withGroup,
+} from './state.ts'
 import { partners } from './votes.ts'
 
 /** A record says nothing about another pair, as after `tandem node replace` with a new name. */
@@ -219,7 +228,7 @@ function overruled(c: Cluster, group: Group): Cluster {
   const key = c.accepted.size === 0 ? '' : acceptanceOf('stale-disk', group.name, partner)
   const record = recordOf(c, group)
   if (record === undefined || !c.accepted.has(key)) return c
-  const takes = c.groups.get(group.name)!.assignment.owner === self && !isStoppedByOperator(c, group.name)
+  const takes = ownerOf(c, group) === self && !isStoppedByOperator(c, group.name)
   const ballot = { counter: record.highestBallot.counter + orderedStep, minter: self }
   const next =
     takes && !mayWriteAlone(c, group)

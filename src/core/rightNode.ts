@@ -8,6 +8,7 @@ import type { Order, Scope } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { leaderOf } from './sharedDevices.ts'
 import type { Cluster } from './state.ts'
+import { ownerOf } from './state.ts'
 
 /** The other nodes that take orders, as `beta or gamma`. */
 export function otherNodes({ config: { nodes, self, witness } }: Pick<Cluster, 'config'>): string {
@@ -43,21 +44,20 @@ export function onOtherNodes(c: Cluster, order: Order, changed: readonly GroupNa
 
 function movesThere(c: Cluster, order: Order, node: NodeId): string | undefined {
   const { self } = c.config
-  const ownerOf = ({ name }: Group): NodeId => c.groups.get(name)!.assignment.owner
   const namesOf = (fits: (group: Group) => boolean): string =>
     listed(c.config.groups.filter(one => fits(one) && !isStoppedByOperator(c, one.name)).map(({ name }) => name))
   if (order.verb === 'takeover') {
     const scope = order.scope === 'failback' ? 'local' : order.scope
-    const names = namesOf(one => ownerOf(one) === self && one.homes.includes(node) && inScope(c, one, scope, node))
+    const names = namesOf(one => ownerOf(c, one) === self && one.homes.includes(node) && inScope(c, one, scope, node))
     return names ? `to move ${names} to ${node}, type on ${node}: tandem takeover ${order.scope}` : undefined
   }
   if (order.verb === 'give-away') {
-    const names = namesOf(one => ownerOf(one) === node && inScope(c, one, order.scope, node))
+    const names = namesOf(one => ownerOf(c, one) === node && inScope(c, one, order.scope, node))
     return names ? `to move ${names} away from ${node}, type on ${node}: tandem standby ${order.scope}` : undefined
   }
-  const isHere = (one: Group): boolean => ownerOf(one) === self || holds(c.groups.get(one.name)!.run)
+  const isHere = (one: Group): boolean => ownerOf(c, one) === self || holds(c.groups.get(one.name)!.run)
   if (order.verb !== 'standby' || c.config.groups.some(isHere)) return undefined
-  const names = namesOf(one => ownerOf(one) === node)
+  const names = namesOf(one => ownerOf(c, one) === node)
   return names
     ? `${self} had no group to hand over. If you meant ${node}, which has ${names}, type here: tandem unstandby; then on ${node}: tandem standby`
     : undefined

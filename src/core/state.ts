@@ -398,6 +398,8 @@ export const initialAssignment = (group: Group): Assignment => ({
 
 export const groupState = ({ groups }: Pick<Cluster, 'groups'>, name: GroupName): GroupState => groups.get(name)!
 
+export const ownerOf = (c: Cluster, { name }: Pick<Group, 'name'>): NodeId => groupState(c, name).assignment.owner
+
 export function withGroup(c: Cluster, name: GroupName, change: Partial<GroupState>): Cluster {
   const groups = new Map(c.groups).set(name, { ...groupState(c, name), ...change })
   const known = { ...lists.get(c.groups) }

@@ -18,7 +18,7 @@ import { isLeftOut, recordOf } from '../core/records.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
-import { type Cluster, groupState, isLongSilent } from '../core/state.ts'
+import { type Cluster, groupState, isLongSilent, ownerOf } from '../core/state.ts'
 import { type Outlook, takerAmong } from '../core/takeover.ts'
 import type { Peer } from '../membership/membership.ts'
 import type { CheckStatus, GroupStatus, ResourceStatus } from '../protocol/status.ts'
@@ -256,7 +256,7 @@ function whyGroup(
   if (state === 'failed') {
     // A living node on which the group has failed says why in its own status.
     const canTell = ({ health, report }: Peer): boolean => health !== 'dead' && !!report?.claims.get(group.name)?.failed
-    const waitsHere = c.groups.get(group.name)!.assignment.owner === c.config.self
+    const waitsHere = ownerOf(c, group) === c.config.self
     return !waitsHere && [...c.members.peers.values()].some(canTell) ? undefined : whyStopped(c, group, successor)
   }
   return state === 'stopped' || (state === 'unknown' && on.length === 0) ? whyStopped(c, group, successor) : undefined
@@ -393,7 +393,7 @@ function ifDies(
   const [active] = on
   if (active === undefined)
     return mayRunUnheard(c, group)
-      ? `${group.name} might still run on ${c.groups.get(group.name)!.assignment.owner}, from which no heartbeats arrive`
+      ? `${group.name} might still run on ${ownerOf(c, group)}, from which no heartbeats arrive`
       : `${group.name} runs nowhere`
   if (claimOf(c, group, active)?.state === 'blocked')
     return `if ${active} dies now: ${group.name} would NOT start elsewhere (a stop failed on ${active})`

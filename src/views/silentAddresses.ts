@@ -8,9 +8,8 @@ import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
 import { inabilityOf, isUnableToServe, isUp, unansweredOn } from '../core/silentAddresses.ts'
 import type { Cluster } from '../core/state.ts'
+import { ownerOf } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
-
-const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(name)!.assignment.owner
 
 export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'> {
   if (unansweredOn(c, group).length > 0) return { answers: false }

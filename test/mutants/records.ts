@@ -186,7 +186,7 @@ export const recordMutants: readonly Mutant[] = [
   {
     name: 'a group is given to a copy that the record leaves out',
     rule: 'no-move-to-old-copy',
-    becomes: 'when: () => false,',
+    becomes: '() => false,',
   },
   {
     name: 'a group stays with a copy that the record leaves out',

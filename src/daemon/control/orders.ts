@@ -8,7 +8,7 @@ import { successors } from '../../core/hosting.ts'
 import type { Note } from '../../core/note.ts'
 import { textOf } from '../../core/noteText.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
-import { type Cluster, groupOf } from '../../core/state.ts'
+import { type Cluster, groupOf, ownerOf } from '../../core/state.ts'
 import { isSuspensionOrder } from '../../core/suspensionOrders.ts'
 import { holds } from '../../resources/run.ts'
 import { suspensionSummary, unconfirmedReachable } from '../../views/suspended.ts'
@@ -172,14 +172,12 @@ export class Orders {
       .filter(group => !stopped.includes(group))
       .map(group => ({
         group,
-        owner: ownerOf(c, group),
+        owner: ownerOf(c, { name: group }),
         ms: Math.round(waiting.arrivedMs.get(group)!),
       }))
     waiting.end({ code: 0, text: waiting.text ?? text ?? summary(c, waiting.order, moved), moved })
   }
 }
-
-const ownerOf = (c: Cluster, name: GroupName): string => c.groups.get(name)!.assignment.owner
 
 /** True if the group runs on its owner and on no other node. If an operator has stopped the group: true if it runs on no node. */
 function settledOn(c: Cluster, name: GroupName): boolean {
@@ -263,7 +261,7 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
 }
 
 const stoppedSummary = (c: Cluster, group: GroupName): string =>
-  `${group} is stopped everywhere${unheard(c)}; to start it on ${ownerOf(c, group)}, type: tandem start ${shellWord(group)}`
+  `${group} is stopped everywhere${unheard(c)}; to start it on ${ownerOf(c, { name: group })}, type: tandem start ${shellWord(group)}`
 
 /**
  * Returns an addition such as " except perhaps on beta" for the message "web is stopped everywhere". An unreachable node might not

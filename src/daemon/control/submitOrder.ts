@@ -10,7 +10,7 @@ import { reasonsAgainst, successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { groupsOf } from '../../core/orders.ts'
 import { choosesInvalid } from '../../core/refusals.ts'
-import { type Cluster, groupOf, isLagging, nextCounter } from '../../core/state.ts'
+import { type Cluster, groupOf, isLagging, nextCounter, ownerOf } from '../../core/state.ts'
 import { step } from '../../core/step.ts'
 import { nowMs } from '../../system/clock.ts'
 import { suspensionChanges } from '../../views/suspended.ts'
@@ -110,7 +110,7 @@ export function arrivalsOf(c: Cluster, order: Order, nowMs: number): readonly Ar
   const [after] = tryOrder(c, order, nowMs)
   return c.config.groups.flatMap(group => {
     const to = after.groups.get(group.name)!.assignment.owner
-    if (to === c.groups.get(group.name)!.assignment.owner || !group.resources.some(one => one.address)) return []
+    if (to === ownerOf(c, group) || !group.resources.some(one => one.address)) return []
     return holders(c, group).length > 0 ? { group, to } : []
   })
 }

@@ -10,6 +10,7 @@ import { ordersOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { cutBetweenWords } from '../../common/untrustedText.ts'
 import type { Cluster } from '../../core/state.ts'
+import { ownerOf } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
 import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
@@ -150,7 +151,7 @@ function silentCondition(c: Cluster, group: Group): readonly Condition[] {
   const problem = silenceProblem(c, group)
   if (problem === undefined) return []
   const { text: why, fix } = problem
-  const by = c.groups.get(group.name)!.assignment.owner
+  const by = ownerOf(c, group)
   const forMs = c.standing.maintained.has(group.name) ? neverMs : 10_000
   return [{ kind: 'silent', about: group.name, text: 'does not answer', why, ...(fix && { fix }), forMs, by }]
 }

@@ -7,6 +7,7 @@ import { successors } from '../../core/hosting.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
 import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
+import { ownerOf } from '../../core/state.ts'
 import { isPair } from '../../core/votes.ts'
 import { type OrderTarget, whyUnhealthy } from '../../daemon/fencing/proofs.ts'
 import type { DrillKind } from '../../protocol/drill.ts'
@@ -30,8 +31,6 @@ export interface DrillPlan {
 
 /** The default of `--max` is deadtime plus this time. After deadtime a node needs about a second for its checks. */
 const reserveMs = 20_000
-
-export const ownerOf = (c: Cluster, { name }: Group): NodeId => c.groups.get(name)!.assignment.owner
 
 /**
  * Returns the plan, or the reason for a refusal with what to type instead.
