@@ -16,8 +16,7 @@ import { isDirtyFlagSaved } from './dirtyFlags.ts'
 import { sharesTurn } from './fenceTurn.ts'
 import { hasHiddenPledge, reliesOnPledge } from './pledges.ts'
 import { lacksRecords, leavesUnreplicated } from './records.ts'
-import type { Cluster } from './state.ts'
-import { type GroupState, groupState, hasChanged } from './state.ts'
+import { type Cluster, type GroupState, groupState, hasChanged } from './state.ts'
 
 export const flagsHere = (c: Cluster): NodeFlags => ({
   ...noNodeFlags,

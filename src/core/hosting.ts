@@ -1,8 +1,7 @@
 /** Which nodes can run a group, the best first, and why the others cannot. All answers come from the table in `fitness.ts`. */
 
 import { shellWord } from '../common/shellWord.ts'
-import type { Group, NodeFlags, NodeId } from '../common/types.ts'
-import { mostNamedChecks, type NodeFlag } from '../common/types.ts'
+import { type Group, mostNamedChecks, type NodeFlag, type NodeFlags, type NodeId } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'

@@ -7,8 +7,7 @@ import { holds } from '../resources/run.ts'
 import type { Order, Scope } from './events.ts'
 import { isStoppedByOperator } from './operatorStops.ts'
 import { leaderOf } from './sharedDevices.ts'
-import type { Cluster } from './state.ts'
-import { ownerOf } from './state.ts'
+import { type Cluster, ownerOf } from './state.ts'
 
 /** The other nodes that take orders, as `beta or gamma`. */
 export function otherNodes({ config: { nodes, self, witness } }: Pick<Cluster, 'config'>): string {

@@ -1,20 +1,21 @@
 /** What one node knows: of itself, of the other nodes, and of each group. */
 import type { InabilityCause, Isolation, Reason } from '../common/reasons.ts'
-import type {
-  AddressFlag,
-  Assignment,
-  Claim,
-  CopyState,
-  Epoch,
-  Group,
-  GroupFlag,
-  GroupName,
-  NodeFlag,
-  NodeId,
-  Report,
-  SyncReport,
+import {
+  type AddressFlag,
+  type Assignment,
+  addressFlags,
+  type Claim,
+  type CopyState,
+  type Epoch,
+  type Group,
+  type GroupFlag,
+  type GroupName,
+  groupFlags,
+  type NodeFlag,
+  type NodeId,
+  type Report,
+  type SyncReport,
 } from '../common/types.ts'
-import { addressFlags, groupFlags } from '../common/types.ts'
 import { deadtimeOf, laggingAfterMs, type Membership, type Peer } from '../membership/membership.ts'
 import { compareEpochs } from '../resources/epoch.ts'
 import type { Run } from '../resources/run.ts'

@@ -3,8 +3,7 @@ import { lateEndMs } from '../common/lease.ts'
 import type { Group, NodeId } from '../common/types.ts'
 import { claimHere } from '../core/claims.ts'
 import { heldUntilMs } from '../core/heldAddresses.ts'
-import type { Cluster } from '../core/state.ts'
-import { ownerOf } from '../core/state.ts'
+import { type Cluster, ownerOf } from '../core/state.ts'
 
 /**
  * The state of the core may be old, as just after a pause of the host. So the answer has the time limit of an address: it ends before

@@ -7,8 +7,7 @@ import { listed } from '../common/words.ts'
 import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
 import { inabilityOf, isUnableToServe, isUp, unansweredOn } from '../core/silentAddresses.ts'
-import type { Cluster } from '../core/state.ts'
-import { ownerOf } from '../core/state.ts'
+import { type Cluster, ownerOf } from '../core/state.ts'
 import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
 
 export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'> {

@@ -1,8 +1,7 @@
 /** The answer to the request `model`: the settings, the measured times and the present state, for the simulator. Pure. */
 
 import type { FlaggedNodes, Model, PresentGroup, PresentState } from '../../common/model.ts'
-import type { Claim, Group, NodeFlag, NodeId } from '../../common/types.ts'
-import { fitnessFlags } from '../../common/types.ts'
+import { type Claim, fitnessFlags, type Group, type NodeFlag, type NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { type Measurements, toModel } from '../../config/toModel.ts'
 import { claimOf } from '../../core/claims.ts'
