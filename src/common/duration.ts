@@ -48,3 +48,6 @@ export const tenths = (seconds: number): string => `${seconds.toFixed(1)} s`
 
 /** `43 ms`, `2.0 s`. */
 export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : tenths(ms / 1_000))
+
+/** The time of something that has not happened: it is older than any limit. */
+export const never = Number.NEGATIVE_INFINITY

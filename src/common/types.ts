@@ -162,12 +162,6 @@ export interface Assignment {
 }
 
 /**
- * How many `tandem stop` and `tandem start` orders a group has had. They alternate, so an odd number means that the group must stay
- * stopped. If nodes know different numbers, all adopt the highest. A move of the group does not change the number.
- */
-export type StopOrders = number
-
-/**
  * The state of a group on one node, as that node reports it. In all states but `stopped`, the group may run there. Heartbeats
  * contain the index of the state in this list, so keep the order.
  */
@@ -251,8 +245,11 @@ export type ClaimFlags = Readonly<Record<(typeof claimFlags)[number], boolean>>
 export interface Claim extends ClaimFlags {
   readonly assignment: Assignment
   readonly state: ClaimState
-  /** Whether an operator has stopped the group; see `StopOrders`. */
-  readonly stopOrders: StopOrders
+  /**
+   * How many `tandem stop` and `tandem start` orders a group has had. They alternate, so an odd number means that the group must stay
+   * stopped. If nodes know different numbers, all adopt the highest. A move of the group does not change the number.
+   */
+  readonly stopOrders: number
   /** A hash of the resources of the group. Reported only while the configuration files of the nodes differ. */
   readonly contents?: number | undefined
   /**
@@ -445,7 +442,9 @@ export const nodeFlags = [
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
 export type NodeFlags = Readonly<Record<NodeFlag, boolean>>
-export const noNodeFlags = Object.fromEntries(nodeFlags.map(flag => [flag, false])) as NodeFlags
+export const allFalse = <Flag extends string>(flags: readonly Flag[]): Readonly<Record<Flag, boolean>> =>
+  Object.fromEntries(flags.map(flag => [flag, false])) as Record<Flag, boolean>
+export const noNodeFlags: NodeFlags = allFalse(nodeFlags)
 
 /** Everything that a node reports in each heartbeat. A report describes a state. It never contains a command. */
 export interface Report extends NodeFlags {

@@ -6,6 +6,7 @@
  */
 
 import { sameEntries } from '../common/collections.ts'
+import { never } from '../common/duration.ts'
 import { endsWithLease } from '../common/lease.ts'
 import { pingEveryMs } from '../common/pingRule.ts'
 import type { Epoch, Group, GroupName, NodeId, Report, Timing } from '../common/types.ts'
@@ -201,15 +202,13 @@ export function betterThere(c: Cluster, group: Group, node: NodeId): Better | un
   if (peer?.health !== 'up' || run.blocked !== undefined || c.standing.disarmed) return undefined // rule: no-hand-over-while-disarmed
   const { is, age, changedAtMs, because } = differenceTo(c, group, node)
   if (is !== 'better' || (because === 'ping-lost' && !c.config.ipfail)) return undefined // rule: ping-nodes-move-only-with-ipfail
-  const orderedSinceMs = c.connectivity.ordered.get(group.name)?.hereSinceMs ?? nowhere
+  const orderedSinceMs = c.connectivity.ordered.get(group.name)?.hereSinceMs ?? never
   if (assignment.by === 'operator' && changedAtMs <= orderedSinceMs) return undefined // rule: order-outlives-older-differences
   // Without carrier, leased addresses serve nobody here, so one more move costs nothing.
   const isCheap = because === 'carrier-lost' && endsWithLease(group, c.config.timing) // rule: leased-addresses-leave-again
   const again = assignment.because === because && !isCheap
   return { because, is: age === 'old' ? 'old' : age === 'sure' && !again ? 'sure' : 'new' } // rule: hand-over-only-when-certain
 }
-
-const nowhere = Number.NEGATIVE_INFINITY
 
 /** Has that node been able to serve the group at least as well as this one for a deadtime? */
 export function isAsGood(c: Cluster, group: Group, node: NodeId): boolean {

@@ -5,8 +5,8 @@ import type { Assignment, Group, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { claimState } from '../resources/run.ts'
 import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
-import { isHard, purposes } from './fitness.ts'
-import { isHealthy, isSick, sickText } from './health.ts'
+import { isHard, purposes, unfit } from './fitness.ts'
+import { isHealthy, isSick } from './health.ts'
 import { isHeardThere, reasonsAgainst, textOf, whyRankedAfter, whyUnable } from './hosting.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
@@ -68,7 +68,7 @@ function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
 }
 
 function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[] {
-  if (isSick(c, group, node)) return [sickText(c, group, node)]
+  if (isSick(c, group, node)) return [textOf(c, group, node, unfit.sick)]
   return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
 
@@ -148,7 +148,7 @@ function whyNotStay(c: Cluster, group: Group, was: NodeId, { owner, because }: A
   if (because === 'owner-dead' && former !== undefined && isRival(c, former))
     return `no address of the group answered, and ${was} was ${deathOf(c, was)}; its host may have been alive`
   if (because === 'owner-dead') return `${text}: ${deathOf(c, was)}`
-  if (because === 'unhealthy') return `${was} ${sickText(c, group, was)}`
+  if (because === 'unhealthy') return `${was} ${textOf(c, group, was, unfit.sick)}`
   const isFailure = because === 'start-failed' || because === 'resource-failed'
   return isFailure && failed !== undefined ? `${text}: ${failed}` : text
 }

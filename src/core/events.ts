@@ -24,7 +24,6 @@ import type {
   Report,
   Retry,
   SplitPolicy,
-  StopOrders,
   Suspension,
   SyncReport,
 } from '../common/types.ts'
@@ -114,7 +113,7 @@ export interface OwnSuspension extends Suspension {
 
 /** Whether operators have stopped a group. The reason is known on the node where the order was given. */
 export interface OperatorStop {
-  readonly count: StopOrders
+  readonly count: number
   readonly why?: string
 }
 

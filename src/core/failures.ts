@@ -15,6 +15,7 @@ import {
   unknown,
   withoutFailedFlag,
 } from '../resources/run.ts'
+import { claimOf } from './claims.ts'
 import type { GroupFailures, Saved } from './events.ts'
 import { isFit, successors } from './hosting.ts'
 import { leaderOf } from './sharedDevices.ts'
@@ -25,10 +26,7 @@ export function successorAfterFailures(c: Cluster, group: Group): NodeId | undef
   if (leaderOf(c, group) !== undefined) return undefined
   const { givenUp, live, staysHere } = c.groups.get(group.name)!.run
   if (staysHere && live > 0) return undefined
-  const { self } = c.config
-  const failedOn = group.homes.filter(
-    node => node === self || c.members.peers.get(node)?.report?.claims.get(group.name)?.failed === true,
-  )
+  const failedOn = group.homes.filter(node => node === c.config.self || claimOf(c, group, node)?.failed)
   if (givenUp === undefined || failedOn.length > failureLimitsOf(group.resources[givenUp]!).failoverLimit)
     return undefined
   const [best] = successors(c, group)

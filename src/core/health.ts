@@ -135,6 +135,3 @@ export function failingText(c: Cluster, group: Group, node: NodeId): string {
   const checks = checksOf(group)
   return `${checks.length > 1 ? `at least one of ${listed(checks)}` : (checks[0] ?? `a check of ${group.name}`)} fails there`
 }
-
-/** Words that follow the name of a sick node. */
-export const sickText = (c: Cluster, group: Group, node: NodeId): string => `is sick: ${failingText(c, group, node)}`

@@ -5,7 +5,7 @@
  * The owner waits until `tandem start` is on its own disk: otherwise a restart of its manager would find the old `tandem stop`
  * there, and stop the group again.
  */
-import { type Claim, claimFlags, type Group, type GroupName, mostGroups, type StopOrders } from '../common/types.ts'
+import { allFalse, type Claim, claimFlags, type Group, type GroupName, mostGroups } from '../common/types.ts'
 import { isPlausible } from '../resources/epoch.ts'
 import type { OperatorStop, Order, Saved } from './events.ts'
 import { noGroup, type Ruling, refuse, whyBlocked } from './refusals.ts'
@@ -13,7 +13,7 @@ import { type Cluster, withGroup } from './state.ts'
 
 export const neverStopped: OperatorStop = { count: 0 }
 
-const isOdd = (count: StopOrders): boolean => count % 2 === 1
+const isOdd = (count: number): boolean => count % 2 === 1
 
 export const isStoppedByOperator = (c: Cluster, name: GroupName): boolean =>
   isOdd(c.groups.get(name)!.operatorStop.count)
@@ -92,16 +92,8 @@ export function claimsOfFormerGroups(c: Cluster): ReadonlyMap<GroupName, Claim> 
   const stops = stopsOfFormerGroups(c).slice(0, Math.max(0, mostGroups - c.groups.size))
   const first = c.config.nodes.reduce((a, b) => (b < a ? b : a))
   const assignment = { owner: first, epoch: { counter: 0, minter: first }, by: 'policy', because: 'home' } as const
-  const flags = Object.fromEntries(claimFlags.map(flag => [flag, false])) as Record<
-    (typeof claimFlags)[number],
-    boolean
-  >
-  return new Map(
-    stops.map(([name, { count }]) => [
-      name,
-      { ...flags, assignment, state: 'stopped', stopOrders: count, contents: 0 },
-    ]),
-  )
+  const claim = { ...allFalse(claimFlags), assignment, state: 'stopped', contents: 0 } as const
+  return new Map(stops.map(([name, { count }]) => [name, { ...claim, stopOrders: count }]))
 }
 
 /** The message for a group that an operator has stopped, with the reason if one was given. */

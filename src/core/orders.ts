@@ -4,8 +4,9 @@ import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, Next, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { closestWord } from '../config/problem.ts'
-import { afterClear, claimState, forgetFailures, holds } from '../resources/run.ts'
+import { afterClear, forgetFailures, holds } from '../resources/run.ts'
 import { judge } from './assess.ts'
+import { claimOf } from './claims.ts'
 import { isAnyInvalid } from './copies.ts'
 import { lossText } from './copyAdvice.ts'
 import { chooseCopies, givesUpPartner } from './copyKeeping.ts'
@@ -317,7 +318,7 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Rulin
     return [answer.ok ? next : c, answer]
   }
   const words = `move ${shellWord(group.name)} --to ${to}`
-  const isThere = assignment.owner === to && stateOn(c, group, to) === 'running'
+  const isThere = assignment.owner === to && claimOf(c, group, to)?.state === 'running'
   const against =
     whyBlocked(c, group) ??
     whyNever(c, group, to) ??
@@ -342,11 +343,6 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Rulin
   if (!isThere) return [given, { ok: true, groups: [group.name], ...warningFor(c, comes ? [group] : [], chosen) }]
   const text = `${group.name} is on ${to} already; it stays there until ${to} dies or an operator moves it`
   return [given, { ok: true, groups: [], text }]
-}
-
-function stateOn(c: Cluster, group: Group, node: NodeId): string | undefined {
-  if (node === c.config.self) return claimState(c.groups.get(group.name)!.run, group.resources.length)
-  return c.members.peers.get(node)?.report?.claims.get(group.name)?.state
 }
 
 /** Why the group can never move to that node: haresources and ha.cf do not allow the node to run it. */

@@ -6,6 +6,8 @@
  * that can do better. So it does if its lease keeps lapsing. A *ban* outlasts the move, so that the group does not simply come back.
  * The claim flag `unableToServe` stands for both.
  */
+
+import { never } from '../common/duration.ts'
 import { hasShortLease } from '../common/lease.ts'
 import type { AddressFlag, Group, GroupName, Next, NodeId } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
@@ -25,7 +27,6 @@ export const lapsesWithinMs = 60_000
 const firstBanMs = 600_000
 const dayMs = 86_400_000
 
-const never = Number.NEGATIVE_INFINITY
 const noInability: Inability = { cause: undefined, untilMs: never, moves: 0, lapsesMs: [] }
 
 export const inabilityOf = (c: Cluster, name: GroupName): Inability => groupState(c, name).inability ?? noInability

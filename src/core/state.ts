@@ -4,6 +4,7 @@ import {
   type AddressFlag,
   type Assignment,
   addressFlags,
+  allFalse,
   type Claim,
   type CopyState,
   type Epoch,
@@ -67,9 +68,6 @@ export interface GroupState extends Readonly<Record<GroupFlag, boolean>> {
   /** It runs here, the peer is dead, and another machine answers for one of its addresses. */
   readonly hasDuplicate: boolean
 }
-
-const allFalse = <Flag extends string>(flags: readonly Flag[]): Record<Flag, boolean> =>
-  Object.fromEntries(flags.map(flag => [flag, false])) as Record<Flag, boolean>
 
 /** What a new manager has not found out yet about a group. */
 export const noFacts = {
@@ -403,8 +401,8 @@ export const ownerOf = (c: Cluster, { name }: Pick<Group, 'name'>): NodeId => gr
 
 export function withGroup(c: Cluster, name: GroupName, change: Partial<GroupState>): Cluster {
   const groups = new Map(c.groups).set(name, { ...groupState(c, name), ...change })
-  const known = { ...lists.get(c.groups) }
-  for (const fact in change) if (fact in known) known[fact as keyof GroupState] = undefined
+  const known = new Map(lists.get(c.groups))
+  for (const fact in change) known.delete(fact)
   lists.set(groups, known)
   return { ...c, groups }
 }
@@ -423,19 +421,20 @@ export function withFactOnlyFor(c: Cluster, fact: 'newest' | 'noData', names: re
 }
 
 /** The answers of `groupsWith`, which each step needs. They are kept until their fact changes for some group. */
-const lists = new WeakMap<
-  Cluster['groups'],
-  { -readonly [Fact in keyof GroupState]?: readonly GroupName[] | undefined }
->()
+const lists = new WeakMap<Cluster['groups'], Map<string, readonly GroupName[]>>()
 
 /** The groups for which that fact is set. */
 export function groupsWith({ groups }: Pick<Cluster, 'groups'>, fact: keyof GroupState): readonly GroupName[] {
-  const known = lists.get(groups) ?? lists.set(groups, {}).get(groups)!
-  if (known[fact] !== undefined) return known[fact]
-  const names: GroupName[] = []
-  groups.forEach((state, name) => void (state[fact] && names.push(name)))
-  known[fact] = names
-  return names
+  const known = lists.get(groups) ?? lists.set(groups, new Map()).get(groups)!
+  return (
+    known.get(fact) ??
+    known
+      .set(
+        fact,
+        [...groups.keys()].filter(name => groups.get(name)![fact]),
+      )
+      .get(fact)!
+  )
 }
 
 /** The fields of `Cluster` from which no decision and no report follows by itself. A new field counts by default. */

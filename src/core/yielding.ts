@@ -6,6 +6,8 @@
  * A node that has lost the carrier cannot tell its peer, so it stops the group for that time (test/stories/yield-without-carrier.txt).
  * If the peer has not taken the group by then, the usual rules apply again.
  */
+
+import { never } from '../common/duration.ts'
 import { type Group, type GroupName, holdsNothing } from '../common/types.ts'
 import { deadtimeOf, type Peer } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
@@ -16,8 +18,6 @@ import { answerAgeMs, isSilent, longestRoundMs, policyTowards, silence } from '.
 import { acceptanceOf, type Cluster, groupOf, groupState, groupsWith, note, withFact, type Yield } from './state.ts'
 import { isInMaintenance } from './suspension.ts'
 import { byQuorum, voteAgeMs } from './votes.ts'
-
-const never = Number.NEGATIVE_INFINITY
 
 /** The peer, if probes decide about its silence. Otherwise a quorum, a power switch or ha.cf does. */
 function probedPeer(c: Cluster): Peer | undefined {

@@ -5,6 +5,8 @@
  * A restart of this process gets a *bridge*: it announces a longer deadtime, and prolongs the lease once the peers have acknowledged
  * that. The next process announces a deadtime that covers what is left of the lease, until it has cut the lease.
  */
+
+import { never } from '../common/duration.ts'
 import {
   bridgeDeadtimeMs,
   bridgeMs,
@@ -23,8 +25,6 @@ import {
 import type { Claim, Timing } from '../common/types.ts'
 import { type BeatEvent, type BeatPeer, type BeatStep, type LeaseTerms, type Renewal, reportsOf } from './beatState.ts'
 import { agreedGraceMs, graceMs } from './grace.ts'
-
-const never = Number.NEGATIVE_INFINITY
 
 function change({ state }: BeatStep, changes: Partial<Renewal>): void {
   state.renewal = { ...state.renewal, ...changes }

@@ -5,10 +5,10 @@
  * does the router of a node whose firewall drops all IP packets, and that node must stop. So link answers only fill the gaps
  * between echoes, for as long as nothing suggests that this node is cut off.
  */
+
+import { never } from '../../common/duration.ts'
 import { pingEveryMs, pingLimitMs, pingRetryMs } from '../../common/pingRule.ts'
 import type { Timing } from '../../common/types.ts'
-
-const never = Number.NEGATIVE_INFINITY
 
 /** All times are those at which the probes were sent. */
 export interface PingAnswers {

@@ -1,4 +1,6 @@
 /** Sends all probes, through `bin/probe`: pings, ARP requests and neighbour solicitations. Replaces that program if it ends or hangs. */
+
+import { never } from '../../common/duration.ts'
 import { canonical } from '../../common/hostNetwork.ts'
 import { type Clock, monotonicClock, ownTime } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
@@ -81,8 +83,6 @@ interface Order {
 
 const wordsOf = (probe: EchoProbe | LinkProbe): string =>
   [probe.how, canonical(probe.address), probe.device, probe.how === 'echo' ? probe.hops : probe.from].join(' ')
-
-const never = Number.NEGATIVE_INFINITY
 
 export function openProber(clock: Clock = monotonicClock, spawnChild: SpawnChild = realChild): Prober {
   const keys = new Map<string, number>()
