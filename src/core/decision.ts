@@ -43,11 +43,12 @@ export function movesBetween(before: Cluster, after: Cluster): readonly Move[] {
 
 function viewOf(c: Cluster, group: Group, node: NodeId): NodeView {
   const peer = c.members.peers.get(node)
-  const why = peer?.health === 'dead' ? undefined : whyUnable(c, group, node)
+  const reasons = peer?.health === 'dead' ? [] : reasonsAgainst(c, group, node, 'promise')
+  const named = reasons.filter((reason, at) => (isHard(reason) ? at === 0 : !reason.startsAnyway))
   const remarks = [
-    ...(why === undefined ? [] : [why]),
+    ...named.map(reason => textOf(c, group, node, reason)),
     ...(lacksCarrier(c, group, node) ? [noCarrierText] : []),
-    ...(peer?.health === 'dead' ? [] : [...healthRemarks(c, group, node), ...startRemarks(c, group, node)]),
+    ...(peer?.health === 'dead' ? [] : healthRemarks(c, group, node)),
   ]
   if (peer !== undefined) return peerView(c, group, peer, remarks)
   const { run } = c.groups.get(group.name)!
@@ -71,11 +72,6 @@ function healthRemarks(c: Cluster, group: Group, node: NodeId): readonly string[
   if (isSick(c, group, node)) return [textOf(c, group, node, unfit.sick)]
   return isHealthy(c, group, node) ? ['passes its health checks'] : []
 }
-
-const startRemarks = (c: Cluster, group: Group, node: NodeId): readonly string[] =>
-  reasonsAgainst(c, group, node, 'promise').flatMap(reason =>
-    isHard(reason) || reason.startsAnyway ? [] : reason.says,
-  )
 
 function onlyTrue(flags: { readonly [Name in keyof NodeView]?: boolean | undefined }): Partial<NodeView> {
   const set: Record<string, true> = {}

@@ -157,8 +157,9 @@ function rankOfRelease04(x: Candidate): number {
 /** The reason for which `candidates` puts that node after the other one; undefined: none does. */
 export function whyRankedAfter(c: Cluster, group: Group, node: NodeId, other: NodeId): Unfitness | undefined {
   const [x, better] = [candidateOf(c, group, node), candidateOf(c, group, other)]
-  const placeOf = ranking(candidates(c, group).map(one => candidateOf(c, group, one)))
-  return placeOf(x) > placeOf(better) ? (ranked.find(row => row.when(x) && !row.when(better)) ?? unfit.sick) : undefined
+  const reason = ranked.find(row => row.when(x) && !row.when(better)) ?? (x.claim?.sick ? unfit.sick : undefined)
+  const placeOf = reason && ranking(candidates(c, group).map(one => candidateOf(c, group, one)))
+  return placeOf && placeOf(x) > placeOf(better) ? reason : undefined
 }
 
 const bitCount = (bits: number): number => (bits === 0 ? 0 : (bits & 1) + bitCount(bits >> 1))
