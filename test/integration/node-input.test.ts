@@ -109,7 +109,8 @@ describe('datagrams', () => {
       expect(seen.state).toBe('ok')
       expect(total(seen.beat.refused)).toBe(bad.length)
       expect(Object.keys(seen.beat.refused).sort()).toEqual(
-        expect.arrayContaining(['not-tandem', 'short', 'wrong-key']),
+        // A sender with another key and the name of the receiver belongs to another cluster.
+        expect.arrayContaining(['not-tandem', 'short', node === alpha ? 'wrong-cluster' : 'wrong-key']),
       )
       expect((await type(node, 'status')).out).toContain('datagrams refused:')
     }
