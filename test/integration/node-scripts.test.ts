@@ -33,11 +33,11 @@ const heartbeatScripts = process.env['TANDEM_HEARTBEAT_WRAPPERS']
 async function installHeartbeat({ host, configDir }: TestNode): Promise<() => Promise<unknown>> {
   const shell = (words: string) => runIn(host, ['sh', '-ec', words])
   // Mounted over the folder of this machine, in the mount namespace of the node only.
-  await shell('cp -r /etc/ha.d /run/ha.d; mount -t tmpfs tmpfs /etc/ha.d; cp -r /run/ha.d/. /etc/ha.d')
+  await shell('cp -r /etc/ha.d /run/ha.d; mount -t tmpfs -o mode=755 tmpfs /etc/ha.d; cp -r /run/ha.d/. /etc/ha.d')
   await shell('mkdir -p /etc/ha.d/resource.d')
   // The OCF agent behind the script does not start without modprobe.
   await shell(
-    'command -v modprobe || { mount -t tmpfs tmpfs /usr/local/sbin; ln -s /bin/true /usr/local/sbin/modprobe; }',
+    'command -v modprobe || { mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin; ln -s /bin/true /usr/local/sbin/modprobe; }',
   )
   if (heartbeatScripts) await shell(`cp -r ${heartbeatScripts}/. /etc/ha.d/resource.d`)
   else {

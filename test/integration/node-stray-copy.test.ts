@@ -18,7 +18,7 @@ test('a unit that starts on the waiting node is stopped there', async () => {
     writeFileSync(join(node.host.dir, 'systemctl'), systemctl({ verbs }), { mode: 0o755 })
     await sh(
       node,
-      `mount -t tmpfs tmpfs /usr/local/sbin; cp ${node.host.dir}/systemctl /usr/local/sbin
+      `mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin; cp ${node.host.dir}/systemctl /usr/local/sbin
       mkdir -p /run/systemd/system; : >/run/systemd/system/demo@.service; : >/run/demo.log`,
     )
     const haCf = 'keepalive 500ms\ndeadtime 30\ninitdead 120\nbcast eth0\nauto_failback off\nnode alpha beta\n'

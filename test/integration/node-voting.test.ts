@@ -39,7 +39,7 @@ async function install(node: TestNode, isVoter: boolean): Promise<void> {
   writeFileSync(join(files, 'demo.service'), unit)
   writeFileSync(join(files, 'systemctl'), isVoter ? withoutSystemd : systemctl(), { mode: 0o755 })
   const folders = ['/usr/local/sbin', '/usr/local/lib']
-  await runIn(node.host, ['sh', '-ec', folders.map(folder => `mount -t tmpfs tmpfs ${folder}`).join('; ')])
+  await runIn(node.host, ['sh', '-ec', folders.map(folder => `mount -t tmpfs -o mode=755 tmpfs ${folder}`).join('; ')])
   const units = '/usr/local/lib/systemd/system'
   await runIn(node.host, [
     'sh',

@@ -75,6 +75,6 @@ export function useRoutedPair(): void {
       'echo 1 >/proc/sys/net/ipv4/ip_forward; for c in all br1; do echo 0 >/proc/sys/net/ipv4/conf/$c/send_redirects; done',
     )
     for (const node of [alpha, beta])
-      await on(node, `ip route add default via ${gateway}; mount -t tmpfs tmpfs /usr/local/sbin`)
+      await on(node, `ip route add default via ${gateway}; mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin`)
   })
 }
