@@ -4,11 +4,11 @@ import { alertsFeature } from '../features/alerts/daemon.ts'
 import { clonesFeature } from '../features/clones/daemon.ts'
 import { drbdFeature } from '../features/drbd/daemon.ts'
 import { drillFeature } from '../features/drill/daemon.ts'
-import { fitnessFeature } from '../features/fitness/daemon.ts'
 import { historyFeature } from '../features/history/daemon.ts'
 import { hooksFeature } from '../features/hooks/daemon.ts'
 import { metricsFeature } from '../features/metrics/daemon.ts'
 import { pageFeature } from '../features/page/daemon.ts'
+import { sameSettingsFeature } from '../features/sameSettings/daemon.ts'
 import { simulateFeature } from '../features/simulate/daemon.ts'
 import { timingFeature } from '../features/timing/daemon.ts'
 
@@ -21,7 +21,7 @@ export async function openFeatures(daemon: Daemon): Promise<readonly Feature[]> 
     alertsFeature(daemon, history),
     hooksFeature(daemon),
     drillFeature(daemon),
-    fitnessFeature(daemon, history),
+    sameSettingsFeature(daemon, history),
     clonesFeature(),
     drbdFeature(daemon),
     history,

@@ -1,6 +1,6 @@
 /**
  * A disk can hold old and new data side by side, as after `pg_upgradecluster`, and each node's own /etc chooses among them. A node that
- * would choose otherwise than the node that has served last must not start the group. `features/fitness` finds that out.
+ * would choose otherwise than the node that has served last must not start the group. `features/sameSettings` finds that out.
  */
 import * as v from 'valibot'
 import type { Copies } from '../../agents/base/copies.ts'

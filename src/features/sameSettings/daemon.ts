@@ -32,7 +32,7 @@ const Served = v.object({ version: v.literal(1), groups: v.array(v.string()) })
 
 const untried = (group: string): string => `untried ${group}`
 
-export function fitnessFeature({ dirs, node, say }: Daemon, history: HistoryFeature): Feature {
+export function sameSettingsFeature({ dirs, node, say }: Daemon, history: HistoryFeature): Feature {
   const path = join(dirs.stateDir, 'served.json')
   const loss = 'this node no longer knows which groups it has run'
   const served = new Set(readStoredNow(path, Served, loss, text => say('WARN', text))?.groups)
