@@ -22,8 +22,8 @@ import { seemsOff, silence, waitsUnfenced } from './silence.ts'
 import { acceptanceOf, type Cluster, groupState, groupsWith, withFactOnlyFor } from './state.ts'
 import { isPair, partners } from './votes.ts'
 
-/** Has the group the word `data=none`, and had the other nodes when they were last heard? */
-export const countsAsNoData = (c: Cluster, { name }: Group): boolean => groupState(c, name).noData
+/** Has the group the word `data=none`, and had the other nodes when they were last heard? A reload asks for new groups too. */
+export const countsAsNoData = (c: Cluster, { name }: Group): boolean => c.groups.get(name)?.noData === true
 
 export const mayHaveData = (c: Cluster, group: Group): boolean =>
   safetyClass(group) === 'at-most-one' && !countsAsNoData(c, group)
