@@ -27,6 +27,7 @@ import {
   hasAddress,
   leased,
   log,
+  logFromNow,
   outlast,
   peer,
   pidOf,
@@ -49,12 +50,17 @@ const epoch = { counter: 2 ** 40, minter: nodes[1]! }
 
 const settingsOn = ({ configDir, name }: typeof alpha) => readPresent(configDir, name).settings!
 
+/** What the nodes have logged since all hosts are up. A node that starts a warntime before the others is rightly isolated until then. */
+let logged = (): string => ''
+
 async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'): Promise<void> {
   const haCf = haCfWith(link)
   for (const node of [alpha, beta]) configure(node, { haCf, haresources })
   configure(gamma, { haCf, ...(keys !== 'one key' && { authkeys: witnessAuthKeys(settingsOn(alpha).keys, 'gamma') }) })
   for (const node of [alpha, beta, gamma]) startDaemon(testbed, node)
   for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
+  const logs = [alpha, beta].map(logFromNow)
+  logged = () => logs.map(read => read()).join('')
   // A new witness begins with pledges to both nodes.
   await outlast([alpha, beta, gamma], 2_000)
   await untilStatus(beta, 'their end', seen => group(seen, 'web').takeover?.promised === true)
@@ -132,7 +138,7 @@ async function expectUndisturbed(): Promise<void> {
   expect([calls(alpha), calls(beta)], log(alpha)).toEqual([['start web'], []])
   expect(await hasAddress(alpha, address)).toBe(true)
   for (const node of [alpha, beta]) expect((await status(node))!.suspended).toBeUndefined()
-  expect(log(alpha) + log(beta)).not.toMatch(/goes to|FALSE|isolated|cannot read|gone back/)
+  expect(logged()).not.toMatch(/goes to|FALSE|isolated|cannot read|gone back/)
 }
 
 async function expectMove(): Promise<void> {
@@ -229,7 +235,7 @@ describe('a false witness', { ...needs('root'), timeout: 120_000 }, () => {
     await start('one key')
     ;(await poseAsBeta())()
     await untilStatus(alpha, 'the stop', () => calls(alpha).includes('stop web'))
-    expect(log(alpha)).not.toContain('isolated')
+    expect(logged()).not.toContain('isolated')
   })
 
   test.for(['bcast eth0', 'mcast eth0 225.0.0.1 694 1 0', 'ucast eth0 10.77.0.1 10.77.0.2 10.77.0.3'])(
