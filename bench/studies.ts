@@ -67,7 +67,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
            --systemd: in containers with the packaged units; --minutes N: a watch without troubles; --seconds N of each load
     data: from a fault to the next confirmed write; --runs 10 --deadtime 3|6|10
            --pairs ${dataPairs.join()} --faults ${dataFaults.join()}
-           --protections ${Object.keys(protections).join()} --fence-turn SECONDS; beside --older COMMIT and --pacemaker defaults,token1000
+           --protections ${Object.keys(protections).join()} --fence-turn SECONDS|proved; beside --older COMMIT and --pacemaker defaults,token1000
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
@@ -206,9 +206,10 @@ async function data(root: string, values: Values): Promise<Study> {
   const pace = ({ 3: 'witnessed', 6: 'steady', 10: 'usual' } as const)[Number(values['deadtime'])]
   if (pace === undefined) throw new Error(`--deadtime ${values['deadtime']}: write 3, 6 or 10`)
   const older = values['older'] as string | undefined
+  const turn = values['fence-turn'] as 'proved' | undefined
   const times = {
     pace,
-    fenceTurnS: values['fence-turn'] === undefined ? undefined : positive(values, 'fence-turn', 30),
+    fenceTurnS: turn === undefined || turn === 'proved' ? turn : positive(values, 'fence-turn', 30),
   }
   const rivals = values['pacemaker'] === undefined ? [] : chosen('pacemaker', ['defaults', 'token1000'])
   const plan = {

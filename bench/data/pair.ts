@@ -18,7 +18,8 @@ export interface TandemPlayer {
   /** A built source tree. */
   readonly tree: string
   readonly pace: Pace
-  readonly fenceTurnS?: number | undefined
+  /** `proved`: the turn that `tandem setup --prove` writes. */
+  readonly fenceTurnS?: number | 'proved' | undefined
 }
 
 export interface PacemakerPlayer {
