@@ -34,6 +34,8 @@ export interface Containers {
   /** A power loss. */
   crash(host: Host): Promise<void>
   boot(host: Host): Promise<void>
+  /** The host loses its power and all its files, and boots with those of this tree alone. */
+  reinstall(host: Host, tree: string): Promise<void>
   /** Drops everything between the hosts, or ends that. */
   separate(is: boolean): Promise<void>
   close(): Promise<void>
@@ -63,6 +65,7 @@ export async function openContainers(
   const places = {} as Record<Host, Place>
   for (const host of hosts) places[host] = await newPlace()
   const running = new Map<Host, Container>()
+  const reinstalled = new Map<Host, string>()
   const ip = (place: Place, lines: readonly string[]): Promise<string> =>
     run(inNetwork(place, ['ip', '-batch', '-']), `${lines.join('\n')}\n`, limitMs)
   const initOf = (host: Host): number | undefined => running.get(host)?.init()
@@ -95,7 +98,7 @@ export async function openContainers(
         networks.flatMap(k => [`addr add 10.77.${k}.${host[1]}/24 dev eth${k}`, `link set eth${k} up`]),
       )
       const container = startContainer({
-        tree: [extras.layers?.[host] ?? [], tree].flat().join(':'),
+        tree: reinstalled.get(host) ?? [extras.layers?.[host] ?? [], tree].flat().join(':'),
         dir,
         name: host,
         hostname: hostnames[host],
@@ -123,6 +126,12 @@ export async function openContainers(
       )
       await container.end()
       running.delete(host)
+    },
+    async reinstall(host, files) {
+      await containers.crash(host)
+      rmSync(join(dir, host), { recursive: true })
+      reinstalled.set(host, files)
+      await containers.boot(host)
     },
     async separate(is) {
       const ports = hosts.flatMap(host => networks.map(k => `${host}-${k}`))

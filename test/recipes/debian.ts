@@ -26,10 +26,29 @@ echo "n1,n2 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`
  * The guests cannot reach the archive, so the packages are installed before they boot. The `cached` ones are only downloaded. The
  * folder is made once and reused.
  */
-export function debianWith(packages: readonly string[], cached: readonly string[] = []): string {
+export const debianWith = (packages: readonly string[], cached: readonly string[] = []): string =>
+  treeWith(suite, packages, cached)
+
+const ofNext = '-q -o Dir::Etc::SourceList=/etc/apt/next.list -o Dir::State::Lists=/var/lib/apt/next'
+
+/** Debian 12, with all that the upgrade to Debian 13 needs in its cache. */
+export const debianBeforeUpgrade = (packages: readonly string[]): string =>
+  treeWith(
+    'bookworm',
+    packages,
+    [],
+    `mkdir -p /var/lib/apt/next/partial; sed s/bookworm/trixie/ /etc/apt/sources.list >/etc/apt/next.list
+    apt-get ${ofNext} update; apt-get ${ofNext} -y --download-only full-upgrade`,
+  )
+
+/** On such a host, this stands for the edit of sources.list and for `apt update`. */
+export const useNextDebian =
+  'mv /etc/apt/next.list /etc/apt/sources.list; rm -r /var/lib/apt/lists; mv /var/lib/apt/next /var/lib/apt/lists'
+
+function treeWith(suite: string, packages: readonly string[], cached: readonly string[], more = ''): string {
   const all = [...usualPackages, ...packages].join(' ')
   const hash = createHash('sha256')
-    .update(all + slowUnits + cached.join())
+    .update(all + slowUnits + cached.join() + more)
     .digest('hex')
     .slice(0, 8)
   return debianTree(
@@ -37,6 +56,7 @@ export function debianWith(packages: readonly string[], cached: readonly string[
     suite,
     `apt-get install -y -q --no-install-recommends nodejs ${all}
     apt-get install -y -q --download-only ${cached.join(' ')}
+    ${more}
     : >/etc/resolv.conf; mkdir -p /var/log/journal
     systemctl mask ${slowUnits}
     mkdir -p -m 700 /root/.ssh

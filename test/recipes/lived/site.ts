@@ -6,7 +6,7 @@ import { diskFolder } from '../../../scripts/debSystem.mjs'
 import { inNetwork } from '../../hosts/place.ts'
 import { type GuestName, guests } from '../../lab/lab.ts'
 import { getProduct } from '../../mysql/products.ts'
-import { type Containers, openContainers } from '../containers.ts'
+import { type Containers, type Host, openContainers } from '../containers.ts'
 import { debianWith } from '../debian.ts'
 import { hostnames } from '../servers.ts'
 import { type Product, products } from './products.ts'
@@ -19,7 +19,7 @@ for (const name of ['existsSync', 'readFileSync', 'openSync']) {
   fs[name] = (path, ...more) => real(path === '/proc/drbd' ? '/etc/proc-drbd' : path, ...more)
 }`
 
-const standIn = `cd /usr/local/sbin
+export const standIn = `cd /usr/local/sbin
 for name in drbdadm drbdsetup; do install /stand-in/drbd.pl $name; done
 printf '#!/bin/sh\\necho 8.4.11\\n' >modinfo; printf '#!/bin/sh\\n' >modprobe; chmod +x modinfo modprobe
 echo 'version: 8.4.11 (api:1/proto:86-101)' >/etc/proc-drbd; cp /stand-in/proc.cjs /etc/proc-drbd.cjs
@@ -75,6 +75,7 @@ export interface Site {
   readonly deb: string
   /** On containers: a folder of this machine that the hosts see as /share. */
   readonly share?: string
+  readonly containers?: Containers
   /** Programs start twenty times slower than on a real server. */
   readonly isSlow?: true
   /** Returns the output. Throws if the command fails. */
@@ -95,8 +96,15 @@ const dropUnwritten = `for folder in $(findmnt -no TARGET /dev/drbd0); do
   perl -e 'open my $in, "<", $ARGV[0] or die; my $how = pack "L", 2; ioctl $in, 0x8004587d, $how or die $!' "$folder"
 done`
 
-export async function openSite(product: Product, deb: string, isBare: boolean): Promise<Site> {
-  const layer = await layerOf(product)
+interface Other {
+  /** The files of the hosts, with the product installed. */
+  readonly tree?: string
+  /** The host gamma, which has no disk. */
+  readonly hasThird?: boolean
+}
+
+export async function openSite(product: Product, deb: string, isBare: boolean, other: Other = {}): Promise<Site> {
+  const layer = other.tree === undefined ? await layerOf(product) : undefined
   const dir = mkdtempSync(join(diskFolder(), 'tandem-lived-'))
   const loops: string[] = []
   let containers: Containers | undefined
@@ -114,13 +122,14 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
     writeFileSync(join(dir, 'proc.cjs'), withProcDrbd)
     copyFileSync(join(import.meta.dirname, 'drbd.pl'), join(dir, 'drbd.pl'))
     copyFileSync(deb, join(dir, 'tandem.deb'))
-    const more = (host: GuestName) => [
+    const more = (host: Host) => [
       '--timezone=off',
       `--bind=${dir}:/stand-in`,
-      `--bind=${loops[guests.indexOf(host)]}:/dev/vdb`,
+      ...(host === 'n3' ? [] : [`--bind=${loops[guests.indexOf(host)]}:/dev/vdb`]),
       ...bindsFor(product),
     ]
-    const own = await openContainers(treeOf(product), hostnames, {
+    const names = { ...hostnames, ...(other.hasThird && { n3: 'gamma' }) }
+    const own = await openContainers(other.tree ?? treeOf(product), names, {
       more,
       layers: { n1: layer, ...(!isBare && { n2: layer }) },
     })
@@ -134,6 +143,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean): 
       disk: '/dev/vdb',
       deb: '/stand-in/tandem.deb',
       share: own.share,
+      containers: own,
       sh: own.sh,
       async type(host, line, onOutput) {
         const [file, ...words] = own.enter(host)
