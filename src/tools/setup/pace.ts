@@ -11,7 +11,7 @@ import { installSteps } from './install.ts'
 import type { Machine } from './machine.ts'
 import { hasProgram } from './programs.ts'
 import { isService } from './services.ts'
-import type { Step, WhyNot } from './steps.ts'
+import { resultIfReached, type Step, type WhyNot } from './steps.ts'
 import { type Pace, timesOf, timingOf } from './times.ts'
 
 export interface Choice {
@@ -101,11 +101,11 @@ function paceWithoutData(known: Known, whyNoLease: WhyNot): readonly [Pace, why:
 
 async function whyNoExactLease({ remote }: Machine): Promise<WhyNot> {
   const { args, input } = exactLeaseTrial()
-  const result = await remote.run(['nft', ...args], { input })
+  const result = await resultIfReached(remote, ['nft', ...args], { input })
   if (result.code !== 0)
     return `nftables does not work on ${remote.name} (${errorIn(result.stderr) ?? failureOf(result).split('\n')[0]})`
   // The renewals are frames on lo.
-  const { stdout } = await remote.run(['ip', '-o', 'link', 'show', 'lo'])
+  const { stdout } = await resultIfReached(remote, ['ip', '-o', 'link', 'show', 'lo'])
   return stdout.includes('NOARP') ? `lo has the flag NOARP on ${remote.name}` : undefined
 }
 

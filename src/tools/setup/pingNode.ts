@@ -4,6 +4,7 @@ import { hasPassedNoRouter, pingRetryMs } from '../../common/pingRule.ts'
 import { graceMs } from '../../daemon/network/pingAnswers.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
+import { resultIfReached } from './steps.ts'
 import { timingOf } from './times.ts'
 
 /** As quickly as tandemd repeats a probe at the shortest times. So single losses count as little as they will then. */
@@ -49,7 +50,7 @@ export function readTrial(output: string, count: number): Trial | undefined {
 async function trialFrom({ remote }: Machine, address: string, mayBeMute = false): Promise<Trial | undefined> {
   const tryWith = async (count: number): Promise<Trial | undefined> => {
     const pace = ['-i', String(everyMs / 1_000), '-c', String(count), '-W', '2']
-    return readTrial((await remote.run(['ping', '-n', '-D', '-U', ...pace, '--', address])).stdout, count)
+    return readTrial((await resultIfReached(remote, ['ping', '-n', '-D', '-U', ...pace, '--', address])).stdout, count)
   }
   const first = await tryWith(short)
   return (first?.isComplete ?? mayBeMute) ? first : ((await tryWith(long)) ?? first)

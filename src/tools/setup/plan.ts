@@ -17,7 +17,7 @@ import { programsOn } from './programs.ts'
 import type { Outline } from './record.ts'
 import { handOverStep } from './services.ts'
 import { checkStep, fenceTestStep, startStep, waitStep } from './start.ts'
-import { filesStep, type NewFile, type Step, type WhyNot } from './steps.ts'
+import { filesStep, type NewFile, resultIfReached, type Step, type WhyNot } from './steps.ts'
 import { filesForWitness, findWitnessLink, witnessSteps } from './witness.ts'
 
 export interface PlanFlags extends PrepareFlags {
@@ -188,13 +188,13 @@ async function findLinks(
 async function fencePackages({ remote, installer }: Machine, devices: readonly string[]): Promise<string[]> {
   const packages = new Set<string>()
   for (const program of new Set(devices.flatMap(device => device.match(/(?<=^|\+ )fence_\w+/g) ?? []))) {
-    if ((await remote.run(['test', '-x', `/usr/sbin/${program}`])).code === 0) continue
+    if ((await resultIfReached(remote, ['test', '-x', `/usr/sbin/${program}`])).code === 0) continue
     if (installer === 'dnf') {
       packages.add(`/usr/sbin/${program}`)
       continue
     }
     const own = program.replace('fence_', 'fence-agents-').replaceAll('_', '-')
-    const hasOwn = (await remote.run(['apt-cache', 'show', own])).stdout !== ''
+    const hasOwn = (await resultIfReached(remote, ['apt-cache', 'show', own])).stdout !== ''
     for (const name of packagesOf(program)) packages.add(name === 'fence-agents' && hasOwn ? own : name)
   }
   return [...packages]

@@ -1,12 +1,13 @@
 /** Tries the network before Tandem is installed. On the other machine the probes use only what every system of its kind has. */
 import { randomUUID } from 'node:crypto'
 import { createSocket } from 'node:dgram'
+import { allInOrder, Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { heartbeatPort } from '../../config/links.ts'
-import { failureOf, type Remote, type Result } from '../../remote/remote.ts'
+import { failureOf, notFinished, type Remote, type Result } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair, ServiceAddress } from './networks.ts'
-import type { WhyNot } from './steps.ts'
+import { resultIfReached, type WhyNot } from './steps.ts'
 
 /** Exit codes of the two ends of the exchange. */
 const [heard, notHeard, cannotListen] = [0, 3, 4]
@@ -67,6 +68,7 @@ async function exchangeWith(remote: Remote, [mine, theirs]: Network): Promise<re
   const there = await remote.run([...program, theirs.address, mine.address, `${heartbeatPort}`, token])
   clearInterval(timer)
   for (const socket of [listener, sender]) socket.close()
+  if (there.code === notFinished.lost) throw new Failure(failureOf(there))
   return [here, there]
 }
 
@@ -91,7 +93,7 @@ const zoneOf = `systemctl -q is-active firewalld || exit
 zone=$(firewall-cmd --get-zone-of-interface="$1") || zone=$(firewall-cmd --get-default-zone); echo "$zone"`
 
 async function sayDeaf({ name, remote }: Machine, own: Network[number], other: string): Promise<string> {
-  const zone = (await remote.run(['sh', '-c', zoneOf, 'sh', own.device])).stdout.trim()
+  const zone = (await resultIfReached(remote, ['sh', '-c', zoneOf, 'sh', own.device])).stdout.trim()
   // With the port, because firewalld knows the service tandem only when the package is installed.
   const rule = `rule family=ipv${own.family} source address=${other} port port=${heartbeatPort} protocol=udp accept`
   const withFirewalld = [
@@ -114,14 +116,16 @@ perl -MIO::Socket::IP -e 'IO::Socket::IP->new(Proto => "udp", PeerHost => $ARGV[
 sleep 2; ip neigh show to "$1"`
 
 export async function whyNotUnused([here]: Pair, { address }: ServiceAddress): Promise<WhyNot> {
-  const { stdout } = await here.remote.run(['sh', '-c', neighbour, 'sh', address])
+  const { stdout } = await resultIfReached(here.remote, ['sh', '-c', neighbour, 'sh', address])
   const mac = /lladdr (\S+)/.exec(stdout)?.[1]
   return mac && `another host has the address ${address} (its MAC address is ${mac}); write an unused address`
 }
 
 /** A machine without the program ping is not asked. A later step installs the program, and `tandem status` shows the result. */
 export async function whyNoPing(pair: Pair, address: string): Promise<WhyNot> {
-  const results = await Promise.all(pair.map(({ remote }) => remote.run(['ping', '-n', '-c1', '-w3', '--', address])))
+  const results = await allInOrder(
+    pair.map(({ remote }) => resultIfReached(remote, ['ping', '-n', '-c1', '-w3', '--', address])),
+  )
   const deaf = pair.find((_, at) => ![0, 127].includes(results[at]!.code))
   return deaf && `${address} does not answer a ping from ${deaf.name}; write a router that does, or none`
 }
@@ -130,7 +134,7 @@ export async function whyNoPing(pair: Pair, address: string): Promise<WhyNot> {
 export async function whyPortIsClosed(pair: Pair, network: Network, port: number, user: string): Promise<WhyNot> {
   for (const [at, { remote, name }] of pair.entries()) {
     const [from, to] = [network[at]!.address, network[1 - at]!.address]
-    const { code, stderr } = await remote.run(['bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"', to, `${port}`], {
+    const { code, stderr } = await resultIfReached(remote, ['bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"', to, `${port}`], {
       timeoutMs: 8_000,
     })
     if (code !== 0 && !stderr.includes('Connection refused'))

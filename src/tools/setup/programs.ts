@@ -1,6 +1,7 @@
 /** The programs that the package of Tandem does not depend on. Small systems install no recommended packages. */
 import { packageName } from '../../common/packages.ts'
 import type { Machine } from './machine.ts'
+import { isTrue } from './steps.ts'
 
 const recommended = { ping: 'iputils-ping', nft: 'nftables' } as const
 
@@ -12,8 +13,8 @@ export const installedAlone: readonly string[] = [packages.drbdadm]
 
 export type Program = keyof typeof packages
 
-export const hasProgram = async ({ remote }: Machine, program: Program): Promise<boolean> =>
-  (await remote.run(['sh', '-c', `command -v ${program}`])).code === 0
+export const hasProgram = ({ remote }: Machine, program: Program): Promise<boolean> =>
+  isTrue(remote, `command -v ${program}`)
 
 export async function programsOn(machine: Machine): Promise<Program[]> {
   const found: Program[] = []

@@ -77,6 +77,13 @@ export const printedLines: Script<string[]> = async (...call) => {
 /** The same, where the lines do not matter. */
 export const script: Script<void> = async (...call) => void (await printedLines(...call))
 
+/** Runs a program whose failure is an answer. A lost connection is none, so that throws. */
+export async function resultIfReached(remote: Remote, argv: readonly string[], options?: RunOptions): Promise<Result> {
+  const result = await remote.run(argv, options)
+  if (result.code === notFinished.lost) throw new Failure(failureOf(result))
+  return result
+}
+
 /** Whether a script that tests something ends with 0. One that is cut off has not said no, so that throws. */
 export const isTrue: Script<boolean> = async (...call) => {
   const result = await resultOf(...call)

@@ -18,11 +18,10 @@ vi.mock('../../../src/remote/remote.ts', async original => ({
   thisHost: () => world.host('alpha'),
 }))
 vi.mock('../../../src/remote/connect.ts', () => ({ connect: async (name: string) => world.host(name) }))
-vi.mock('../../../src/tools/setup/probes.ts', () =>
-  Object.fromEntries(
-    ['whyNotUnused', 'whyNoHeartbeats', 'whyNoPing', 'whyPortIsClosed'].map(name => [name, async () => undefined]),
-  ),
-)
+vi.mock('../../../src/tools/setup/probes.ts', async original => ({
+  ...(await original<object>()),
+  whyNoHeartbeats: async () => undefined,
+}))
 vi.mock('../../../src/cli/status/statusCommand.ts', () => ({ statusCommand: async () => 0 }))
 vi.mock('../../../src/system/holdSignals.ts', () => ({ holdSignals: () => () => {} }))
 
@@ -52,8 +51,8 @@ describe.each([
   ['PostgreSQL on a disk', { ...onDisk, service: ['postgresql'] }],
   ['a database with a witness', database],
 ])('the plan for %s', (_, flags) => {
-  /** These only measure, or look for a program that a later step would install. */
-  const mayFail = /^(ping |tandem --version|command -v )/
+  /** It only measures. */
+  const mayFail = /^tandem --version/
 
   test('is refused with the error of each of its commands', async () => {
     const calls: Call[] = []

@@ -10,7 +10,7 @@ import { renderSteps, type Step } from '../../../src/tools/setup/steps.ts'
 /** It has Tandem and these programs, and can install everything. */
 function machine(programs: readonly string[], installer: Installer = 'apt'): Machine {
   const run: Remote['run'] = async argv => {
-    const sought = /^sh -c command -v (\w+)$/.exec(argv.join(' '))?.[1]
+    const sought = /^sh -ec command -v (\w+) sh$/.exec(argv.join(' '))?.[1]
     return { code: sought === undefined || programs.includes(sought) ? 0 : 127, stdout: '', stderr: '' }
   }
   return { name: 'beta', version: '0.2.0', installer, remote: { name: 'beta', run } } as Machine
@@ -33,7 +33,7 @@ test('the plan names each package that apt would add, and DRBD comes without the
     const recommended = argv.join(' ').includes('--no-install-recommends') ? [] : ['postfix']
     const names = argv.includes('drbd-utils') ? ['drbd-utils', ...recommended] : ['rsync', 'libpopt0:amd64']
     return {
-      code: argv[1] === '-c' ? 127 : 0,
+      code: argv[2]?.startsWith('command -v') ? 127 : 0,
       stdout: names.map(name => `Inst ${name} (1.0 Debian)\n`).join(''),
       stderr: '',
     }
