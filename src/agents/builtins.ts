@@ -32,6 +32,12 @@ export function builtin(name: string): Agent | undefined {
   return builtins.find(({ meta }) => meta.name === name || meta.aliases?.includes(name))
 }
 
+/** The accounts of services that often keep files on a shared disk. Nodes compare their numbers. */
+export const serviceAccounts: readonly string[] = [
+  ...builtins.flatMap(agent => agent.compared?.accounts ?? []),
+  ...['postgres', 'redis', 'haclient'],
+]
+
 /** What the agents say about a resource. */
 function factsOf(resource: Resource, operations?: Operations): ResourceFacts {
   return Object.assign(

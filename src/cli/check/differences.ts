@@ -16,9 +16,9 @@ export function differences(mine: Facts, theirs: Facts, skew: Skew | undefined):
   const pair = { mine, theirs }
   return [
     ...configurations(pair),
-    ...accounts(pair),
+    ...accounts(servingFirst(pair)),
     ...links(pair),
-    ...packages(pair),
+    ...packages(servingFirst(pair)),
     ...services(pair),
     ...programs(pair),
     ...keys(pair),
@@ -40,6 +40,10 @@ interface Pair {
   readonly theirs: Facts
 }
 
+/** The node that serves the data has the right numbers and files, wherever the command is typed. */
+const servingFirst = ({ mine, theirs }: Pair): Pair =>
+  mine.serves === false && theirs.serves !== false ? { mine: theirs, theirs: mine } : { mine, theirs }
+
 function configurations({ mine, theirs }: Pair): readonly LiveFinding[] {
   const nodes = `${mine.node} and ${theirs.node}`
   const repair = 'copy the correct file to the other node and type there: tandem reload'
@@ -60,16 +64,19 @@ function configurations({ mine, theirs }: Pair): readonly LiveFinding[] {
 
 /** Users and groups must have the same numbers on both nodes: a file system stores the numbers of the owners, not the names. */
 function accounts({ mine, theirs }: Pair): readonly LiveFinding[] {
+  const isCertain =
+    mine.serves === true ? theirs.serves !== true : mine.serves === undefined && theirs.serves === undefined
+  const ifRight = isCertain ? '' : `only if the data have the numbers of ${mine.node} (ls -ln shows them): `
   const users = compare<LiveFinding>(mine.users, theirs.users, (name, here, there) => {
     const [uid, gid] = here.split(':')
     return {
       level: 'error',
-      text: `user ${name} has uid:gid ${here} on ${mine.node} and ${there} on ${theirs.node}, so on ${theirs.node} the files of ${name} on a shared disk belong to another user; on ${theirs.node} stop the services of ${name}, type "${command`usermod -u ${uid} -g ${gid} ${name}`}", and correct the owner of its local files with chown`,
+      text: `user ${name} has uid:gid ${here} on ${mine.node} and ${there} on ${theirs.node}, so on ${theirs.node} the files of ${name} on a shared disk belong to another user; ${ifRight}on ${theirs.node} stop the services of ${name}, type "${command`usermod -u ${uid} -g ${gid} ${name}`}", and correct the owner of its local files with chown`,
     }
   })
   const groups = compare<LiveFinding>(mine.groups, theirs.groups, (name, here, there) => ({
     level: 'error',
-    text: `group ${name} has gid ${here} on ${mine.node} and ${there} on ${theirs.node}; type on ${theirs.node}: ${command`groupmod -g ${here} ${name}`}`,
+    text: `group ${name} has gid ${here} on ${mine.node} and ${there} on ${theirs.node}; ${ifRight}type on ${theirs.node}: ${command`groupmod -g ${here} ${name}`}`,
   }))
   const missing = (one: Facts, other: Facts): readonly LiveFinding[] =>
     missingIn(one.users, other.users).map(name => ({
@@ -108,8 +115,9 @@ function packages({ mine, theirs }: Pair): readonly LiveFinding[] {
 
 function services(pair: Pair): readonly LiveFinding[] {
   const of = ({ node, inventory = {} }: Facts) => ({ node, inventory: new Map(Object.entries(inventory)) })
-  const told = new Set(packages(pair).map(({ text }) => text))
-  return differencesOf(of(pair.mine), of(pair.theirs))
+  const told = new Set(packages(servingFirst(pair)).map(({ text }) => text))
+  const { mine, theirs } = servingFirst(pair)
+  return differencesOf(of(mine), of(theirs))
     .filter(({ text }) => !told.has(text))
     .map(one => ({ level: 'warning', text: withFix(one) }))
 }

@@ -6,8 +6,10 @@ import * as v from 'valibot'
 import about from '../../../package.json' with { type: 'json' }
 import type { Agent } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
-import { builtins } from '../../agents/builtins.ts'
+import { isProblem } from '../../agents/base/results.ts'
+import { serviceAccounts as accounts, builtins } from '../../agents/builtins.ts'
 import { parseMountSpec } from '../../agents/filesystem/mountSpec.ts'
+import { bindContext, resolve } from '../../agents/resolve.ts'
 import type { NodeId } from '../../common/types.ts'
 import { isPrintable, printable } from '../../common/untrustedText.ts'
 import { oddCharacterIn } from '../../config/characters.ts'
@@ -16,7 +18,9 @@ import type { Settings } from '../../config/settings.ts'
 import { decode } from '../../config/text.ts'
 import { inventoryReader } from '../../files/inventory.ts'
 import { unattendedSsh } from '../../remote/plainSsh.ts'
+import { hasData, isStorage } from '../../resources/safetyClass.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
+import { filesHere } from '../../system/program.ts'
 import { explain } from '../../system/ran.ts'
 import { readBytes } from '../../system/readBytes.ts'
 import { objectsWith } from './jsonInText.ts'
@@ -55,6 +59,8 @@ export const Facts = v.object({
   programUses: v.optional(Texts),
   /** The settings and packages of the services with data. A node with another release may leave it out. */
   inventory: v.optional(Texts),
+  /** Whether a disk or a database of a group runs on the node. Missing: no group has data, or the node has another release. */
+  serves: v.optional(v.boolean()),
 })
 export type Facts = v.InferOutput<typeof Facts>
 
@@ -129,8 +135,6 @@ export async function factsBySsh(host: Host, node: NodeId): Promise<PeerFacts | 
 const compared = (what: keyof NonNullable<Agent['compared']>): readonly string[] =>
   builtins.flatMap(agent => agent.compared?.[what] ?? [])
 
-/** The users and Unix groups whose IDs are compared between nodes: those of services that often keep files on a shared disk. */
-const accounts = [...compared('accounts'), 'postgres', 'redis', 'haclient']
 const packages = ['tandem', ...compared('packages')]
 const rpmPackages = compared('rpmPackages')
 
@@ -181,8 +185,19 @@ export async function gatherFacts(
         : run('dpkg-query', ['-W', '-f', packageFormat, ...packages])),
     ),
     inventory: Object.fromEntries(await inventoryReader(settings, host)()),
+    ...(await servesData(host, settings, configDir)),
     ...(await programFacts(host, settings, configDir, askedPaths)),
   }
+}
+
+async function servesData(host: Host, settings: Settings, configDir: string): Promise<Pick<Facts, 'serves'>> {
+  const groups = settings.groups.filter(group => hasData(group) && group.homes.includes(settings.self))
+  for (const group of groups)
+    for (const resource of group.resources.filter(isStorage)) {
+      const bound = resolve(resource, bindContext(resource, group, settings, configDir), filesHere)
+      if (!isProblem(bound) && (await bound.monitor(host)).status === 'running') return { serves: true }
+    }
+  return groups.length > 0 ? { serves: false } : {}
 }
 
 /** The arguments of find(1) that search for symbolic links to the file systems of haresources. */

@@ -63,6 +63,36 @@ describe('differences', () => {
     expect(all[0]).toMatch(text)
   })
 
+  describe('the advice never changes the node that has the data', () => {
+    const inventory = (hash: string) => ({ key: 'k', 'file /etc/postgresql/pg_hba.conf': hash })
+    const survivor = { ...alpha, serves: true, inventory: inventory('a') }
+    const fresh = beta({
+      serves: false,
+      users: { nagios: '112:110' },
+      groups: { nagios: '110' },
+      inventory: inventory('b'),
+    })
+    const said = (mine: Facts, theirs: Facts) => differences(mine, theirs, undefined).map(({ text }) => text)
+
+    test('wherever the command is typed', () => {
+      expect(said(fresh, survivor)).toEqual([
+        expect.stringMatching(/another user; on beta stop .*usermod -u 105 -g 108 nagios/),
+        expect.stringMatching(/on beta; type on beta: groupmod -g 108/),
+        expect.stringContaining('type on alpha: tar -cPf - /etc/postgresql/pg_hba.conf | ssh beta'),
+      ])
+      expect(said(survivor, fresh)).toEqual(said(fresh, survivor))
+    })
+
+    test.each([
+      ['the other node has another release', false, undefined],
+      ['no node serves', false, false],
+      ['each node serves a group', true, true],
+    ])('and says where to look if %s', (_what, here, there) => {
+      const [user, group] = said({ ...fresh, serves: here }, { ...survivor, serves: there })
+      for (const text of [user, group]) expect(text).toMatch(/only if the data have the numbers of \w+ \(ls -ln/)
+    })
+  })
+
   test('a link that exists only on the other node', () => {
     const links = { ...alpha.links, '/etc/nagios4': '/mnt/shared/etc' }
     expect(found(beta({ links }))[0]).toMatch(
