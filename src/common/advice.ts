@@ -36,6 +36,10 @@ export function advise(...steps: readonly (AdviceStep | string)[]): Advised {
 /** Advice that is one command, without a reason. */
 export const justType = (command: string): Advised => advise({ text: 'type', command })
 
+/** Makes a node again, with a full copy of the data. It is typed on the node that keeps its data. */
+export const replaceCommand = (node: string, mayLoseWrites = false): string =>
+  `tandem node replace ${node}${mayLoseWrites ? ' --accept-data-loss --reason WHY' : ''}`
+
 export interface TypedCommand {
   readonly command: string
   readonly nodes: readonly string[]

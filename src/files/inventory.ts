@@ -52,7 +52,7 @@ const mostBytes = 2 ** 20
 const longestPath = 200
 const unreadable = 'unreadable'
 
-function unitsFor(resource: Resource, installer: Installer): readonly string[] {
+export function unitsFor(resource: Resource, installer: Installer = ownInstaller() ?? 'apt'): readonly string[] {
   const { agent, args } = resource
   const implied = unitsOfAgent.get(agent)
   if (implied) return implied
@@ -122,6 +122,13 @@ async function textOf(path: string): Promise<string> {
 /** Another link could lead to a file that the account which has made it may not read. */
 const isOwnLink = (path: string): boolean => Boolean(unlessThrows(() => followOwnLinks(path)))
 
+/** Changes whenever the file does. */
+export const stampOf = (path: string): Promise<string | undefined> =>
+  lstat(path).then(
+    ({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`,
+    () => undefined,
+  )
+
 const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '/var/lib/rpm/rpmdb.sqlite-wal']
 
 /** Returns a function that takes the inventory. It reads again only what has changed. Empty if there is nothing to compare. */
@@ -132,11 +139,6 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
   if (secret === undefined || paths.length === 0) return async () => new Map()
   const key = createHash('sha256').update('inventory of Tandem').update(secret).digest()
   const hash = (text: string): string => createHmac('sha256', key).update(text).digest('base64url').slice(0, 8)
-  const stampOf = (path: string): Promise<string | undefined> =>
-    lstat(path).then(
-      ({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`,
-      () => undefined,
-    )
   const known = new Map<
     string,
     { readonly stamp: string | undefined; readonly hash: string; readonly choice: string | undefined }

@@ -1,6 +1,7 @@
 /**
  * A disk can hold old and new data side by side, as after `pg_upgradecluster`, and each node's own /etc chooses among them. A node that
- * would choose otherwise than the node that has served last must not start the group. `features/sameSettings` finds that out.
+ * would choose otherwise than the node that has served last must not start the group. Its /etc also numbers the accounts: a node whose
+ * service would not own the data may try, but gets no promise and no move. `features/sameSettings` finds both out.
  */
 import * as v from 'valibot'
 import type { Copies } from '../../agents/base/copies.ts'
@@ -9,6 +10,7 @@ import { type Advised, advise } from '../../common/advice.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { choiceIn } from '../../common/serviceFiles.ts'
 import type { GroupName } from '../../common/types.ts'
+import type { StatusProblem } from '../../protocol/status.ts'
 import { fileName } from '../../system/logs.ts'
 import { parseJson } from '../../system/storedFile.ts'
 
@@ -28,9 +30,16 @@ const Stored = v.pipe(
 const storedText = (one: DataFinding | undefined): string =>
   jsonText(one && { version: 1, server: one.server, heir: one.successor, choices: one.choices })
 
+export interface WrongOwner extends Advised {
+  /** The node on which the account has another number. */
+  readonly node: string
+  readonly text: string
+}
+
 export interface OtherData {
   /** @param isSuccessor this node is the one that must not start. It then keeps that across a reboot. Never rejects. */
   tell(group: GroupName, finding: DataFinding | undefined, isSuccessor: boolean): Promise<void>
+  tellOwner(group: GroupName, finding: WrongOwner | undefined): void
   /** Why this node must not start the group. */
   whyNoStart(group: GroupName): (Advised & { readonly text: string }) | undefined
   /** For the status and for orders, on both nodes. */
@@ -42,6 +51,7 @@ const fileOf = (group: GroupName): string => `other-data-${fileName(group)}.json
 export const otherData: Tool<OtherData> = (host: Host) => {
   const ofOthers = new Map<GroupName, DataFinding | undefined>()
   const own = new Map<GroupName, DataFinding | undefined>()
+  const owners = new Map<GroupName, WrongOwner | undefined>()
 
   function ownFinding(group: GroupName): DataFinding | undefined {
     if (!own.has(group)) own.set(group, parseJson(Stored, host.lasting.read(fileOf(group))))
@@ -69,6 +79,14 @@ export const otherData: Tool<OtherData> = (host: Host) => {
     return other ? explain(group, other, Object.entries(other.choices)[0]!) : whyNoStart(group)
   }
 
+  function problemsOf(group: GroupName): readonly StatusProblem[] {
+    const [other, owner] = [problemOf(group), owners.get(group)]
+    return [
+      ...(other ? [{ ...other, code: 'OTHER-DATA' }] : []),
+      ...(owner ? [{ text: owner.text, fix: owner.fix, commands: owner.commands, code: 'OWNER' }] : []),
+    ].map(one => ({ ...one, level: 'error' }))
+  }
+
   return {
     async tell(group, finding, isSuccessor) {
       ofOthers.set(group, isSuccessor ? undefined : finding)
@@ -82,16 +100,17 @@ export const otherData: Tool<OtherData> = (host: Host) => {
         host.note(`cannot save whether this node would start other data of ${group}: ${(error as Error).message}`)
       }
     },
+    tellOwner: (group, finding) => void owners.set(group, finding),
     whyNoStart,
     asCopies: groups => ({
       status: () => ({}),
-      problems: () =>
-        groups.flatMap(group => problemOf(group) ?? []).map(one => ({ ...one, level: 'error', code: 'OTHER-DATA' })),
+      problems: () => groups.flatMap(problemsOf),
       isTold: () => false,
       noteOf: () => undefined,
-      lacking: group => problemOf(group)?.text,
+      lacking: group => problemsOf(group)[0]?.text,
       whyNoMove: (group, to) =>
-        to === (ofOthers.get(group) ?? ownFinding(group))?.successor ? problemOf(group)?.text : undefined,
+        (to === (ofOthers.get(group) ?? ownFinding(group))?.successor ? problemOf(group)?.text : undefined) ??
+        (to === owners.get(group)?.node ? owners.get(group)!.text : undefined),
       watch: () => () => {},
     }),
   }

@@ -50,6 +50,7 @@ export const errorRules: Readonly<Record<string, ErrorRule>> = {
   PING: { what: 'a silent ping node' },
   READY: { what: 'a group that might fail to start', ...ofService },
   'OTHER-DATA': { what: 'settings that would start old data', toldAs: ['alone', 'down'] },
+  OWNER: { what: 'an account that would not own the data', toldAs: ['alone', 'down'] },
   RECORD: { what: 'writes that wait for the witness', toldAs: ['down'] },
   REMARK: { what: 'an error of a check', toldAs: ['remark'] },
   'REPLICA-WAITS': { what: 'a replica that is held up', isOfService: true, toldAs: ['replication'] },

@@ -1,6 +1,6 @@
 /**
  * What speaks against a take-over of a group with data: the other node has other settings or packages, or has never served the
- * group. Only settings that choose other data prevent it (dataChoices.ts).
+ * group. Only settings that choose other data prevent it (dataChoices.ts), and other uids end its promise (dataOwners.ts).
  */
 import { join } from 'node:path'
 import * as v from 'valibot'
@@ -10,6 +10,7 @@ import type { NodeId } from '../../common/types.ts'
 import { claimHere } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
+import type { FactValues } from '../../daemon/control/sharedFacts.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { ending, repeat } from '../../daemon/resources/repeat.ts'
 import { differencesOf, type HostDifference, type Inventory, inventoryReader } from '../../files/inventory.ts'
@@ -20,6 +21,7 @@ import { writeDurably } from '../../system/durableFiles.ts'
 import { readStoredNow } from '../../system/storedFile.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
 import { compareChoices } from './dataChoices.ts'
+import { dataOwners } from './dataOwners.ts'
 
 const everyMs = 5_000
 /** Data are converted during a maintenance, and the other node should know of that before it ends. */
@@ -39,6 +41,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
   let saving: Promise<unknown> = Promise.resolve()
   let tools: NodeTools | undefined
   let inventory: Inventory | undefined
+  let ofOwners: FactValues = new Map()
   /** For each difference: since when each look has found it. */
   let since = new Map<string, number>()
   let end = (): void => {}
@@ -50,7 +53,9 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     if (tools === undefined || inventory === undefined) return
     const groups = ownGroups(tools).map(({ name }) => name)
     const marks = groups.filter(name => !served.has(name)).map(name => [untried(name), ''] as const)
-    tools.facts.share(new Map(groups.length === 0 ? [] : [['groups', `${groups.length}`], ...marks, ...inventory]))
+    tools.facts.share(
+      new Map(groups.length === 0 ? [] : [['groups', `${groups.length}`], ...marks, ...ofOwners, ...inventory]),
+    )
   }
 
   function remember(group: string): void {
@@ -119,14 +124,19 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
       const { ended, end: endLooks } = ending()
       end = endLooks
       const read = inventoryReader(next.settings, next.host)
+      const owners = dataOwners(next, groups, () => monotonicClock.nowMs())
       const compare = (c: Cluster): void => {
+        owners.compare(c)
         for (const group of groups) if (inventory !== undefined) compareChoices(next, c, group, inventory)
       }
       const peers = [...new Set(groups.flatMap(({ homes }) => homes))]
       let compared: readonly unknown[] = []
-      repeat(monotonicClock, ended, 0, async () => {
+      const lookNow = repeat(monotonicClock, ended, 0, async () => {
         const found = await read()
         if (ended.aborted) return everyMs
+        const accounts = await owners.look(node().state(), found)
+        if (ended.aborted) return everyMs
+        ofOwners = accounts
         inventory = found
         for (const group of ranBefore) remember(group)
         share()
@@ -139,7 +149,10 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
       return {
         settled(c) {
           const heard = peers.map(peer => next.facts.of(peer))
-          if (heard.some((facts, at) => facts !== compared[at])) compare(c)
+          if (heard.some((facts, at) => facts !== compared[at])) {
+            compare(c)
+            lookNow()
+          }
           compared = heard
           for (const group of groups)
             if (!served.has(group.name) && claimHere(c, group).state === 'running') remember(group.name)
