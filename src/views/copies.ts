@@ -1,8 +1,8 @@
 /** What `tandem status` says about invalid copies of replicated data. Pure. */
-import { type Advised, advise, toType } from '../common/advice.ts'
+import { type Advised, advise, replaceCommand, toType } from '../common/advice.ts'
 import type { Group, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
-import { copyIdOf, copyOn, isAnyInvalid, isInvalid } from '../core/copies.ts'
+import { copyIdOf, copyOn, isAnyInvalid, isInvalid, mayHaveMore } from '../core/copies.ts'
 import { hasServed, invalidText, otherHome, standstill } from '../core/copyAdvice.ts'
 import { knowsBetter } from '../core/counters.ts'
 import { tellsFalseRecord } from '../core/recordKeeping.ts'
@@ -11,7 +11,7 @@ import type { Cluster } from '../core/state.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { copiedResources } from '../resources/safetyClass.ts'
 
-/** The line for a shell that replaces the copy of a resource by a full one. */
+/** See `newCopyCommand` of `Bound`. */
 export type NewCopyCommand = (resource: string) => string | undefined
 
 /** Undefined while a silent or unseen node decides what helps: the obstacles of the start say that. */
@@ -61,10 +61,12 @@ function newCopyAdvice(c: Cluster, group: Group, node: NodeId, commandFor: NewCo
   const source = otherHome(group, node)
   const commands = copiedResources(group)
     .filter(resource => copyOn(c, copyIdOf(resource), node)?.invalid !== undefined)
-    .flatMap(({ name }) => commandFor?.(name) ?? [])
+    .map(({ name }) => commandFor?.(name))
   const rescue = hasServed(c, group, node)
     ? [`${node} has served without ${source}, so first save what only ${node} has`]
     : []
   const purpose = `to replace it by a full copy from ${source}`
-  return advise(...rescue, ...commands.map((command, at) => toType(at === 0 ? purpose : 'and then', command, node)))
+  if (commands.includes(undefined))
+    return advise(...rescue, toType(purpose, replaceCommand(node, mayHaveMore(c, group, node)), source))
+  return advise(...rescue, ...commands.map((command, at) => toType(at === 0 ? purpose : 'and then', command!, node)))
 }

@@ -3,7 +3,15 @@ import type { AdviceStep } from '../../src/common/advice.ts'
 import { group } from './files.ts'
 import { type GuestName, guests } from './lab.ts'
 import { ensure, groupIn, type Pair, statusOf, tandem, until, untilWell } from './pair.ts'
-import { plain, type ReplicationScenario, resourceOf, type Stage, typeSteps, withWitness } from './replication.ts'
+import {
+  plain,
+  type ReplicationScenario,
+  resourceOf,
+  type Stage,
+  typeSteps,
+  withoutLogin,
+  withWitness,
+} from './replication.ts'
 import { splitBrain } from './splitBrain.ts'
 
 const config = '/etc/drbd.d/r0.res'
@@ -29,7 +37,7 @@ export const untilResynced = ({ lab }: Pair, guest: GuestName) =>
   until('the resync', 90_000, async () => /^(UpToDate\/UpToDate\s*)+$/.test(await lab.sh(guest, 'drbdadm dstate r0')))
 
 const overwriting = (steps: readonly AdviceStep[]): AdviceStep =>
-  steps.find(({ command }) => /create-md|discard/.test(command!))!
+  steps.flatMap(withoutLogin).find(({ command }) => /create-md|discard/.test(command!))!
 
 async function keepServing({ pair, active, spare }: Stage, cause: RegExp, repair?: () => Promise<unknown>) {
   const steps = await until('advice that names a node', 45_000, async () => {

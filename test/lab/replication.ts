@@ -1,4 +1,5 @@
 /** Sets up DRBD in one of several layouts, and plays a scenario on it while a client writes. */
+import { newCopyCommand } from '../../src/agents/drbd/refusals.ts'
 import type { AdviceStep } from '../../src/common/advice.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { nowMs, startWriter, type Writer } from './client.ts'
@@ -191,9 +192,18 @@ export async function followAdvice(
   await typeSteps(pair, guest, steps)
 }
 
+/** These guests have no login to each other, so they make a new copy as the manual says for that case. */
+export function withoutLogin(step: AdviceStep): readonly AdviceStep[] {
+  const node = /^tandem node replace (\S+)/.exec(step.command ?? '')?.[1]
+  if (node === undefined) return [step]
+  // After a refusal the other node is StandAlone. Beside an invalid copy, Tandem connects it.
+  const connect = step.text.includes('give up all') ? [{ ...step, command: 'drbdadm adjust r0' }] : []
+  return [{ ...step, command: newCopyCommand('r0'), on: node }, ...connect]
+}
+
 /** Types the steps that the status of that guest has advised, each where it says. They must succeed. */
 export async function typeSteps(pair: Pair, guest: GuestName, steps: readonly AdviceStep[]): Promise<void> {
-  for (const { command, on: where = guest } of steps) {
+  for (const { command, on: where = guest } of steps.flatMap(withoutLogin)) {
     const on = where === 'one of the nodes' ? guest : where
     const places = on === 'both nodes' ? guests : /^n\d$/.test(on) ? [on as Machine] : [other(guest)]
     ensure(/^(n\d|both nodes|the other node|the peer)$/.test(on), `where is "${on}"?`)

@@ -126,7 +126,7 @@ function says(world: SimulatedWorld, node: NodeId): readonly string[] {
   const c = host.manager!.cluster
   const problems = [
     ...[...recordProblems(c), ...sickProblems(c), ...restlessProblems(c, host.localMs)].map(({ text }) => text),
-    ...copyProblems(c, resource => `erase ${resource}`).map(withFix),
+    ...copyProblems(c, resource => (resource.startsWith('drbddisk') ? undefined : `erase ${resource}`)).map(withFix),
   ]
   const groups = c.config.groups.flatMap(group => {
     const { name, state, on, why, fix, invalidOn, failback, ifDies } = statusOn(host, group)

@@ -131,7 +131,7 @@ export interface Bound {
   programs?(host: Host): Promise<readonly NeededProgram[]>
   /** Subscribes to events of the host, and calls `failing` when one suggests a failure. Returns a function that unsubscribes. */
   follow?(host: Host, failing: () => void): () => void
-  /** For a replicated disk or database: the line for a shell that replaces an invalid copy on this node by a full one. */
+  /** The line for a shell that replaces an invalid copy on this node by a full one. Missing: `tandem node replace` does that. */
   readonly newCopyCommand?: string
   /** Regular checks and repairs that run on every node, even where the group does not run. Used for databases. */
   readonly tending?: Tending

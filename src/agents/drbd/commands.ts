@@ -43,8 +43,16 @@ export function runCommand(
 
 export const exitCodeOf = ({ end }: Ran): number | undefined => (end.by === 'exit' ? end.code : undefined)
 
+const forNewDisk =
+  'for a new disk, type on the other node, with the names of this node and that disk: tandem node replace NODE --disk DEVICE'
+
 /** Messages of drbdadm (drbd-utils 9.22), and what to do about them. */
 const hints: readonly { readonly says: RegExp; readonly fix: (name: string) => string }[] = [
+  {
+    says: /IP \S+ not found on this host/,
+    fix: name =>
+      `the file of ${name} in /etc/drbd.d names an address that this host does not have; if it has new addresses, type on the other node, with the name of this one: tandem node replace NODE`,
+  },
   {
     says: /not defined in your config|no resources defined/,
     fix: name =>
@@ -56,11 +64,13 @@ const hints: readonly { readonly says: RegExp; readonly fix: (name: string) => s
   },
   {
     says: /No valid meta ?data found|no valid meta/i,
-    fix: name => `its disk has no DRBD meta data: if the disk is new, type on this node: drbdadm create-md ${name}`,
+    fix: name =>
+      `its disk has no DRBD meta data: ${forNewDisk}. In a new pair, type on this node: drbdadm create-md ${name}`,
   },
   {
     says: /Can not open backing device|open\(.*\) failed: No such file/i,
-    fix: name => `the backing disk of ${name} does not exist: check the line "disk" in the configuration of ${name}`,
+    fix: name =>
+      `the backing disk of ${name} does not exist: check the line "disk" in the file of ${name} in /etc/drbd.d; ${forNewDisk}`,
   },
   {
     says: /can only open|in use|mounted/i,

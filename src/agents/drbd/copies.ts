@@ -16,7 +16,15 @@ import { disputeOf, tellDispute } from './disputes.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { watchOwnCopies } from './ownCopy.ts'
 import { readConfig } from './readiness.ts'
-import { type DrbdProblem, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
+import {
+  type DrbdProblem,
+  type PairNames,
+  problemOf,
+  reportOf,
+  stuckProblem,
+  whyNoMove,
+  whyNoTakeOver,
+} from './report.ts'
 import { outdate } from './start.ts'
 import {
   type DrbdNames,
@@ -98,8 +106,16 @@ export function drbdCopies(
         return behind === undefined ? [] : { code: 'DRBD', ...behind }
       })
 
+  const groupWith = (name: string): Group | undefined =>
+    groups.find(one => namesOf(under(one.name), [name]).includes(name))
+
+  function namesInPair(name: string): PairNames | undefined {
+    const [other, third] = groupWith(name)?.homes.filter(node => node !== cluster?.self) ?? []
+    return cluster && other && third === undefined ? { self: cluster.self, other } : undefined
+  }
+
   function dispute(name: string, state: DrbdState): DrbdProblem | undefined {
-    const group = groups.find(one => namesOf(under(one.name), [name]).includes(name))
+    const group = groupWith(name)
     return disputeOf(
       host,
       name,
@@ -123,7 +139,10 @@ export function drbdCopies(
         if (hasInvalidCopy(pairOf(name)) && !isFrozen(state) && !hasLostDisk(state)) return []
         const why = isFrozen(state) ? stuck.get(name) : undefined
         return why === undefined
-          ? (disputes.get(name) ?? apartProblem(name, state) ?? problemOf(name, state, procDrbd()) ?? [])
+          ? (disputes.get(name) ??
+              apartProblem(name, state) ??
+              problemOf(name, state, procDrbd(), namesInPair(name)) ??
+              [])
           : stuckProblem(name, why)
       }),
     ]

@@ -44,7 +44,8 @@ export function disputeOf(
 
   function refused(cause: string, peer: string, refuser: string): DrbdProblem | undefined {
     const nodes = [self, peer].sort() as [string, string]
-    const told = explainRefusal(name, cause, { nodes, refuser, keeper: nodes.find(node => node === keeper) })
+    const isPair = others.join() === peer
+    const told = explainRefusal(name, cause, { nodes, refuser, isPair, keeper: nodes.find(node => node === keeper) })
     return told && { level: 'error', code: cause === 'split' || cause === 'distant' ? 'SPLIT-BRAIN' : 'DRBD', ...told }
   }
 

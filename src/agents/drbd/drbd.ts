@@ -32,7 +32,6 @@ import { type DrbdBound, drbdCopies } from './copies.ts'
 import { drbdFacts } from './devices.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
-import { newCopyCommand } from './refusals.ts'
 import type { DrbdProblem } from './report.ts'
 import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
 import {
@@ -123,7 +122,6 @@ export const drbd: Agent = {
       resource,
       kind: 'drbd',
       pairOn,
-      newCopyCommand: newCopyCommand(wanted === 'all' ? wanted : wanted.join(' ')),
       timeouts: limits,
       drbd: wanted,
       lastStop: () => ({

@@ -1,5 +1,5 @@
 /** Why DRBD has refused to connect two copies, and the way out. `drbdadm adjust` alone would only be refused again. Does no I/O. */
-import { type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
+import { type Advised, advise, adviseIn, replaceCommand, toType, typed } from '../../common/advice.ts'
 import { linesAbout } from './kernelLog.ts'
 import { type DrbdState, isApart, isFrozen, type PeerRefusal, peerDiskOf } from './state.ts'
 
@@ -11,6 +11,8 @@ export interface Ends {
   readonly refuser: string
   /** The node whose data must stay, if that is certain. */
   readonly keeper?: string | undefined
+  /** The two are the only nodes of the group. A third host of DRBD 9 is no node that Tandem could replace. */
+  readonly isPair?: boolean
 }
 
 interface Cause {
@@ -25,12 +27,21 @@ const both = ({ nodes }: Ends): string => nodes.join(' and ')
 const thenAdjust = (name: string): Advised =>
   adviseIn`then type on both nodes: ${typed(`drbdadm adjust ${name}`, 'both nodes')}`
 
-/** @param command makes the copy of its node the target of the next resync. */
-function overwrite(name: string, command: string, ends: Ends | undefined): Advised {
+/** The two nodes, if it is certain which of them keeps its data. */
+function directionOf(ends: Ends | undefined): { readonly keeper: string; readonly loser: string } | undefined {
   const keeper = ends?.keeper
   const loser = keeper && ends.nodes.find(node => node !== keeper)
+  return keeper === undefined || loser === undefined ? undefined : { keeper, loser }
+}
+
+const toKeep = (keeper: string, loser: string): string =>
+  `to keep the data that ${keeper} has served last, and give up all that only ${loser} has`
+
+/** @param command makes the copy of its node the target of the next resync. */
+function overwrite(name: string, command: string, ends: Ends | undefined): Advised {
+  const direction = directionOf(ends)
   const adjust = `drbdadm adjust ${name}`
-  if (keeper === undefined || loser === undefined)
+  if (direction === undefined)
     return advise(
       {
         text: 'Tandem cannot tell which copy is the right one. Compare them, and choose the node that loses all data that only it has. Stop the group if it runs there, and type there',
@@ -39,21 +50,24 @@ function overwrite(name: string, command: string, ends: Ends | undefined): Advis
       },
       { text: 'then on the other node', command: adjust, on: 'the node that keeps its data' },
     )
-  return advise(
-    {
-      text: `to keep the data that ${keeper} has served last, and give up all that only ${loser} has, type on ${loser}`,
-      command,
-      on: loser,
-    },
-    { text: `then on ${keeper}`, command: adjust, on: keeper },
-  )
+  const { keeper, loser } = direction
+  return advise(toType(toKeep(keeper, loser), command, loser), {
+    text: `then on ${keeper}`,
+    command: adjust,
+    on: keeper,
+  })
 }
 
 /** `--discard-my-data` and `invalidate` would not do: DRBD compares the histories and the sizes first. */
 export const newCopyCommand = (names: string): string =>
   `drbdadm down ${names} && drbdadm create-md --force ${names} && drbdadm up ${names}`
 
-const asNewCopy = (name: string, ends: Ends | undefined): Advised => overwrite(name, newCopyCommand(name), ends)
+function asNewCopy(name: string, ends: Ends | undefined): Advised {
+  const direction = ends?.isPair ? directionOf(ends) : undefined
+  if (direction === undefined) return overwrite(name, newCopyCommand(name), ends)
+  const { keeper, loser } = direction
+  return advise(toType(toKeep(keeper, loser), replaceCommand(loser, true), keeper))
+}
 
 const unequal = (setting: string, logged: RegExp): Cause => ({
   logged,

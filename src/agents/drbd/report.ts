@@ -1,5 +1,5 @@
 /** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
-import { type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
+import { type Advised, advise, adviseIn, replaceCommand, typed } from '../../common/advice.ts'
 import type { DrbdReport, ResyncProgress, StatusProblem } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
 import { keepsDiskQuorum, votersOf } from './quorum.ts'
@@ -49,8 +49,19 @@ export interface DrbdProblem extends StatusProblem {
   readonly code: 'SPLIT-BRAIN' | 'DRBD'
 }
 
+/** The two nodes of a group that has no third. */
+export interface PairNames {
+  readonly self: string
+  readonly other: string
+}
+
 /** Returns the worst problem of a DRBD resource that is not about a refused connection. Its other problems usually follow from that one. */
-export function problemOf(name: string, state: DrbdState, procDrbd: string | undefined): DrbdProblem | undefined {
+export function problemOf(
+  name: string,
+  state: DrbdState,
+  procDrbd: string | undefined,
+  pair?: PairNames,
+): DrbdProblem | undefined {
   const isPrimary = state.role === 'Primary'
   const disk = diskOf(state)
   if (lacksDiskQuorum(state) || state.suspended?.includes('quorum')) return diskQuorumProblem(name, state, isPrimary)
@@ -65,7 +76,7 @@ export function problemOf(name: string, state: DrbdState, procDrbd: string | und
       }),
     }
   if (isClient(state)) return lostPeersProblem(name, state)
-  if (isLost(disk)) return diskProblem(name, state, disk)
+  if (isLost(disk)) return diskProblem(name, state, disk, pair)
   if (!isConnected(state)) return connectionProblem(name, state, isPrimary)
   return syncProblem(name, state, isPrimary, sayProgress(progressOf(state, procDrbd))) ?? lostPeersProblem(name, state)
 }
@@ -136,12 +147,18 @@ function lostPeersProblem(name: string, state: DrbdState): DrbdProblem | undefin
   return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lost) }
 }
 
-function diskProblem(name: string, state: DrbdState, disk: string): DrbdProblem {
+function diskProblem(name: string, state: DrbdState, disk: string, pair: PairNames | undefined): DrbdProblem {
   const effect = hasGoodPeer(state)
     ? 'DRBD uses the disk of the peer instead'
-    : 'no peer has an UpToDate disk, so no other node can take over'
+    : isConnected(state) || state.role === 'Primary'
+      ? 'no peer has an UpToDate disk, so no other node can take over'
+      : 'it is not connected to its peer, and this node cannot take over'
   const volumes = lostVolumes(name, state).join(' ')
-  const advice = adviseIn`repair the disk, then type on this node: ${typed(`drbdadm attach ${volumes}`)} (for a new disk first: ${typed(`drbdadm create-md ${volumes}`)})`
+  const attach = adviseIn`repair the disk, then type on this node: ${typed(`drbdadm attach ${volumes}`)}`
+  const moveFirst = state.role === 'Primary' ? `move its group to ${pair?.other}, and ` : ''
+  const advice = pair
+    ? adviseIn`${attach}; for a new disk, ${moveFirst}type on ${pair.other}, with the name of that disk: ${typed(`${replaceCommand(pair.self)} --disk DEVICE`, pair.other)}`
+    : adviseIn`${attach} (for a new disk, first write its name into the file of ${name} in /etc/drbd.d, and type: ${typed(`drbdadm create-md ${volumes}`)})`
   return {
     level: 'error',
     code: 'DRBD',

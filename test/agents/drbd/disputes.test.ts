@@ -85,23 +85,34 @@ describe('the advice', () => {
   test.each(refusals)('is the same on both nodes, and more than drbdadm adjust: %s', line => {
     for (const keeper of ['alpha', 'beta', undefined]) {
       const [alpha, beta] = shown(line, keeper)
-      expect(alpha?.fix).toMatch(/.{30}.*drbdadm /)
+      expect(alpha?.fix).toMatch(/.{30}.*(drbdadm|tandem node replace) /)
       expect(beta).toEqual(alpha)
     }
   })
 
+  const discard = 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0'
   test.each([
-    [split, 'SPLIT-BRAIN', 'drbdadm disconnect r0; drbdadm connect --discard-my-data r0'],
-    [unrelated, 'DRBD', 'drbdadm down r0 && drbdadm create-md --force r0 && drbdadm up r0'],
-  ])('overwrites a copy only if the other one is certain to stay: %s', (line, code, command) => {
+    [
+      split,
+      'SPLIT-BRAIN',
+      discard,
+      [
+        { command: discard, on: 'alpha' },
+        { command: 'drbdadm adjust r0', on: 'beta' },
+      ],
+    ],
+    [
+      unrelated,
+      'DRBD',
+      'drbdadm down r0 && drbdadm create-md --force r0 && drbdadm up r0',
+      [{ command: 'tandem node replace alpha --accept-data-loss --reason WHY', on: 'beta' }],
+    ],
+  ])('overwrites a copy only if the other one is certain to stay: %s', (line, code, command, commands) => {
     expect(shown(line, 'beta', {})[0]).toMatchObject({
       level: 'error',
       code,
       fix: expect.stringContaining('give up all that only alpha has'),
-      commands: [
-        { command, on: 'alpha' },
-        { command: 'drbdadm adjust r0', on: 'beta' },
-      ],
+      commands,
     })
     for (const keeper of [undefined, 'gamma'])
       expect(shown(line, keeper)[0]?.commands?.[0]).toMatchObject({ command, on: 'the node that loses its data' })
@@ -110,7 +121,7 @@ describe('the advice', () => {
   test('copies all data if DRBD 8.4 has no bitmap for a split brain', () => {
     const commandAfter = (result: string) =>
       shown(`block drbd0: uuid_compare()=${result}\n${split}`, 'alpha')[1]?.commands?.[0]?.command
-    expect(commandAfter('-100 by rule 100')).toContain('create-md')
+    expect(commandAfter('-100 by rule 100')).toContain('tandem node replace beta')
     expect(commandAfter('100 by rule 90')).toContain('--discard-my-data')
   })
 

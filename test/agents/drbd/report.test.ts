@@ -33,6 +33,14 @@ describe('the reported problem', () => {
     )
   })
 
+  test('a disk that is gone: the node says nothing of a peer that it does not hear, and names the command for a new disk', () => {
+    const state = stateOf({ disk: 'Diskless', connection: 'StandAlone' }, [])
+    const found = problemOf('r0', state, undefined, { self: 'beta', other: 'alpha' })
+    expect(found?.text).toMatch(/: it is not connected to its peer, and this node cannot take over$/)
+    expect(found?.commands?.at(-1)).toMatchObject({ command: 'tandem node replace beta --disk DEVICE', on: 'alpha' })
+    expect(problemOf('r0', state, undefined)?.fix).toContain('/etc/drbd.d')
+  })
+
   test('no connection, seen from the primary and from the other node', () => {
     expect(problem({ role: 'Primary', connection: 'Connecting' })).toMatchObject({
       level: 'warning',

@@ -115,7 +115,7 @@ const wellOn = (statuses: Statuses): GuestName | undefined =>
 /** The commands that an administrator types without having to accept a loss. The first kinds go first. */
 const cures = [
   /^reboot /,
-  /--discard-my-data|^drbdadm down /,
+  /--discard-my-data|^drbdadm down |^tandem node replace \w+( --accept|$)/,
   /drbdadm invalidate /,
   /^drbdadm (adjust|disconnect \w+;) /,
   /^tandem clear/,
