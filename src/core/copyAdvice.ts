@@ -79,7 +79,7 @@ export function standstill(c: Cluster, group: Group): (Advised & { readonly text
       : `tandem move ${shellWord(group.name)} --to ${node} --accept-stale-disk --reason WHY`
   const purpose = `to go on with the copy on ${node}, and give up ${lossText(group, node)}`
   const condition = conditionFor(c, group, node)
-  const check = condition && `make sure that ${condition} (otherwise see docs/tasks/restore.md)`
+  const check = condition && `make sure that ${condition} (otherwise see docs/tasks/second-year.md)`
   const inOrder = isInvalid(c, group, group.homes[0]!) ? reasons : reasons.toReversed()
   return {
     text: inOrder.join(', and '),

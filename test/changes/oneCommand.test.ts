@@ -97,7 +97,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
   test('node replace', async () => {
     await cluster.exchange('beta')
     await untilStatus(cluster.testbed.node('alpha'), 'the death', now => peer(now, 'beta').state === 'dead', 30_000)
-    await typeAsShown('alpha', 'tandem node replace beta --yes')
+    expect(await type('alpha', 'tandem node replace beta --yes')).toMatch(/beta is a node of the cluster/)
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 

@@ -80,6 +80,8 @@ export interface Page {
   play(start: string, code?: number): Promise<string>
   /** For a command that only reads: waits until the hosts are in the state that the sample shows. */
   until(start: string, code?: number): Promise<string>
+  /** Types all commands that are left, in their order. Each must end with 0. Throws if there is none. */
+  playAll(): Promise<void>
   /** Call it at the end of the test. */
   expectAllPlayed(): void
 }
@@ -95,7 +97,10 @@ export function openPage(path: string, typeOn: TypeOn, { sections, adapt, varies
   async function play(start: string, code: number, waitMs: number): Promise<string> {
     const at = left.findIndex(({ host, command }) => `${host}# ${command}`.startsWith(adapt?.(start) ?? start))
     if (at < 0) throw new Error(`${path} has no further command that begins with "${start}"`)
-    const shown = left.splice(at, 1)[0]!
+    return typeAndCompare(left.splice(at, 1)[0]!, code, waitMs)
+  }
+
+  async function typeAndCompare(shown: Shown, code: number, waitMs: number): Promise<string> {
     const endMs = performance.now() + waitMs
     for (;;) {
       const real = await typeOn(shown.host, shown.command)
@@ -111,6 +116,10 @@ export function openPage(path: string, typeOn: TypeOn, { sections, adapt, varies
   return {
     play: (start, code = 0) => play(start, code, 0),
     until: (start, code = 0) => play(start, code, patienceMs),
+    async playAll() {
+      if (left.length === 0) throw new Error(`${path} has no command left to play`)
+      for (const shown of left.splice(0)) await typeAndCompare(shown, 0, 0)
+    },
     expectAllPlayed() {
       if (left.length > 0) throw new Error(`no test plays:\n${left.map(named).join('\n')}`)
     },

@@ -2,7 +2,6 @@
  * `tandem setup` with a disk or a database on virtual machines, each time from a service that has data. With `LAB_MODULES`, the
  * machines have DRBD 9.
  */
-import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect, inject, test } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
 import { type GuestName, guests, type Lab, type Machine, openLab } from '../lab/lab.ts'
@@ -82,22 +81,6 @@ describe('tandem setup', { ...needs(...forRecipes), timeout: limitMs }, () => {
     const advised = /"(fence_turn \d+)" is long enough/.exec(said)?.[1] ?? '' // a slow power switch gets no line
     expect(await lab.sh('n2', "sed -n 's/^\\(fence_turn [0-9]*\\).*/\\1/p' /etc/ha.d/ha.cf")).toBe(advised)
     expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
-  })
-
-  test('the disk grows as the manual says', async () => {
-    await boot(withPostgresql)
-    const volume = 'vgcreate -q vg0 /dev/ubdb; lvcreate -qy --zero n --size 140M --name data vg0; vgmknodes'
-    await Promise.all(guests.map(guest => lab.sh(guest, volume)))
-    await lab.sh('n1', psql('CREATE TABLE old AS SELECT generate_series(1, 10000) i'))
-    await type(`${setup} --disk /dev/vg0/data --service postgresql --person-decides`)
-    const megabytes = 'df -m --output=size /var/lib/postgresql | tail -n 1'
-    const before = Number(await lab.sh('n1', megabytes))
-    const [, section] = /## Grow the disk\n(.*?)\n## /s.exec(readFileSync('docs/tasks/drbd.md', 'utf8'))!
-    for (const [, host, command] of section!.matchAll(/^(alpha|beta)# (.*)/gm))
-      await lab.sh(host === 'alpha' ? 'n1' : 'n2', command!, patienceMs)
-    await lab.sh('n1', 'until tandem status >/dev/null; do sleep 2; done', patienceMs)
-    expect(await onBoth(psql('SELECT sum(i) FROM old'))).toEqual([sum, sum])
-    expect(Number(await lab.sh('n2', megabytes))).toBeGreaterThan(before + 80)
   })
 
   test('Nagios with its page and a database', async () => {

@@ -10,11 +10,14 @@ import { patienceMs } from '../site.ts'
 import type { Product } from './products.ts'
 import { layerOf, network, type Site, treeOf } from './site.ts'
 
-export async function openMachines(product: Product, deb: string): Promise<Site> {
-  const files = `lowerdir=${await layerOf(product)}:${treeOf(product)}`
+/** @param tree other files for the machines, with the product installed. */
+export async function openMachines(product: Product, deb: string, _isBare?: boolean, tree?: string): Promise<Site> {
+  const files = tree
+    ? ['--bind', tree]
+    : ['-t', 'overlay', 'overlay', '-o', `lowerdir=${await layerOf(product)}:${treeOf(product)}`]
   // A guest does not see /dev/shm of this machine when it boots.
   const root = mkdtempSync(join('/var/tmp', 'tandem-lived-root-'))
-  await execa('mount', ['-t', 'overlay', 'overlay', '-o', files, root])
+  await execa('mount', [...files, root])
   let opened: Lab | undefined
   async function close() {
     opened?.close()
