@@ -29,6 +29,7 @@ Requires:       perl-interpreter
 Requires:       perl(Cwd) perl(Errno) perl(Exporter) perl(Fcntl) perl(IO::Handle) perl(IO::Socket::IP) perl(POSIX) perl(Socket)
 Requires:       perl(constant) perl(feature) perl(strict) perl(warnings)
 Requires:       systemd
+Requires:       tar
 Recommends:     iputils
 Recommends:     nftables
 Recommends:     openssh-clients

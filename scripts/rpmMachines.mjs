@@ -45,7 +45,7 @@ const spec = packages =>
 const repositories = libraries => ({
   base: spec([
     standIn('bash', `Provides: /bin/sh ${libraries.join(' ')}`),
-    ...['systemd', 'findutils', 'iproute', 'iputils', 'firewalld-filesystem'].map(name => standIn(name)),
+    ...['systemd', 'findutils', 'tar', 'iproute', 'iputils', 'firewalld-filesystem'].map(name => standIn(name)),
     standIn('perl-interpreter', `Provides: ${perlModules.map(name => `perl(${name})`).join(' ')}`),
     standIn('nodejs', 'Epoch: 1', '16.20.2'),
     `${standIn('httpd')}/usr/lib/systemd/system/httpd.service

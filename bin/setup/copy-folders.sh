@@ -28,6 +28,9 @@ while [ $# -gt 0 ]; do
     # The mount point comes last, and leaves the copies of the other folders alone.
     if [ -n "$2" ]; then others=/dev/null; else others=$work/linked; fi
     carry "$1" "$2" --delete --filter='P /lost+found' --exclude-from=$others
+  elif [ -z "$2" ] && selinuxenabled 2>/dev/null; then
+    # A new file system has no label, so no service could enter it.
+    chcon "$(matchpathcon -n "$1")" $staging
   fi
   echo "/$2" >>$work/linked
   shift 2

@@ -134,6 +134,9 @@ open_draft() {
 publish() { mv -T "$1" "../$leaf$2" || distrust "$(reached)$2" 'cannot be replaced'; }
 publish_file() { flush "$1" && publish "$@" && flush ..; }
 
+# After `publish`: with SELinux, a new name has the label of its folder, and not the one that the policy has for it.
+relabel() { ! selinuxenabled 2>/dev/null || restorecon -R -- "$(reached)"; }
+
 # PATH MODE [BYTES]: writes its input, or just so many bytes of it. The file appears whole, or not at all.
 put_file() (
   reach "$1" make; open_draft
@@ -156,11 +159,11 @@ put_folder() (
   ! is_there "$leaf" || exit 0
   open_draft
   mkdir new && { ! getent passwd "$3" >/dev/null || chown -- "$3" new; } && { ! getent group "$4" >/dev/null || chgrp -- "$4" new; } &&
-    chmod "$2" new && publish new
+    chmod "$2" new && publish new && relabel
 )
 
 # PATH TARGET
-put_link() (reach "$1" make; ln -sT -- "$2" "$leaf" || distrust "$1" 'cannot become a link')
+put_link() (reach "$1" make; ln -sT -- "$2" "$leaf" || distrust "$1" 'cannot become a link'; relabel)
 
 # PATH FROM TO: changes the ending of a name, if it exists. Both endings may be empty.
 rename() (

@@ -24,6 +24,7 @@ place() (
   if is_folder "$leaf" && [ -f "$1/debian.cnf" ]; then pack "$1/debian.cnf" | tar -C "$leaf" -xpf -; fi
   rename "$1" '' "$ending"
   publish "$leaf"
+  relabel
 )
 
 nth=0 for_run=''
@@ -35,5 +36,5 @@ while [ $# -gt 0 ]; do
 done
 sync
 systemctl daemon-reload
-# The folders below /run.
-for path in $for_run; do systemd-tmpfiles --create "$path"; done
+# Their other lines may name accounts that this machine lacks.
+for path in $for_run; do systemd-tmpfiles --create "$path" || :; done

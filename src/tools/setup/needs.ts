@@ -2,6 +2,8 @@
 import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { isPrintable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
+import { planBoot } from './bootFolders.ts'
+import { apparmorSteps, planSelinux } from './confinement.ts'
 import { isWithin, outermost } from './folders.ts'
 import { clientHostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
@@ -11,7 +13,7 @@ import { shell } from './shell.ts'
 import { patient, printedLines, type Step, script, valuesOf } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
 
-interface Folder {
+export interface Folder {
   readonly path: string
   readonly mode: string
   readonly owner: string
@@ -40,7 +42,7 @@ export interface Paths {
 
 /** @param more folders that root names. */
 export async function surveyPaths({ remote }: Machine, survey: Survey, more: readonly string[]): Promise<Paths> {
-  const isOfHost = (path: string): boolean => /^\/(dev|proc|sys)(\/|$)/.test(path)
+  const isOfHost = (path: string): boolean => /^\/(dev(?!\/shm\/)|proc|sys)(\/|$)/.test(path)
   const namedByRoot = new Set([...survey.ofRoot, ...more])
   const asked = (kind: string, paths: readonly string[]): string[] =>
     paths
@@ -100,11 +102,11 @@ const mostBytes = 30 * 2 ** 20
 const ofEachHost = /\/ssl-cert-snakeoil\.\w+$/
 /** The links of the system, and what packages and the services themselves write. */
 const notCopied =
-  /^\/((s?bin|lib\w*|var\/(run|lock))$|(run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
+  /^\/((s?bin|lib\w*|var\/(run|lock))$|(dev|run|tmp|var\/(tmp|log)|etc\/alternatives)\/|etc\/(passwd|group|shadow|hosts|hostname|localtime)$)/
 
 /** The system obeys a file in these places by itself, whatever the service does. */
 const obeyed =
-  /^\/(boot|root|var\/(spool\/cron|lib\/(apt|dnf|dpkg|rpm|systemd|tandem)))\/|\/\.ssh\/|^\/etc\/[^/]+\.d\/.*\.res$|^\/etc\/(ld\.so\.|rc[.\d]|(ana)?cron|sudoers|nologin|(apt|default|dnf|ha\.d|init\.d|netplan|network|NetworkManager|security|ssh|sysconfig)\/)|^\/(etc|(usr\/(local\/)?)?lib)\/(systemd|udev|(binfmt|exports|logrotate|modprobe|modules-load|pam|profile|sysctl|sysusers|tmpfiles|yum\.repos)\.d)\//
+  /^\/(boot|root|var\/(spool\/cron|lib\/(apt|dnf|dpkg|rpm|systemd|tandem)))\/|\/\.ssh\/|^\/etc\/[^/]+\.d\/.*\.res$|^\/etc\/(ld\.so\.|rc[.\d]|(ana)?cron|sudoers|nologin|(apparmor\.d|apt|default|dnf|ha\.d|init\.d|netplan|network|NetworkManager|security|selinux|ssh|sysconfig)\/)|^\/(etc|(usr\/(local\/)?)?lib)\/(systemd|udev|(binfmt|exports|logrotate|modprobe|modules-load|pam|profile|sysctl|sysusers|tmpfiles|yum\.repos)\.d)\//
 
 function isCopied({ path, isLink, from }: File): boolean {
   // The administrator may have replaced a folder of a package, or one for logs, by a link.
@@ -139,8 +141,10 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
   if (shared)
     throw failure`the service uses ${shared.path}, which ${here.name} mounts from a file server, and which ${there.name} lacks\nMount it on ${there.name} too.`
   const locales = await planLocales(pair, survey.locales)
-  const ofBoot = await filesThatMake(here, missing)
-  const files = [...own.filter(({ bytes }) => bytes <= mostBytes).map(({ path }) => path), ...ofBoot]
+  const filePaths = all.filter(isAllowed).map(({ path }) => path)
+  const boot = await planBoot(pair, survey, folders, filePaths)
+  const selinux = await planSelinux(pair, survey.domains, [...moving, ...folderPaths, ...filePaths])
+  const files = [...own.filter(({ bytes }) => bytes <= mostBytes).map(({ path }) => path), ...boot.files]
   // A link to the data leads nowhere yet, and systemd makes the folders below /run at the start of a service.
   const access = await planAccess(pair, survey.users, [
     ...files.filter(path => stays({ path: paths.real(path) })),
@@ -150,7 +154,9 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
   failIf(unlike.filter((_, at) => survey.alike[at]!.isObstacle).flat()[0])
   const certificate = all.some(({ path }) => ofEachHost.test(path)) ? ['ssl-cert'] : []
   return {
-    packages: [...new Set([...all.filter(isAllowed).flatMap(({ from }) => from ?? []), ...certificate])],
+    packages: [
+      ...new Set([...all.filter(isAllowed).flatMap(({ from }) => from ?? []), ...certificate, ...selinux.packages]),
+    ],
     locales: locales.packages,
     files,
     reported: new Map(
@@ -158,6 +164,8 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
     ),
     warnings: [
       ...unlike.flat(),
+      ...boot.warnings,
+      ...selinux.warnings,
       ...held.map(
         ({ path }) =>
           `only the service names ${path}, which the system itself would obey, so it is not copied; if ${there.name} needs it, copy it yourself`,
@@ -171,9 +179,11 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
       ...clientHostsSteps(pair, survey.clientNames),
       ...locales.steps,
       ...access.steps,
+      ...selinux.steps,
       ...(lacking.length === 0 ? [] : [foldersStep(there, lacking, accounts, rights)]),
+      ...boot.steps,
     ],
-    check: access.check,
+    check: [...apparmorSteps(there, files), ...access.check],
     sameData: survey.data.length === 0 ? [] : [sameDataStep(pair, survey.data, paths, moving)],
   }
 }
@@ -211,12 +221,6 @@ function sameDataStep([here, there]: Pair, data: readonly string[], { real }: Pa
         throw failure`${ways[at]} leads to ${real(ways[at]!)} on ${here.name}, but to ${theirs[at]} on ${there.name}; make the symbolic links equal`
     },
   }
-}
-
-/** The folders below /run are gone after a boot. */
-async function filesThatMake({ remote }: Machine, folders: readonly string[]): Promise<string[]> {
-  const input = folders.flatMap(path => (path.startsWith('/run/') ? `${path}\n` : [])).join('')
-  return input === '' ? [] : printedLines(remote, 'grep -slFf - /etc/tmpfiles.d/*.conf || :', [], { input })
 }
 
 function foldersStep(

@@ -8,7 +8,7 @@ import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { type Ask, matching } from './questions.ts'
 import { shell, withTrust } from './shell.ts'
-import { patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
+import { isTrue, patient, printedLines, type Step, script, undoneBy, valuesOf, withArgs } from './steps.ts'
 
 const pathIn = (line: string): string => line.slice(line.indexOf('  ') + 2)
 
@@ -41,7 +41,9 @@ export async function copySettingsSteps(pair: Pair, paths: readonly string[], wi
   const [here, there] = pair
   const list = ({ remote }: Machine) =>
     printedLines(remote, shell('list-settings'), [fileOfEachHost, ...paths], patient)
-  const [own, theirs] = await allInOrder([list(here), list(there)])
+  // A small RHEL gets tar only with the package of Tandem. Until then, all counts as different.
+  const hasTar = await isTrue(there.remote, 'command -v tar')
+  const [own, theirs] = await allInOrder([list(here), hasTar ? list(there) : Promise.resolve<string[]>([])])
   const onlyIn = (lines: readonly string[], others: ReadonlySet<string>) => lines.filter(line => !others.has(line))
   const differing = [...new Set([...onlyIn(own, new Set(theirs)), ...onlyIn(theirs, new Set(own))].map(pathIn))]
   const copied = paths.filter(path => differing.some(isBelow(path)) && own.map(pathIn).some(isBelow(path)))

@@ -62,6 +62,8 @@ export interface Survey {
   }[]
   /** The profiles that AppArmor enforces on it. */
   readonly profiles: readonly string[]
+  /** The types of its processes in SELinux. */
+  readonly domains: readonly string[]
   /** ADDRESS:PORT, as ss(8) prints them. */
   readonly listens: readonly string[]
   /** The TCP ports of its clients. */
@@ -96,6 +98,7 @@ const nothing: Survey = {
     clientNames: [],
     alike: [],
     profiles: [],
+    domains: [],
     listens: [],
     ports: [],
   },
@@ -126,6 +129,13 @@ export const timeZone: Survey['alike'][number] = {
     `${other} has another time zone, so the local times of the service would jump at a move; type there: timedatectl set-timezone ${shellWord(zone)}`,
 }
 
+/** A server may not start without these, as PostgreSQL with `huge_pages = on`. */
+const kernelLimits: Survey['alike'][number] = {
+  script: `cat /etc/sysctl.conf /etc/sysctl.d/*.conf 2>/dev/null | tr -d ' \\t' | sed -nE 's/=0$//; /^(vm.(nr_.*hugepages|hugetlb_shm_group|max_map_count)|kernel.shm(max|all|mni)|fs.(aio-max-nr|nr_open)|net.ipv[46].ip_nonlocal_bind)=/p' | sort -u | paste -sd ' '`,
+  warning: (lines, other) =>
+    `the boot of ${other} does not set ${lines}; if the service needs that, write it into a file of /etc/sysctl.d there, and type: sysctl --system`,
+}
+
 export const notRunning = (unit: string, { name }: Machine): Failure =>
   failure`${unit} does not run on ${name}, so it cannot say where its data are and what it needs\nType there: systemctl restart ${shellWord(unit)}`
 
@@ -140,5 +150,7 @@ export async function surveyUnits({ remote }: Machine, units: readonly string[])
     users: valuesOf(lines, 'user'),
     listens: valuesOf(lines, 'listens'),
     profiles: valuesOf(lines, 'profile'),
+    domains: valuesOf(lines, 'domain'),
+    alike: units.length === 0 ? [] : [kernelLimits],
   }
 }

@@ -31,6 +31,8 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'add-locales.sh': [/>>\/etc\/locale.gen/, 'a file of the system'],
   'ask-apache.sh': [/^"\$control" -t/, 'from roots_program'],
   'check-nfs.sh': [/<\/var\/lib\/nfs\/etab/, 'exportfs writes it, as root'],
+  'ask-units.sh': [/^has_rules\(\)|awk -v label=/, 'files in /etc/apparmor.d'],
+  'boot-rules.sh': [/grep -xF -- "\$paths"/, 'patterns, and no file'],
   'claim-host.sh': inWork,
   'copy-database.sh': inWork,
   'copy-folders.sh': inWork,
