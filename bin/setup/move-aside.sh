@@ -1,12 +1,20 @@
 # ENDING MOUNT, and FOLDER NAME of each linked folder.
 # The new mount point belongs to root, so a service that is started by mistake cannot make new data in it.
-. ./lib-trust.sh
+. ./lib-volumes.sh
 ending=$1 mount=$2; shift 2
+
+# A disk may have hidden older files.
+aside() {
+  if ! is_volume "$1"; then rename "$1" '' "$ending"; return; fi
+  move_volume "$1" "$1$ending"
+  if is_empty "$1"; then remove "$1"; else rename "$1" '' "$ending.hidden"; fi
+}
+
 [ ! -L "$mount" ] || refuse_link "$mount"
-[ -z "$(find "$mount" -maxdepth 0 -type d ! -empty 2>/dev/null)" ] || rename "$mount" '' "$ending"
+if is_volume "$mount" || { [ -d "$mount" ] && ! is_empty "$mount"; }; then aside "$mount"; fi
 put_folder "$mount" 755 root root
 while [ $# -gt 0 ]; do
-  rename "$1" '' "$ending"
+  aside "$1"
   put_link "$1" "$mount/$2"
   shift 2
 done

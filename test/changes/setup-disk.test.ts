@@ -2,7 +2,8 @@
  * `tandem setup --disk` on stand-ins: what it refuses, and that no way to break it off loses data. `npm run suite -- recipes setup`
  * has the real DRBD and systemd.
  */
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { execFileSync } from 'node:child_process'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Failure } from '../../src/common/failure.ts'
 import type { Remote, Result } from '../../src/remote/remote.ts'
 import { setup } from '../../src/tools/setup/setup.ts'
@@ -168,6 +169,7 @@ const steps = [
   'alpha: make the DRBD resource',
   'alpha: make a file system',
   'alpha: copy /srv/shop',
+  'alpha: see that no other program',
   'beta: check the files',
   'alpha: stop shop',
   'alpha: copy what has changed',
@@ -326,13 +328,63 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
   test.for([
     ['an open file', 'sleep 60 >>/srv/shop/log'],
     ['its working directory', 'env -C /srv/shop setsid sleep 60 >/dev/null'],
-    ['a mount of its own', 'unshare --mount sh -c "mount --bind /srv/shop/orders /mnt && exec sleep 60" >/dev/null'],
-  ])('a process with %s in the data after the stop undoes all', async ([, command]) => {
+    [
+      'a mount of its own',
+      'unshare --mount sh -c "umount -q /run/tandem-setup/disk; mount --bind /srv/shop/orders /mnt && exec sleep 60" >/dev/null',
+    ],
+  ])('a process with %s in the data is refused, or after the stop undoes all', async ([, command]) => {
     await open()
-    const pid = await alpha.sh(`${command} 2>&1 & echo $!`)
-    const { err } = await type().finally(() => process.kill(Number(pid)))
+    const pid = await alpha.sh(`${command} 2>&1 & until grep -qx sleep /proc/$!/comm; do :; done; echo $!`)
+    expect(await type().finally(() => process.kill(Number(pid)))).toMatchObject({
+      code: 4,
+      err: expect.stringContaining(`sleep (process ${pid}) uses /srv/shop`),
+    })
+    const { err } = await typeBeside(() => alpha, 'alpha: stop shop', command!)
     expect(err).toMatch(/failed on alpha.*sleep \(process \d+\) still uses \/srv\/shop.*All changes were undone/s)
     await expectNewestData()
+  })
+
+  test('a process that opens the data during the copy is found while the service still runs', async () => {
+    await open()
+    const { said } = await typeBeside(() => alpha, 'alpha: copy /srv/shop', 'sleep 60 </srv/shop/orders/old >/dev/null')
+    expect(said).toMatch(/sleep \(process \d+\) uses \/srv\/shop.*All changes were undone/s)
+    expect(said).not.toContain('alpha: stop shop')
+  })
+
+  /** The folder below it has an old file. */
+  const ownDisk = `truncate -s 16M /srv/volume; mkfs.ext4 -q -d /srv/shop /srv/volume; rm -r /srv/shop/*; echo stale >/srv/shop/stale
+    mknod /dev/loop-control c 10 237; device=$(losetup --find | cut -d' ' -f1); mknod $device b 7 \${device#/dev/loop}
+    losetup $device /srv/volume; printf '%s\\t/srv/shop/  ext4 defaults 0 2\\n' $device >/etc/fstab; mount /srv/shop
+    chown shop: /srv/shop; echo $device`
+
+  test('data on a disk of their own stay there through each undo, and are kept beside the new disk', async () => {
+    await open()
+    const device = await alpha.sh(`set -e; ${ownDisk}`)
+    onTestFinished(() => void execFileSync('losetup', ['--detach', device]))
+    const seen = async () => [await traces(), await alpha.sh('cat /etc/fstab; findmnt -no SOURCE /srv/shop')]
+    const before = await seen()
+    for (const step of ['alpha: copy what has changed', 'alpha: check the files']) {
+      expect((await type({}, { way: 'a failure', step })).err).toContain('All changes were undone')
+      await expectNewestData()
+      expect(await seen()).toEqual(before)
+    }
+    const { code, said } = await type()
+    expect(code, said).toBe(0)
+    await expectPair()
+    expect(
+      await alpha.sh(`findmnt -sno TARGET ${device}; findmnt -no TARGET ${device}; cat /srv/*.hidden/stale`),
+    ).toMatch(/^(\/srv\/shop.before-tandem-\w+)\/?\n\1\nstale$/)
+  })
+
+  test('the advice about another kind of mount leads to a pair', async () => {
+    await open()
+    await alpha.sh(
+      'mv /srv/shop /srv/old; mkdir /srv/shop; mount -t tmpfs -o mode=755 tmpfs /srv/shop; cp -aT /srv/old /srv/shop',
+    )
+    const { err } = await type()
+    await alpha.sh(/and type: (.*)/.exec(err)![1]!)
+    expect((await type()).code).toBe(0)
+    await expectPair()
   })
 
   /** Starts a program when the step is announced, and ends it after the command. */

@@ -54,7 +54,7 @@ import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from 
 import type { Machine } from './machine.ts'
 import { findNeeds, type Paths, surveyPaths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
-import { sayOtherUsers } from './otherUsers.ts'
+import { checkOpenFiles, sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
@@ -410,6 +410,7 @@ async function planDisk(
     tools.warn('two releases may sort texts differently, which spoils the indexes of a database at a move')
   if (!hasRoom(disks[0].bytes, folders))
     throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
+  const unusedStep = await checkOpenFiles(here, answers.services.units, moving, tools.warn)
   const first = await ownersSteps(pair, folders)
   const resource = await chooseResource(
     pair,
@@ -438,6 +439,7 @@ async function planDisk(
       fileSystemStep(here, disks[0], disk),
       firstCopyStep(here, disk, tools.bar),
       ...handler(there),
+      unusedStep,
     ],
     stopped: [
       lastCopyStep(

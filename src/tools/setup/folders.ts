@@ -67,6 +67,11 @@ export async function findFolders(
   for (const { remote, name } of pair) {
     const [obstacle] = await printedLines(remote, shell('folder-obstacles'), all).catch(on(name))
     if (obstacle !== undefined) throw failure`on ${name}, ${obstacle}`
+    const volumes = `${shell('lib-mounts')}for path; do ! is_volume "$path" || echo "$path"; done`
+    for (const path of await printedLines(remote, volumes, all).catch(on(name)))
+      warn(
+        `on ${name}, ${path} is a disk of its own. It keeps the original data, and /etc/fstab will mount it beside that folder`,
+      )
   }
   await checkNames(pair, mount, linked)
   // Data outside the moving folders would stay behind at a take-over.

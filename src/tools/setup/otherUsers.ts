@@ -1,9 +1,11 @@
 /** The units and jobs that start a service or use it. On a pair they meet it on one node only. */
 import { allInOrder, failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
+import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
+import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
-import { patient, printedLines, valuesOf } from './steps.ts'
+import { patient, printedLines, type Step, valuesOf } from './steps.ts'
 
 export interface Used {
   readonly units: readonly string[]
@@ -16,6 +18,31 @@ export interface Used {
 }
 
 const literal = (text: string): string => text.replace(/[.*+?^$(){}|[\]\\]/g, '\\$&')
+
+/**
+ * Throws if a program has the folders open, and would outlive the stop of the units. The returned step looks again, because the
+ * copy may take hours, and after the stop such a program would cost an outage.
+ */
+export async function checkOpenFiles(
+  { remote, name }: Machine,
+  units: readonly string[],
+  folders: readonly string[],
+  warn: (text: string) => void,
+): Promise<Step> {
+  async function look(): Promise<string[]> {
+    const stopping = [...units, ...(await dependentsOf(remote, units))].join(' ')
+    const lines = await printedLines(remote, shell('other-users'), [stopping, ...folders], patient)
+    const [sure = [], perhaps = []] = ['sure', 'perhaps'].map(key =>
+      valuesOf(lines, key).map(line => line.replace(/^(\d+) (\S+) (.*)/, '$2 (process $1) uses $3')),
+    )
+    if (sure.length > 0)
+      throw failure`on ${name}, ${listed(sure.slice(0, 5))}, and would not end with the service\nEnd that program, or let it leave the folder. If it belongs to the service, name its unit with --service.`
+    return perhaps
+  }
+  for (const user of (await look()).slice(0, 1))
+    warn(`${user} outside the units of the service; unless it ends with them, the setup is undone after their stop`)
+  return { node: name, says: `see that no other program uses ${listed(folders)}`, run: async () => void (await look()) }
+}
 
 /** Returns paragraphs for the plan. */
 export async function sayOtherUsers(

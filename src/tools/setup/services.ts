@@ -99,11 +99,17 @@ export async function dependentsOf(remote: Remote, units: readonly string[]): Pr
 export const startAgain = (remote: Remote, units: readonly string[]): Promise<unknown> =>
   caught(script(remote, 'for unit; do systemctl -q start --no-block -- "$unit" || :; done', units))
 
+/** Such as postgresql@17-main, which a boot would start although postgresql is disabled. */
+const enabledInstances = `for unit; do for part in $(systemctl show --value -p ConsistsOf -- "$unit" 2>/dev/null); do
+  case $part in "$unit"@*.service) [ "$(systemctl is-enabled -- "$part")" != enabled ] || echo "\${part%.service}" ;; esac
+done; done`
+
 /**
  * Returns the step that stops the units and disables them. The undo enables and starts those again that are so
  * now. With `mount`, systemd starts them only while a disk is mounted there, until `endGuard`.
  */
 export async function handOverStep({ remote, name }: Machine, units: readonly string[], mount?: string): Promise<Step> {
+  const instances = await printedLines(remote, enabledInstances, units, patient)
   const shown = await remote.run(['systemctl', 'show', '-p', 'UnitFileState,ActiveState', '--', ...units])
   if (shown.code !== 0) throw new Failure(failureOf(shown))
   const others = await printedLines(remote, shell('active-neighbours'), units, patient)
@@ -115,7 +121,7 @@ export async function handOverStep({ remote, name }: Machine, units: readonly st
   const undo = [
     // Refused starts count towards the start limit.
     ...(mount === undefined ? [] : [shell('end-guard'), ...systemctl('reset-failed', [...units, ...others], ' || :')]),
-    ...systemctl('enable', thatAre('UnitFileState=enabled')),
+    ...systemctl('enable', [...thatAre('UnitFileState=enabled'), ...instances]),
     // A socket does not start once its service runs. No other unit may keep the undo from going on.
     ...systemctl('start', others.filter(isSocket), ' || :'),
     ...systemctl('start', thatAre('ActiveState=active')),
@@ -124,10 +130,10 @@ export async function handOverStep({ remote, name }: Machine, units: readonly st
   const them = units.length > 1 ? 'them' : 'it'
   return {
     node: name,
-    says: `stop ${listed(units)}, and disable ${them} at boot; from now on Tandem starts ${them}`,
+    says: `stop ${listed(units)}, and disable ${listed([them, ...instances])} at boot; from now on Tandem starts ${them}`,
     async run() {
       if (mount !== undefined) await script(remote, shell('guard-units'), [mount, ...units], patient)
-      await script(remote, shell('stop-units'), units, patient)
+      await script(remote, shell('stop-units'), [...units, ...instances], patient)
     },
     ...undoneBy(remote, undo.join('\n')),
   }
