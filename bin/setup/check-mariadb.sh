@@ -24,5 +24,8 @@ look() {
   listens "$(values port)"
   [ "$(values log_bin)" != ON ] || durable sync_binlog "$(values sync_binlog)" 1
   durable innodb_flush_log_at_trx_commit "$(values innodb_flush_log_at_trx_commit | tr 3 1)" 1
+  case $(values innodb_doublewrite) in OFF | fast | DETECT_ONLY)
+    warn "the service runs with innodb_doublewrite = $(values innodb_doublewrite), so a power loss can damage its tables; set it to ON" ;;
+  esac
 }
 remarks mariadb

@@ -125,7 +125,10 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
   const persisted = "SELECT CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE) FROM performance_schema.persisted_variables"
   const linked = await printedLines(remote, 'find "$1" -mindepth 1 -maxdepth 1 -type l -xtype d', [datadir])
   const paths = [...variables].flatMap(([name, value]) =>
-    pathsIn(value.replace(/^FILE:/, '')).map(path => ({ name, path })),
+    pathsIn(name.endsWith('tmpdir') ? value.replaceAll(':', ' ') : value.replace(/^FILE:/, '')).map(path => ({
+      name,
+      path,
+    })),
   )
   const survey = joinSurveys([
     {
@@ -146,6 +149,11 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       ofRoot: valuesOf(lines, 'of-root'),
       folders: paths.flatMap(({ name, path }) => (isOutput(name) ? path : [])),
       trees: [setting('plugin_dir')],
+      warnings: /^(OFF|fast|DETECT_ONLY)$/.test(setting('innodb_doublewrite'))
+        ? [
+            `with innodb_doublewrite = ${setting('innodb_doublewrite')}, a power loss can damage the tables, so a pair has ON`,
+          ]
+        : [],
       users: [user],
       clientNames: (await rowsOf('SELECT DISTINCT Host FROM mysql.user')).map(host => host.replaceAll('%', '*')),
       alike: ['', 'SYSTEM'].includes(setting('time_zone')) ? [timeZone] : [],
@@ -169,7 +177,13 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
     name => `${name} = ${setting(name)}`,
   )
   const changed = await caught(checkNextStart(machine, kept))
+  const unsynced = Object.entries({ innodb_flush_method: /^(nosync|littlesync)$/i, debug_no_sync: /^ON$/ })
   const obstacles = [
+    ...unsynced.flatMap(([name, form]) =>
+      form.test(setting(name))
+        ? `the database server of ${machine.name} runs with ${name} = ${setting(name)}, so a crash would lose confirmed writes\nRemove that setting, and restart ${unit}.`
+        : [],
+    ),
     ...valuesOf(lines, 'stray').map(
       word =>
         `the database server of ${machine.name} runs with ${word}, which its unit does not have, so root does not use that file\nWrite it into ExecStart of ${unit}, and restart that.`,
@@ -184,7 +198,9 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
 /** Why these lines of an option file would have no effect. */
 export function whyOverridden({ machine, fixed }: RunningServer, lines: readonly string[]): WhyNot {
   const opposite = (line: string): string =>
-    line.replace(/^--skip.networking$/, '--skip-networking=ON').replace(/^--(skip|disable).(log.bin)$/, '--$2=OFF')
+    line
+      .replace(/^--skip.networking$/, '--skip-networking=ON')
+      .replace(/^--(skip|disable).(log.bin|innodb.doublewrite)$/, '--$2=OFF')
   const found = fixed.find(one =>
     lines.some(
       line =>
@@ -240,10 +256,11 @@ as_account ${shellWord(user)} "$(command -v mariadb || command -v mysql)" --no-d
   }
 }
 
-/** A commit is on the disk before it is confirmed. The service address comes after the start, so it cannot be named. */
+/** A commit is on the disk before it is confirmed, and a half-written page can be mended. The service address comes after the start, so it cannot be named. */
 export const neededLines: readonly string[] = [
   'sync_binlog = 1',
   'innodb_flush_log_at_trx_commit = 1',
+  'innodb_doublewrite = ON',
   'skip_networking = OFF',
   'bind_address = *',
 ]
