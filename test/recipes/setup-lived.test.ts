@@ -47,8 +47,50 @@ describe('one trait', { ...forServers, timeout: roundLimitMs }, () => {
       serverWith('mysql', 'cloned', 'SET PERSIST for more clients'),
       serverWith('mariadb on a disk', 'installed', 'a binary log that is named after the host'),
       serverWith('postgresql', 'installed', 'a linked home'),
+      serverWith(
+        'mariadb on a disk',
+        'installed',
+        'a tmpdir in memory',
+        'a datadir that is a mount point',
+        'no doublewrite buffer',
+        'local rules of AppArmor',
+      ),
+      serverWith(
+        'postgresql',
+        'bare',
+        'a home that is a mount point',
+        'a cluster that is enabled by itself',
+        'a socket folder that rc.local makes',
+        'a limit of the kernel',
+      ),
+      serverWith(
+        'mariadb',
+        'installed',
+        'a default time zone by name',
+        'a setting of a plugin that only a table loads',
+        'a former replica',
+        'a backslash in the name of a table with FLOAT',
+        'two tmpdirs, one of which rc.local makes',
+      ),
+      serverWith(
+        'mysql',
+        'installed',
+        'a default time zone by name',
+        'a backslash in the name of a table with FLOAT',
+        'a datadir that is a mount point',
+      ),
     ].map(server => [sayServer(server), server] as const),
   )('%s', async ([, server]) => expect(await on(server, pair => play(server, pair))).toMatch(/^pair/))
+})
+
+describe('refused before any change', { ...forServers, timeout: roundLimitMs }, () => {
+  test.for([
+    ['mariadb on a disk', 'a tail of a log in the datadir'],
+    ['mariadb', 'an account without a name for the network'],
+  ] as const)('%s: %s', async ([kind, trait]) => {
+    const server = serverWith(kind, 'installed', trait)
+    expect(await on(server, pair => play(server, pair))).toMatch(/^refused/)
+  })
 })
 
 describe('all traits', { ...forServers, timeout: roundLimitMs }, () => {
@@ -299,10 +341,10 @@ END`,
     }))
 })
 
-const onMachines = (number: number): Server => ({
-  ...serverOf(number, number % 2 ? 'postgresql' : 'mariadb on a disk'),
-  beta: 'installed',
-})
+function onMachines(number: number): Server {
+  const { kind, traits } = serverOf(number, number % 2 ? 'postgresql' : 'mariadb on a disk')
+  return { kind, beta: 'installed', traits: traits.filter(one => !one.needsDisk) }
+}
 
 for (const [title, wants, short, long, draw, open] of [
   ['generated databases', forServers, 3, 100, serverOf, openSite],

@@ -24,17 +24,21 @@ const kinds: readonly Kind[] = [
   'mysql on a disk',
 ]
 
+const traitsOf = (kind: Kind, beta: Second): Trait[] =>
+  traits.filter(one => one.kinds.includes(kind) && !(one.needsDisk && beta === 'cloned'))
+
 export function serverOf(number: number, kind = kinds[number % kinds.length]!): Server {
   const chance = (about: string): number =>
     createHash('sha256').update(`${number} ${about}`).digest().readUInt32BE() / 2 ** 32
   // No package installs MySQL here.
   const seconds: Second[] = kind.startsWith('mysql') ? ['installed', 'cloned'] : ['bare', 'installed', 'cloned']
   const usual = kind === 'nagios' ? 0.35 : 0.2 // it has fewer traits
-  const drawn = traits.filter(one => one.kinds.includes(kind) && chance(one.name) < (one.isRare ? 0.03 : usual))
+  const beta = seconds[Math.floor(chance('beta') * seconds.length)]!
+  const drawn = traitsOf(kind, beta).filter(one => chance(one.name) < (one.isRare ? 0.03 : usual))
   const first = (set: string) => drawn.filter(one => one.set === set).sort((a, b) => chance(a.name) - chance(b.name))[0]
   return {
     kind,
-    beta: seconds[Math.floor(chance('beta') * seconds.length)]!,
+    beta,
     traits: drawn.filter(one => one.set === undefined || one === first(one.set)),
   }
 }
@@ -52,7 +56,7 @@ export const sayServer = ({ kind, beta, traits }: Server): string =>
 export function fullServer(kind: Kind, beta: Second, nth: number): Server {
   // With `--database`, setup rightly refuses traits that clash.
   const isDumped = kind === 'mariadb' || kind === 'mysql'
-  const usual = traits.filter(one => one.kinds.includes(kind) && !one.isRare && !(isDumped && one.clashesWith))
+  const usual = traitsOf(kind, beta).filter(one => !one.isRare && !(isDumped && one.clashesWith))
   const chosen = (set: string) => {
     const all = usual.filter(one => one.set === set)
     return all[nth % all.length]

@@ -39,6 +39,8 @@ async function live(site: Site, server: Server) {
     `dpkg --install ${site.deb}; for unit in $(ls /etc/systemd/system | grep ^app-); do systemctl start $unit; done`,
   )
 
+  for (const { last } of server.traits) if (last) await sh('n1', last)
+
   const port = server.traits.find(one => one.port)?.port ?? product.port
   const confirmed: { readonly id: number; readonly to: string; readonly sentMs: number }[] = []
   let isOn = true
@@ -169,6 +171,7 @@ export async function play(server: Server, pair: Pair): Promise<string> {
     const allowed = ['READY', ...(pair.site.isSlow ? ['SLOW-STOP', 'SLOW-MANAGER', 'LATE'] : [])]
     expect.soft(problems.filter(({ level, code }) => level === 'error' || !allowed.includes(code))).toEqual([])
   }
+  for (const { onBoth } of server.traits) for (const host of guests) if (onBoth) await sh(host, onBoth)
   for (const { load } of server.traits) if (load) await sh('n1', load)
   await pair.crash()
   await pair.expectAllWrites('n2')

@@ -114,7 +114,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean, o
     rmSync(dir, { recursive: true })
   }
   try {
-    for (const name of ['n1', 'n2', 'shared']) {
+    for (const name of ['n1', 'n2', 'shared', 'volume']) {
       const attach = 'truncate -s 1G "$1"; losetup --find --show "$1"'
       loops.push((await execa('sh', ['-ec', attach, 'sh', join(dir, `${name}.disk`)])).stdout)
     }
@@ -126,6 +126,7 @@ export async function openSite(product: Product, deb: string, isBare: boolean, o
       '--timezone=off',
       `--bind=${dir}:/stand-in`,
       ...(host === 'n3' ? [] : [`--bind=${loops[guests.indexOf(host)]}:/dev/vdb`]),
+      ...(host === 'n1' ? [`--bind=${loops[3]}:/dev/vdc`] : []),
       ...bindsFor(product),
     ]
     const names = { ...hostnames, ...(other.hasThird && { n3: 'gamma' }) }

@@ -19,8 +19,14 @@ export interface Trait {
   readonly load?: string
   /** It must be in the output of the command. */
   readonly named?: RegExp
+  /** It must succeed on both nodes after the setup. */
+  readonly onBoth?: string
+  /** It runs on alpha after the last restart of the service. */
+  readonly last?: string
   readonly port?: number
   readonly needsTls?: true
+  /** Only alpha on a container has /dev/vdc, so a clone or a virtual machine cannot have this trait. */
+  readonly needsDisk?: true
   /** A clone has it too, so nothing is named then. */
   readonly isOfAlpha?: true
   readonly options?: string
@@ -52,6 +58,16 @@ const dropIn = (text: string) => `mkdir -p /etc/systemd/system/\${unit:-postgres
 /** Then the crash leaves a prepared transaction, which only the binary log can decide. */
 const commits = `for _ in 1 2 3 4; do (exec >/dev/null 2>&1; q "$(yes 'INSERT INTO shop.notes (at) VALUES (NOW());' | head -n 2500)") & done; sleep 1`
 
+/** Removes a folder, and does what a boot does for such folders. */
+const returnsAtBoot = (folder: string) =>
+  `[ "$(uname -n)" = alpha ] || { rm -r ${folder}; systemd-tmpfiles --create --prefix ${folder}; [ $(stat -c %U ${folder}) != root ]; }`
+
+/** The second empty disk of the host becomes the folder. */
+const onOwnDisk = (
+  folder: string,
+) => `stop; mkfs.ext4 -q -d ${folder} /dev/vdc; owner=$(stat -c %U: ${folder}) mode=$(stat -c %a ${folder})
+  echo '/dev/vdc ${folder} ext4 defaults 0 2' >>/etc/fstab; mount ${folder}; chown $owner ${folder}; chmod $mode ${folder}; rmdir ${folder}/lost+found; start`
+
 const ofPostgresql: Omit<Trait, 'kinds'>[] = [
   {
     name: 'data_directory elsewhere',
@@ -68,6 +84,18 @@ const ofPostgresql: Omit<Trait, 'kinds'>[] = [
     set: 'data',
     script: `stop; mv /var/lib/postgresql/$version/main /srv/pgdata; conf "data_directory = '/srv/pgdata'"; start`,
     options: '--mount /srv/pgdata',
+  },
+  { name: 'a home that is a mount point', set: 'data', script: onOwnDisk('/var/lib/postgresql'), needsDisk: true },
+  {
+    name: 'a cluster that is enabled by itself',
+    script: 'systemctl enable postgresql@$version-main',
+    onBoth: '! ls /etc/systemd/system/*.wants/postgresql*',
+  },
+  {
+    name: 'a socket folder that rc.local makes',
+    set: 'socket',
+    script: `own /run/pool; conf "unix_socket_directories = '/var/run/postgresql, /run/pool'"`,
+    onBoth: returnsAtBoot('/run/pool'),
   },
   {
     name: 'pg_wal elsewhere',
@@ -172,6 +200,8 @@ const ofPostgresql: Omit<Trait, 'kinds'>[] = [
   },
   {
     name: 'a second socket folder',
+    set: 'socket',
+    onBoth: returnsAtBoot('/run/site'),
     script: `echo 'd /run/site 755 postgres postgres' >/etc/tmpfiles.d/site.conf; systemd-tmpfiles --create site.conf; conf "unix_socket_directories = '/var/run/postgresql, /run/site'"`,
   },
   {
@@ -298,7 +328,66 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
     name: 'logs in a folder of their own',
     script: `own /var/log/db; conf 'log_error = /var/log/db/error.log'; conf 'slow_query_log = 1'; conf 'slow_query_log_file = /var/log/db/slow.log'`,
   },
-  { name: 'a tmpdir of its own', script: `own /srv/dbtmp; conf 'tmpdir = /srv/dbtmp'` },
+  { name: 'a tmpdir of its own', set: 'tmpdir', script: `own /srv/dbtmp; conf 'tmpdir = /srv/dbtmp'` },
+  {
+    name: 'a tmpdir in memory',
+    set: 'tmpdir',
+    script: `echo 'd /dev/shm/mysql 750 mysql mysql' >/etc/tmpfiles.d/db.conf; systemd-tmpfiles --create db.conf; conf 'tmpdir = /dev/shm/mysql'`,
+    onBoth: returnsAtBoot('/dev/shm/mysql'),
+  },
+  {
+    name: 'two tmpdirs, one of which rc.local makes',
+    set: 'tmpdir',
+    script: `own /srv/dbtmp /dev/shm/sort; conf 'tmpdir = /srv/dbtmp:/dev/shm/sort'`,
+    onBoth: returnsAtBoot('/dev/shm/sort'),
+  },
+  { name: 'a datadir that is a mount point', set: 'data', script: onOwnDisk('/var/lib/mysql'), needsDisk: true },
+  {
+    name: 'no doublewrite buffer',
+    script: `conf 'innodb_doublewrite = 0'`,
+    named: /innodb_doublewrite = OFF/,
+    holds: `q "SHOW VARIABLES LIKE 'innodb_doublewrite'" | grep -w ON`,
+  },
+  {
+    name: 'a default time zone by name',
+    script: `q "USE mysql; INSERT INTO time_zone VALUES (900, 'N'); INSERT INTO time_zone_name VALUES ('Asia/Dubai', 900);
+      INSERT INTO time_zone_transition_type VALUES (900, 0, 14400, 0, '+04')"; conf "default_time_zone = 'Asia/Dubai'"`,
+    holds: `[ $(q 'SELECT @@time_zone') = Asia/Dubai ]`,
+    set: 'zone',
+  },
+  {
+    name: 'a setting of a plugin that only a table loads',
+    kinds: maria,
+    script: `q "INSTALL SONAME 'query_response_time'"; conf 'query_response_time_stats = ON'`,
+    holds: `[ $(q 'SELECT @@GLOBAL.query_response_time_stats') = 1 ]`,
+  },
+  { name: 'a former replica', kinds: ['mariadb'], script: `q "SET GLOBAL gtid_slave_pos = '0-1-48211'"` },
+  {
+    name: 'an account without a name for the network',
+    kinds: ['mariadb', 'mysql'],
+    isRare: true,
+    script: `q "CREATE USER ''@'10.77.0.%'"`,
+    named: /10\.77\.0\.%/,
+  },
+  {
+    name: 'a backslash in the name of a table with FLOAT',
+    script: `q 'CREATE TABLE shop.\`in\\out\` (id INT PRIMARY KEY, size FLOAT); INSERT INTO shop.\`in\\out\` VALUES (1, 1.5)'`,
+    holds: `[ $(q 'SELECT size FROM shop.\`in\\out\`') = 1.5 ]`,
+  },
+  {
+    name: 'a tail of a log in the datadir',
+    kinds: ['mariadb on a disk', 'mysql on a disk'],
+    isRare: true,
+    script: `conf 'general_log = ON'; conf 'general_log_file = all.log'`,
+    last: `systemd-run -q --service-type=exec tail -F "$(q 'SELECT @@datadir')all.log"`,
+    named: /tail \(process \d+\) uses/,
+  },
+  {
+    name: 'local rules of AppArmor',
+    script: `name=$(readlink /proc/$(systemctl show --value -p MainPID $unit)/exe | cut -c2- | tr / .); mkdir -p /etc/apparmor.d/local
+    printf 'profile db {\\n  include <local/%s>\\n}\\n' $name >/etc/apparmor.d/$name; echo '/srv/** rwk,' >/etc/apparmor.d/local/$name`,
+    holds: 'grep -r srv /etc/apparmor.d/local',
+  },
   {
     name: 'a certificate of its own',
     set: 'tls',
@@ -467,6 +556,12 @@ const ofNagios: Omit<Trait, 'kinds'>[] = [
 const ofAll: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   { name: 'an application that wants it', script: application('Wants'), named: /app-Wants.service on alpha/ },
   { name: 'an application that requires it', script: application('Requires'), named: /app-Requires.service on alpha/ },
+  {
+    name: 'a limit of the kernel',
+    script: `mkdir -p /etc/sysctl.d; echo 'kernel.shmmni = 8192' >/etc/sysctl.d/90-db.conf`,
+    named: /boot of beta does not set [^;]*kernel.shmmni=8192/,
+    isOfAlpha: true,
+  },
   { name: 'limits in a drop-in', script: dropIn('LimitNOFILE=32768') },
   { name: 'an EnvironmentFile', script: `echo TZ=UTC >/etc/site.env; ${dropIn('EnvironmentFile=/etc/site.env')}` },
   {
@@ -475,6 +570,7 @@ const ofAll: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   },
   {
     name: 'a time zone',
+    set: 'zone',
     kinds: [...both, 'nagios'],
     script: 'ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime',
     named: /set-timezone Asia\/Tokyo/,
