@@ -152,6 +152,44 @@ ExecStart=/usr/bin/perl -MIO::Handle -e 'while (1) { for my $$path ("/srv/shop/r
 WantedBy=multi-user.target
 `
 
+  test('the test move finds a handler that cannot reach tandemd when the kernel calls it', async () => {
+    await boot([...forAll, 'nfs-kernel-server'], true)
+    const prepare = async (guest: GuestName) => {
+      await lab.write(guest, '/etc/systemd/system/shop.service', shop)
+      await lab.sh(
+        guest,
+        'sed -i s/^n1,n2/n1,n2,client/ /root/.ssh/known_hosts; mkdir /srv/shop; systemctl enable --now shop',
+      )
+    }
+    await Promise.all(guests.map(prepare))
+    await type(`${setup} --disk /dev/ubdb --mount /srv/shop --service shop --witness client`)
+    const helper = (program: string) => lab.sh('n2', `printf ${program} >/sys/module/drbd/parameters/usermode_helper`)
+    const traces = () =>
+      Promise.all(guests.map(guest => lab.sh(guest, 'ls /sys/block/drbd* -d /run/drbd/* /var/lib/drbd/*; losetup')))
+    const [before, server] = [await traces(), await lab.sh('n1', 'systemctl show -p MainPID shop; dmesg --clear')]
+    // As a security module would, it keeps only what the kernel starts from the socket.
+    const confined = `#!/bin/sh\nexec unshare --mount sh -c 'mount -t tmpfs tmpfs /run/tandem; exec /sbin/drbdadm "$@"' sh "$@"\n`
+    await lab.write('n2', '/root/confined', confined)
+    await lab.sh('n2', 'chmod +x /root/confined')
+    for (const [program, why] of [
+      ['/root/confined', 'tandemd does not answer'],
+      ['disabled', 'Remove the option usermode_helper'],
+    ] as const) {
+      await helper(program)
+      expect(await type('tandem setup n2 --prove', 1)).toMatch(
+        new RegExp(`does not reach tandemd when the kernel of n2 calls it.*${why}.*was not moved`),
+      )
+    }
+    expect(await lab.sh('n1', 'systemctl show -p MainPID shop')).toBe(server)
+    expect(await lab.sh('n1', 'dmesg')).not.toMatch(/drbd0|drbd r0/)
+    expect((await lab.exec('n1', ['tandem', 'status'])).code).toBe(0)
+    await helper('/sbin/drbdadm')
+    const said = await type('tandem setup n2 --prove')
+    expect(said).toMatch(/n1: let the kernel call.*n2: let the kernel call.*and none is missing/)
+    expect(said).not.toContain('warning')
+    expect(await traces()).toEqual(before)
+  })
+
   const steps = [
     'n2: see that it has the versions',
     'n2: keep tandemd from starting',
@@ -165,6 +203,7 @@ WantedBy=multi-user.target
     'n1: make a file system',
     'n1: copy /srv/shop',
     'n2: let r0 ask Tandem',
+    'n1: see that no other program',
     'n2: check the files',
     'n1: stop shop',
     'n1: copy what has changed',

@@ -283,7 +283,7 @@ const ours = 'handlers { fence-peer "/usr/bin/tandem-drbd-fence"; }'
 
 const policyOf = (options: Options): string => net(options, 'fencing') ?? options.get('disk.fencing') ?? 'dont-care'
 
-const callsTandem = (options: Options): boolean =>
+export const callsTandem = (options: Options): boolean =>
   /^(\S*\/)?tandem-drbd-fence( [^;|&]*)?$/.test(options.get('handlers.fence-peer') ?? '')
 
 /** The end of the connection that may not run the group, if the other end may. */

@@ -35,6 +35,9 @@ export type FenceAnswer =
  */
 const freshReportMs = 1_000
 
+/** The test move knows by these words, which each release has, that tandemd has answered. */
+export const notANode = (peer: string): string => `${peer} is not a node of ha.cf`
+
 export const noDisk = (peer: string): string => `${peer} has "disk none", so it has no data that could be newer`
 
 /**
@@ -60,7 +63,7 @@ export function fenceAnswer(
   if (node === undefined)
     return {
       code: fenceCodes.unknown,
-      why: `${peer} is not a node of ha.cf: use the same host name in ha.cf and in the configuration of DRBD`,
+      why: `${notANode(peer)}: use the same host name in ha.cf and in the configuration of DRBD`,
     }
   if (node.here) return { code: fenceCodes.unknown, why: `${peer} is this node itself` }
   const here = status.drbd?.find(one => one.resource === resource)

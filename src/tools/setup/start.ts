@@ -108,7 +108,7 @@ export const isSettled = ({ state, groups, problems }: Status): boolean =>
     problems.length > 0 &&
     problems.every(({ code, level }) => level === 'warning' && bearable.includes(code)))
 
-const statusOn = (remote: Remote): Promise<Status> => askJson<Status>(remote, ['status', '--json'])
+export const statusOn = (remote: Remote): Promise<Status> => askJson<Status>(remote, ['status', '--json'])
 
 /** Undefined if tandemd does not answer. */
 export const askStatus = (remote: Remote): Promise<Status | undefined> => statusOn(remote).catch(orElse(undefined))

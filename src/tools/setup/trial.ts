@@ -15,6 +15,7 @@ import type { Terminal } from '../../system/terminal.ts'
 import { isServing } from '../../views/verdicts.ts'
 import type { GuardedRun } from './carryOutPlan.ts'
 import { isDatabase, sayWriters, serverUnit, usualServer } from './database.ts'
+import { handlerTrialSteps } from './handlerTrial.ts'
 import type { Machine } from './machine.ts'
 import { askServer } from './mariadb.ts'
 import type { Pair } from './networks.ts'
@@ -22,7 +23,7 @@ import { surveyServices } from './recipes.ts'
 import type { Outline, SetupRecord } from './record.ts'
 import { findInstalled, unitOfWord } from './services.ts'
 import { shell } from './shell.ts'
-import { askStatus, untilStatus, waitStep } from './start.ts'
+import { askStatus, statusOn, untilStatus, waitStep } from './start.ts'
 import { isTrue, patient, printedLines, runSteps, type Step } from './steps.ts'
 import { accountsOf, joinSurveys, type Survey } from './survey.ts'
 import { fileClient, type Writer } from './writers.ts'
@@ -137,6 +138,24 @@ export interface TestMove {
   readonly writers: readonly Writer[]
 }
 
+/** Before the moves, so that `tandem status` goes on saying "not tried" after a failure. */
+async function tryHandlers(
+  pair: Pair,
+  { outline, hosts }: SetupRecord,
+  { terminal, interrupt }: Pick<GuardedRun, 'terminal' | 'interrupt'>,
+): Promise<void> {
+  const { drbd = [] } = await statusOn(pair[0].remote)
+  const resources = drbd.flatMap(({ group, resource }) => (group === outline.group ? resource : []))
+  const warn = (text: string): void => terminal.out(`  warning: ${text}\n`)
+  const steps = await allInOrder(pair.map(machine => handlerTrialSteps(machine, resources, warn)))
+  await runSteps(steps.flat(), terminal, interrupt).catch(
+    reworded(
+      why =>
+        `${why}\nThe service was not moved. Do not count on the pair yet; to try it again, type: ${toProve(hosts)}`,
+    ),
+  )
+}
+
 /** A failure says what has gone wrong, where the service runs now, and what to type. */
 export async function runTrial(
   { pair, record, survey, writers }: TestMove,
@@ -145,6 +164,7 @@ export async function runTrial(
   const [here, there] = pair
   const { outline } = record
   const { group, address, units, database } = outline
+  await tryHandlers(pair, record, { terminal, interrupt })
   const [since = '0'] = await printedLines(there.remote, 'date +%s')
   const writes = (from: Machine, to: Machine): Step => ({
     node: from.name,

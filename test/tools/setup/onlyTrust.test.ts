@@ -33,6 +33,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'check-nfs.sh': [/<\/var\/lib\/nfs\/etab/, 'exportfs writes it, as root'],
   'ask-units.sh': [/^has_rules\(\)|awk -v label=/, 'files in /etc/apparmor.d'],
   'boot-rules.sh': [/grep -xF -- "\$paths"/, 'patterns, and no file'],
+  'call-handler.sh': [/\$scratch\b|\/var\/lib\/drbd\//, 'in folders of DRBD, which belong to root'],
   'claim-host.sh': inWork,
   'copy-database.sh': inWork,
   'copy-folders.sh': inWork,
