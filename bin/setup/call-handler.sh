@@ -29,8 +29,8 @@ loop=$(losetup --find --show $scratch/disk)
 # The kernel would repeat the call after any other exit code.
 printf '%s\n' "$1 >$scratch/said 2>&1" 'exit 7' >$scratch/handler
 fencing='fencing resource-and-stonith;'
-if grep -q '^version: 8' /proc/drbd; then of_disk=$fencing of_net=''; else of_disk='' of_net=$fencing; fi
-host() { echo "on $1 { device minor $minor; disk \"$loop\"; meta-disk internal; address 127.0.0.1:$2; }"; }
+if grep -q '^version: 8' /proc/drbd; then of_disk=$fencing of_net='' id=''; else of_disk='' of_net=$fencing id=node-id; fi
+host() { echo "on $1 { ${id:+$id $2;} device minor $minor; disk \"$loop\"; meta-disk internal; address 127.0.0.1:$2; }"; }
 cat >$scratch/drbd.conf <<END
 global { usage-count no; }
 resource $name {
