@@ -21,7 +21,7 @@ export const change = [
       ['slow', '--short'],
       ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'],
       ['checks'],
-      ['changes', '--short', 'setup-disk'],
+      ['changes', '--short', 'setup-disk', 'replace-disk'],
     ],
   },
   {

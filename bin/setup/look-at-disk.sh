@@ -1,4 +1,4 @@
-# DEVICE: prints facts as KEY VALUE. Only an exclusive open finds each user in the kernel, also a mount in another namespace; the
+# DEVICE [OWN-FILE]: prints facts as KEY VALUE. Only an exclusive open finds each user in the kernel, also a mount in another namespace; the
 # other questions give the user a name.
 [ -b "$1" ] || { echo missing; exit; }
 echo "bytes $(blockdev --getsize64 "$1")"
@@ -29,6 +29,7 @@ if command -v perl >/dev/null; then perl -MFcntl -e 'sysopen my $disk, $ARGV[0],
 else python3 -c 'import os, sys; os.open(sys.argv[1], os.O_RDONLY | os.O_EXCL)' "$1" 2>/dev/null
 fi || echo "use the kernel or a program holds it"
 for file in /etc/fstab /etc/crypttab /etc/drbd.conf /etc/drbd.d/*.res; do
+  [ "$file" != "${2-}" ] || continue
   sed 's/#.*//' "$file" 2>/dev/null | grep -oE '(/dev/|(PART)?(UUID|LABEL)=)[^[:space:];"]+' | while read -r word; do
     case $word in *=*) word=$(findfs "$word" 2>/dev/null) || continue ;; esac
     if lsblk -nrpo KNAME "$real" | grep -qxF "$(readlink -f "$word")"; then echo "use $file names it"; fi

@@ -106,6 +106,8 @@ const group = object({
   invalidOn: optional(
     names('The nodes whose copy of its data is invalid, as after a restore from a backup. Absent: none.'),
   ),
+  surplusOn: optional(names('Those of invalidOn whose copy may have writes that the other one lacks. Absent: none.')),
+  newestOn: optional(names('The nodes that have gone on without their partner, if there is no record. Absent: none.')),
   allDataOn: optional(
     names('The nodes that have every confirmed write, by the record of a pair with a witness. Absent: no record.'),
   ),

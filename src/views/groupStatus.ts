@@ -6,7 +6,7 @@ import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
 import { claimOf, holders } from '../core/claims.ts'
-import { isInvalid } from '../core/copies.ts'
+import { isInvalid, mayHaveMore } from '../core/copies.ts'
 import { isHard, unfit } from '../core/fitness.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastResorts, reasonsAgainst, successors, unwritableSuccessor, whyUnable } from '../core/hosting.ts'
@@ -80,6 +80,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
       : whyGroup(c, group, state, on, successor, lacking))
   const record = recordOf(c, group)
   const invalidOn = group.homes.filter(node => isInvalid(c, group, node))
+  const surplusOn = invalidOn.filter(node => mayHaveMore(c, group, node))
+  const newestOn = record ? [] : group.homes.filter(node => claimOf(c, group, node)?.newest === true)
   const checks = around.checksOf?.(group.name) ?? []
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
@@ -124,6 +126,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
     outdatedOn: group.homes.filter(node => claimOf(c, group, node)?.outdated === true),
     ...(record && { allDataOn: group.homes.filter(node => !isLeftOut(c, group, node) && !invalidOn.includes(node)) }),
     ...(invalidOn.length > 0 && { invalidOn }),
+    ...(surplusOn.length > 0 && { surplusOn }),
+    ...(newestOn.length > 0 && { newestOn }),
     couldStartOn:
       still !== undefined
         ? []

@@ -1,11 +1,11 @@
 /** The commands that change a running cluster from one node: `push`, `node add`, `node remove`, `node replace`, `key rotate`. */
 import { randomBytes } from 'node:crypto'
 import { text } from 'node:stream/consumers'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { exit } from '../../common/exitCodes.ts'
 import { Failure } from '../../common/failure.ts'
 import { type Folders, usualFolders } from '../../common/folders.ts'
-import { addRemoteOptions } from '../../remote/options.ts'
+import { addRemoteOptions, repeatable } from '../../remote/options.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 import { addPrepareOptions } from '../setup/prepare.ts'
 import { instanceFolders } from '../setup/witnessHost.ts'
@@ -50,11 +50,18 @@ nodes must remain.
 `
 
 const aboutReplace = `
-The new machine must have the name of the old one, and the old one must be off. The command
-copies the files to the new machine and starts it. If it has other addresses, the "ucast" lines
-are corrected on all nodes.
+Type the command on another node. NAME is a new machine with the name of the old one, which must
+be off; or it is the living node, if that runs no group. The command gives it what it lacks:
+packages, accounts, settings, the files of the cluster, and a copy of each disk and database. New
+addresses and disks are written into the files of all nodes. At the end it offers a test move.
+
+The copy comes from the node that serves, and the command refuses unless that one has every
+confirmed write. It never changes data or accounts there. A copy that is whole stays. One that
+may have writes of its own is overwritten only with --accept-data-loss.
 
   tandem node replace beta
+  tandem node replace beta --disk /dev/vdb
+  tandem node replace beta --accept-data-loss --reason "split brain; alpha has the right data"
 `
 
 const aboutRotate = `
@@ -94,9 +101,6 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .action(async (named: string[], flags: ChangeFlags) => run(named, flags, (await import('./push.ts')).push))
 
   const node = program.command('node').description('Add, remove or replace a node of the running cluster')
-  const joinWith =
-    (verb: 'addNode' | 'replaceNode') => (name: string, named: string[], flags: ChangeFlags & JoinFlags) =>
-      run(named, flags, async session => (await import('./joinNode.ts'))[verb](name, flags, session))
   addPrepareOptions(add(node, 'add', 'Add a machine to the cluster', aboutAdd))
     .argument('<name>', 'the host name of the new node')
     .argument(...files)
@@ -104,7 +108,9 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .option('--fence <device>', 'its power switch: the words of a "fence" line after the name of the node')
     .option(...host)
     .option(...overwrite)
-    .action(joinWith('addNode'))
+    .action((name: string, named: string[], flags: ChangeFlags & JoinFlags) =>
+      run(named, flags, async session => (await import('./joinNode.ts')).addNode(name, flags, session)),
+    )
   add(node, 'remove', 'Take a node out of the cluster', aboutRemove)
     .argument('<name>', 'a node of the cluster')
     .option(...overwrite)
@@ -112,13 +118,40 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
       run([], flags, async session => (await import('./removeNode.ts')).removeNode(name, session)),
     )
   addPrepareOptions(
-    add(node, 'replace', 'Put a new machine in the place of a dead node of the same name', aboutReplace),
+    add(
+      node,
+      'replace',
+      'Make a node anew: on a new machine, with a new disk, or with a new copy of the data',
+      aboutReplace,
+    ),
   )
-    .argument('<name>', 'the name of the dead node and of the new machine')
+    .argument('<name>', 'a node that is dead or runs no group; a new machine has the same name')
     .argument(...files)
     .option(...host)
     .option(...overwrite)
-    .action(joinWith('replaceNode'))
+    .option(
+      '--disk <device>',
+      'the new disk for DRBD; with several resources write RESOURCE=DEVICE for each',
+      repeatable,
+      [],
+    )
+    .addOption(
+      new Option(
+        '--erase [node=what]',
+        'allow erasing that disk if it is not empty, or the databases of the machine; without --disk, give up a whole copy too',
+      )
+        .preset('')
+        .argParser(repeatable)
+        .default([], 'nothing'),
+    )
+    .option('--accept-data-loss', 'overwrite a copy even if it may have writes that the other node lacks')
+    .option('--reason <text>', 'reason for the order; required with --accept-data-loss')
+    .option('--copy-config <yes|no>', 'copy differing settings of the services to the machine; default: yes')
+    .option('--round-floats', 'copy a database even if that rounds numbers in FLOAT columns to six digits')
+    .option('--prove', 'try the service on the machine, prove the fencing and run a drill, without asking')
+    .action((name: string, named: string[], flags: ChangeFlags & JoinFlags) =>
+      run(named, flags, async session => (await import('./replaceNode.ts')).replaceNode(name, flags, session)),
+    )
 
   const key = program.command('key').description('Create or replace the key in authkeys')
   key

@@ -1,5 +1,5 @@
 /**
- * `tandem node add` and `tandem node replace`: both bring a new machine into the cluster.
+ * Brings a new machine into the cluster: `tandem node add`, and the part of `tandem node replace` that is about its files.
  *
  * An added node runs before any other node lists it. Otherwise a pair would count as two of three nodes for a while, and the death
  * of one would leave the other without a quorum.
@@ -7,10 +7,12 @@
 import { exit } from '../../common/exitCodes.ts'
 import { Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import type { Group } from '../../common/types.ts'
 import { withoutKeys } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { findNode } from '../../config/nodes.ts'
 import { type FileSet, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
+import type { ReplaceFlags } from '../replace/site.ts'
 import { unitOf } from '../setup/witnessHost.ts'
 import { type Delivery, installStep, prepareDeliveries, travelling } from './deliveries.ts'
 import { withAddresses, withNode, withoutAddresses } from './editNodes.ts'
@@ -20,7 +22,7 @@ import { type ChangeStep, carryOut, refuseIfBusy } from './plan.ts'
 import { type ChangeSession, passwordFiles } from './session.ts'
 import { addressesOnLinks } from './witnessFiles.ts'
 
-export interface JoinFlags extends MachineFlags {
+export interface JoinFlags extends MachineFlags, ReplaceFlags {
   readonly witness?: boolean
   readonly fence?: string
 }
@@ -84,63 +86,70 @@ export async function addNode(typed: string, flags: JoinFlags, session: ChangeSe
   )
 }
 
-export async function replaceNode(typed: string, flags: JoinFlags, session: ChangeSession): Promise<void> {
-  const { settings, terminal } = session
-  const name = findNode(typed, settings.nodes)?.node
-  if (name === undefined)
-    throw new Failure(
-      `${typed} is not a node of the cluster (${settings.nodes.join(', ')}); to add it, type: tandem node add ${typed}`,
-      exit.usage,
-    )
-  if (name === settings.self) throw new Failure(`${name} is this node; type the command on another node of the cluster`)
-  const members = inSafeOrder(await session.members(name))
-  const change = changeOf('replace', name, flags, session)
+interface ReplacedData {
+  readonly editAgentsIni: (text: string) => string
+  /** Asked when tandemd has started there. */
+  readonly isStandby: () => boolean
+}
+
+/** Checks the files for a machine that takes the place of a node. Returns the function that delivers them, and starts it. */
+export async function prepareReplacement(
+  joining: NewMachine,
+  members: readonly Member[],
+  flags: JoinFlags,
+  session: ChangeSession,
+  data?: ReplacedData,
+): Promise<(session: ChangeSession) => Promise<void>> {
+  const { name } = joining
+  const { settings } = session
   const running = members.filter(({ status }) => status !== undefined)
   const listener = running.find(({ isWitness }) => !isWitness) ?? running[0]
-  if (!listener) throw new Failure('tandemd runs on no other node; first type here: systemctl start tandemd')
-  const joining = await meetNewMachine(name, flags, name === settings.witness ? 'witness' : 'node', session)
-  if (joining === undefined) return
-  if (isMember(joining, members))
-    return terminal.out(
-      `Nothing to do: ${name} runs as a node of the cluster. To replace that machine, shut it down first.\n`,
-    )
-  if (joining.status === undefined && members.some(node => hears(node, name)))
-    throw new Failure(`the old ${name} still sends heartbeats; first type there: systemctl disable --now tandemd`)
-
   const hosts = [joining, ...members].map(({ addresses }) => addresses)
   const withLines = await linesTo(joining, members, settings.witness, session)
   const edit = (haCf: string): string => withLines(withoutAddresses(haCf, hosts))
-  const [own, ...others] = await prepare(joining, members, edit, session)
+  const editAgentsIni = data?.editAgentsIni ?? (text => text)
+  const [own, ...others] = await prepare(joining, members, edit, session, editAgentsIni)
   const changed = others.filter(({ to, files }) => Object.keys(files).length > 0 || !to.isLoaded)
   // A node of a pair that hears no peer starts the groups after initdead. It must be stopped again before that.
   const start = hearing(startStep(joining), name, 0.75 * settings.timing.initdeadMs, listener)
-  await carryOut(
-    {
-      change,
-      nodes: recordsOf(own!, others),
-      phases: [{ steps: changed.map(one => installStep(one)) }, { steps: [installStep(own!), start] }],
-      result: `The new ${name} is a node of the cluster.${nextSteps(name, settings.witness, session)}`,
-    },
-    session,
-  )
+  const run = async (id: string): Promise<void> => {
+    await start.run(id)
+    if (data?.isStandby()) await joining.ask('order', { verb: 'standby' })
+  }
+  const hasCopies = settings.groups.some(isReplicated)
+  const plan = {
+    change: changeOf('replace', name, flags, session),
+    nodes: recordsOf(own!, others),
+    phases: [{ steps: changed.map(one => installStep(one)) }, { steps: [installStep(own!), { ...start, run }] }],
+    result: `The new ${name} is a node of the cluster.${nextSteps(name, settings.witness, session, hasCopies)}`,
+  }
+  return now => carryOut(plan, now)
 }
 
-function changeOf(verb: string, node: string, flags: JoinFlags, { named }: ChangeSession) {
-  const { host, witness, fence, allowOtherRelease } = flags
+export const isReplicated = ({ resources }: Group): boolean =>
+  resources.some(({ facts }) => facts?.replicates || facts?.isDatabase)
+
+export function changeOf(verb: string, node: string, flags: JoinFlags, { named }: ChangeSession) {
+  const { host, witness, fence, allowOtherRelease, disk = [], erase = [], copyConfig, roundFloats, reason } = flags
   const options = [
     host && ['--host', host],
     witness && '--witness',
     fence && ['--fence', withoutKeys(fence)],
     allowOtherRelease && '--allow-other-release',
+    ...disk.map(word => ['--disk', word]),
+    ...erase.map(word => ['--erase', word]),
+    copyConfig && ['--copy-config', copyConfig],
+    roundFloats && '--round-floats',
+    flags.acceptDataLoss && ['--accept-data-loss', '--reason', reason],
   ]
   const words = [verb, node, ...named, ...options.flat()].flatMap(word => (word ? shellWord(word) : []))
   return { name: `node ${verb} ${node}`, advice: ['type: tandem', 'node', ...words].join(' '), node }
 }
 
-const hears = ({ status }: Member, node: string): boolean =>
+export const hears = ({ status }: Member, node: string): boolean =>
   status?.nodes.some(({ name, state }) => name === node && !['dead', 'unseen'].includes(state)) === true
 
-const isMember = (joining: Member, members: readonly Member[]): boolean =>
+export const isMember = (joining: Member, members: readonly Member[]): boolean =>
   joining.status !== undefined &&
   members.every(node => hears(node, joining.name)) &&
   [joining, ...members].every(({ change }) => change?.node !== joining.name)
@@ -167,13 +176,26 @@ function prepare(
   members: readonly Member[],
   editHaCf: (haCf: string) => string,
   session: ChangeSession,
+  editAgentsIni?: (text: string) => string,
 ): Promise<Delivery[]> {
   const { here, named, settings, configDir, terminal } = session
-  const edit = (files: FileSet): FileSet =>
-    files['ha.cf'] ? { ...files, 'ha.cf': withText(files['ha.cf'], editHaCf(textOf(files['ha.cf']))) } : files
-  const passwords = passwordFiles(settings, configDir).filter(name => !joining.files[name])
-  const filesFor = (node: Member): FileSet =>
-    travelling(edit(here.files), node === joining ? [...named, ...passwords] : named)
+  const edited = (files: FileSet, name: string, edit?: (text: string) => string): FileSet => {
+    const [file, text] = [files[name], textOf(files[name])]
+    return file && edit && edit(text) !== text ? { [name]: withText(file, edit(text)) } : {}
+  }
+  const edit = (files: FileSet): FileSet => ({
+    ...files,
+    ...edited(files, 'ha.cf', editHaCf),
+    ...edited(files, 'agents.ini', editAgentsIni),
+  })
+  // Each node may have an agents.ini of its own. A machine that replaces one gets that of this node if it has none.
+  const lacking = [...passwordFiles(settings, configDir), ...(editAgentsIni ? ['agents.ini'] : [])].filter(
+    name => !joining.files[name],
+  )
+  const filesFor = (node: Member): FileSet => ({
+    ...edited(node.files, 'agents.ini', editAgentsIni),
+    ...travelling(edit(here.files), node === joining ? [...named, ...lacking] : named),
+  })
   const agentsIni = versionOf(filesFor(joining)['agents.ini'] ?? joining.files['agents.ini'])
   if (here.files['agents.ini'] && agentsIni === 'missing' && !joining.isWitness)
     terminal.out(`${joining.name} has no agents.ini. To copy the file of this node, add agents.ini to the command.\n`)
@@ -199,9 +221,9 @@ const hearing = (step: ChangeStep, node: string, limitMs: number, listener = ste
   run: id => step.run(id).then(() => listener.ask('hear', { node, limitMs })),
 })
 
-function nextSteps(name: string, witness: string | undefined, { settings }: ChangeSession): string {
+function nextSteps(name: string, witness: string | undefined, { settings }: ChangeSession, isChecked = false): string {
   if (name === witness) return ''
   const keeps = settings.groups.some(({ resources }) => resources.some(({ agent }) => agent === 'keep'))
-  const check = `\nTo see whether the services can start there, type on ${name}: tandem check --live`
+  const check = isChecked ? '' : `\nTo see whether the services can start there, type on ${name}: tandem check --live`
   return keeps ? `${check}\nTo let it receive the kept folders, type: tandem keep setup` : check
 }

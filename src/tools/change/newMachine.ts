@@ -30,13 +30,21 @@ async function inspectBoth(remote: Remote, isWitness: boolean): Promise<readonly
   return [here, isWitness ? asWitness(there) : there]
 }
 
-/** Undefined after a dry run that cannot go on, because Tandem is not installed there. */
-export async function meetNewMachine(
+export interface Found {
+  readonly here: Machine
+  readonly there: Machine
+  /** Its login, with the name of the node. */
+  readonly remote: Remote
+  readonly hasTandem: boolean
+}
+
+/** Changes nothing. */
+export async function findNewMachine(
   name: string,
   flags: MachineFlags,
   joinsAs: 'node' | 'witness',
   session: ChangeSession,
-): Promise<NewMachine | undefined> {
+): Promise<Found> {
   const login = await session.logIn(name, flags.host).catch(asFailed)
   const remote = joinsAs === 'witness' ? withoutEscapes(login) : login
   const [here, there] = await inspectBoth(remote, joinsAs === 'witness').catch(asFailed)
@@ -46,13 +54,33 @@ export async function meetNewMachine(
   const bare = isInstalled ? { ...there, isSupported: true, managers, nodes: undefined } : there
   failIf(whyUnlike(here, there, flags.allowOtherRelease === true) ?? whyNotFree(bare))
   if (!isInstalled && findNode(there.name, [name as NodeId]) === undefined) throw wrongHost(name, there.name)
-  if ((!isInstalled || flags.package !== undefined) && !(await install(here, there, flags, session))) return undefined
+  return { here, there, remote, hasTandem: isInstalled }
+}
 
+/** Reads the state of a machine that has Tandem. */
+export async function greet(
+  { there, remote }: Found,
+  joinsAs: 'node' | 'witness',
+  session: ChangeSession,
+): Promise<NewMachine> {
   const node = await session.meet(remote, joinsAs)
   const nodes = node.status?.nodes.map(one => one.name)
   if (nodes !== undefined && !nodes.includes(session.here.name))
-    throw new Failure(whyNotFree({ ...bare, nodes, managers: ['tandemd'] })!)
+    throw new Failure(whyNotFree({ ...there, isSupported: true, nodes, managers: ['tandemd'] })!)
   return { ...node, remote }
+}
+
+/** Undefined after a dry run that cannot go on, because Tandem is not installed there. */
+export async function meetNewMachine(
+  name: string,
+  flags: MachineFlags,
+  joinsAs: 'node' | 'witness',
+  session: ChangeSession,
+): Promise<NewMachine | undefined> {
+  const found = await findNewMachine(name, flags, joinsAs, session)
+  const needsPackage = !found.hasTandem || flags.package !== undefined
+  if (needsPackage && !(await install(found.here, found.there, flags, session))) return undefined
+  return greet(found, joinsAs, session)
 }
 
 const hasTandem = async (remote: Remote): Promise<boolean> =>

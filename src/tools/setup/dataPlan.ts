@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { serviceOf } from '../../agents/resolve.ts'
 import { span } from '../../common/duration.ts'
-import { allInOrder, failIf, failure, reworded } from '../../common/failure.ts'
+import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
@@ -48,7 +48,7 @@ import {
   unusedScript,
 } from './diskSteps.ts'
 import { chooseDisks } from './disks.ts'
-import { chooseResource, deviceOf, fileOf, resourceText } from './drbdResource.ts'
+import { chooseResource, deviceOf, fileOf, loadModule, resourceText } from './drbdResource.ts'
 import type { Storage } from './files.ts'
 import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
 import type { Machine } from './machine.ts'
@@ -58,10 +58,10 @@ import { checkOpenFiles, sayOtherUsers } from './otherUsers.ts'
 import { ownersSteps } from './owners.ts'
 import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
-import type { Ask } from './questions.ts'
 import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { checkNoPipes, copySettingsSteps, type Edit, editSteps } from './serviceSettings.ts'
+import { newEnding, ownDataOn, planSettings, type SettingsTools } from './secondNode.ts'
+import { checkNoPipes, type Edit, editSteps } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
 import { filesStep, isTrue, type NewFile, printedLines, type Step, script, undoneBy } from './steps.ts'
@@ -69,12 +69,8 @@ import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
 
-export interface DataTools {
-  readonly ask: Ask
-  readonly warn: (text: string) => void
+export interface DataTools extends SettingsTools {
   readonly bar: ProgressBar
-  /** The option `--copy-config`. */
-  readonly copyConfig?: string | undefined
   /** Whether a trial follows: by `--prove`, or unless the administrator declines it. */
   readonly trial: 'ordered' | 'offered' | 'none'
 }
@@ -155,7 +151,7 @@ export async function planData(
 ): Promise<DataPlan> {
   const [here, there] = pair
   const { services, group, address } = answers
-  const ending = `.before-tandem-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
+  const ending = newEnding()
   // A cable between the machines is better than the network of the clients.
   const site = { pair, answers, data, network: links.at(-1)!, ending, tools }
   const asked = await askServices(site)
@@ -166,20 +162,10 @@ export async function planData(
   const needs = await findNeeds(pair, asked.all, paths, [...moving, ...(database?.folders ?? [])])
   const units = [...services.units, ...(server ? [server.unit] : [])]
   const versions = await compareVersions(pair, units, needs.packages)
+  failIf(versions.conflicts[0])
   const recipes = [...(disk ? recipesOf(services.units) : []), ...(database ? [mariadb] : [])]
-  await checkEmpty(site, recipes)
-  // Settings in the moving folders go to the disk, so they need no copy.
-  const usual = settingsOf(units).filter(
-    path => !moving.some(folder => isWithin(path, folder) || isWithin(folder, path)),
-  )
-  const further = needs.files.filter(file => !usual.some(path => isWithin(file, path)))
-  const copy = await copySettingsSteps(pair, [...usual, ...further], {
-    ...tools,
-    given: tools.copyConfig,
-    ending,
-    accounts: accountsOf(asked.all),
-    reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
-  })
+  await checkEmpty(pair, recipes, data.erased)
+  const settings = await planSettings(pair, { survey: asked.all, needs, units, moving, ending }, tools)
   const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
   const others = await sayOtherUsers(pair, {
     units,
@@ -198,16 +184,16 @@ export async function planData(
     node: there.name,
     says: `see that it has the versions of ${here.name}, and no data that would be lost`,
     async run() {
-      for (const warning of (await compareVersions(pair, units)).warnings) tools.warn(warning)
-      // Secure Boot can refuse a module. That must be known before a disk is erased.
-      for (const { remote, name } of disk ? pair : [])
-        await script(remote, 'modprobe drbd').catch(reworded(why => `${name} cannot load the module drbd: ${why}`))
-      await checkEmpty(site, recipes)
+      const { conflicts, warnings } = await compareVersions(pair, units)
+      failIf(conflicts[0])
+      for (const warning of warnings) tools.warn(warning)
+      for (const machine of disk ? pair : []) await loadModule(machine)
+      await checkEmpty(pair, recipes, data.erased)
     },
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
-  const sections = sectionsFor(site, asked.moved, further, database?.section)
+  const sections = sectionsFor(site, asked.moved, settings.further, database?.section)
   const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
@@ -218,7 +204,7 @@ export async function planData(
     storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
     packages: [...new Set([...versions.missing, ...needs.locales])],
     checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
-    settings: [...needs.steps, ...copy, ...(copy.length > 0 ? needs.check : []), ...needs.sameData, ...changes],
+    settings: [...settings.steps, ...changes],
     outline: {
       group,
       address: address.address,
@@ -303,13 +289,9 @@ const guardStep = ({ remote, name }: Machine): Step => ({
   ...undoneBy(remote, 'systemctl -q unmask tandemd'),
 })
 
-async function checkEmpty({ pair: [here, there], data }: Site, recipes: readonly Recipe[]): Promise<void> {
+async function checkEmpty([here, there]: Pair, recipes: readonly Recipe[], erased: readonly string[]): Promise<void> {
   const word = `${there.name}=databases`
-  if (data.erased.includes(word)) return
-  const found = await printedLines(
-    there.remote,
-    recipes.map(({ ownData }) => (ownData ? `(${shell(ownData)})` : ':')).join('\n'),
-  )
+  const found = erased.includes(word) ? [] : await ownDataOn(there, recipes)
   if (found.length > 0)
     throw failure`${there.name} has databases of its own: ${listed(found.slice(0, 5))}\nThe data of ${here.name} would take their place. If the data to keep are on ${there.name}, type this command there. To give them up, add the option: --erase ${word}`
 }
@@ -345,6 +327,9 @@ async function planChanges(
   }
   return [...writes, ...edited, ...(readBack.length > 0 ? [ask] : [])]
 }
+
+export const sortsDifferently =
+  'two releases may sort texts differently, which spoils the indexes of a database at a move'
 
 /** The usual speed of the last copy, in bytes a millisecond. */
 const copySpeed = 50_000
@@ -406,8 +391,7 @@ async function planDisk(
     !recipes.some(recipe => recipe.mount?.[here.installer] === mount)
   )
     throw failure`AppArmor confines the service by the profile ${confined}, which goes by real paths, and ${renamed} would become a link into ${mount}\nLeave out --mount, or move ${renamed} below ${mount} and allow that in the profile.`
-  if (here.release !== there.release && moved.locales.length > 0)
-    tools.warn('two releases may sort texts differently, which spoils the indexes of a database at a move')
+  if (here.release !== there.release && moved.locales.length > 0) tools.warn(sortsDifferently)
   if (!hasRoom(disks[0].bytes, folders))
     throw failure`${disks[0].device} has too little room: ${megabytes(disks[0].bytes)}, for ${megabytes(folders.bytes)} in ${listed(moving)}\nThe file system needs a sixth of the disk, and the copy needs room for a file of ${megabytes(folders.mostBusyBytes)} once more. Name larger disks.`
   const unusedStep = await checkOpenFiles(here, answers.services.units, moving, tools.warn)
@@ -464,6 +448,15 @@ async function planDisk(
   }
 }
 
+/** The real paths of its data, the datadir first. */
+export function foldersOfServer({ machine, survey, user }: Server, paths: Paths): string[] {
+  const [datadir = '', ...others] = survey.data.map(paths.real)
+  if (user !== 'root' && !belongsTo([user], datadir, paths))
+    throw failure`the database server of ${machine.name} names ${datadir} as its datadir, but that is not a folder of its own that belongs to ${user}\nGive that folder to ${user}, or move the data to one.`
+  const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
+  return [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([user], path, paths)))]
+}
+
 async function planDatabase(site: Site, server: Server, paths: Paths, moving: readonly string[]) {
   const { pair, answers, data, ending } = site
   const [here, there] = pair
@@ -474,11 +467,7 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
     !isReliable(data.watchdog, { watchdog: watchdogFacts })
   )
     throw failure`beside a disk, a witness protects a database only together with a hardware watchdog on real servers, and ${data.watchdog} on ${here.name} is none that Tandem can use\nLoad the driver of the hardware, such as iTCO_wdt. Or choose power switches with --fence, or --person-decides.`
-  const [datadir = '', ...others] = server.survey.data.map(paths.real)
-  if (server.user !== 'root' && !belongsTo([server.user], datadir, paths))
-    throw failure`the database server of ${here.name} names ${datadir} as its datadir, but that is not a folder of its own that belongs to ${server.user}\nGive that folder to ${server.user}, or move the data to one.`
-  const isApart = (path: string): boolean => !isWithin(path, datadir) && !isWithin(datadir, path)
-  const folders = [datadir, ...outermost(others.filter(path => isApart(path) && belongsTo([server.user], path, paths)))]
+  const folders = foldersOfServer(server, paths)
   if (folders.some(path => moving.some(folder => isWithin(path, folder))))
     throw failure`--mount ${moving[0]}: with --database, each node keeps its own copy of the databases; name another folder`
   const theirUnit = await serverUnit(there)

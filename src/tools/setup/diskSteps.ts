@@ -41,23 +41,42 @@ const writeResource = ({ remote }: Machine, resource: DrbdResource, asksTandem: 
 /** After a failure, drbdadm prints the options that it has passed on. */
 const withoutSecret = ({ secret }: DrbdResource) => reworded(why => why.replaceAll(secret, '***'))
 
-/** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
-export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
+/** Erases the disk unless it is empty, and lets `make` put the resource on it. @param ownFile see `inspectDisk`. */
+export function takeDiskStep(
+  machine: Machine,
+  disk: Disk,
+  resource: string,
+  make: () => Promise<void>,
+  ownFile?: string,
+): Step {
   const { remote, name } = machine
   const erases = disk.signatures.length > 0 ? `ERASE ${disk.device} for good, which has ${saySignatures(disk)}; ` : ''
   return {
     node: name,
-    says: `${erases}make the DRBD resource ${resource.name} on ${disk.device}`,
+    says: `${erases}make the DRBD resource ${resource} on ${disk.device}`,
     erases: erases !== '',
     async run() {
       // The question before the steps may have waited for hours.
-      const now = await inspectDisk(machine, disk.device)
+      const now = await inspectDisk(machine, disk.device, ownFile)
       if (now.bytes !== disk.bytes || now.signatures.join() !== disk.signatures.join())
         throw failure`${disk.device} has changed since it was checked`
       if (erases !== '') await script(remote, shell('erase-disk'), [disk.device])
-      await writeResource(machine, resource, false)
-      await script(remote, shell('make-resource'), [resource.name], patient).catch(withoutSecret(resource))
+      await make()
     },
+  }
+}
+
+/** Without the handler: tandemd does not run yet, so a lost peer would freeze the copy, and its undo too. */
+export function resourceStep(machine: Machine, disk: Disk, { resource, uuid }: NewDisk): Step {
+  const { remote } = machine
+  async function make(): Promise<void> {
+    await writeResource(machine, resource, false)
+    await script(remote, `${shell('make-resource')}drbdadm up "$1"`, [resource.name], patient).catch(
+      withoutSecret(resource),
+    )
+  }
+  return {
+    ...takeDiskStep(machine, disk, resource.name, make),
     ...undoneBy(remote, shell('remove-resource'), [resource.name, fileOf(resource), disk.path, `${disk.bytes}`, uuid]),
   }
 }
@@ -74,14 +93,21 @@ export function fileSystemStep({ remote, name }: Machine, disk: Disk, { resource
   }
 }
 
+/** The folders of one disk. `names`: those of the linked ones on the disk, where a person has chosen them. */
+export interface Moved extends Pick<DataFolders, 'mount' | 'linked' | 'bytes'> {
+  readonly names?: readonly string[]
+}
+
+type Aside = { readonly folders: Moved; readonly ending: string }
+
 /** The mount point comes last. */
-const copyArgs = ({ mount, linked }: DataFolders): string[] => [
-  ...linked.flatMap(path => [path, nameOnDisk(path)]),
+const copyArgs = ({ mount, linked, names }: Moved): string[] => [
+  ...linked.flatMap((path, at) => [path, names?.[at] ?? nameOnDisk(path)]),
   mount,
   '',
 ]
 
-const allOf = ({ mount, linked, bytes }: DataFolders): string => listed(bytes === 0 ? [mount] : [...linked, mount])
+const allOf = ({ mount, linked, bytes }: Moved): string => listed(bytes === 0 ? [mount] : [...linked, mount])
 
 export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, bar: ProgressBar): Step {
   const used = async (): Promise<number> =>
@@ -106,7 +132,7 @@ export function firstCopyStep({ remote, name }: Machine, { folders }: NewDisk, b
   }
 }
 
-const originals = ({ folders, ending }: NewDisk): string[] => [ending, folders.mount, ...folders.linked]
+const originals = ({ folders, ending }: Aside): string[] => [ending, folders.mount, ...folders.linked]
 
 /** @param afterCopy scripts that get the folder of the new file system as $1. */
 export function lastCopyStep({ remote, name }: Machine, disk: NewDisk, afterCopy: readonly string[]): Step {
@@ -143,7 +169,7 @@ export const releaseStep = ({ remote, name }: Machine, { resource }: NewDisk): S
 })
 
 /** No program finds the folders after their rename. So only a check after it shows that none uses them, and that the copy lacks nothing. */
-export function moveAsideStep({ remote, name }: Machine, disk: NewDisk, wasCopied: boolean): Step {
+export function moveAsideStep({ remote, name }: Machine, disk: Aside, wasCopied: boolean): Step {
   const { folders, ending } = disk
   const args = [ending, folders.mount, ...copyArgs(folders).slice(0, -2)]
   const links = folders.linked.length === 0 ? '' : `; link ${listed(folders.linked)} to the new disk`

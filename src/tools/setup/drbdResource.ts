@@ -1,10 +1,10 @@
 /** The new DRBD resource: a name, a device and a port that are free on both machines, and its file. */
 import { randomBytes } from 'node:crypto'
-import { Failure, failure } from '../../common/failure.ts'
+import { Failure, failure, reworded } from '../../common/failure.ts'
 import { installCommand } from '../../common/packages.ts'
 import type { Machine } from './machine.ts'
 import type { Network, Pair } from './networks.ts'
-import { printedLines } from './steps.ts'
+import { printedLines, script } from './steps.ts'
 
 export interface DrbdResource {
   readonly name: string
@@ -35,7 +35,12 @@ function sayNoModule({ name, installer }: Machine): string {
   return `the running kernel of ${name} has no module drbd\n${how}`
 }
 
-export async function chooseResource(pair: Pair, network: Network, disks: readonly string[]): Promise<DrbdResource> {
+/** Secure Boot can refuse a module. That must be known before a disk is erased. */
+export const loadModule = ({ remote, name }: Machine): Promise<void> =>
+  script(remote, 'modprobe drbd').catch(reworded(why => `${name} cannot load the module drbd: ${why}`))
+
+/** Refuses machines whose modules cannot work together. `seen` has the lines of `inventory` for each. */
+export async function compareModules(pair: Pair): Promise<{ readonly isNine: boolean; readonly seen: string[][] }> {
   const seen: string[][] = []
   for (const machine of pair) {
     const lines = await printedLines(machine.remote, inventory)
@@ -48,6 +53,11 @@ export async function chooseResource(pair: Pair, network: Network, disks: readon
   const [own = '', other = ''] = seen.map(lines => lines[1]!.split(' ')[1])
   if (own[0] !== other[0])
     throw failure`${pair[0].name} has the module of DRBD ${own}, but ${pair[1].name} has that of ${other}; install the same on both`
+  return { isNine: !own.startsWith('8'), seen }
+}
+
+export async function chooseResource(pair: Pair, network: Network, disks: readonly string[]): Promise<DrbdResource> {
+  const { isNine, seen } = await compareModules(pair)
   const taken = seen.flatMap(lines => lines.slice(2)).join('\n')
   const firstFree = (from: number, pattern: (number: number) => string): number =>
     new RegExp(`${pattern(from)}\\b`).test(taken) ? firstFree(from + 1, pattern) : from
@@ -55,7 +65,7 @@ export async function chooseResource(pair: Pair, network: Network, disks: readon
     name: `r${firstFree(0, number => `\\br${number}`)}`,
     minor: firstFree(0, number => `(drbd|minor\\s+)${number}`),
     port: firstFree(7788, number => `[: ]${number}`),
-    isNine: !own.startsWith('8'),
+    isNine,
     secret: randomBytes(24).toString('hex'), // DRBD takes at most 63 characters
     ends: seen.map(([host = ''], at) => ({ host, disk: disks[at]!, address: network[at]!.address })),
   }

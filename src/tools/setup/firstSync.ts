@@ -1,6 +1,7 @@
 /** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
+import { isSameHost } from '../../agents/drbd/config.ts'
 import { orElse } from '../../common/failure.ts'
-import type { Status } from '../../protocol/status.ts'
+import type { DrbdReport, Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { isFailed, isServing } from '../../views/verdicts.ts'
 import { loginFiles, loginFilesStep } from './database.ts'
@@ -29,10 +30,19 @@ export function firstSyncSteps(pair: Pair, outline: Outline, bar: ProgressBar): 
   ]
 }
 
-function diskSyncStep([here, there]: Pair, { resource, bytes }: NonNullable<Outline['disk']>, bar: ProgressBar): Step {
+/** What the node of the report knows of the copy on that node. DRBD 8.4 has no name for its only peer. */
+export const peerIn = ({ peers }: DrbdReport, node: string): DrbdReport['peers'][number] | undefined =>
+  peers.length === 1 ? peers[0] : peers.find(({ name }) => isSameHost(name, node))
+
+export function diskSyncStep(
+  [here, there]: Pair,
+  { resource, bytes }: { readonly resource: string; readonly bytes: number },
+  bar: ProgressBar,
+): Step {
   function judge({ drbd = [] }: Status): 'done' | 'not yet' | 'goes on' {
-    const { disk, peers = [], resync } = drbd.find(one => one.resource === resource) ?? {}
-    if (disk === 'UpToDate' && peers[0]?.disk === 'UpToDate') return 'done'
+    const report = drbd.find(one => one.resource === resource)
+    if (report?.disk === 'UpToDate' && peerIn(report, there.name)?.disk === 'UpToDate') return 'done'
+    const resync = report?.resync
     if (resync === undefined) return 'not yet'
     bar.show({ doing: 'first sync', bytes: { done: (bytes * resync.percent) / 100, about: bytes } })
     return 'goes on'
@@ -46,7 +56,7 @@ function diskSyncStep([here, there]: Pair, { resource, bytes }: NonNullable<Outl
 
 const log = `${workDir}/reseed.log`
 
-function databaseCopyStep(
+export function databaseCopyStep(
   [here, there]: Pair,
   { roundFloats }: NonNullable<Outline['database']>,
   bar: ProgressBar,

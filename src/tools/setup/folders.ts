@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { allInOrder, failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
+import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
 import { shell, withTrust } from './shell.ts'
 import { endless, printedLines, script, valuesOf } from './steps.ts'
@@ -82,8 +83,16 @@ export async function findFolders(
   await checkLinks(pair, all, warn)
   // The copy would find that out only after the disks are erased.
   await script(here.remote, withTrust('without_links /usr/share /usr/share true')).catch(on(here.name))
+  return measureFolders(here, mount, linked)
+}
+
+export async function measureFolders(
+  { remote }: Machine,
+  mount: string,
+  linked: readonly string[],
+): Promise<DataFolders> {
   const beganMs = performance.now()
-  const lines = await printedLines(here.remote, shell('measure-folders'), all, endless).catch(
+  const lines = await printedLines(remote, shell('measure-folders'), [mount, ...linked], endless).catch(
     reworded(why => `cannot read ${mount}: ${why}`),
   )
   const [bytes = 0, files = 0, busyBytes = 0, mostBusyBytes = 0] = lines[0]!.split(' ').map(Number)

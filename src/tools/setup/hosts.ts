@@ -1,8 +1,9 @@
 /** Adds lines to /etc/hosts. A node needs the address of another one to find out whether it is alive, and a service the names of its clients. */
 import { comparable } from '../../common/addresses.ts'
-import { nodeInHosts } from '../../files/readFiles.ts'
+import { isMine, subnetContains } from '../../common/hostNetwork.ts'
+import { addressInHosts, nodeInHosts } from '../../files/readFiles.ts'
 import type { Machine } from './machine.ts'
-import type { Pair } from './networks.ts'
+import { type Pair, sharedNetworks } from './networks.ts'
 import { type Step, script, undoneBy } from './steps.ts'
 
 /** No step if the file has the line already. `address` is that of `node` in the network of the clients. */
@@ -20,6 +21,19 @@ export function hostsSteps({ remote, hosts }: Machine, node: string, address: st
       ...undoneBy(remote, remove, [line]),
     },
   ]
+}
+
+/** Corrects the lines by which the machine would look for `node` at an address that it no longer has. */
+export function movedHostSteps(machine: Machine, node: Machine): Step[] {
+  const { remote, hosts } = machine
+  const old = addressInHosts(hosts, node.name)
+  if (old === undefined || isMine(old, node.interfaces)) return []
+  // An address in another network may be translated.
+  const now = sharedNetworks([machine, node]).find(([{ address, prefix }]) => subnetContains(address, prefix, old))?.[1]
+  if (now === undefined) return []
+  const edit = `text=$(awk -v old="$1" -v new="$2" '$1 == old { sub(/[^ \\t]+/, new) } 1' /etc/hosts); printf '%s\\n' "$text" >/etc/hosts; sync /etc/hosts`
+  const says = `change the address of ${node.name} in /etc/hosts from ${old} to ${now.address}`
+  return [{ node: remote.name, says, run: () => script(remote, edit, [old, now.address]) }]
 }
 
 /** Gives the other machine the lines by which this host knows the clients with such names. */

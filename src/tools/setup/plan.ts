@@ -185,7 +185,7 @@ async function findLinks(
  * The packages with the fence programs that the machine lacks. Debian 13 has a package for each program, Debian 12 one for all.
  * dnf finds the package by the path of the program.
  */
-async function fencePackages({ remote, installer }: Machine, devices: readonly string[]): Promise<string[]> {
+export async function fencePackages({ remote, installer }: Machine, devices: readonly string[]): Promise<string[]> {
   const packages = new Set<string>()
   for (const program of new Set(devices.flatMap(device => device.match(/(?<=^|\+ )fence_\w+/g) ?? []))) {
     if ((await resultIfReached(remote, ['test', '-x', `/usr/sbin/${program}`])).code === 0) continue

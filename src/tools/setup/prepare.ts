@@ -35,13 +35,24 @@ export async function planInstall(
 ): Promise<Step[]> {
   const isInstalled = flags.package === undefined && here.version !== '' && machine.version === here.version
   const own = isInstalled ? undefined : await findPackage(flags.package, here, machine)
+  const wanted = { own: own?.version === machine.version ? undefined : own, others, isExact }
+  return planPackages(machine, wanted, programs, flags.dryRun === true)
+}
+
+/** Returns the steps that give the machine what is wanted, and the `programs`. */
+export async function planPackages(
+  machine: Machine,
+  { own, others, isExact = false }: Wanted,
+  programs: readonly Program[],
+  isDryRun: boolean,
+): Promise<Step[]> {
   const names = [...others, ...(await missingPackages(machine, programs))]
   const alone: string[] =
     isExact || machine.installer !== 'apt' ? [] : names.filter(name => installedAlone.includes(name))
   const rest = names.filter(name => !alone.includes(name))
-  const plan = (wanted: Wanted) => installSteps(machine, wanted, flags.dryRun === true)
+  const plan = (wanted: Wanted) => installSteps(machine, wanted, isDryRun)
   return [
-    ...(await plan({ own: own?.version === machine.version ? undefined : own, others: rest, isExact })),
+    ...(await plan({ own, others: rest, isExact })),
     ...(await plan({ own: undefined, others: alone, isExact: true })),
   ]
 }

@@ -1,5 +1,5 @@
 /** Both machines need the packages of a service, in versions that can read the same data. */
-import { allInOrder, failure } from '../../common/failure.ts'
+import { allInOrder } from '../../common/failure.ts'
 import { packageListing, packagesOf, versionsIn } from '../../common/serviceFiles.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
@@ -16,10 +16,12 @@ const seriesOf = (version: string, count: number): string =>
 export interface Versions {
   /** Packages of this host that the other machine lacks. */
   readonly missing: readonly string[]
+  /** Why a version on the other machine could not take the data. */
+  readonly conflicts: readonly string[]
   readonly warnings: readonly string[]
 }
 
-/** Compares the packages of these units, and the `others`. Throws if a version on the other machine could not take the data. */
+/** Compares the packages of these units, and the `others`. */
 export async function compareVersions(
   [here, there]: Pair,
   units: readonly string[],
@@ -31,7 +33,7 @@ export async function compareVersions(
     const major = /^postgresql-(?:pl\w+-)?(\d+)/.exec(name)?.[1]
     return major !== undefined && !others.includes(`postgresql-${major}`)
   }
-  const [missing, warnings] = [new Set<string>(), new Map<string, string>()]
+  const [missing, conflicts, warnings] = [new Set<string>(), [] as string[], new Map<string, string>()]
   for (const count of new Set(wanted.map(([, series]) => series))) {
     const patterns = wanted.flatMap(([pattern, series]) => (series === count ? pattern : []))
     const [own, theirs] = await allInOrder([versionsOn(here, patterns), versionsOn(there, patterns)])
@@ -41,9 +43,11 @@ export async function compareVersions(
       if (other === undefined && isLeftOver(name)) continue
       if (other === undefined) missing.add(name)
       else if (seriesOf(other, count) !== seriesOf(version, count))
-        throw failure`${differs}\nAfter a take-over, one version would have to read the data of the other. Install the same on both.`
+        conflicts.push(
+          `${differs}\nAfter a take-over, one version would have to read the data of the other. Install the same on both.`,
+        )
       else if (other !== version) warnings.set(name, differs)
     }
   }
-  return { missing: [...missing], warnings: [...warnings.values()] }
+  return { missing: [...missing], conflicts, warnings: [...warnings.values()] }
 }

@@ -32,9 +32,12 @@ const units = {
   },
 }
 
-/** The real drbdmeta writes the signature. A primary is the disk itself. */
+/** The real drbdmeta writes the signature. A primary is the disk itself. A copy that has had data has its generations in a file. */
 const drbdadm = `case $1 in
-  create-md) drbdmeta --force 250 v08 /dev/shared internal create-md 2>/dev/null ;;
+  dump | sh-*) exec /usr/sbin/drbdadm "$@" ;;
+  get-gi) cat /etc/generations 2>/dev/null || drbdmeta --force 250 v08 "$(/usr/sbin/drbdadm sh-ll-dev r0)" internal get-gi ;;
+  adjust) cp /etc/drbd.d/r0.res /run/r0.res ;;
+  create-md) rm -f /etc/generations; drbdmeta --force 250 v08 /dev/shared internal create-md 2>/dev/null ;;
   primary) ln -sf shared /dev/drbd0 ;;
   secondary) rm /dev/drbd0 ;;
   role) [ -e /dev/drbd0 ] && echo Primary/Secondary || echo Secondary/Secondary ;;
@@ -53,6 +56,8 @@ const programs = {
   drbdadm,
   tandem: `case $1 in check) echo '{"problems":[]}' ;; status) [ -e /run/units/tandemd ] && echo '${JSON.stringify(status)}' ;; esac`,
   'dpkg-query': 'case $* in *tandem) echo installed 1 ;; esac',
+  // The other file systems are those of the machine that runs the test.
+  df: '[ "$1" = --local ] || exec /bin/df "$@"; echo own ext4 /srv; echo own ext4 /etc/shop',
   modinfo: 'echo 8.4.11',
   modprobe: ':',
   sync: ':',
@@ -68,6 +73,7 @@ mount --bind "$dir/srv" /srv; mount --bind "$dir/bin" /usr/local/sbin
 cp -a /dev/null /dev/zero /dev/urandom /dev/stdin /dev/fd "$disk" dev; ln -s "$disk" dev/shared; mount --bind dev /dev
 rm -rf /etc/ha.d /etc/drbd.d /etc/fstab
 mkdir -p /run/systemd/system /run/units /run/lock /var/lib/drbd /etc/units /etc/ha.d /etc/shop /srv/shop/orders
+echo 'include "drbd.d/*.res";' >/etc/drbd.conf
 ip link add eth0 up type veth peer name wire; ip link set wire up; ip addr add 10.0.0.$number/24 dev eth0
 echo "shop:x:777:777::/srv/shop:/bin/false" >>/etc/passwd; echo shop:x:777: >>/etc/group
 echo "of $4" >/etc/shop/shop.conf; echo "old data of $4" >/srv/shop/orders/old; chown -R shop:shop /srv/shop
@@ -84,7 +90,7 @@ for unit in shop tandemd; do [ ! -e /etc/units/$unit ] || systemctl start $unit 
 
 export type StandIn = Awaited<ReturnType<typeof openStandIn>>
 
-export async function openStandIn(name: 'alpha' | 'beta', megabytes = 64) {
+export async function openStandIn(name: 'alpha' | 'beta', megabytes = 64, number = name === 'alpha' ? 1 : 2) {
   const dir = mkdtempSync(join(tmpdir(), 'tandem-stand-in-'))
   for (const folder of ['own', 'srv', 'bin']) mkdirSync(join(dir, folder))
   for (const [file, text] of Object.entries(programs))
@@ -93,7 +99,7 @@ export async function openStandIn(name: 'alpha' | 'beta', megabytes = 64) {
   writeFileSync(confirmedPath, '')
   const attach = 'truncate -s "$2"M "$1"; losetup --find --show "$1"'
   const disk = (await execa('sh', ['-ec', attach, 'sh', join(dir, 'disk'), `${megabytes}`])).stdout
-  const words = ['sh', '-ec', prepare, 'sh', dir, disk, name === 'alpha' ? '1' : '2', name]
+  const words = ['sh', '-ec', prepare, 'sh', dir, disk, `${number}`, name]
   const holder = spawn('unshare', ['--mount', '--uts', '--net', ...words], { stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = once(holder, 'close')
   const close = async () => {

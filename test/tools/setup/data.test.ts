@@ -155,9 +155,9 @@ describe('the versions', () => {
     )
 
   test('must be of one series', async () =>
-    await expect(
-      compare('installed mariadb-server 1:10.11.6-0', 'installed mariadb-server 1:10.6.1-0'),
-    ).rejects.toThrow('Install the same on both'))
+    expect(await compare('installed mariadb-server 1:10.11.6-0', 'installed mariadb-server 1:10.6.1-0')).toMatchObject({
+      conflicts: [expect.stringContaining('Install the same on both')],
+    }))
 
   test('may differ in the rest, and a missing package is named', async () =>
     expect(
@@ -165,7 +165,11 @@ describe('the versions', () => {
         'installed mariadb-server 1:10.11.6-0\ninstalled mariadb-plugin-s3 1:10.11.6-0',
         'installed mariadb-server 1:10.11.9-0\nconfig-files mariadb-plugin-s3 1:10.11.6-0',
       ),
-    ).toEqual({ missing: ['mariadb-plugin-s3'], warnings: [expect.stringContaining('1:10.11.9-0 on beta')] }))
+    ).toEqual({
+      missing: ['mariadb-plugin-s3'],
+      conflicts: [],
+      warnings: [expect.stringContaining('1:10.11.9-0 on beta')],
+    }))
 })
 
 test.each([

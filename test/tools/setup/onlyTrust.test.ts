@@ -44,6 +44,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'folder-obstacles.sh': [/^"cp -a " /, 'a text for the administrator'],
   'guard-units.sh': [/system\.control/, 'a folder of systemd'],
   'lib-archives.sh': inArchives,
+  'lib-local.sh': [/^find "\$top" .* -xdev /, 'find follows no link, and its callers use -execdir'],
   'lib-mariadb.sh': [/"\$\(roots_program |^"\$name" \$\{login/, 'from roots_program'],
   'lib-mounts.sh': [/^grep -sH " \$device " "\$@"/, 'files in /proc'],
   'lib-release.sh': [/^soon\(\)/, 'the tools that `release` names'],
@@ -55,6 +56,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'note-originals.sh': inWork,
   'pack-settings.sh': inArchives,
   'remove-resource.sh': [/^rm "\$file"$/, 'in /etc/drbd.d'],
+  'renumber-account.sh': [/^ch(own -h|mod) .* -- "\$path"$/, 'a plain file, in a folder that root alone can change'],
   'search-settings.sh': [/^look\(\)/, 'in the copy of look_at_each'],
   'unpack-settings.sh': [/\$archives\b|"\$leaf"/, 'in a folder from mktemp, and after open_draft'],
   'database.ts': [/\[recordsDir\]|^"\$client" --defaults-file/, 'in the state folder, and from roots_program'],
@@ -72,7 +74,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
 
 const isComment = (line: string): boolean => /^\s*(#|\/\/|\/?\*)/.test(line)
 
-const risky = ['bin/setup', 'src/tools/setup'].flatMap(folder =>
+const risky = ['bin/setup', 'src/tools/setup', 'src/tools/replace'].flatMap(folder =>
   readdirSync(folder)
     .filter(name => name !== 'lib-trust.sh')
     .flatMap(name =>

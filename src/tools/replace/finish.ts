@@ -1,0 +1,65 @@
+/** The end of `tandem node replace` for a pair with data: whether the node can take over, and the offer to try that. */
+import { attempt, caught, Failure, orElse } from '../../common/failure.ts'
+import type { Group } from '../../common/types.ts'
+import type { Status } from '../../protocol/status.ts'
+import { wrap } from '../../system/terminal.ts'
+import { goOn, prove } from '../setup/dialogue.ts'
+import type { Pair } from '../setup/networks.ts'
+import { readRecord } from '../setup/record.ts'
+import type { SetupSession } from '../setup/session.ts'
+import { checkStep, fenceTestStep, untilStatus } from '../setup/start.ts'
+import type { Step } from '../setup/steps.ts'
+import { outlineOf } from '../setup/trial.ts'
+import { groupIn } from './proof.ts'
+
+/** Waits for the condition, but not for long: its failure is left to a later step, or to the status. */
+export function forAWhile([here]: Pair, is: (status: Status) => boolean): Promise<void> {
+  const endMs = performance.now() + 30_000
+  return untilStatus(here.remote, status => (is(status) || performance.now() > endMs ? 'done' : 'not yet'))
+}
+
+export const canTakeOver = (status: Status, node: string, groups: readonly Group[]): boolean =>
+  groups.every(({ name }) => groupIn(status, name)?.couldStartOn.includes(node))
+
+export function lastSteps(
+  pair: Pair,
+  groups: readonly Group[],
+  hasSwitches: boolean,
+  warn: (text: string) => void,
+): Step[] {
+  const [here, there] = pair
+  const fenceTest = fenceTestStep(here.remote)
+  const toCorrect = `If ${there.name} has another board now, correct its fence line in ha.cf, and type: tandem push`
+  const askSwitches: Step = {
+    ...fenceTest,
+    run: async () => {
+      const failed = await caught(fenceTest.run())
+      if (failed) warn(`${failed.message}. ${toCorrect}`)
+    },
+  }
+  return [
+    {
+      node: here.name,
+      says: `wait until ${there.name} can take over`,
+      run: () => forAWhile(pair, status => canTakeOver(status, there.name, groups)),
+    },
+    checkStep(there.remote, () => undefined),
+    ...(hasSwitches ? [askSwitches] : []),
+  ]
+}
+
+/** Whether a test move was broken off, and has left its test data. */
+export const hasLeftovers = async ([here]: Pair): Promise<boolean> =>
+  (await readRecord(here.remote).catch(orElse(undefined)))?.isOnTrial === true
+
+/** Only on the node that serves, because the trial reads the files of this host. */
+export async function offerTrial(pair: Pair, session: SetupSession): Promise<void> {
+  const [here, there] = pair
+  if (await hasLeftovers(pair)) await goOn(here, (await readRecord(here.remote))!, session)
+  const outline = await attempt(outlineOf(here, undefined))
+  if (outline instanceof Failure)
+    return session.terminal.out(
+      `${wrap(`The service is not tried on ${there.name}: ${outline.message}`, 96).join('\n')}\n`,
+    )
+  await prove(pair, { hosts: [{ name: there.name, target: session.target }], outline }, session)
+}
