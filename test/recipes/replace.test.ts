@@ -161,6 +161,21 @@ describe('PostgreSQL with power switches', { ...needs(...forRecipes), timeout: l
     expect(await type(`${replace} --disk /dev/ubdc`)).toContain('Nothing to do')
   })
 
+  test('after a power loss of the survivor, the new node has each confirmed row', async () => {
+    const confirmed = await cutSurvivor()
+    const stored = new Set((await psql('n2', 'SELECT id FROM notes')).split('\n'))
+    expect(confirmed.length).toBeGreaterThan(100)
+    expect(confirmed.filter(id => !stored.has(id))).toEqual([])
+    report(`all ${confirmed.length} rows are there`)
+  })
+
+  test('the former survivor returns', needs('long form'), async () => {
+    await lab.control('start', 'n1')
+    if ((await untilWell(lab)) === 'n2') await lab.sh('n2', 'tandem move main --to n1', patienceMs)
+    writer = newWriter()
+    startClient()
+  })
+
   test('the living node gets a new disk, as the manual says', needs('long form'), async () => {
     await lab.sh('n2', 'drbdadm detach r0')
     const adapt = (text: string) =>
@@ -200,14 +215,6 @@ describe('PostgreSQL with power switches', { ...needs(...forRecipes), timeout: l
     expect(await whileWriting('a new address', () => type(replace))).not.toContain('give up its copy')
     for (const guest of ['n1', 'n2'] as const)
       expect(await lab.sh(guest, 'grep -lF 10.77.1.22 /etc/drbd.d/r0.res /etc/ha.d/ha.cf | wc -l')).toBe('2')
-  })
-
-  test('after a power loss of the survivor, the new node has each confirmed row', async () => {
-    const confirmed = await cutSurvivor()
-    const stored = new Set((await psql('n2', 'SELECT id FROM notes')).split('\n'))
-    expect(confirmed.length).toBeGreaterThan(100)
-    expect(confirmed.filter(id => !stored.has(id))).toEqual([])
-    report(`all ${confirmed.length} rows are there`)
   })
 })
 

@@ -235,20 +235,21 @@ async function planHandOver(machine: Machine, units: readonly string[], isAnyway
   return [{ node, says, run }]
 }
 
-/** What the files of the cluster name, such as the accounts of a database. A file that the machine has is its own. */
+/** What the files of the cluster name by its path, such as a password, must be there when they are checked. The machine may have its own. */
 async function clusterFilesSteps({ pair, settings, ending, tools }: Site): Promise<Step[]> {
   const { configDir } = usualFolders
-  const texts = await readTexts(
-    pair[0].remote,
-    ['ha.cf', 'agents.ini'].map(name => `${configDir}/${name}`),
-  )
+  const shared = ['ha.cf', 'haresources', 'agents.ini'].map(name => `${configDir}/${name}`)
+  const texts = await readTexts(pair[0].remote, shared)
   const inFolder =
     texts
       .join('\n')
-      .replace(/^\s*[#;].*|^\s*fence\s.*/gm, '')
-      .match(/\/etc\/ha\.d\/(?!resource\.d\/)[\w./+@-]+/g) ?? []
+      .replace(/^\s*[#;].*/gm, '')
+      .match(/\/etc\/ha\.d\/[\w./+@-]+/g) ?? []
   const credentials = [...settings.operations.values()].flatMap(({ own }) => own.get('credentials')?.toString() ?? [])
-  const paths = await missingOn(pair[1], [...new Set([...inFolder, ...credentials])])
+  const paths = await missingOn(
+    pair[1],
+    [...new Set([...inFolder, ...credentials])].filter(path => !shared.includes(path)),
+  )
   if (paths.length === 0) return []
   return copySettingsSteps(pair, paths, { ...tools, given: 'yes', ending, accounts: [], reported: new Map() })
 }
@@ -259,8 +260,8 @@ function planHosts(pair: Pair, isNew: boolean): Step[] {
   const isKnown = new RegExp(`^[^#]*\\s${here.name.replaceAll('.', '\\.')}(\\s|$)`, 'im').test(there.hosts)
   return [
     ...(isNew && network && !isKnown ? hostsSteps(there, here.name, network[0].address) : []),
-    ...movedHostSteps(there, there),
-    ...movedHostSteps(here, there),
+    ...movedHostSteps(there, pair),
+    ...movedHostSteps(here, pair),
   ]
 }
 

@@ -23,13 +23,13 @@ export function hostsSteps({ remote, hosts }: Machine, node: string, address: st
   ]
 }
 
-/** Corrects the lines by which the machine would look for `node` at an address that it no longer has. */
-export function movedHostSteps(machine: Machine, node: Machine): Step[] {
-  const { remote, hosts } = machine
+/** Corrects the lines by which the machine would look for the second node of the pair at an address that it no longer has. */
+export function movedHostSteps({ remote, hosts }: Machine, pair: Pair): Step[] {
+  const [, node] = pair
   const old = addressInHosts(hosts, node.name)
   if (old === undefined || isMine(old, node.interfaces)) return []
   // An address in another network may be translated.
-  const now = sharedNetworks([machine, node]).find(([{ address, prefix }]) => subnetContains(address, prefix, old))?.[1]
+  const now = sharedNetworks(pair).find(([{ address, prefix }]) => subnetContains(address, prefix, old))?.[1]
   if (now === undefined) return []
   const edit = `text=$(awk -v old="$1" -v new="$2" '$1 == old { sub(/[^ \\t]+/, new) } 1' /etc/hosts); printf '%s\\n' "$text" >/etc/hosts; sync /etc/hosts`
   const says = `change the address of ${node.name} in /etc/hosts from ${old} to ${now.address}`
