@@ -121,7 +121,8 @@ const newDisk = { disk: ['/dev/shared'] }
 
 async function expectSurvivor(): Promise<void> {
   expect(await alpha.runsShop()).toBe(true)
-  expect(await alpha.sh('cat /srv/shop/records')).toBe(alpha.confirmed())
+  // Two commands at once write their records in any order.
+  expect(await alpha.sh('sort /srv/shop/records')).toBe(alpha.confirmed().split('\n').sort().join('\n'))
   expect(await alpha.sh('cat /srv/shop/orders/old; stat -c %u:%g /srv/shop/orders/old')).toBe(
     'old data of alpha\n777:777',
   )
@@ -137,10 +138,10 @@ async function expectWholeNode(): Promise<void> {
     /^ucast eth0 10.0.0.3.*\n(.*wwn-new"; address 10.0.0.3:7788; }\n)10.0.0.3\tbeta\n.*wwn-new.*10.0.0.3:7788; }$/,
   )
   const look = `ls -A /etc/units /run/units /srv/shop; stat -c '%U %G %a' /srv/clock; stat -c %U:%G /srv/shop.before-tandem-*/orders/old
-    stat -c %a /etc/drbd.d/r0.res; wipefs --no-act --noheadings --output TYPE /dev/shared; cut -c1-16 /etc/generations`
+    stat -c %a /etc/drbd.d/r0.res; wipefs --no-act --noheadings --output TYPE /dev/shared; cut -c1-16 /etc/generations; readlink /srv/orders`
   expect((await beta.sh(look)).split(/\n+/)).toEqual([
     ...['/etc/units:', 'tandemd', '/run/units:', 'tandemd', '/srv/shop:'],
-    ...['clock clock 2750', 'shop:shop', '600', 'drbd', generations[0]],
+    ...['clock clock 2750', 'shop:shop', '600', 'drbd', generations[0], '/srv/shop/orders'],
   ])
   for (const host of [alpha, beta]) expect(await host.sh('ls /var/lib/tandem')).not.toContain('change.json')
 }
@@ -163,7 +164,7 @@ const steps = [
   'beta: copy /etc/shop',
   'beta: add "10.0.0.1 alpha"',
   'alpha: change the address of beta',
-  'beta: move the original',
+  'beta: move the original /srv/orders and /srv/shop',
   'beta: write drbd.conf',
   'beta: make the DRBD resource',
   'alpha: write r0.res',
@@ -188,6 +189,7 @@ describe('tandem node replace', { ...needs(...forStandIns), timeout: 900_000 }, 
     }
     expect(await setup('beta', flags, terminal), said.err).toBe(0)
     await alpha.sh(`${writeGenerations(...generations)}; for file in ${files}; do cp $file $file.first; done`)
+    await alpha.sh('ln -s /srv/shop/orders /srv/orders')
     accountsOfAlpha = await alpha.sh(accounts)
   }, 300_000)
   beforeEach(() => {
@@ -285,7 +287,8 @@ describe('tandem node replace', { ...needs(...forStandIns), timeout: 900_000 }, 
   test('a survivor that has rebooted, and waits for the heartbeats of the new machine, gets them first', async () => {
     told = { alone: { state: 'stopped', on: [], newestOn: ['alpha'] } }
     const { code, said } = await type(newDisk)
-    expect([code, said]).toEqual([0, expect.stringMatching(/is a node of the cluster.*make the DRBD resource/s)])
+    expect(code, said).toBe(0)
+    expect(said).toMatch(/is a node of the cluster.*make the DRBD resource/s)
     await expectWholeNode()
   })
 

@@ -90,7 +90,7 @@ function sourceOf({ name, members, session: { here } }: Run, groups: readonly Gr
   )
   const holders = members.filter(node => groups.some(group => groupsOn(node).includes(group.name)))
   if (holders.length > 1)
-    throw failure`the groups with data run on ${listed(holders.map(node => node.name))}, but ${name} gets them from one node; first move them there with: tandem move`
+    throw failure`the groups with data run on ${listed(holders.map(node => node.name))}, but ${name} gets them from one node; first move them to one`
   return holders[0] ?? (others.includes(here) ? here : others[0]) ?? here
 }
 
@@ -169,6 +169,10 @@ async function round(run: Run, progress: Progress): Promise<void> {
   const wishes = { groups, copied: waits ? [] : withData, own: own?.version === found.there.version ? undefined : own }
   const plan = await planNode(site, wishes)
   refuseLoss(run, plan)
+  const giver = members.find(node => node.name === source.name)!
+  const away = members.find(node => node !== giver && !hears(giver, node.name))
+  if (plan.stopsDaemon && joining?.status && away)
+    throw failure`${source.name} does not hear ${away.name}, and may need the vote of ${name} meanwhile; first start tandemd on ${away.name}`
   const isDone = isJoined && plan.prepare.length + plan.copy.length === 0
   if (isDone && !isAgain && !flags.prove && !(await hasLeftovers(pair))) return sayNothingToDo(run)
 
@@ -180,9 +184,8 @@ async function round(run: Run, progress: Progress): Promise<void> {
   }, exit.failed)
   if (!(await prepareAndJoin(run, progress, plan, joining, brokenOff))) return
   if (withData.length === 0) return
-  await runSteps(plan.copy.length > 0 && !plan.isUnsure ? plan.copy : [], terminal).catch(brokenOff)
   if (!isAgain && (waits || plan.isUnsure)) return again(run, progress, withData, waits).catch(brokenOff)
-  await runSteps(plan.isUnsure ? plan.copy : [], terminal).catch(brokenOff)
+  await runSteps(plan.copy, terminal).catch(brokenOff)
   if (!isDone || isAgain) terminal.out(`${name} has a full copy of the data.\n`)
   return finish(run, progress, plan, site).catch(reworded(why => why, exit.failed))
 }

@@ -19,7 +19,10 @@ export function forAWhile([here]: Pair, is: (status: Status) => boolean): Promis
 }
 
 export const canTakeOver = (status: Status, node: string, groups: readonly Group[]): boolean =>
-  groups.every(({ name }) => groupIn(status, name)?.couldStartOn.includes(node))
+  groups.every(({ name }) => {
+    const { couldStartOn = [], on = [] } = groupIn(status, name) ?? {}
+    return [...couldStartOn, ...on].includes(node)
+  })
 
 export function lastSteps(
   pair: Pair,

@@ -20,7 +20,7 @@ export interface Told {
   readonly group?: object
   readonly drbd?: object
   /** Of the group, until tandemd runs on beta. */
-  readonly alone?: object
+  alone?: object | undefined
 }
 
 /** DRBD connects if tandemd runs on beta, alpha waits for that very peer, and beta's meta data are new or related. The copy takes no time. */
@@ -34,6 +34,7 @@ export async function statusOf(alpha: StandIn, beta: StandIn, node: string, told
   const [, uuids = '', own] = runs.split('\n')
   const isLinked = own?.trim() === waitsFor && new RegExp(`^(0{15}4|${generations.join('|')})`).test(uuids)
   if (isLinked) await beta.sh(`${writeGenerations(generations[0])}; : >/var/lib/tandem/state.json`)
+  if (runs !== '') told.alone = undefined
   if (node === 'beta' && runs === '') return undefined
   const peers = isLinked ? [{ name: 'peer', role: 'Secondary', disk: 'UpToDate' }] : []
   return {
@@ -52,7 +53,7 @@ export async function statusOf(alpha: StandIn, beta: StandIn, node: string, told
         on: ['alpha'],
         couldStartOn: isLinked ? ['beta'] : [],
         ...told.group,
-        ...(runs === '' && told.alone),
+        ...told.alone,
       },
     ],
     drbd: [{ group: 'main', resource: 'r0', disk: 'UpToDate', peers, ...told.drbd }],
