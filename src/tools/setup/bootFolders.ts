@@ -5,7 +5,7 @@ import type { Folder } from './needs.ts'
 import type { Pair } from './networks.ts'
 import { missingOn } from './serviceSettings.ts'
 import { shell } from './shell.ts'
-import { filesStep, printedLines, type Step, valuesOf } from './steps.ts'
+import { filesStep, printedLines, readTexts, type Step, valuesOf } from './steps.ts'
 import type { Survey } from './survey.ts'
 
 export interface ForBoot {
@@ -65,7 +65,10 @@ export async function planBoot(
   const mounted = await lacking(folders.map(({ path }) => path).filter(path => inMemory(path) && !isFleeting(path)))
   return {
     files: valuesOf(lines, 'file'),
-    steps: made.length === 0 ? [] : [{ ...(await filesStep(there, () => [file])), says }],
+    steps:
+      made.length === 0 || (await readTexts(there.remote, [ownRules]))[0] === file.text
+        ? []
+        : [{ ...(await filesStep(there, () => [file])), says }],
     warnings: [
       ...unmade.map(
         path => `the service uses ${path}, which a boot removes; see that each boot of ${there.name} makes it too`,

@@ -56,6 +56,7 @@ describe('the other machine', needs('root', 'util-linux', 'mount'), () => {
     const { files, warnings } = await give({ folders, ofRoot: ['/etc/systemd/system/db.service'] })
     expect([files, warnings]).toEqual([['/etc/tmpfiles.d/db.conf', '/etc/tmpfiles.d/sort.conf'], []])
     expect(onBeta('etc/tmpfiles.d/tandem-folders.conf')).toMatch(/^#.*\nd \/dev\/shm\/db 0750 daemon root -\n$/)
+    expect((await give({ folders, ofRoot: ['/etc/systemd/system/db.service'] })).steps).toEqual([])
   })
 
   test('gets no rule that would give its own folder to the service, and no file from memory', async () => {
