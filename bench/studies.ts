@@ -5,6 +5,7 @@ import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
 import { dataPairs, dataTable, playData } from './data/data.ts'
 import { dataFaults, protections } from './data/pair.ts'
+import { copiedServers, databaseCopy } from './databaseCopy.ts'
 import { measureHarm } from './harm/harm.ts'
 import { pairNames } from './harm/players.ts'
 import { troubles } from './harm/troubles.ts'
@@ -42,6 +43,7 @@ export const studyOptions = {
   older: { type: 'string' },
   deadtime: { type: 'string', default: '3' },
   protections: { type: 'string' },
+  gigabytes: { type: 'string', default: '10' },
   pacemaker: { type: 'string' },
   'fence-turn': { type: 'string' },
   systemd: { type: 'boolean' },
@@ -71,6 +73,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
     idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
+    databaseCopy: tandem mysql reseed beside the bare tool and --older COMMIT; --pairs ${copiedServers.join()} --runs 3 --gigabytes 10
     oneOfMany: one real node among simulated ones; --nodes 2,4,8,16 --groups 1,10,100
            --seconds 30 (length of each measurement) --losses 20 (number of node failures in the largest cluster)
            --parts ${parts.join()} runs only these parts; --rows FILE adds the results to this file and prints all that are
@@ -96,6 +99,7 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   data,
   status: (root, values) => statusCost(root, positive({ count: '20', ...values }, 'count', 1000)),
   setupCopy: (_, values) => setupCopy(positive({ runs: '3', ...values }, 'runs', 100)),
+  databaseCopy: copyStudy,
   busyLosses: busyStudy(['losses']),
   busyReloads: busyStudy(['reloads']),
   busy: busyStudy(['losses', 'reloads']),
@@ -118,6 +122,15 @@ async function oneOfMany(root: string, values: Values): Promise<Study> {
   })
   const failures = missesOf(rows)
   return { figures: rows, text: [oneOfManyText(rows), ...failures.map(one => `FAILED ${one}`)].join('\n'), failures }
+}
+
+async function copyStudy(root: string, values: Values): Promise<Study> {
+  const wanted = String(values['pairs'] ?? copiedServers.join()).split(',')
+  const servers = copiedServers.filter(name => wanted.includes(name))
+  if (servers.length !== wanted.length) throw new Error(`--pairs ${wanted}: write some of ${copiedServers.join()}`)
+  const older = typeof values['older'] === 'string' ? await builtCommit(root, values['older']) : undefined
+  const runs = positive({ runs: '3', ...values }, 'runs', 100)
+  return databaseCopy({ root, servers, runs, gigabytes: positive(values, 'gigabytes', 100), older, say })
 }
 
 async function addresses1000(root: string, values: Values): Promise<Study> {

@@ -40,6 +40,7 @@ export const packages = {
   'libcrypt-rijndael-perl': '/usr/share/doc/libcrypt-rijndael-perl',
   lintian: 'lintian',
   'mariadb-server': 'mariadbd',
+  'mariadb-backup': 'mariadb-backup',
   'mariadb-client-core': 'my_print_defaults',
   mmdebstrap: 'mmdebstrap',
   mon: '/usr/lib/mon',

@@ -187,14 +187,14 @@ export const suites = {
       '--servers NAME,...': 'mariadb (the installed one; default), mariadb-11.8, mysql-8.0, mysql-8.4, mysql-9, or all',
       '--times COUNT': 'repetitions of each test (100)',
       '--only PART,...':
-        'crashes, switchovers, refusals, returns, reseeds, demotes, hang, settings, cases; not by default: nodes, administration, departures, witness, restores, rounds, sequences, move-times, standstill, four-nodes, compare',
+        'crashes, switchovers, refusals, returns, reseeds, demotes, hang, settings, cases; not by default: files, nodes, administration, departures, witness, restores, rounds, sequences, move-times, standstill, four-nodes, compare',
       '--first N': 'of the parts rounds and sequences, the number of the first one (1)',
       '--sequences COUNT': 'random sequences of faults for each server (as --times); TANDEM_SEED chooses them',
       '--at-once COUNT': 'sequences that run at the same time (2)',
       '--witness': 'the sequences have a witness in place of the power switches',
       '--restores': 'each sequence has a restore and a query timeout, and some have work by hand in maintenance',
       '--case WORD,...':
-        'of the parts settings, cases, administration, departures, witness and restores, only those with one of these words in their name',
+        'of the parts settings, cases, files, administration, departures, witness and restores, only those with one of these words in their name',
     },
   },
   lab: {

@@ -45,7 +45,7 @@ export const change = [
 ]
 
 const databaseParts =
-  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,nodes,administration,departures,witness,rounds,sequences,move-times,standstill,four-nodes,compare'
+  'crashes,switchovers,refusals,returns,reseeds,demotes,hang,settings,cases,files,nodes,administration,departures,witness,rounds,sequences,move-times,standstill,four-nodes,compare'
 const short = ['--short']
 
 /**

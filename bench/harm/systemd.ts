@@ -53,7 +53,7 @@ async function buildPackage(root: string, tree: string, out: string): Promise<vo
 }
 
 /** These bring scripts/steps.mjs, whose handlers would end this process at a signal before it has cleaned up. */
-async function loadDebianTools() {
+export async function loadDebianTools() {
   const own = endSignals.flatMap(name => process.listeners(name))
   const tools = { ...(await import('../../scripts/debSystem.mjs')), ...(await import('../../test/recipes/debian.ts')) }
   for (const name of endSignals)

@@ -1,6 +1,6 @@
-# UNIT ENDING PROGRAM USER FOLDER...: gives the server empty folders, as its present settings want them. The first is its datadir.
+# UNIT ENDING USER FOLDER...: stops the server, and gives it empty folders.
 . ./lib-trust.sh
-unit=$1 ending=$2 program=$3 user=$4; shift 4
+unit=$1 ending=$2 user=$3; shift 3
 systemctl stop "$unit"
 umask 022
 for folder; do
@@ -11,8 +11,3 @@ for folder; do
   rename "$folder" '' "$ending"
   put_folder "$folder" 750 "$user" "$(id -gn "$user")"
 done
-if maker=$(command -v mariadb-install-db); then said=$(as_account "$user" "$maker" --datadir="$1" --skip-test-db 2>&1)
-else said=$(as_account "$user" "$program" --initialize-insecure --user="$user" 2>&1)
-fi || { printf '%s\n' "$said" | grep -i error >&2; exit 1; }
-sync
-systemctl start "$unit" || { journalctl -q -o cat -n 5 -u "$unit" >&2; exit 1; }

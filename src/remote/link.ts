@@ -1,4 +1,5 @@
 /** What the two ways to log in share: node-ssh (login.ts) and the ssh program (programLogin.ts). */
+import type { Writable } from 'node:stream'
 import { closestWord } from '../config/problem.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
 import { readText } from '../system/optionalFiles.ts'
@@ -31,6 +32,10 @@ export interface Running {
   readonly write: (text: string) => void
   /** Writes the rest of the input. */
   readonly end: (data: Buffer) => void
+  /** For a long input, in place of `write` and `end`. */
+  readonly input: Writable
+  /** While the output is held, the program waits when it writes. */
+  readonly hold: (isHeld: boolean) => void
   readonly stop: () => void
 }
 

@@ -4,7 +4,7 @@ import { createConnection } from 'node:net'
 import { dirname, join } from 'node:path'
 import { Duplex, PassThrough } from 'node:stream'
 import type { NodeSSH } from 'node-ssh'
-import type { AnyAuthMethod, AuthHandlerMiddleware, ServerHostKeyAlgorithm } from 'ssh2'
+import type { AnyAuthMethod, AuthHandlerMiddleware, ClientChannel, ServerHostKeyAlgorithm } from 'ssh2'
 import { readText } from '../system/optionalFiles.ts'
 import { startProcess } from '../system/program.ts'
 import { fingerprintOf, knownKeys } from './hostKeys.ts'
@@ -126,12 +126,16 @@ function linkOf(ssh: NodeSSH): Link {
   const start: Link['start'] = (command, { stdout, stderr, ended }) => {
     const { connection } = ssh
     const input = new PassThrough()
+    let opened: ClientChannel | undefined
+    let isEnded = false
     const lost = (): void => ended(undefined)
     connection?.on('close', lost).on('error', lost)
     try {
       if (connection === null) process.nextTick(lost)
       connection?.exec(command, (error, channel) => {
         if (error) return process.nextTick(lost)
+        opened = channel
+        channel.once('close', () => (isEnded = true))
         channel.on('data', stdout).on('error', lost)
         channel.stderr.on('data', stderr)
         // The code is null if a signal has ended the program, and undefined if the connection has ended.
@@ -144,7 +148,12 @@ function linkOf(ssh: NodeSSH): Link {
     return {
       write: text => input.write(text),
       end: data => input.end(data),
-      stop: () => connection?.off('close', lost).off('error', lost),
+      input,
+      hold: isHeld => void opened?.[isHeld ? 'pause' : 'resume'](),
+      stop() {
+        connection?.off('close', lost).off('error', lost)
+        if (!isEnded) opened?.resume().close()
+      },
     }
   }
   return { start, close: () => ssh.dispose() }

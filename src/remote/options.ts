@@ -12,7 +12,7 @@ export interface RemoteFlags {
 /** For commander: collects the values of an option that can be given several times. */
 export const repeatable = (one: string, before: readonly string[]): string[] => [...before, one]
 
-export const addRemoteOptions = (command: Command): Command =>
+export const addLoginOptions = (command: Command): Command =>
   command
     .option('--user <name>', 'log in to other nodes as this user, who needs sudo; default: as your ssh would')
     .option(
@@ -22,4 +22,10 @@ export const addRemoteOptions = (command: Command): Command =>
       [],
     )
     .option('--ssh-config <file>', 'read this file instead of ~/.ssh/config')
-    .option('-y, --yes', 'do not ask for confirmation; an unknown host key is still not accepted', false)
+
+export const addRemoteOptions = (command: Command): Command =>
+  addLoginOptions(command).option(
+    '-y, --yes',
+    'do not ask for confirmation; an unknown host key is still not accepted',
+    false,
+  )

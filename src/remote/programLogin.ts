@@ -1,6 +1,8 @@
 /** Logs in with the ssh program, for what node-ssh cannot do. One ssh process keeps the connection, and each command shares it. */
+
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startProcess } from '../system/program.ts'
 import { openAskpass, type Question } from './askpass.ts'
@@ -193,6 +195,8 @@ const startThrough =
     return {
       write: text => child.stdin?.write(text),
       end: data => child.stdin?.end(data),
+      input: child.stdin ?? new PassThrough(),
+      hold: isHeld => void child.stdout?.[isHeld ? 'pause' : 'resume'](),
       stop: () => child.kill(),
     }
   }

@@ -2,6 +2,7 @@
 import { hostname } from 'node:os'
 import { printable } from '../common/untrustedText.ts'
 import { fixedPath, startProcess } from '../system/program.ts'
+import { type Streaming, streamProgram } from '../system/streaming.ts'
 
 export interface RunOptions {
   /** The standard input of the program. Secrets belong here, because every user of the node can read a command line. */
@@ -24,10 +25,14 @@ export interface Remote {
   readonly name: string
   /** Runs a program as root, without a shell, with the usual PATH of root. Never throws, and always returns. */
   readonly run: (argv: readonly string[], options?: RunOptions) => Promise<Result>
+  /** As `run`, for a program that copies much, and may take days. */
+  readonly stream?: (argv: readonly string[]) => Streaming
   readonly close: () => void
 }
 
 export const defaultTimeoutMs = 60_000
+
+export const streamLimitMs = 14 * 24 * 3_600_000
 
 /** How long a program may take to end after its time limit, before it is killed. */
 export const killAfterMs = 3000
@@ -50,6 +55,7 @@ export function thisHost(name: string = hostname().toLowerCase()): Remote {
   return {
     name,
     run: (argv, { input, timeoutMs = defaultTimeoutMs } = {}) => runProgram(limited(argv, timeoutMs), input),
+    stream: argv => streamProgram(limited(argv, streamLimitMs)),
     close: () => {},
   }
 }

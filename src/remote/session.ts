@@ -1,12 +1,23 @@
 /** Runs programs as root over an open ssh connection: directly, with sudo, or with su. */
+import { PassThrough } from 'node:stream'
 import { Failure, failure } from '../common/failure.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
+import { mostErrorLength, type Streaming } from '../system/streaming.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { type Link, passwordTries } from './link.ts'
 import { forAnyShell } from './plainSsh.ts'
 import { askPassword } from './questions.ts'
-import { defaultTimeoutMs, failureOf, killAfterMs, limited, notFinished, type Remote, type Result } from './remote.ts'
+import {
+  defaultTimeoutMs,
+  failureOf,
+  killAfterMs,
+  limited,
+  notFinished,
+  type Remote,
+  type Result,
+  streamLimitMs,
+} from './remote.ts'
 
 interface Session {
   readonly node: string
@@ -73,11 +84,11 @@ export async function asRoot(session: Session, terminal: Terminal): Promise<Remo
 const [begins, ends] = ['tandem-output-begins', 'tandem-output-ends']
 
 /** The script that runs as root. It drops a password that sudo has not read, and runs nothing if the input breaks off before. */
-const framed = (hasInput: boolean): string =>
+const framed = (hasInput: boolean, endsOutput = true): string =>
   [
     `echo ${begins}; echo ${begins} >&2`,
     hasInput ? `until [ "$line" = ${begins} ]; do read -r line || exit 1; done` : 'exec </dev/null',
-    `"$@"; code=$?; echo "${ends} $code"; echo "${ends} $code" >&2`,
+    `"$@"; code=$?; ${endsOutput ? `echo "${ends} $code"; ` : ''}echo "${ends} $code" >&2`,
   ].join('; ')
 
 function unframed(text: string): { readonly text: string; readonly code?: number } {
@@ -100,8 +111,56 @@ function remoteOf(session: Session, asRoot: (command: string) => string, passwor
       const code = stdout.code ?? result.code
       return { code: code === killed ? notFinished.timedOut : code, stdout: stdout.text, stderr: stderr.text }
     },
+    stream(argv) {
+      const words = ['/bin/sh', '-c', framed(true, false), 'sh', ...limited(argv, streamLimitMs)]
+      return stream(session, asRoot(words.map(shellWord).join(' ')), password)
+    },
     close: session.link.close,
   }
+}
+
+function stream({ node, link }: Session, script: string, password: string | undefined): Streaming {
+  const [stdin, stdout] = [new PassThrough(), new PassThrough({ highWaterMark: 2 ** 20 })]
+  const mark = `${begins}\n`
+  /** What has come before the output of the program; undefined once that has begun. */
+  let before: Buffer | undefined = Buffer.alloc(0)
+  let errors = ''
+  let resolve: (result: Awaited<Streaming['ended']>) => void
+  const ended: Streaming['ended'] = new Promise(one => (resolve = one))
+  function end(code: number | undefined): void {
+    running.stop()
+    stdin.unpipe().resume()
+    stdout.end()
+    const said = unframed(errors)
+    const isLost = said.code === undefined && code === undefined
+    // Without the last line, even the code 0 does not come from the program.
+    resolve({
+      code: said.code ?? (code || notFinished.lost),
+      stderr: isLost ? `the connection to ${node} is lost` : said.text,
+    })
+  }
+  function pass(data: Buffer): void {
+    if (!stdout.writableEnded && !stdout.write(data)) running.hold(true)
+  }
+  const running = link.start(forAnyShell(script), {
+    stdout(data) {
+      if (before === undefined) return pass(data)
+      before = Buffer.concat([before, data])
+      const at = before.indexOf(mark)
+      if (at < 0) return
+      pass(before.subarray(at + mark.length))
+      before = undefined
+      running.write(mark)
+      stdin.pipe(running.input)
+    },
+    stderr(data) {
+      errors = (errors + data).slice(-mostErrorLength)
+    },
+    ended: end,
+  })
+  stdout.on('drain', () => running.hold(false))
+  if (password !== undefined) running.write(`${password}\n`)
+  return { stdin, stdout, ended, stop: () => end(notFinished.lost) }
 }
 
 interface Execution {

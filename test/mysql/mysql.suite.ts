@@ -13,6 +13,7 @@ import { demotes } from './demotes.ts'
 import { departures } from './departures.ts'
 import { duties } from './duties.ts'
 import { inEachPair, withWitness } from './endedWaits.ts'
+import { fileCopies } from './fileCopies.ts'
 import { fourNodes } from './fourNodes.ts'
 import { hang } from './hang.ts'
 import { mishaps } from './mishaps.ts'
@@ -111,6 +112,11 @@ const usualParts: Readonly<Record<string, (server: string) => void>> = {
 /** These need root and namespaces, or the agents of ClusterLabs. */
 const parts: typeof usualParts = {
   ...usualParts,
+  files(server) {
+    for (const { name, only, run } of fileCopies)
+      if (only?.test(server) !== false && words.some((word: string) => name.includes(word)))
+        test(name, needs('root', ...(server === 'mariadb' ? (['mariadb-backup'] as const) : [])), () => run())
+  },
   nodes: () =>
     test('whole nodes lose no row at a switchover and a power loss', needs('root'), async () => {
       expect(shown(await nodes(times, print)).lost).toBe(0)

@@ -62,7 +62,13 @@ const fromCondaForge = (home: string, version: string): string | undefined =>
 function fromDebian13(home: string): string | undefined {
   const tree = join(home, 'tree')
   mkdirSync(join(home, 'bin'), { recursive: true })
-  const failure = install('mmdebstrap', '--variant=extract', '--include=mariadb-server,mariadb-client', 'trixie', tree)
+  const failure = install(
+    'mmdebstrap',
+    '--variant=extract',
+    '--include=mariadb-server,mariadb-client,mariadb-backup',
+    'trixie',
+    tree,
+  )
   if (failure !== undefined) return failure
   const libraries = join(tree, 'usr/lib', readdirSync(join(tree, 'usr/lib')).find(name => name.endsWith('-linux-gnu'))!)
   const loader = join(libraries, readdirSync(libraries).find(name => name.startsWith('ld-linux'))!)
@@ -71,6 +77,8 @@ function fromDebian13(home: string): string | undefined {
     'bin/mariadb',
     'bin/mariadb-dump',
     'bin/mariadb-binlog',
+    'bin/mariadb-backup',
+    'bin/mbstream',
     'bin/my_print_defaults',
   ]) {
     const script = `#!/bin/sh\nexec '${loader}' --library-path '${libraries}' '${join(tree, 'usr', path)}' "$@"\n`

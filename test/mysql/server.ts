@@ -20,6 +20,8 @@ export interface Server {
   startUnlisted(more: readonly string[]): Promise<void>
   /** Kills the server with SIGKILL, and returns when it has ended. */
   kill(): Promise<void>
+  /** Shuts the server down in order. */
+  stop(): Promise<void>
   signal(name: NodeJS.Signals): void
   hasEnded(): boolean
   /** Runs `work` in a session as root over the socket. */
@@ -112,6 +114,15 @@ export function newServer(
     }
   }
 
+  async function end(signal: NodeJS.Signals): Promise<void> {
+    const ended = child
+    child = undefined
+    if (ended === undefined || ended.exitCode !== null || ended.signalCode !== null) return
+    const gone = new Promise(resolve => ended.once('exit', resolve))
+    ended.kill(signal)
+    await gone
+  }
+
   const run = (...statements: readonly string[]): Promise<void> =>
     root(async session => {
       for (const statement of statements) await session.query(inDialect(statement), [], 120_000)
@@ -129,14 +140,8 @@ export function newServer(
     },
     startUnlisted,
     root,
-    async kill() {
-      const ended = child
-      child = undefined
-      if (ended === undefined || ended.exitCode !== null || ended.signalCode !== null) return
-      const gone = new Promise(resolve => ended.once('exit', resolve))
-      ended.kill('SIGKILL')
-      await gone
-    },
+    kill: () => end('SIGKILL'),
+    stop: () => end('SIGTERM'),
     hasEnded: () => child === undefined || child.exitCode !== null || child.signalCode !== null,
     signal: name => void child?.kill(name),
     run,

@@ -24,6 +24,7 @@ const steps = [
   'beta: restart mariadb with those settings',
   'beta: see that it can log in',
   'beta: write /etc/mysql',
+  'beta: see that it has room',
   'beta: delete the binary log',
   'alpha: create the database accounts',
   'beta: check the files',
@@ -34,6 +35,16 @@ const steps = [
   'alpha: wait until main runs',
   'beta: replace its databases',
 ]
+
+const namedZone = `INSERT INTO mysql.time_zone VALUES (1, 'N'); INSERT INTO mysql.time_zone_name VALUES ('Test/East', 1);
+INSERT INTO mysql.time_zone_transition_type VALUES (1, 0, 7200, 0, 'EAST');`
+
+/** Two options that need rows of the system tables, the position of a former replica, and a table that a dump would change. */
+const hasLived = `set -e; mariadb <<'END'
+${namedZone} INSTALL SONAME 'server_audit'; SET GLOBAL gtid_slave_pos = '0-7-48211,3-9-5';
+SET NAMES utf8mb4; CREATE TABLE shop.\`größe\\n\` (bytes FLOAT); INSERT INTO shop.\`größe\\n\` VALUES (1234567);
+END
+printf '[mysqld]\\ndefault_time_zone = Test/East\\nserver_audit_events = CONNECT\\n' >/etc/mysql/conf.d/lived.cnf; systemctl restart mariadb`
 
 describe('tandem setup --database', {
   ...needs('root', 'mmdebstrap', 'systemd-container'),
@@ -57,7 +68,7 @@ describe('tandem setup --database', {
   }
 
   beforeAll(async () => {
-    containers = await openServers([], ['mariadb-server'])
+    containers = await openServers([], ['mariadb-server', 'mariadb-backup'])
     await containers.sh(
       'n1',
       'dpkg --install /share/tandem_*.deb && DEBIAN_FRONTEND=noninteractive apt-get -qy install mariadb-server',
@@ -68,6 +79,11 @@ describe('tandem setup --database', {
       CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
     )
     await sql('n1', `GRANT ALL ON *.* TO boss@'%' IDENTIFIED BY 'secret'`)
+    await containers.sh('n1', hasLived)
+    await sql(
+      'n1',
+      `CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567); CREATE USER ''@'192.0.2.%'`,
+    )
     // As on a server that was installed long ago.
     await sql('n1', `GRANT ALL ON *.* TO 'debian-sys-maint'@localhost IDENTIFIED BY 'old'`)
     await containers.sh('n1', `printf '[client]\\nuser = debian-sys-maint\\npassword = old\\n' >/etc/mysql/debian.cnf`)
@@ -95,7 +111,7 @@ describe('tandem setup --database', {
           await containers.sh(host, 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
         },
       },
-      `${command} --round-floats`,
+      command,
       step,
       way,
     )
@@ -118,7 +134,7 @@ describe('tandem setup --database', {
     await sql('n2', 'DROP DATABASE wiki')
   })
 
-  test('refuses a table that a dump cannot copy while clients write', async () => {
+  test('refuses a table without transactions', async () => {
     await sql('n1', 'CREATE TABLE shop.visits (id INT) ENGINE=MyISAM')
     expect(await type(command)).toMatchObject({
       code: 4,
@@ -129,26 +145,24 @@ describe('tandem setup --database', {
 
   test.for([
     [
-      'a view without its table',
-      `mariadb shop -e 'CREATE TABLE t (i INT); CREATE VIEW v AS SELECT i FROM t; DROP TABLE t'`,
-      `mariadb shop -e 'DROP VIEW v'`,
-      /a dump of alpha fails.*shop\.v/s,
-    ],
-    [
       'a filter',
       `printf '[mysqld]\\nbinlog-do-db = shop\\n' >/etc/mysql/conf.d/filter.cnf`,
       'rm /etc/mysql/conf.d/filter.cnf',
       /binlog-do-db=shop/,
     ],
-  ] as const)('refuses %s, with which the copy would fail or lack rows', async ([, cause, cure, why]) => {
+    ...['alpha', '10.77.0.%', '10.77.0.0/255.255.255.0'].map(
+      host =>
+        [
+          `an account without a name for ${host}`,
+          `mariadb -e "CREATE USER ''@'${host}'"`,
+          `mariadb -e "DROP USER ''@'${host}'"`,
+          new RegExp(`hides the account of Tandem.*DROP USER ''@'${host}'`, 's'),
+        ] as const,
+    ),
+  ] as const)('refuses %s, with which the replica would be of no use', async ([, cause, cure, why]) => {
     await containers.sh('n1', cause)
     expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(why) })
     await containers.sh('n1', cure)
-  })
-
-  test('refuses numbers that a dump would round', async () => {
-    await sql('n1', 'CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567)')
-    expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(/`bytes`.*--round-floats/s) })
   })
 
   const breaks = steps.map((step, at) => ({ step, way: ways[at % ways.length]! }))
@@ -169,7 +183,7 @@ describe('tandem setup --database', {
       'n1',
       `systemd-run --unit boss sh -c "while sleep 0.2; do ${write} && echo >>/run/confirmed; done"`,
     )
-    const { code, said } = await type(`${command} --round-floats --prove`)
+    const { code, said } = await type(`${command} --prove`)
     await containers.sh('n1', 'systemctl stop boss')
     report(said)
     const stored = await containers.sh(
@@ -183,7 +197,7 @@ describe('tandem setup --database', {
   })
 
   test('its drill loses no write', async () => {
-    const { code, said } = await type(`${command} --round-floats --prove`)
+    const { code, said } = await type(`${command} --prove`)
     report(said)
     expect(code, said).toBe(0)
     expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing/s)
@@ -197,10 +211,48 @@ describe('tandem setup --database', {
       /^debian-sys-maint@/,
     )
     expect(await containers.sh('n2', 'cat /etc/mysql/debian.cnf.old')).not.toContain('password = old')
+    expect(await sql('n2', 'SELECT MAX(bytes) + 0e0, @@time_zone FROM shop.sizes')).toBe('1234567\tTest/East')
   })
+
+  test('tandem mysql reseed copies files over ssh, and says why it needs a dump without a login', async () => {
+    const startOfPrimary = () => containers.sh('n1', 'systemctl show -p MainPID mariadb')
+    const before = await startOfPrimary()
+    for (const host of ['n2', 'n1'] as const) await containers.sh(host, 'install -d -o mysql /srv/tables')
+    await sql(
+      'n1',
+      `CREATE TABLE shop.placed (id INT) DATA DIRECTORY = '/srv/tables'; INSERT INTO shop.placed VALUES (7)`,
+    )
+    const reseed = (options = '') =>
+      containers.sh('n2', `tandem mysql reseed ${options} </dev/null 2>&1; echo "code $?"`)
+    expect(await reseed()).toMatch(/copied as files, with mariadb-backup.*replication runs\ncode 0$/s)
+    expect(await sql('n2', 'SELECT id FROM shop.placed')).toBe('7')
+    expect(await containers.sh('n2', 'find /srv/tables /var/lib/mysql -name placed.ibd')).toBe(
+      '/srv/tables/shop/placed.ibd',
+    )
+    await containers.sh('n2', 'mv /root/.ssh/id_ed25519 /root/key')
+    expect(await reseed()).toMatch(/--round-floats.*because there is no login to alpha.*nothing has changed\ncode 4$/s)
+    expect(await reseed('--round-floats')).toMatch(/copied by a dump.*no login to alpha.*replication runs\ncode 0$/s)
+    await containers.sh('n2', 'mv /root/key /root/.ssh/id_ed25519')
+    expect(await startOfPrimary()).toBe(before)
+  })
+
+  test.for(['copying the files', 'applying what', 'restarting mariadb'])(
+    'a reseed that loses its power while %s is finished by the same command',
+    async doing => {
+      await expectToWrite()
+      await containers.sh('n2', 'tandem mysql reseed >/run/said 2>&1 </dev/null &')
+      await containers.sh('n2', `until grep -q '${doing}' /run/said; do sleep 0.01; done`)
+      await containers.crash('n2')
+      await containers.boot('n2')
+      await containers.sh('n2', 'ip route add default via 10.77.0.254; systemctl is-system-running --wait || :')
+      expect(await containers.sh('n2', 'cat /var/lib/tandem/agents/mysqlrole-main.json')).toContain('rebuilding')
+      expect(await containers.sh('n2', 'tandem mysql reseed 2>&1')).toMatch(/copied as files.*replication runs/s)
+      expect(await sql('n2', 'SELECT COUNT(*) FROM shop.orders')).toBe(`${rows}`)
+    },
+  )
 })
 
-test('tandem setup --database --witness makes a pair of guests without a watchdog, which survives a power loss', {
+test('tandem setup --database --witness makes a pair of guests without a watchdog by a dump, which survives a power loss', {
   ...needs('root', 'mmdebstrap', 'systemd-container'),
   timeout: roundLimitMs,
 }, async ({ onTestFinished }) => {
@@ -214,8 +266,15 @@ test('tandem setup --database --witness makes a pair of guests without a watchdo
     'n1',
     `mariadb -e "CREATE DATABASE shop; CREATE TABLE shop.orders (id SERIAL); GRANT ALL ON shop.* TO app IDENTIFIED BY 'secret'"`,
   )
-  const said = await containers.sh('n1', `${command.replace('--person-decides', '--witness gamma')} --prove 2>&1`)
+  await containers.sh('n1', hasLived)
+  // These guests cannot get mariadb-backup.
+  const line = `${command.replace('--person-decides', '--witness gamma')} --prove 2>&1`
+  expect(await containers.sh('n1', `${line} || :`)).toMatch(
+    /`größe\\n`.`bytes`.*--round-floats.*mariadb-backup cannot be installed.*All changes were undone/s,
+  )
+  const said = await containers.sh('n1', `${line} --round-floats`)
   report(said)
+  expect(said).toContain('the copy will be a dump')
   expect(said).toMatch(/after 6 s of silence.*none is missing.*all well/s)
   expect(await containers.sh('n3', 'grep -o "^deadtime [0-9]*" /etc/ha.d/ha.cf')).toBe('deadtime 6')
   expect(await containers.sh('n2', 'tandem check 2>&1')).not.toMatch(/HA16|no fencing/)
@@ -245,6 +304,11 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
     containers.sh('n1', `${installMysql}; ${fill('shop')}`),
     containers.sh('n2', `${installMysql}; ${fill('wiki')}`),
   ])
+  await containers.sh(
+    'n1',
+    `set -e; mysql -e "${namedZone} INSTALL COMPONENT 'file://component_validate_password'"
+    printf '[mysqld]\\ndefault_time_zone = Test/East\\nvalidate_password.policy = LOW\\n' >/etc/mysql/mysql.conf.d/20-lived.cnf; systemctl restart mysql`,
+  )
   await expect(containers.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
   const { output: said } = await typeAtTerminal(
     containers.enter('n1'),
@@ -259,4 +323,5 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
   report(said)
   expect(said).toMatch(/drill passed.*writes to the database were confirmed, and none is missing.*all well/s)
   expect(await containers.sh('n2', `mysql -NBe "SELECT i FROM shop.old; SHOW DATABASES LIKE 'wiki'"`)).toBe('7')
+  expect(await containers.sh('n2', `mysql -NBe 'SELECT STATE FROM performance_schema.clone_status'`)).toBe('Completed')
 })

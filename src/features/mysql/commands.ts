@@ -1,8 +1,9 @@
 /** The commands for replicated databases, with their options: `switchover`, and `promote`, `reseed` and `forget` of `mysql`. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { seconds } from '../../cli/frame/optionValues.ts'
 import { groupText } from '../../cli/orders/orderCommands.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { addLoginOptions } from '../../remote/options.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import type { SwitchoverFolders } from './switchover.ts'
 
@@ -33,11 +34,17 @@ this database is the primary.
 const aboutReseed = `
 Type this command on the node that needs a new copy of the databases. The command deletes
 all databases on that node, copies those of the primary, and starts replication. Before it
-deletes anything, it tries the logins and a copy without rows; --dry-run ends after that.
+deletes anything, it checks the room, the logins and the versions; --dry-run ends after that.
+Clients can use the primary during the copy. If the copy is broken off, type the command again.
 
-Clients can use the primary during the copy. MySQL begins a copy with a short lock, during
-which no client can write. That lock would wait for a long statement, so the command first
-waits until none runs, and refuses after drain_timeout.
+It copies the files, and restarts the server of this node on them. For MariaDB, it logs in to
+the host of the primary with ssh, and installs mariadb-backup on both hosts. For MySQL, it
+installs the clone plugin in both servers. Neither upgrades or restarts the primary.
+
+If files cannot be copied, as between two versions or without a login, the command says why,
+and loads a dump, which is much slower. Only a dump needs --round-floats or --skip-history.
+MySQL begins a dump with a short lock, during which no client can write. That lock would wait
+for a long statement, so the command first waits until none runs, at most for drain_timeout.
 
 If this node has transactions that the primary lacks, Tandem tries to save them in a file,
 and "tandem status" names that file. If Tandem cannot save them, the command refuses to
@@ -112,7 +119,7 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
       const { promoteCommand } = await import('./repair.ts')
       finish(await promoteCommand(resource, folders(flags), reason, terminal))
     })
-  add('reseed', 'Delete the database of this node and copy it again from the primary', mysql)
+  addLoginOptions(add('reseed', 'Delete the database of this node and copy it again from the primary', mysql))
     .argument('[resource]', resourceText)
     .option(
       '--accept-data-loss',
@@ -120,8 +127,10 @@ export function addMysql(program: Command, terminal: Terminal, finish: (code: nu
       false,
     )
     .option('--reason <text>', 'reason for the order; required with --accept-data-loss')
-    .option('--round-floats', 'copy even if that rounds numbers in FLOAT columns to six digits')
-    .option('--skip-history', 'copy only the present rows of tables WITH SYSTEM VERSIONING')
+    .option('--dump', 'load a dump, even if the files could be copied; the server is then not restarted')
+    .addOption(new Option('--relay').hideHelp())
+    .option('--round-floats', 'load a dump even if that rounds numbers in FLOAT columns to six digits')
+    .option('--skip-history', 'let a dump have only the present rows of tables WITH SYSTEM VERSIONING')
     .option('--dry-run', 'print what would happen, and change nothing', false)
     .addHelpText('after', aboutReseed)
     .action(async (resource: string | undefined, flags: AcceptFlags & { dryRun: boolean }, command: Command) => {

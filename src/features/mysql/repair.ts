@@ -1,4 +1,8 @@
 /** `tandem mysql promote` and `tandem mysql reseed`: repair a pair of databases after a failure. */
+import { once } from 'node:events'
+import { writeSync } from 'node:fs'
+import type { Pair } from '../../agents/mysql/pair/pair.ts'
+import { type BackupHost, backupHostOf } from '../../agents/mysql/reseed/backupHost.ts'
 import { type Rebuilt, reseed } from '../../agents/mysql/reseed/reseed.ts'
 import { sayGivenUp } from '../../agents/mysql/roles/givenUp.ts'
 import { DatabaseError } from '../../agents/mysql/sql/session.ts'
@@ -6,10 +10,17 @@ import { orderCommand } from '../../cli/orders/sendOrder.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { tenths } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
+import { attempt, Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
+import { unlessThrows } from '../../common/unlessThrows.ts'
+import { connect } from '../../remote/connect.ts'
+import type { RemoteFlags } from '../../remote/options.ts'
+import { type Remote, thisHost } from '../../remote/remote.ts'
 import { megabytes, progressBar } from '../../system/progress.ts'
+import { streamProgram } from '../../system/streaming.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
+import { relayedHost } from './relay.ts'
 import { findPair, type SwitchoverFolders } from './switchover.ts'
 
 /**
@@ -73,7 +84,10 @@ async function runsHere(runDir: string, name: string): Promise<boolean> {
   return group?.on.includes(read.status.node) === true && ['running', 'alone'].includes(group.state)
 }
 
-export interface ReseedFlags {
+export interface ReseedFlags extends RemoteFlags {
+  readonly dump?: boolean
+  /** The login to the host of the primary is that of another command: see relay.ts. */
+  readonly relay?: boolean
   readonly acceptDataLoss: boolean
   readonly roundFloats?: boolean
   readonly skipHistory?: boolean
@@ -87,7 +101,7 @@ export interface ReseedFlags {
 export async function reseedCommand(
   resource: string | undefined,
   folders: SwitchoverFolders,
-  { acceptDataLoss, roundFloats, skipHistory, dryRun }: ReseedFlags,
+  flags: ReseedFlags,
   terminal: Terminal,
 ): Promise<ExitCode> {
   const read = await readStatus(folders.runDir)
@@ -98,15 +112,49 @@ export async function reseedCommand(
   const status = read.ok ? read.status.groups.find(({ name }) => name === group.name) : undefined
   const isInvalid = status?.invalidOn?.includes(pair.node)
   const bar = progressBar({ isTty: terminal.isTty, out: terminal.out, nowMs: pair.host.clock.nowMs })
+  const unlock = await lockCopy(pair)
+  if (unlock === undefined)
+    return fail(exit.refused, `another command is making a copy of ${pair.resource} on ${pair.node}; wait for its end`)
+  let remote: Remote | undefined
+  async function reach(node: string): Promise<BackupHost | { readonly why: string }> {
+    if (flags.relay) return relayedHost(process.stdin, line => void unlessThrows(() => writeSync(3, line)))
+    bar.end()
+    // A pair that was made by hand may know its nodes only by their addresses.
+    const viaName = await attempt(connect(node, { ...flags, terminal }))
+    const isUnknown = viaName instanceof Failure && viaName.message.includes('does not know the name')
+    const { host } = pair.settings.addresses.get(node)!
+    const found = isUnknown ? await attempt(connect(node, { ...flags, terminal, host })) : viaName
+    if (found instanceof Failure) return { why: `there is no login to ${node}: ${found.message}` }
+    remote = found
+    return backupHostOf(found)!
+  }
+  const note = (text: string): void => {
+    bar.end()
+    pair.host.note(text)
+  }
   try {
-    const result = await reseed(pair, { acceptDataLoss, isInvalid, roundFloats, skipHistory, dryRun, tell: bar.show })
+    const options = { ...flags, isInvalid, files: { here: thisHost(), reach }, tell: bar.show }
+    const result = await reseed({ ...pair, host: { ...pair.host, note } }, options)
     bar.end()
     return report(pair.resource, result, terminal)
   } catch (error) {
     bar.end()
     if (error instanceof DatabaseError) return fail(exit.failed, error.message)
     throw error
+  } finally {
+    remote?.close()
+    unlock()
   }
+}
+
+/** Returns the function that ends the lock; undefined if another command has it. The lock also ends with this process. */
+async function lockCopy({ host, settings }: Pair): Promise<(() => void) | undefined> {
+  const path = host.sinceBoot.path(`mysqlrole-${settings.name}.copying`)
+  const hold = 'mkdir -p -m 700 "$(dirname "$1")"; exec flock -w 2 -E 75 "$1" cat'
+  const holder = streamProgram(['sh', '-c', hold, 'sh', path])
+  holder.stdin.write('\n')
+  const first = await Promise.race([once(holder.stdout, 'data'), holder.ended])
+  return 'code' in first && first.code === 75 ? undefined : holder.stop
 }
 
 /** Prints the result of `tandem mysql reseed`, and returns its exit code. */

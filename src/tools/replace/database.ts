@@ -33,6 +33,7 @@ import { ownDataOn } from '../setup/secondNode.ts'
 import { editSteps, missingOn } from '../setup/serviceSettings.ts'
 import { shell } from '../setup/shell.ts'
 import { patient, printedLines, type Step, script, valuesOf, type WhyNot } from '../setup/steps.ts'
+import { wayOfCopyStep } from '../setup/wayOfCopy.ts'
 import { groupIn } from './proof.ts'
 import { type CopyPlan, mayErase, type Site } from './site.ts'
 
@@ -80,7 +81,9 @@ export async function inspectDatabase(site: Site, group: Group, resource: Resour
   const ownData = erases || (isPrepared && has('record')) ? [] : await ownDataOn(there, [mariadb])
   if (ownData.length > 0)
     throw failure`${there.name} has databases of its own: ${listed(ownData.slice(0, 5))}\nThe data of ${here.name} would take their place. To give them up, add the option: --erase ${there.name}=databases`
-  const server = isPrepared ? undefined : await inspectServer(here, unit, flags.roundFloats === true)
+  const server = isPrepared
+    ? undefined
+    : await inspectServer(here, unit, flags.roundFloats === true, { isInPair: true })
   const moved = await newAddress(site, known)
   const { invalidOn, surplusOn } = groupIn(site.status, group.name) ?? {}
   const isInvalid = invalidOn?.includes(there.name) === true
@@ -107,7 +110,7 @@ export async function inspectDatabase(site: Site, group: Group, resource: Resour
       early: server ? [startServerStep(there, server, has('process'))] : ofPrepared,
       prepare: server ? await serverSteps(site, server, known, folders, isDamaged) : [],
       copy: [
-        ...(isNew ? [databaseCopyStep(pair, { ...order, port: 0 }, tools.bar)] : []),
+        ...(isNew ? [databaseCopyStep(pair, order, tools.bar)] : []),
         ...(logins.length > 0 ? [loginFilesStep(pair, logins)] : []),
       ],
       isUnsure: !isNew && (ofPrepared.length > 0 || site.theirStatus === undefined || moved !== undefined),
@@ -156,6 +159,7 @@ async function serverSteps(
     ownFilesStep(there, server, folders, ending),
     accountsStep(there, server, passwords),
     restartStep(there, server, 1),
+    wayOfCopyStep(pair, site.flags.roundFloats === true, site.tools.warn),
     awaitCopyStep(there, server, mayErase(site, 'databases')),
   ]
 }

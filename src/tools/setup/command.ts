@@ -71,7 +71,10 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     )
     .option('--mount <folder>', 'where the disk is mounted; the data in this folder move to the disk')
     .option('--database', 'make a pair of the MariaDB or MySQL of this host and a replica on the other machine')
-    .option('--round-floats', 'with --database: copy even if that rounds numbers in FLOAT columns to six digits')
+    .option(
+      '--round-floats',
+      'with --database: if a dump is needed, let it round numbers in FLOAT columns to six digits',
+    )
     .option(
       '--erase <node=what>',
       'allow erasing a disk that is not empty (NODE=DEVICE), or the databases of the other machine (NODE=databases); can be repeated',

@@ -20,6 +20,7 @@ import { type DataAnswers, whyNoMount } from './dataAnswers.ts'
 import {
   accountsStep,
   awaitCopyStep,
+  checkNotHidden,
   checkServer,
   credentialsFile,
   databaseResource,
@@ -68,6 +69,7 @@ import { filesStep, isTrue, type NewFile, printedLines, type Step, script, undon
 import { accountsOf, joinSurveys, type Survey, surveyUnits } from './survey.ts'
 import { timesOf } from './times.ts'
 import { compareVersions } from './versions.ts'
+import { wayOfCopyStep } from './wayOfCopy.ts'
 
 export interface DataTools extends SettingsTools {
   readonly bar: ProgressBar
@@ -477,6 +479,10 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   // The clients use this network too, so a cable that fails does not stop the replication.
   const { network } = answers.address
   if (runsThere) await checkServer(there)
+  await checkNotHidden(
+    pair,
+    network.map(({ address }) => address),
+  )
   failIf(await whyPortIsClosed(pair, network, server.port, 'the database'))
   const passwords = newPasswords()
   const places = network.map(
@@ -500,6 +506,7 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
       ownFilesStep(there, server, folders, ending),
       accountsStep(there, server, passwords),
       restartStep(there, server, 1),
+      wayOfCopyStep(pair, data.roundFloats, site.tools.warn),
       awaitCopyStep(there, server, data.erased.includes(`${there.name}=databases`)),
       accountsStep(here, server, passwords),
     ],

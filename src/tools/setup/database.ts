@@ -1,11 +1,7 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
-import {
-  tablesWithoutTransactions,
-  toConvert,
-  whyFloatsAreRounded,
-  whyHistoryIsLost,
-} from '../../agents/mysql/reseed/dumpLimits.ts'
+import { scriptOf } from '../../agents/mysql/reseed/backupHost.ts'
+import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/reseed/dumpLimits.ts'
 import {
   mostWriters,
   toAcceptWriters,
@@ -15,17 +11,19 @@ import {
 } from '../../agents/mysql/server/writers.ts'
 import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
-  dumpAll,
   flavourOf,
+  quotedName,
   type Statement,
   statementsFor,
   systemSchemas,
   unsupported,
 } from '../../agents/mysql/sql/statements.ts'
-import { failIf, failure, orElse, reworded } from '../../common/failure.ts'
+import { allInOrder, caught, failIf, failure, orElse, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import { printable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
+import { failureOf } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import type { Machine } from './machine.ts'
@@ -36,6 +34,7 @@ import {
   noLogin,
   query,
   type RunningServer,
+  selectOn,
   variablesOf,
   whyOverridden,
   whyReplica,
@@ -55,6 +54,7 @@ import {
   writeFiles,
 } from './steps.ts'
 import { type Survey, timeZone } from './survey.ts'
+import { checkFilesOrDump } from './wayOfCopy.ts'
 import { newPassword } from './writers.ts'
 
 const databaseAgent = 'mysqlrole'
@@ -77,6 +77,8 @@ export interface Server extends RunningServer {
   /** For the other machine. Two replicas with one id would throw each other off. */
   readonly otherId: number
   readonly hasBinlog: boolean
+  /** It is the primary of a pair already. */
+  readonly isInPair?: boolean
 }
 
 /** The unit of the installed server; undefined if there is none. */
@@ -86,39 +88,62 @@ export async function serverUnit({ remote }: Machine): Promise<string | undefine
   return (await printedLines(remote, find))[0]
 }
 
+/** For `query`, which allows backslashes. */
+const textOf = (text: string): string => `'${text.replace(/['\\]/g, '\\$&')}'`
+
+/** The server takes the account with the most specific host, even if that has no name. */
+const hidingAccounts = (where: string): string =>
+  `SELECT CONCAT('its account without a name hides the account of Tandem; type in its client: DROP USER ''''@''', Host, '''')
+  FROM mysql.user WHERE User = '' AND ${where};`
+
 /** Each query prints a row only if the server cannot become a part of a new pair. */
 const obstacles = `SELECT CONCAT('it has an account ', User, ' already; drop or rename that account') FROM mysql.user
   WHERE User IN ('${accounts.own}', '${accounts.replication}');
-SELECT CONCAT('its account without a name hides the account of Tandem; type in its client: DROP USER ''''@''', Host, '''')
-  FROM mysql.user WHERE User = '' AND Host = 'localhost';`
+${hidingAccounts("Host <> '%' AND 'localhost' LIKE Host")}`
+
+/**
+ * The accounts of this server will count on both. So Tandem must be able to log in to it from each machine, also from its own.
+ * @param addresses of the two machines, in the network of the replication.
+ */
+export async function checkNotHidden(pair: Pair, addresses: readonly string[]): Promise<void> {
+  const [{ remote, name }] = pair
+  const namesOf = 'for one; do echo "$one"; getent hosts "$one" | awk "{ print \\$2 }"; done'
+  const hosts = await allInOrder(pair.map(one => printedLines(one.remote, namesOf, addresses)))
+  const [resolves] = await query(remote, 'SELECT 1 FROM DUAL WHERE NOT @@skip_name_resolve')
+  const matches = [...new Set(resolves ? hosts.flat() : addresses)].map(host => `${textOf(host)} LIKE Host`)
+  const mask = "SUBSTRING_INDEX(Host, '/', -1)"
+  const bits = `IF(${mask} LIKE '%.%', INET_ATON(${mask}), 4294967296 - POW(2, 32 - ${mask}))`
+  const inNetwork = addresses.map(
+    one => `Host LIKE '%/%' AND INET_ATON(${textOf(one)}) & ${bits} = INET_ATON(SUBSTRING_INDEX(Host, '/', 1))`,
+  )
+  const [why] = await query(remote, hidingAccounts(`Host <> '%' AND (${[...matches, ...inNetwork].join(' OR ')})`))
+  if (why) throw failure`the database server of ${name} cannot be used: ${why}`
+}
 
 /** Throws if the running server of a machine cannot be used. */
-export async function checkServer({ remote, name }: Machine): Promise<void> {
+export async function checkServer({ remote, name }: Machine, isInPair = false): Promise<void> {
   const [version = '', obstacle] = await query(
     remote,
-    `SELECT @@version;\nSHOW VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON';\n${obstacles}`,
+    `SELECT @@version;\nSHOW VARIABLES WHERE Variable_name = 'wsrep_on' AND Value = 'ON';\n${isInPair ? '' : obstacles}`,
   ).catch(noLogin(name))
   const why =
     unsupported(version) ??
     (obstacle?.startsWith('wsrep_on') ? 'it is a node of a Galera cluster' : obstacle) ??
-    (await whyReplica(remote, version))
+    (isInPair ? undefined : await whyReplica(remote, version))
   if (why) throw failure`the database server of ${name} cannot be used: ${why}`
 }
 
 /** The filters among the settings that lose rows. Most of them end only with a restart. */
 const filters = riskyNames.filter(name => /_(do|ignore|rewrite)_/.test(name))
 
-/** The agent finds these obstacles too, but only when no undo is possible any more. */
-async function checkDump({ remote, name }: Machine): Promise<void> {
+/** The agent finds them too, but only when no undo is possible any more. */
+async function checkFilters({ remote, name }: Machine): Promise<void> {
   const options = await printedLines(remote, shell('mariadb-options')).catch(
     reworded(why => `cannot read the option files of the database server of ${name}: ${why}`),
   )
   const filter = options.find(line => filters.includes(line.replace(/^--(loose.)?|=.*/g, '').replaceAll('-', '_')))
   if (filter !== undefined)
     throw failure`the database server of ${name} has the filter ${filter.slice(2)}, so a replica would lack rows; remove it from the option files, or make the pair by hand`
-  await script(remote, shell('mariadb-try-dump'), [...dumpAll, '--where=0'], patient).catch(
-    reworded(why => `a dump of ${name} fails, so no copy is possible: ${why}`),
-  )
 }
 
 const debianCnf = '/etc/mysql/debian.cnf'
@@ -181,20 +206,23 @@ export async function sayWriters(
   ].join('\n')
 }
 
-export async function inspectServer(here: Machine, unit: string, roundFloats: boolean): Promise<Server> {
-  await checkServer(here)
+export async function inspectServer(
+  here: Machine,
+  unit: string,
+  roundFloats: boolean,
+  { isInPair = false } = {},
+): Promise<Server> {
+  await checkServer(here, isInPair)
   const running = await askServer(here, unit)
-  // MEMORY too: a replica that was restarted lacks those rows, and stops at the first change of one.
-  const tables = await query(here.remote, tablesWithoutTransactions)
-  const cures = tables.slice(0, 10).map(row => `  ${toConvert(row.split('\t')[0]!)};`)
-  if (tables.length > 0)
-    throw failure`${here.name} has tables without transactions, which neither a copy nor a crash leaves whole. Convert all ${tables.length} in the client of the database:\n${cures.join('\n')}`
   const setting = (name: string): string => running.variables.get(name) ?? ''
   const version = setting('version')
-  const select = (text: string) => query(here.remote, `${statementsFor(version).noTimeLimit};\n${text}`)
-  await checkDump(here)
-  failIf(await whyHistoryIsLost(here.name, select))
-  if (!roundFloats) failIf(await whyFloatsAreRounded(here.name, select))
+  // MEMORY too: a replica that was restarted lacks those rows, and stops at the first change of one.
+  const tables = isInPair ? [] : await selectOn(here.remote, version)(tablesWithoutTransactions)
+  const cures = tables.slice(0, 10).map(name => `  ${toConvert(printable(name))};`)
+  if (tables.length > 0)
+    throw failure`${here.name} has tables without transactions, which a crash can damage or empty on one server alone. Convert all ${tables.length} in the client of the database:\n${cures.join('\n')}`
+  if (!isInPair) await checkFilters(here)
+  await checkFilesOrDump(here, running.variables, roundFloats)
   const replicas = await query(here.remote, flavourOf(version) === 'MariaDB' ? 'SHOW SLAVE HOSTS' : 'SHOW REPLICAS')
   if (replicas.length > 0 && setting('gtid_mode').startsWith('OFF'))
     throw failure`the database server of ${here.name} has replicas that use no GTIDs, and those would stop; switch gtid_mode on for all of them first`
@@ -204,7 +232,7 @@ export async function inspectServer(here: Machine, unit: string, roundFloats: bo
   const writers = await sayWriters(here)
   const warnings = [
     ...(writers === undefined ? [] : [writers]),
-    ...(replicas.length === 0
+    ...(replicas.length === 0 || isInPair
       ? []
       : [`the database server of ${here.name} has replicas; let them use the service address, and GTIDs`]),
     ...(persisted.length === 0
@@ -222,9 +250,10 @@ export async function inspectServer(here: Machine, unit: string, roundFloats: bo
     serverId,
     otherId: Math.max(serverId, ...replicas.map(row => Number.parseInt(row, 10) || 0)) + 1,
     hasBinlog: setting('log_bin') === 'ON',
+    isInPair,
   }
   // The other machine gets the same command line, and needs another server_id.
-  failIf(whyOverridden(running, [...settingsLines(server, 1), ...settingsLines(server, 0)]))
+  failIf(whyOverridden(running, [...settingsLines(server, 1), ...(isInPair ? [] : settingsLines(server, 0))]))
   return server
 }
 
@@ -272,7 +301,10 @@ export function settingsFile(server: Settled, at: number): NewFile {
   return { path: server.lastFile, text: `${[...header, ...settingsLines(server, at)].join('\n')}\n`, mode: '644' }
 }
 
-export type Passwords = Readonly<Record<keyof typeof accounts, string>>
+type OfAccounts = Readonly<Record<keyof typeof accounts, string>>
+
+/** `users`: the names of the accounts, if a person has chosen them. */
+export type Passwords = OfAccounts & { readonly users?: OfAccounts }
 
 export const newPasswords = (): Passwords => ({ own: newPassword(), replication: newPassword() })
 
@@ -297,18 +329,23 @@ ${semiSyncLine(semiSyncMs)}
 export const semiSyncLine = (servesMs: number): string => `semi_sync_timeout = ${Math.floor(servesMs / 1_000) + 1}s`
 
 /** Outside the binary log, so that the two servers do not diverge. */
-export function accountsStep(machine: Machine, { unit }: Server, passwords: Passwords): Step {
+export function accountsStep(machine: Machine, { unit, isInPair }: Server, passwords: Passwords): Step {
   const { remote, name } = machine
-  const [own, replication] = [accounts.own, accounts.replication].map(user => `${user}@'%'`)
-  const create = `SET SESSION sql_log_bin = 0;
-CREATE USER ${own} IDENTIFIED BY '${passwords.own}' PASSWORD EXPIRE NEVER; GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
-CREATE USER ${replication} IDENTIFIED BY '${passwords.replication}' PASSWORD EXPIRE NEVER; GRANT REPLICATION SLAVE ON *.* TO ${replication};`
+  const { users = accounts } = passwords
+  const [own, replication] = [users.own, users.replication].map(user => `${textOf(user)}@'%'`)
+  // The settings of a pair close MySQL to root too. MariaDB skips a comment with that version.
+  const unlogged = `SET NAMES utf8mb4, SESSION sql_log_bin = 0;${isInPair ? ' /*!80000 SET GLOBAL super_read_only = OFF */;' : ''}`
+  const make = (user: string | undefined, password: string): string =>
+    `DROP USER IF EXISTS ${user}; CREATE USER ${user} IDENTIFIED BY ${textOf(password)} PASSWORD EXPIRE NEVER;`
+  const create = `${unlogged}
+${make(own, passwords.own)} GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
+${replication === own ? '' : make(replication, passwords.replication)} GRANT REPLICATION SLAVE ON *.* TO ${replication};`
   const drop = `systemctl start "$1"\necho "$2" | (${shell('mariadb-sql')})`
   return {
     node: name,
-    says: `create the database accounts ${accounts.own} and ${accounts.replication}, with new random passwords`,
+    says: `create the database accounts ${users.own} and ${users.replication}, with ${isInPair ? 'the passwords of the pair' : 'new random passwords'}`,
     run: async () => void (await query(remote, create)),
-    ...undoneBy(remote, drop, [unit, `SET SESSION sql_log_bin = 0; DROP USER IF EXISTS ${own}, ${replication}`]),
+    ...undoneBy(remote, drop, [unit, `${unlogged} DROP USER IF EXISTS ${own}, ${replication}`]),
   }
 }
 
@@ -372,13 +409,33 @@ const layout = [
   ...['innodb_log_group_home_dir', 'innodb_undo_directory', 'aria_log_dir_path', 'aria_block_size'],
 ]
 
+const startUnit = `systemctl reset-failed "$1" || :; systemctl start "$1" || { journalctl -q -o cat -n 5 -u "$1" >&2; exit 1; }`
+
+/** The system tables that a server reads before it has judged its options. */
+const readAtStart = `SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mysql'
+  AND (TABLE_NAME LIKE 'time_zone%' OR TABLE_NAME IN ('plugin', 'component', 'func', 'servers'))`
+
+/** An option may name a time zone, or belong to a plugin. The server then starts only with those rows, which the copy brings too late. */
+async function addFirstRows({ remote }: Machine, { machine, version, unit, user, program, variables }: Server) {
+  const tables = await selectOn(machine.remote, version)(readAtStart)
+  const rows = await machine.remote.run(['sh', '-ec', shell('mariadb-system-rows'), 'sh', ...tables], patient)
+  if (rows.code !== 0) throw failure`the system tables of ${machine.name} cannot be read: ${failureOf(rows)}`
+  const options = [...layout.slice(1), 'innodb_undo_tablespaces', 'innodb_doublewrite_dir', 'basedir'].flatMap(name =>
+    variables.get(name) ? `--loose-${name}=${variables.get(name)}` : [],
+  )
+  await script(remote, 'systemctl stop "$1"', [unit], patient)
+  const argv = scriptOf(user, shell('mariadb-first-rows'), variables.get('datadir')!, program, ...options)
+  const emptied = tables.map(name => `DELETE FROM ${quotedName(name)};\n`).join('')
+  await script(remote, '"$@"; sync', argv, { ...patient, input: `${emptied}${rows.stdout}` })
+}
+
 /**
  * The server of the other machine still runs with its former settings.
  * @param folders the real paths of the data on this host, the datadir first.
  */
 export function ownFilesStep(there: Machine, server: Server, folders: readonly string[], ending: string): Step {
   const { remote, name } = there
-  const { unit, program, user, variables } = server
+  const { unit, user, variables } = server
   return {
     node: name,
     says: `restart ${unit} with those settings; if they do not fit its files, give it empty folders, and keep the old ones with the ending ${ending}`,
@@ -388,10 +445,15 @@ export function ownFilesStep(there: Machine, server: Server, folders: readonly s
       // The datadir may have become a link to a folder that this machine lacks.
       const hasFiles = await isTrue(remote, '[ -d "$1/mysql" ]', folders.slice(0, 1))
       const uuid = variables.get('server_uuid') ?? ''
-      if (hasFiles && !differs)
-        await script(remote, shell('mariadb-keep-folders'), [unit, uuid, user, ...folders], patient)
-      else await script(remote, shell('mariadb-new-folders'), [unit, ending, program, user, ...folders], patient)
-      await checkServer(there)
+      const keeps = hasFiles && !differs
+      if (keeps) await script(remote, shell('mariadb-keep-folders'), [unit, uuid, user, ...folders], patient)
+      else await script(remote, shell('mariadb-new-folders'), [unit, ending, user, ...folders], patient)
+      const start = () => script(remote, startUnit, [unit], patient)
+      if (!keeps || (await caught(start()))) {
+        await addFirstRows(there, server)
+        await start()
+      }
+      await checkServer(there, server.isInPair)
     },
     ...undoneBy(remote, shell('mariadb-old-folders'), [unit, ending, ...folders]),
   }
@@ -413,7 +475,7 @@ export const reachStep = ([here, there]: Pair, { port }: Server, address: string
 const recordsDir = `${usualFolders.stateDir}/agents`
 
 /** The files in which the agent remembers that the copy of its database is not finished. */
-async function unfinishedCopyFiles(): Promise<NewFile[]> {
+async function unfinishedCopyFiles(resource: string): Promise<NewFile[]> {
   const texts = new Map<string, string>()
   const files: TextFiles = {
     path: name => `${recordsDir}/${name}`,
@@ -422,18 +484,23 @@ async function unfinishedCopyFiles(): Promise<NewFile[]> {
     write: async (name, text) => void texts.set(name, text),
   }
   const sinceBoot = { ...files, read: () => undefined, remove: () => undefined }
-  await memoryFiles({ lasting: files, sinceBoot, clock: monotonicClock }, 'main').begin('rebuilding')
+  await memoryFiles({ lasting: files, sinceBoot, clock: monotonicClock }, resource).begin('rebuilding')
   return [...texts].map(([name, text]) => ({ path: files.path(name), text, mode: '600' }))
 }
 
-const ownDatabases = `SELECT CONCAT('\`', REPLACE(SCHEMA_NAME, '\`', '\`\`'), '\`') FROM information_schema.SCHEMATA
+const ownDatabases = `SELECT CONCAT('\`', REPLACE(SCHEMA_NAME, '\`', '\`\`'), '\`') AS name FROM information_schema.SCHEMATA
   WHERE SCHEMA_NAME NOT IN (${systemSchemas.map(name => `'${name}'`).join()}) AND SCHEMA_NAME NOT LIKE '#mysql50#%'`
 
 /**
  * Empties the server of the other machine, because the agent promotes no database that lacks data of the other one. The record of
  * the agent keeps the empty server from becoming the primary if the first start fails on this host.
  */
-export function awaitCopyStep({ remote, name }: Machine, { version }: Server, mayErase: boolean): Step {
+export function awaitCopyStep(
+  { remote, name }: Machine,
+  { version }: Server,
+  mayErase: boolean,
+  resource = 'main',
+): Step {
   const { resetAll, readOnly } = statementsFor(version)
   const texts = (statements: readonly Statement[]): string[] => statements.map(([text]) => text)
   return {
@@ -441,14 +508,18 @@ export function awaitCopyStep({ remote, name }: Machine, { version }: Server, ma
     says: `${mayErase ? 'ERASE all its databases for good; ' : ''}delete the binary log, and keep this database from becoming the primary before it has its copy`,
     erases: mayErase,
     async run() {
-      const names = await query(remote, ownDatabases)
-      if (names.length > 0 && !mayErase) throw failure`${name} has databases of its own now: ${listed(names)}`
-      const drops = ['SET SESSION sql_log_bin = 0, foreign_key_checks = 0', ...names.map(one => `DROP DATABASE ${one}`)]
+      const names = await selectOn(remote, version)(ownDatabases)
+      if (names.length > 0 && !mayErase)
+        throw failure`${name} has databases of its own now: ${printable(listed(names))}`
+      const drops = [
+        'SET NAMES utf8mb4, SESSION sql_log_bin = 0, foreign_key_checks = 0',
+        ...names.map(one => `DROP DATABASE ${one}`),
+      ]
       // An event may write until its database is gone.
       await query(remote, [...texts(resetAll), ...drops, ...texts(resetAll), ...texts(readOnly(true))].join(';\n'))
       await script(remote, 'mkdir -p "$1"; chmod 700 "$1"', [recordsDir])
-      await writeFiles(remote, await unfinishedCopyFiles())
+      await writeFiles(remote, await unfinishedCopyFiles(resource))
     },
-    ...undoneBy(remote, 'rm -f "$1"/mysqlrole-main.*', [recordsDir]),
+    ...undoneBy(remote, 'rm -f "$1/mysqlrole-$2".*', [recordsDir, resource]),
   }
 }

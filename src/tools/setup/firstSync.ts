@@ -1,6 +1,8 @@
 /** The last steps of a pair with data: the other node gets its copy, while the service runs under Tandem. */
 import { isSameHost } from '../../agents/drbd/config.ts'
-import { orElse } from '../../common/failure.ts'
+import { backupHostOf, lastWords, rootScript } from '../../agents/mysql/reseed/backupHost.ts'
+import { Failure, orElse } from '../../common/failure.ts'
+import { serveRelay } from '../../features/mysql/relay.ts'
 import type { DrbdReport, Status } from '../../protocol/status.ts'
 import type { ProgressBar } from '../../system/progress.ts'
 import { isFailed, isServing } from '../../views/verdicts.ts'
@@ -56,16 +58,37 @@ export function diskSyncStep(
 
 const log = `${workDir}/reseed.log`
 
-export function databaseCopyStep(
-  [here, there]: Pair,
-  { roundFloats }: NonNullable<Outline['database']>,
-  bar: ProgressBar,
-): Step {
+export interface CopyOrder {
+  readonly roundFloats?: boolean | undefined
+  /** The NAME of `mysqlrole::NAME`. */
+  readonly name?: string | undefined
+  /** Also if no copy of that database has begun. */
+  readonly always?: boolean | undefined
+  /** The reason for `--accept-data-loss`. */
+  readonly lossReason?: string | undefined
+}
+
+export function databaseCopyStep([here, there]: Pair, order: CopyOrder, bar: ProgressBar): Step {
+  const { roundFloats, name = 'main', always, lossReason } = order
+  const args = [
+    ...[name, always ? 'always' : ''],
+    ...(roundFloats ? ['--round-floats'] : []),
+    ...(lossReason === undefined ? [] : ['--accept-data-loss', '--reason', lossReason]),
+  ]
+  async function copy(interrupt?: AbortSignal): Promise<void> {
+    const host = backupHostOf(here.remote)
+    const reseed = host && there.remote.stream?.(rootScript(shell('copy-database'), ...args))
+    if (reseed === undefined) return script(there.remote, shell('copy-database'), [...args, '--dump'], endless)
+    interrupt?.addEventListener('abort', reseed.stop, { once: true })
+    const ofSender = await serveRelay(reseed, host!, here.name)
+    const ended = await reseed.ended
+    if (ended.code !== 0 && !interrupt?.aborted) throw new Failure(ofSender ?? lastWords(ended))
+  }
   return {
     node: there.name,
     says: `replace its databases by a copy of those of ${here.name}; before that, ${there.name} cannot take over`,
     async run(interrupt) {
-      const copying = script(there.remote, shell('copy-database'), roundFloats ? ['--round-floats'] : [], endless)
+      const copying = copy(interrupt)
       await whileWorking(copying, async () => {
         const [doing] = await printedLines(there.remote, `tail -n 1 ${log}`).catch(orElse([]))
         if (doing !== undefined) bar.show({ doing })

@@ -1,6 +1,6 @@
 /** Asks the running server of MariaDB or MySQL, and gives it settings that count last. */
 import { posix } from 'node:path'
-import { tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
+import { type Select, tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
 import { attempt, caught, Failure, failure, reworded } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -14,6 +14,15 @@ import { type Client, joinSurveys, notRunning, pathsIn, type Survey, timeZone } 
 /** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields. */
 export const query = (remote: Remote, statements: string): Promise<string[]> =>
   printedLines(remote, shell('mariadb-sql'), [], { ...patient, input: statements })
+
+/** For names and other texts of users: the client would print them with escapes, and in the character set of its option files. */
+export const selectOn =
+  (remote: Remote, version: string): Select =>
+  async text => {
+    const exact = `SELECT CONCAT('x', COALESCE(HEX(CONVERT(name USING utf8mb4)), '')) FROM (${text}) AS answer`
+    const rows = await query(remote, `SET NAMES utf8mb4; ${statementsFor(version).noTimeLimit};\n${exact}`)
+    return rows.map(row => Buffer.from(row.slice(1), 'hex').toString())
+  }
 
 export const noLogin = (name: string) =>
   reworded(

@@ -134,3 +134,11 @@ test('without a terminal a line for each tenth; on a terminal at most ten update
   expect(updates(false)).toBe(10)
   expect(updates(true)).toBe(10)
 })
+
+test('the progress tells the time left, and repeats it in a log while a tenth takes long', () => {
+  let nowMs = 0
+  const lines: string[] = []
+  const bar = progressBar({ isTty: false, out: line => void lines.push(line), nowMs: () => nowMs })
+  for (; nowMs <= 60_000; nowMs += 1_000) bar.show({ doing: 'copying', bytes: { done: nowMs, about: 1_230_000 } })
+  expect(lines.map(line => /, (.*) left/.exec(line)?.[1])).toEqual([undefined, '20 min', '20 min'])
+})

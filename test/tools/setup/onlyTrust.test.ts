@@ -24,12 +24,18 @@ const isRisky = (line: string): boolean =>
   risks.some(risk => risk.test(line.replace(/\b(?:with_rights_of|as_account) .*/, '')))
 
 const inWork = [/\$(work|staging)\b|\$\{workDir\}/, 'only root can enter /run/tandem-setup'] as const
+const asServer = [/./, 'the whole script runs as the account of the server'] as const
 const inArchives = [/\$archives\b/, 'a folder from mktemp'] as const
 
 /** For each file: what its risky lines must have, and why that is safe. */
 const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'add-locales.sh': [/>>\/etc\/locale.gen/, 'a file of the system'],
   'ask-apache.sh': [/^"\$control" -t/, 'from roots_program'],
+  'backup-install.sh': [/\$(archives|unpacked)\b/, 'a folder from mktemp, and one in /var/cache'],
+  'backup-look.sh': asServer,
+  'backup-move-in.sh': asServer,
+  'backup-receive.sh': asServer,
+  'backup-send.sh': asServer,
   'check-nfs.sh': [/<\/var\/lib\/nfs\/etab/, 'exportfs writes it, as root'],
   'ask-units.sh': [/^has_rules\(\)|awk -v label=/, 'files in /etc/apparmor.d'],
   'boot-rules.sh': [/grep -xF -- "\$paths"/, 'patterns, and no file'],
@@ -52,6 +58,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'lib-warnings.sh': [/^keep\(\)|<"\$kept/, 'in /run/tandem-checks'],
   'look-at-disk.sh': [/^sed 's\/#\.\*\/\/' "\$file"/, 'fstab and other files of the system'],
   'make-file-system.sh': inWork,
+  'mariadb-first-rows.sh': asServer,
   'mend-checks.sh': [/grep -Im1/, "in resource.d, which tandemd uses only if it is root's alone"],
   'note-originals.sh': inWork,
   'pack-settings.sh': inArchives,
@@ -59,7 +66,10 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'renumber-account.sh': [/^ch(own -h|mod) .* -- "\$path"$/, 'a plain file, in a folder that root alone can change'],
   'search-settings.sh': [/^look\(\)/, 'in the copy of look_at_each'],
   'unpack-settings.sh': [/\$archives\b|"\$leaf"/, 'in a folder from mktemp, and after open_draft'],
-  'database.ts': [/\[recordsDir\]|^"\$client" --defaults-file/, 'in the state folder, and from roots_program'],
+  'database.ts': [
+    /\[recordsDir\b|'"\$@"; sync', argv|^"\$client" --defaults-file/,
+    'in the state folder, and from roots_program',
+  ],
   'diskSteps.ts': inWork,
   'hosts.ts': [/>\/etc\/hosts/, 'a file of the system'],
   'install.ts': [/mktemp -d|usualFolders\.stateDir/, 'a folder from mktemp, and the state folder'],

@@ -7,8 +7,8 @@ import { type Flavour, quotedName, systemSchemas } from '../sql/statements.ts'
 const nameFrom = (...columns: readonly string[]): string =>
   `CONCAT_WS('.', ${columns.map(column => `CONCAT('\`', REPLACE(${column}, '\`', '\`\`'), '\`')`).join()})`
 
-const table = nameFrom('TABLE_SCHEMA', 'TABLE_NAME')
-const isOfUsers = `TABLE_SCHEMA NOT IN (${systemSchemas.map(name => `'${name}'`).join()})`
+export const table = nameFrom('TABLE_SCHEMA', 'TABLE_NAME')
+export const isOfUsers = `TABLE_SCHEMA NOT IN (${systemSchemas.map(name => `'${name}'`).join()})`
 
 /**
  * Selects `name` and `engine` of the tables without transactions, such as those of MyISAM. A dump reads them as they are when it
@@ -19,19 +19,21 @@ export const tablesWithoutTransactions = `SELECT ${table} AS name, ENGINE AS eng
 
 export const toConvert = (name: string): string => `ALTER TABLE ${name} ENGINE=InnoDB`
 
-const tablesVersionedById = `SELECT ${table} FROM information_schema.COLUMNS
+export const enabledEvents = "SELECT 1 AS name FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1"
+
+const tablesVersionedById = `SELECT ${table} AS name FROM information_schema.COLUMNS
   WHERE GENERATION_EXPRESSION = 'ROW START' AND DATA_TYPE = 'bigint'`
 
-const floatColumns = `SELECT ${nameFrom('TABLE_SCHEMA', 'TABLE_NAME', 'COLUMN_NAME')} FROM information_schema.COLUMNS
+const floatColumns = `SELECT ${nameFrom('TABLE_SCHEMA', 'TABLE_NAME', 'COLUMN_NAME')} AS name FROM information_schema.COLUMNS
   WHERE DATA_TYPE = 'float' AND EXTRA NOT LIKE '%GENERATED' AND ${isOfUsers} AND (TABLE_SCHEMA, TABLE_NAME) NOT IN
     (SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.VIEWS)`
 
 /** The server prints a FLOAT with six digits, but stores about seven. */
 const findRounded = (column: string): string =>
-  `SELECT 1 FROM ${column.replace(/\.`([^`]|``)*`$/, '')} WHERE ${column} <> CAST(CAST(${column} AS CHAR) AS FLOAT) LIMIT 1`
+  `SELECT 1 AS name FROM ${column.replace(/\.`([^`]|``)*`$/, '')} WHERE ${column} <> CAST(CAST(${column} AS CHAR) AS FLOAT) LIMIT 1`
 
-/** Returns the first value of each row. */
-type Select = (query: string) => Promise<readonly string[]>
+/** Returns the values of a query with one column, which is called `name`. */
+export type Select = (query: string) => Promise<readonly string[]>
 
 /** Why a dump cannot copy the history of all versioned tables; undefined if it can. */
 export async function whyHistoryIsLost(node: string, select: Select): Promise<string | undefined> {

@@ -1,7 +1,10 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
 
+import { statfsSync } from 'node:fs'
 import { exactSeconds } from '../../../common/duration.ts'
+import { Failure } from '../../../common/failure.ts'
 import { shellWord } from '../../../common/shellWord.ts'
+import { unlessThrows } from '../../../common/unlessThrows.ts'
 import { pause } from '../../../system/clock.ts'
 import type { Progress } from '../../../system/progress.ts'
 import { noteNewCopy } from '../pair/ownCopy.ts'
@@ -12,13 +15,13 @@ import {
   type Pair,
   readOthers,
   recorded,
+  withAny,
   withDatabaseOf,
   withOwn,
 } from '../pair/pair.ts'
 import { findPrimary, needsRelayFiles } from '../pair/promotionRule.ts'
 import { sourceAddress, tryReplicationLogin, whyPasswordIsTooLong } from '../pair/replicationAccount.ts'
 import { release } from '../roles/commitWaits.ts'
-import { readSchedule, stopEvents } from '../roles/events.ts'
 import { type DatabaseState, readState, short } from '../server/databaseState.ts'
 import { keepBinaryLog, keepRelayLog, withNextLogNumber } from '../server/logFiles.ts'
 import { binlogState, formatGtids, type Gtids, hasReached, parseGtids, subtract, union } from '../sql/gtids.ts'
@@ -26,14 +29,12 @@ import { DatabaseError, type Session } from '../sql/session.ts'
 import { quotedName, statementsFor, unsupported } from '../sql/statements.ts'
 import { saveErrant } from '../upkeep/errant.ts'
 import { forgetGaps } from '../upkeep/watchSettings.ts'
-import { type Copy, copyAll, findMissingPrivileges, prepareCopy, tryCopy, untilUnblocked } from './copy.ts'
-import {
-  installExtensions,
-  tablesWithoutTransactions,
-  toConvert,
-  whyFloatsAreRounded,
-  whyHistoryIsLost,
-} from './dumpLimits.ts'
+import { type BackupTools, planBackup, removeNewFolder } from './backup.ts'
+import { endFormerClone, planClone } from './clone.ts'
+import { type DumpOptions, planDump } from './dump.ts'
+import { measureRoom, type Side, settingOf, whyNoFiles, whyNoKeyring } from './fileLimits.ts'
+import { findOwnServer, forgetRestart, restart, unfinishedRestart } from './restart.ts'
+import type { Copying, Way, WayOrWhyNot } from './way.ts'
 
 export type Rebuilt =
   | { readonly from: string; readonly bytes: number; readonly tookMs: number }
@@ -42,15 +43,15 @@ export type Rebuilt =
   /** The result of a dry run: what the command would do. */
   | { readonly plan: string }
 
-export interface ReseedOptions {
+export interface ReseedOptions extends DumpOptions {
   /** Continue even if transactions that exist only on this node are lost. */
   readonly acceptDataLoss: boolean
-  /** Continue even if the dump rounds numbers of the type FLOAT. */
-  readonly roundFloats?: boolean | undefined
-  /** Copy only the present rows of versioned tables. */
-  readonly skipHistory?: boolean | undefined
   /** The manager says that this copy is invalid. Its GTIDs then do not show what only it has. */
   readonly isInvalid?: boolean | undefined
+  /** Copy by a dump, even if files would do. */
+  readonly dump?: boolean | undefined
+  /** What a copy of files needs. Without it, the copy is a dump. */
+  readonly files?: BackupTools | undefined
   /** Only report what would be done. */
   readonly dryRun: boolean
   tell(progress: Progress): void
@@ -60,9 +61,11 @@ export interface ReseedOptions {
  * Replaces the data of this database by a copy of the primary. Refuses this if the database accepts writes. Throws a DatabaseError.
  * If the copy fails half way, this database cannot be promoted unless an operator accepts the loss of data.
  */
-export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
+export async function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
   const { acceptDataLoss, isInvalid, dryRun, tell } = options
   const { node, resource } = pair
+  const unfinished = await recover(pair, options)
+  if (unfinished !== undefined) return unfinished
   return withOwn(pair, async session => {
     const own = await readState(session)
     const replicas = [...pair.settings.addresses.keys()].filter(other => other !== node).join(' or ')
@@ -82,70 +85,136 @@ export function reseed(pair: Pair, options: ReseedOptions): Promise<Rebuilt> {
     const [from, source] = primary
     if (source.flavour !== own.flavour)
       return { why: `${from} runs ${source.flavour} but ${node} runs ${own.flavour}: install the same server on both` }
-    const lost = lostTransactions(pair, own, source)
-    if (lost !== undefined && !acceptDataLoss && !isInvalid)
-      return {
-        why: `the transactions ${lost} exist only on ${node} and would be lost. To accept that, type on ${node}: tandem mysql reseed ${shellWord(resource)} --accept-data-loss --reason WHY`,
-      }
-    const copy = prepareCopy(pair, own, primary, options.skipHistory === true)
-    if ('why' in copy) return copy
-    const obstacle = await findObstacle(pair, own, copy, options)
+    const whyLost = (ours: DatabaseState, theirs: DatabaseState): string | undefined => {
+      const lost = acceptDataLoss || isInvalid ? undefined : lostTransactions(pair, ours, theirs)
+      return (
+        lost &&
+        `the transactions ${lost} exist only on ${node} and would be lost. To accept that, type on ${node}: tandem mysql reseed ${shellWord(resource)} --accept-data-loss --reason WHY`
+      )
+    }
+    const lost = whyLost(own, source)
+    if (lost !== undefined) return { why: lost }
+    const obstacle = await findObstacle(pair, own, primary)
     if (obstacle !== undefined) return { why: `${obstacle}; nothing has changed` }
-    const givenUp = sayGivenUp(node, await listDatabases(session), own, isInvalid ? undefined : source)
+    await freeOfLimits(session, own)
+    const sides = { source: await sideOf(pair, from, source), own: await sideOf(pair, node, own) }
+    const copying = { pair, session, own, primary, sides, dryRun, tell }
+    const way = await chooseWay(copying, options)
+    if ('why' in way) return { why: `${way.why}; nothing has changed` }
+    // The checks may have taken a while, or waited for a password.
+    const now = await readState(session)
+    if (!now.readOnly) return { why: `the database of ${node} has become the primary; nothing has changed` }
+    const theirs = await withDatabaseOf(pair, from, readState)
+    const since = theirs.readOnly ? `${from} is no longer the primary; nothing has changed` : whyLost(now, theirs)
+    if (since !== undefined) return { why: since }
+    const givenUp = sayGivenUp(node, await listDatabases(session), now, isInvalid ? undefined : theirs)
     if (dryRun)
       return {
-        plan: `nothing was changed; without --dry-run, this command deletes all databases of ${node} and copies those of ${from}\n${givenUp}`,
+        plan: `nothing was changed; without --dry-run, this command deletes all databases of ${node} and copies those of ${from} ${way.how}\n${givenUp}`,
       }
-    const saved = await saveOwn(pair, session, own, source)
+    const saved = await saveOwn(pair, session, now, theirs)
     pair.host.note([givenUp, ...saved, ...(isInvalid ? [await keepBinaryLog(pair, session)] : [])].join('; '))
-    // The trials may have taken a while.
+    pair.host.note(`the databases are copied ${way.how}`)
     if (!(await readState(session)).readOnly)
       return { why: `the database of ${node} has become the primary; nothing has changed` }
-    return rebuild(pair, session, own, copy, tell)
+    return rebuild(copying, way).catch(begunBut)
   })
 }
 
-/** Tries all that a rebuild needs, before anything is deleted. Returns what would make it fail, or undefined. */
+function begunBut(error: unknown): Rebuilt {
+  if (!(error instanceof DatabaseError || error instanceof Failure)) throw error
+  const again = /type this command again/i.test(error.message)
+    ? ''
+    : '; when that is corrected, type this command again'
+  return { why: `${error.message}${again}`, isBegun: true }
+}
+
+/** Brings the server back from a copy of files that was broken off. Returns a result if the command cannot go on. */
+async function recover(pair: Pair, { files, dryRun, tell }: ReseedOptions): Promise<Rebuilt | undefined> {
+  if (pair.memory.memory().role !== 'rebuilding') return undefined
+  if (!dryRun) await endFormerClone(pair)
+  const plan = await unfinishedRestart(pair)
+  if (plan === undefined || files === undefined) return undefined
+  if (dryRun)
+    return { plan: `nothing was changed; without --dry-run, this command starts ${plan.unit}, and copies anew` }
+  tell({ doing: `starting ${plan.unit}, which the last copy has left stopped` })
+  return restart(pair, files.here, plan)
+    .then(() => withOwn(pair, closeToWrites))
+    .then(() => undefined, begunBut)
+}
+
+/** The option files of a server may lack read_only. */
+async function closeToWrites(session: Session): Promise<void> {
+  await execute(session, ...statementsFor((await readState(session)).version).readOnly(true))
+}
+
+/** What would make each way fail, or undefined. */
 async function findObstacle(
   pair: Pair,
   own: DatabaseState,
-  copy: Copy,
-  options: ReseedOptions,
+  [from, source]: Copying['primary'],
 ): Promise<string | undefined> {
-  const [from, source] = copy.primary
   const [setting] = [[pair.node, own] as const, [from, source] as const].flatMap(([name, { cannotReplicate }]) =>
     cannotReplicate === undefined ? [] : `${name}: ${cannotReplicate}`,
   )
+  const same = ['server_id', 'server_uuid'].find(
+    name => own.values.has(name) && own.values.get(name) === source.values.get(name),
+  )
+  const cure = same === 'server_id' ? 'write another one in my.cnf' : 'remove auto.cnf from the datadir'
   return (
     unsupported(own.version) ??
     setting ??
+    (same && `${pair.node} has the same ${same} as ${from}, so it cannot replicate: ${cure}, and restart the server`) ??
     whyPasswordIsTooLong(pair.settings, own) ??
-    (await tryReplicationLogin(pair, from)) ??
-    (await findMissingPrivileges(pair, from)) ??
-    (await withoutTimeLimit(pair, copy, there => whyDumpDiffers(from, there, options))) ??
-    (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => options.tell({ doing }))) ??
-    (await tryCopy(copy))
+    (await tryReplicationLogin(pair, from))
   )
 }
 
-/** A session on the primary for statements that read whole tables. */
-const withoutTimeLimit = <T>(
-  pair: Pair,
-  { primary: [from, { version }] }: Copy,
-  work: (session: Session) => Promise<T>,
-): Promise<T> =>
-  withDatabaseOf(pair, from, session => session.query(statementsFor(version).noTimeLimit).then(() => work(session)))
+/** For a session that waits during the copy, and runs statements that read whole tables. */
+async function freeOfLimits(session: Session, { version }: DatabaseState): Promise<void> {
+  await execute(session, [statementsFor(version).noTimeLimit], ['SET SESSION wait_timeout=31536000'])
+}
 
-async function whyDumpDiffers(
-  node: string,
-  session: Session,
-  { roundFloats, skipHistory }: ReseedOptions,
-): Promise<string | undefined> {
-  const select = async (query: string): Promise<string[]> =>
-    (await session.query(query, [], 3_600_000)).map(row => String(Object.values(row)[0]))
-  const lost = skipHistory ? undefined : await whyHistoryIsLost(node, select)
-  if (lost !== undefined) return `${lost}. Or copy only the present rows of all tables with the option --skip-history`
-  return roundFloats ? undefined : whyFloatsAreRounded(node, select)
+/** Each question has a new session, because hours may lie between two of them. */
+async function sideOf(pair: Pair, node: string, { version }: DatabaseState): Promise<Side> {
+  const ask = (query: string) =>
+    withAny(pair, node, async session => {
+      await session.query(statementsFor(version).noTimeLimit)
+      return (await session.query(query, [], 3_600_000)).map(row => Object.values(row).map(one => String(one ?? '')))
+    })
+  return {
+    node,
+    variables: new Map((await ask('SHOW GLOBAL VARIABLES')) as [string, string][]),
+    select: async query => (await ask(query)).map(([first = '']) => first),
+  }
+}
+
+/** Tries all that the copy needs, before anything is deleted. */
+async function chooseWay(copying: Copying, options: ReseedOptions): Promise<WayOrWhyNot> {
+  const { pair, sides, own, dryRun } = copying
+  const { files } = options
+  const noKeyring = await whyNoKeyring(sides.source, sides.own)
+  if (noKeyring !== undefined) return { why: noKeyring }
+  const server = files && (await findOwnServer(pair, files.here))
+  if (server && 'unit' in server && !dryRun) await removeNewFolder(files.here, server, sides.own)
+  const disk = unlessThrows(() => statfsSync(settingOf(sides.own, 'datadir')))
+  const room = await measureRoom(sides.source, sides.own, disk && disk.bavail * disk.bsize)
+  async function planFiles(): Promise<WayOrWhyNot> {
+    if (server === undefined || options.dump) return { why: 'you have asked for one' }
+    if ('why' in server) return server
+    const why = (await whyNoFiles(sides.source, sides.own)) ?? room.whyNoFiles
+    if (why !== undefined) return { why }
+    return own.flavour === 'MariaDB'
+      ? planBackup(copying, files!, server, room.fileBytes)
+      : planClone(copying, files!.here, server, room.fileBytes)
+  }
+  const ofFiles = await planFiles()
+  if ('load' in ofFiles) return ofFiles
+  if (room.whyNoDump !== undefined) return { why: `${room.whyNoDump}: make room there` }
+  const dump = await planDump(copying, options)
+  const because = ofFiles.why.replaceAll('\n', '. ')
+  if ('why' in dump) return { why: `${dump.why}. The copy would be a dump, because ${because}` }
+  return { ...dump, how: `${dump.how}, which is much slower than a copy of files, because ${because}` }
 }
 
 /** The transactions that only this node has, applied or in its relay log. */
@@ -189,49 +258,40 @@ async function saveOwn(pair: Pair, session: Session, own: DatabaseState, source:
   return said
 }
 
-async function rebuild(
-  pair: Pair,
-  session: Session,
-  own: DatabaseState,
-  copy: Copy,
-  tell: (progress: Progress) => void,
-): Promise<Rebuilt> {
+async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way): Promise<Rebuilt> {
   const { settings, memory, host } = pair
-  const [from] = copy.primary
+  const [from] = primary
   const statements = statementsFor(own.version)
   const beganMs = host.clock.nowMs()
-  await session.query(statements.noTimeLimit)
-  const { about, state } = await withoutTimeLimit(pair, copy, there => measure(there, own.version))
+  const before = await withDatabaseOf(pair, from, readState)
+  forgetRestart(pair)
   await memory.remember({ role: 'rebuilding' })
   await noteNewCopy(pair)
   memory.forgetSighting()
-  try {
-    const copied = await whileLoading(pair, session, own, async () => {
-      tell({ doing: 'deleting the old data' })
-      await executeSlowly(pair, session, statements.stopReplica)
-      await releaseCommits(pair, session, own, copy.primary)
-      await withNextLogNumber(pair, session, () => executeSlowly(pair, session, ...statements.resetAll))
-      await withoutTimeLimit(pair, copy, there => installExtensions(there, session, own.flavour))
-      await dropAll(session)
-      await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
-      const before = await withoutTimeLimit(pair, copy, checksums)
-      const result = await copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
-      if ('why' in result) return result
-      const [changed] =
-        [...(await withoutTimeLimit(pair, copy, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
-      if (changed === undefined) return result
-      return {
-        why: `the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`,
-      }
-    })
-    if ('why' in copied) return { ...copied, isBegun: true }
-    // `copyTime` has whole seconds. Rows that go missing later in the same second would count as copied.
-    await executeSlowly(pair, session, ['DO SLEEP(1 - MICROSECOND(NOW(6)) / 1000000)'])
-    await forgetGaps(pair)
+  const resetAll = (one: Session) =>
+    withNextLogNumber(pair, one, () => executeSlowly(pair, one, ...statements.resetAll))
+  const { bytes, position } = await way.load(async () => {
+    tell({ doing: 'deleting the old data' })
+    await executeSlowly(pair, session, statements.stopReplica)
+    await releaseCommits(pair, session, own, primary)
+    await resetAll(session)
+    await dropAll(session)
+  })
+  // The server may have restarted.
+  return withOwn(pair, async session => {
     tell({ doing: 'starting replication' })
+    await closeToWrites(session)
+    await freeOfLimits(session, own)
+    if (position !== undefined) {
+      await resetAll(session)
+      await executeSlowly(pair, session, ['SET GLOBAL gtid_slave_pos=?', position])
+    }
+    await markAsCopied(pair, session, own)
     const after = await readState(session)
-    const history = statements.setHistory(binlogState(state, after.applied))
-    await withNextLogNumber(pair, session, () => execute(session, ...history))
+    // A primary that was once a replica counts that position as its own, even if its binary log never had it. So it
+    // belongs to the history. As a position of this replica, it could make the primary skip transactions.
+    const state = binlogState(`${before.applied},${before.values.get('gtid_binlog_state') ?? ''}`, after.applied)
+    await withNextLogNumber(pair, session, () => executeSlowly(pair, session, ...statements.setHistory(state)))
     if (after.semiSync !== undefined) {
       const { sourceEnabled, replicaEnabled } = after.semiSync.names
       await execute(
@@ -240,17 +300,30 @@ async function rebuild(
         [`SET GLOBAL ${replicaEnabled}=${settings.semiSync ? 'ON' : 'OFF'}`],
       )
     }
-    const source = sourceAddress(settings, own, copy.primary)
-    await execute(session, ...statements.replicateFrom(source, false), statements.startReplica)
+    const source = sourceAddress(settings, own, primary)
+    // The files of MySQL have the sources of the primary in a table.
+    await execute(session, statements.removeSource, ...statements.replicateFrom(source, false), statements.startReplica)
     // The copy is complete, so the role `rebuilding` need no longer prevent a promotion. The usual checks of a replica apply instead.
     await recorded(pair, memory.begin('replica'))
     const failure = await catchUp(pair, session, from, tell)
     if (failure !== undefined) return { why: `the data were copied, but ${failure}`, isBegun: true }
-    return { from, bytes: copied.bytes, tookMs: host.clock.nowMs() - beganMs }
-  } catch (error) {
-    if (!(error instanceof DatabaseError)) throw error
-    return { why: `${error.message}; when that is corrected, type this command again`, isBegun: true }
-  }
+    return { from, bytes, tookMs: host.clock.nowMs() - beganMs }
+  })
+}
+
+/** The other nodes see a new copy by the time at which the table mysql.db was made: see `copyTime`. Files keep the former time. */
+async function markAsCopied(pair: Pair, session: Session, { flavour, version }: DatabaseState): Promise<void> {
+  await executeSlowly(
+    pair,
+    session,
+    ['SET SESSION sql_log_bin=0'],
+    ...(flavour === 'MySQL' ? [['SET GLOBAL super_read_only=OFF'] as const] : []),
+    ['ALTER TABLE mysql.db FORCE'],
+    ...statementsFor(version).readOnly(true),
+    // That time has whole seconds. Rows that go missing later in the same second would count as copied.
+    ['DO SLEEP(1 - MICROSECOND(NOW(6)) / 1000000)'],
+  )
+  await forgetGaps(pair)
 }
 
 /**
@@ -261,7 +334,7 @@ async function releaseCommits(
   pair: Pair,
   session: Session,
   own: DatabaseState,
-  [from]: Copy['primary'],
+  [from]: Copying['primary'],
 ): Promise<void> {
   if (pair.settings.addresses.size > 2) return
   if (own.semiSync !== undefined) {
@@ -271,56 +344,16 @@ async function releaseCommits(
   await release(pair, from)
 }
 
-/**
- * Runs `load` while no scheduled event can write, because a copy brings the events of the primary along as enabled, and while the
- * server accepts rows of any size and each function of the primary. Afterwards the server is read-only for all.
- */
-async function whileLoading<T>(pair: Pair, session: Session, own: DatabaseState, load: () => Promise<T>): Promise<T> {
-  const [row] = await session.query(
-    'SELECT @@GLOBAL.event_scheduler AS scheduler, @@GLOBAL.max_allowed_packet AS packet, @@GLOBAL.log_bin_trust_function_creators + 0 AS trust',
-  )
-  const isOn = row?.['scheduler'] === 'ON'
-  if (isOn) await session.query('SET GLOBAL event_scheduler=OFF', [], 600_000)
-  await session.query('SET GLOBAL max_allowed_packet=1073741824, GLOBAL log_bin_trust_function_creators=1')
-  try {
-    return await load()
-  } finally {
-    await execute(
-      session,
-      ['SET GLOBAL max_allowed_packet=?', Number(row?.['packet'])],
-      ['SET GLOBAL log_bin_trust_function_creators=?', Number(row?.['trust'])],
-      ...statementsFor(own.version).readOnly(true),
-    )
-    // Events run as soon as the server starts, before Tandem can close it to them.
-    if (own.flavour === 'MySQL' && (await session.query(enabledEvents)).length > 0)
-      await session.query('SET PERSIST super_read_only=ON')
-    await stopEvents(pair, own, await readSchedule(session))
-    if (isOn) await session.query('SET GLOBAL event_scheduler=ON')
-  }
-}
-
-const enabledEvents = "SELECT 1 FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' LIMIT 1"
-
-async function measure(session: Session, version: string): Promise<{ about: number; state: string }> {
-  const [size] = await session.query('SELECT SUM(DATA_LENGTH) AS bytes FROM information_schema.TABLES', [], 60_000)
-  const [values] = await session.query(statementsFor(version).longValues[0])
-  return { about: Number(size?.['bytes'] ?? 0), state: String(values?.['gtid_binlog_state'] ?? '') }
-}
-
-/** Of the tables that the snapshot of a dump does not cover. */
-async function checksums(session: Session): Promise<ReadonlyMap<string, string>> {
-  const found = new Map<string, string>()
-  for (const { name } of await session.query(tablesWithoutTransactions, [], 600_000)) {
-    const [row] = await session.query(`CHECKSUM TABLE ${name}`, [], 3_600_000)
-    found.set(String(name), String(row?.['Checksum']))
-  }
-  return found
-}
+/** MariaDB takes each folder of its datadir for a database, also one with logs or keys. Its tables are gone after this error. */
+const hasOtherFiles = 1010
 
 /** Deletes all databases except the system schemas. Loading the dump alone would keep databases that the primary does not have. */
 async function dropAll(session: Session): Promise<void> {
   await session.query('SET SESSION sql_log_bin=0, foreign_key_checks=0') // a table may refer to one in another database
-  for (const name of await listDatabases(session)) await session.query(`DROP DATABASE ${quotedName(name)}`, [], 600_000)
+  for (const name of await listDatabases(session))
+    await session.query(`DROP DATABASE ${quotedName(name)}`, [], 600_000).catch((error: unknown) => {
+      if (!(error instanceof DatabaseError && error.errno === hasOtherFiles)) throw error
+    })
 }
 
 /**
@@ -335,9 +368,11 @@ async function catchUp(
 ): Promise<string | undefined> {
   const { position } = await withDatabaseOf(pair, from, readState)
   const limitMs = Math.max(pair.settings.drainTimeoutMs, 60_000)
-  const untilMs = pair.host.clock.nowMs() + limitMs
+  let [untilMs, last] = [0, undefined as string | undefined]
   for (;;) {
     const { replica, flavour, applied } = await readState(session)
+    // The writes of a long copy take long to apply.
+    if (applied !== last) [untilMs, last] = [pair.host.clock.nowMs() + limitMs, applied]
     if (replica?.receiver === 'running' && hasReached(flavour, applied, position)) return undefined
     const error = replica?.applierError || replica?.receiverError
     if (error) return `replication does not work: ${error}`

@@ -63,7 +63,7 @@ export interface Statements {
   readonly mostPasswordBytes: number
   /** Frees a session from the server's time limit for statements. */
   readonly noTimeLimit: string
-  /** After a dump was loaded: sets the GTID history of this server to `state`, so that it matches the server that was copied. */
+  /** After a copy: sets the GTID history of this server to `state`, so that it matches the server that was copied. */
   setHistory(state: string): readonly Statement[]
   readonly binlogs: Statement
   /** Names of client programs, the preferred one first. */

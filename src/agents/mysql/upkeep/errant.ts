@@ -19,8 +19,10 @@ binlog=$1 file=$2
 shift 2
 umask 077
 mkdir -p "$(dirname "$file")"
-as_server "$binlog" --no-defaults "$@" >"$file.new" || { code=$?; rm -f "$file.new"; exit $code; }
-mv "$file.new" "$file"
+# The daemon and a command may save them at the same time.
+new=$file.$$.new
+as_server "$binlog" --no-defaults "$@" >"$new" || { code=$?; rm -f "$new"; exit $code; }
+mv "$new" "$file"
 `
 
 /** Saves the transactions that the primary lacks (`gtids`) as SQL in a file. */

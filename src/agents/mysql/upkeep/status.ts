@@ -27,16 +27,19 @@ import { ownToSkip } from './goneBack.ts'
 
 /** @param fullFolder a folder of the server whose disk is full. */
 export function statusWithoutAnswer(
-  { node, settings }: Pick<Situation, 'node' | 'settings'>,
+  { node, settings, memory }: Pick<Situation, 'node' | 'settings' | 'memory'>,
   { message, kind }: DatabaseError,
   fullFolder?: string,
 ): DataReport {
   const text = `${node}: ${message}${fullFolder === undefined ? '' : `; the disk of ${fullFolder} is full`}`
   const start = `${fullFolder === undefined ? '' : 'make room there, then '}start the database server of ${node}`
+  const toStart = `${start} (systemctl start mariadb, or mysql); its log says why it has ended`
+  // A copy of files stops the server, and only that command can put its files in order.
+  const ofCopy = ['wait if a new copy is being made', toReseed(settings, node), `if that finds no server, ${toStart}`]
   const advice =
     kind === 'error'
       ? cureOfError(message, settings, node)
-      : kind === 'not-running' && advise(`${start} (systemctl start mariadb, or mysql); its log says why it has ended`)
+      : kind === 'not-running' && (memory.role === 'rebuilding' ? advise(...ofCopy) : advise(toStart))
   const state = kind === 'error' ? 'answers with an error' : 'does not answer'
   const lacking = `the database of ${node} ${state}`
   return { lines: [text], problems: [{ text, ...advice }], lacking, ...(kind === 'error' && { delaysMove: lacking }) }

@@ -262,7 +262,9 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
     })
   } catch (error) {
     if (!(error instanceof DatabaseError)) throw error
-    return look.addTo(statusWithoutAnswer(pair, error, await findFullFolder(watch, pair.settings)))
+    return look.addTo(
+      statusWithoutAnswer({ ...pair, memory: pair.memory.memory() }, error, await findFullFolder(watch, pair.settings)),
+    )
   }
 }
 
@@ -375,6 +377,8 @@ async function perform(pair: Pair, session: Session, situation: Situation, task:
       const gtids = formatGtids(own.flavour, task.gtids)
       if (memory.errant?.gtids === gtids && 'file' in memory.errant) return
       const saved = await saveErrant(pair, session, own, task.gtids)
+      // That has taken a while. A copy that has begun meanwhile must keep its role.
+      if (pair.memory.memory().role === 'rebuilding') return
       await pair.memory.remember({ role: 'replica', errant: { gtids, ...saved } })
       if ('file' in saved)
         host.note(

@@ -166,7 +166,7 @@ async function followHalt(
 }
 
 /**
- * When a database was last loaded from a dump, which makes the table mysql.db anew. An upgrade of the server may do that too, so a
+ * When a database was last copied, which makes the table mysql.db anew. An upgrade of the server may do that too, so a
  * node does not end a gap of its own database by this.
  */
 function copyTime(pair: Pair, node: string): Promise<number> {

@@ -1,21 +1,40 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
 import type { ChildProcess } from 'node:child_process'
+import { Failure, failure } from '../../../common/failure.ts'
 import { pause } from '../../../system/clock.ts'
 import { findProgram, fixedEnvironment, startProcess } from '../../../system/program.ts'
 import { whyNotAsRoot } from '../../../system/rootPrograms.ts'
-import { type Pair, withDatabaseOf, withOwn } from '../pair/pair.ts'
+import { execute, type Pair, withDatabaseOf, withOwn } from '../pair/pair.ts'
+import { readSchedule, stopEvents } from '../roles/events.ts'
 import { accountOptions, clientMissing, loadOptions, passwordEnvironment } from '../server/clientPrograms.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { lacksOf, lacksText, toGrantAll } from '../server/privileges.ts'
 import type { Session } from '../sql/session.ts'
 import { dumpHistory, statementsFor } from '../sql/statements.ts'
+import {
+  enabledEvents,
+  installExtensions,
+  tablesWithoutTransactions,
+  toConvert,
+  whyFloatsAreRounded,
+  whyHistoryIsLost,
+} from './dumpLimits.ts'
+import type { Side } from './fileLimits.ts'
+import type { Copying, WayOrWhyNot } from './way.ts'
+
+export interface DumpOptions {
+  /** Continue even if the dump rounds numbers of the type FLOAT. */
+  readonly roundFloats?: boolean | undefined
+  /** Copy only the present rows of versioned tables. */
+  readonly skipHistory?: boolean | undefined
+}
 
 interface Command {
   readonly file: string
   readonly args: readonly string[]
 }
 
-export interface Copy {
+interface Copy {
   /** The node of the primary, and the state of its database. */
   readonly primary: readonly [string, DatabaseState]
   readonly dump: Command
@@ -23,7 +42,93 @@ export interface Copy {
   readonly env: Readonly<Record<string, string>>
 }
 
-export function prepareCopy(
+export async function planDump(copying: Copying, options: DumpOptions): Promise<WayOrWhyNot> {
+  const { pair, session, own, primary, sides, tell } = copying
+  const [from] = primary
+  const copy = prepareCopy(pair, own, primary, options.skipHistory === true)
+  if ('why' in copy) return copy
+  const why =
+    (await findMissingPrivileges(pair, from)) ??
+    (await whyDumpDiffers(sides.source, options)) ??
+    (await untilUnblocked(pair, copy, pair.settings.drainTimeoutMs, doing => tell({ doing }))) ??
+    (await tryCopy(copy))
+  if (why !== undefined) return { why }
+  return {
+    how: 'by a dump',
+    load: empty =>
+      whileLoading(pair, session, own, async () => {
+        const [size] = await sides.source.select('SELECT SUM(DATA_LENGTH) AS name FROM information_schema.TABLES')
+        const about = Number(size ?? 0)
+        await empty()
+        await withoutTimeLimit(pair, copy, there => installExtensions(there, session, own.flavour))
+        await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
+        const before = await withoutTimeLimit(pair, copy, checksums)
+        const result = await copyAll(copy, done => tell({ doing: `copying from ${from}`, bytes: { done, about } }))
+        if ('why' in result) throw new Failure(result.why)
+        const [changed] =
+          [...(await withoutTimeLimit(pair, copy, checksums))].find(([name, sum]) => before.get(name) !== sum) ?? []
+        if (changed === undefined) return result
+        throw failure`the table ${changed} has no transactions and was written during the copy, so the copy may be wrong. Type this command again while nothing writes to it, or first type on ${from}: ${toConvert(changed)}`
+      }),
+  }
+}
+
+/** A session on the primary for statements that read whole tables. */
+const withoutTimeLimit = <T>(
+  pair: Pair,
+  { primary: [from, { version }] }: Copy,
+  work: (session: Session) => Promise<T>,
+): Promise<T> =>
+  withDatabaseOf(pair, from, session => session.query(statementsFor(version).noTimeLimit).then(() => work(session)))
+
+async function whyDumpDiffers(
+  { node, select }: Side,
+  { roundFloats, skipHistory }: DumpOptions,
+): Promise<string | undefined> {
+  const lost = skipHistory ? undefined : await whyHistoryIsLost(node, select)
+  if (lost !== undefined) return `${lost}. Or copy only the present rows of all tables with the option --skip-history`
+  return roundFloats ? undefined : whyFloatsAreRounded(node, select)
+}
+
+/**
+ * Runs `load` while no scheduled event can write, because a copy brings the events of the primary along as enabled, and while the
+ * server accepts rows of any size and each function of the primary. Afterwards the server is read-only for all.
+ */
+async function whileLoading<T>(pair: Pair, session: Session, own: DatabaseState, load: () => Promise<T>): Promise<T> {
+  const [row] = await session.query(
+    'SELECT @@GLOBAL.event_scheduler AS scheduler, @@GLOBAL.max_allowed_packet AS packet, @@GLOBAL.log_bin_trust_function_creators + 0 AS trust',
+  )
+  const isOn = row?.['scheduler'] === 'ON'
+  if (isOn) await session.query('SET GLOBAL event_scheduler=OFF', [], 600_000)
+  await session.query('SET GLOBAL max_allowed_packet=1073741824, GLOBAL log_bin_trust_function_creators=1')
+  try {
+    return await load()
+  } finally {
+    await execute(
+      session,
+      ['SET GLOBAL max_allowed_packet=?', Number(row?.['packet'])],
+      ['SET GLOBAL log_bin_trust_function_creators=?', Number(row?.['trust'])],
+      ...statementsFor(own.version).readOnly(true),
+    )
+    // Events run as soon as the server starts, before Tandem can close it to them.
+    if (own.flavour === 'MySQL' && (await session.query(enabledEvents)).length > 0)
+      await session.query('SET PERSIST super_read_only=ON')
+    await stopEvents(pair, own, await readSchedule(session))
+    if (isOn) await session.query('SET GLOBAL event_scheduler=ON')
+  }
+}
+
+/** Of the tables that the snapshot of a dump does not cover. */
+async function checksums(session: Session): Promise<ReadonlyMap<string, string>> {
+  const found = new Map<string, string>()
+  for (const { name } of await session.query(tablesWithoutTransactions, [], 600_000)) {
+    const [row] = await session.query(`CHECKSUM TABLE ${name}`, [], 3_600_000)
+    found.set(String(name), String(row?.['Checksum']))
+  }
+  return found
+}
+
+function prepareCopy(
   { settings }: Pair,
   own: DatabaseState,
   primary: Copy['primary'],
@@ -60,7 +165,7 @@ const toLoad = [
 ]
 
 /** Names the privileges that the copy needs and that no trial can show; undefined if the account has them on both servers. */
-export async function findMissingPrivileges(pair: Pair, from: string): Promise<string | undefined> {
+async function findMissingPrivileges(pair: Pair, from: string): Promise<string | undefined> {
   const lacking = (node: string, needed: readonly string[]) => async (session: Session) => {
     const missing = await lacksOf(session, needed)
     return missing.length === 0 ? undefined : `${lacksText(pair.settings.user, node, missing)}: ${toGrantAll}`
@@ -76,7 +181,7 @@ const beforeLoad = (version: string): string =>
  * Runs both programs as the copy will, except that the dump selects no rows and nothing is loaded. That proves the logins,
  * and that each table and view can be read. Returns why it failed, or undefined.
  */
-export async function tryCopy({ dump, client, env, primary: [from, { version }] }: Copy): Promise<string | undefined> {
+async function tryCopy({ dump, client, env, primary: [from, { version }] }: Copy): Promise<string | undefined> {
   const run = ({ file, args }: Command, more: string): Promise<string | undefined> =>
     endOf(startProcess(file, [...args, more], { env, cwd: '/', stdio: ['ignore', 'ignore', 'pipe'] }))
   const clientError = await run(client, `--execute=${beforeLoad(version)}`)
@@ -89,7 +194,7 @@ export async function tryCopy({ dump, client, env, primary: [from, { version }] 
  * Waits until the lock with which the dump begins would be granted at once. Returns what is in the way if that takes longer than
  * `withinMs`.
  */
-export async function untilUnblocked(
+async function untilUnblocked(
   pair: Pair,
   { primary: [from, { version }] }: Copy,
   withinMs: number,
@@ -131,7 +236,7 @@ async function findBlocker(pair: Pair, session: Session): Promise<string | undef
 type Copied = { readonly bytes: number } | { readonly why: string }
 
 /** Pipes a dump of the source into the database server of this node. Has no time limit, because a large database takes hours. */
-export async function copyAll(
+async function copyAll(
   { dump, client, env, primary: [, { version }] }: Copy,
   onBytes: (done: number) => void,
 ): Promise<Copied> {

@@ -1,0 +1,176 @@
+/** Copies the files of MariaDB: mariadb-backup streams them from the host of the primary, into a folder in the datadir of this node. */
+import { posix } from 'node:path'
+import { failure } from '../../../common/failure.ts'
+import { printable } from '../../../common/untrustedText.ts'
+import { shell } from '../../../system/shellScripts.ts'
+import { withDatabaseOf } from '../pair/pair.ts'
+import type { DatabaseState } from '../server/databaseState.ts'
+import { lacksOf, lacksText } from '../server/privileges.ts'
+import { statementsFor } from '../sql/statements.ts'
+import { type BackupHost, backupHostOf, type LocalLogin, lastWords, type RootShell, scriptOf } from './backupHost.ts'
+import { isSameSeries, placedFiles, readsFilesOf, type Side, settingOf } from './fileLimits.ts'
+import { type OwnServer, planRestart, restart } from './restart.ts'
+import type { Copying, WayOrWhyNot } from './way.ts'
+
+/** In the datadir, because that may be a file system of its own, and no other folder need belong to the server. */
+const newFolder = (own: Side): string => posix.join(settingOf(own, 'datadir'), '.tandem-copy')
+
+/** What a broken-off copy has left would count as used room, and as a database. */
+export const removeNewFolder = (here: RootShell, { account }: OwnServer, own: Side): Promise<unknown> =>
+  here.run(scriptOf(account, 'rm -rf -- "$1"', newFolder(own)), { timeoutMs: 3_600_000 })
+
+function loginTo({ pair: { settings } }: Copying, side: Side, { version, tls }: DatabaseState): LocalLogin {
+  const files = tls === 'none' ? undefined : { ...settings.tls, ca: undefined }
+  return {
+    socket: side.node === settings.node ? settings.socket : settingOf(side, 'socket'),
+    options: [`--user=${settings.user}`, ...statementsFor(version).tlsOptions(files)],
+    password: settings.password ?? '',
+  }
+}
+
+const keyFilesOf = (side: Side): string[] =>
+  [
+    settingOf(side, 'file_key_management_filename'),
+    /^FILE:(.*)/.exec(settingOf(side, 'file_key_management_filekey'))?.[1],
+  ].flatMap(path => (path ? posix.resolve(settingOf(side, 'datadir'), path) : []))
+
+/** Installs mariadb-backup on the host, and sees that it suits the server. `tool` is its version, unless a dry run lacks it. */
+async function prepareHost(copying: Copying, host: BackupHost, side: Side, login: LocalLogin, folders: string[] = []) {
+  const { node } = side
+  async function look() {
+    const ran = await host.look({ login, keyFiles: keyFilesOf(side), folders })
+    const all = (key: string): string[] => ran.stdout.match(new RegExp(`(?<=^${key} ).*`, 'gm')) ?? []
+    if (ran.code !== 0) return { why: `mariadb-backup cannot work on ${node}: ${lastWords(ran)}` }
+    if (all('id')[0] !== settingOf(side, 'server_id')) return { why: `the login to ${node} leads to another server` }
+    if (all('closed').length > 0) return { why: `the server of ${node} cannot write to ${all('closed')[0]}` }
+    return { tool: all('tool')[0], keys: all('key').join(), unread: all('unread') }
+  }
+  const suits = (tool?: string): boolean => tool !== undefined && isSameSeries(tool, settingOf(side, 'version'))
+  const first = await look()
+  if (first.why !== undefined || suits(first.tool) || (copying.dryRun && first.tool === undefined)) return first
+  copying.tell({ doing: `installing mariadb-backup on ${node}` })
+  const installed = copying.dryRun ? undefined : await host.install()
+  if (installed?.code) return { why: `mariadb-backup cannot be installed on ${node}: ${lastWords(installed)}` }
+  const found = await look()
+  if (found.why !== undefined || suits(found.tool)) return found
+  return { why: `mariadb-backup on ${node} has version ${found.tool ?? 'none'}, which is not that of its server` }
+}
+
+export interface BackupTools {
+  readonly here: RootShell
+  /** Logs in to the host of the primary. */
+  reach(node: string): Promise<BackupHost | { readonly why: string }>
+}
+
+export async function planBackup(
+  copying: Copying,
+  { here, reach }: BackupTools,
+  server: OwnServer,
+  about: number,
+): Promise<WayOrWhyNot> {
+  const { pair, sides, primary, tell } = copying
+  const [from] = primary
+  const needed = ['RELOAD', 'PROCESS', 'LOCK TABLES', 'BINLOG MONITOR']
+  const missing = await withDatabaseOf(pair, from, session => lacksOf(session, needed))
+  if (missing.length > 0) return { why: lacksText(pair.settings.user, from, missing) }
+  const there = await reach(from)
+  if ('why' in there) return there
+  const login = loginTo(copying, sides.source, primary[1])
+  const placed = [...new Set((await placedFiles(sides.source)).map(posix.dirname))]
+  const ours = await prepareHost(copying, backupHostOf(here)!, sides.own, loginTo(copying, sides.own, copying.own), [
+    ...foldersOf(sides.own),
+    ...placed,
+  ])
+  if (ours.why !== undefined) return { why: ours.why }
+  const theirs = await prepareHost(copying, there, sides.source, login)
+  if (theirs.why !== undefined) return { why: theirs.why }
+  if (ours.keys !== theirs.keys) return { why: `${from} and ${pair.node} have different keys for their encryption` }
+  if (ours.tool && theirs.tool && !readsFilesOf(ours.tool, theirs.tool))
+    return { why: `mariadb-backup has version ${theirs.tool} on ${from}, and only ${ours.tool} on ${pair.node}` }
+  // A folder that it cannot read, such as lost+found, ends mariadb-backup. Its option takes no dots or blanks.
+  const odd = theirs.unread.find(name => /[.\s]/.test(name))
+  if (odd !== undefined) return { why: `the server of ${from} cannot read the folder ${printable(odd)} in its datadir` }
+  const options = [
+    ...login.options,
+    ...(theirs.unread.length > 0 ? [`--databases-exclude=${theirs.unread.join(' ')}`] : []),
+  ]
+  const lacking = [...(theirs.tool ? [] : [from]), ...(ours.tool ? [] : [pair.node])].join(' and ')
+  return {
+    how: `as files, with mariadb-backup${lacking && `, which it installs on ${lacking}`}`,
+    async load(empty) {
+      await empty()
+      const fill = async () => {
+        const bytes = await receive(copying, here, server, there.send({ ...login, options }), about)
+        tell({ doing: 'applying what was written during the copy' })
+        return { bytes, position: await prepare(copying, here, server) }
+      }
+      const copied = await fill().catch(async (error: unknown) => {
+        await removeNewFolder(here, server, sides.own)
+        throw error
+      })
+      tell({ doing: `restarting ${server.unit} on the new files` })
+      const moveIn = [newFolder(sides.own), ...foldersOf(sides.own), ...dataFilesOf(sides.own)]
+      await restart(pair, here, await planRestart(pair, server, moveIn))
+      return copied
+    },
+  }
+}
+
+/** In the order of backup-move-in.sh. */
+const foldersOf = (own: Side): string[] =>
+  ['datadir', 'innodb_data_home_dir', 'innodb_log_group_home_dir', 'innodb_undo_directory', 'aria_log_dir_path'].map(
+    name => posix.resolve(settingOf(own, 'datadir'), settingOf(own, name)),
+  )
+
+const dataFilesOf = (own: Side): string[] =>
+  settingOf(own, 'innodb_data_file_path')
+    .split(';')
+    .flatMap(part => part.split(':')[0] || [])
+
+/** Says what to do if the primary has written faster than its redo log was copied. */
+export const withRedoAdvice = (node: string, said: string): string =>
+  /only able to copy log|overwritten|innodb_log_file_size/i.test(said)
+    ? `${said}. ${node} has overwritten its redo log before that was copied: choose a time with fewer writes, or raise it there with SET GLOBAL innodb_log_file_size, or add --dump to tandem mysql reseed`
+    : said
+
+async function receive(
+  { primary: [from], sides, tell }: Copying,
+  here: RootShell,
+  { account }: OwnServer,
+  sender: ReturnType<BackupHost['send']>,
+  about: number,
+): Promise<number> {
+  const receiver = here.stream!(scriptOf(account, shell('backup-receive'), newFolder(sides.own)))
+  let done = 0
+  sender.stdout.on('data', (data: Buffer) => {
+    done += data.length
+    tell({ doing: `copying the files of ${from}`, bytes: { done, about } })
+  })
+  sender.stdout.pipe(receiver.stdin)
+  receiver.stdout.resume()
+  const received = await receiver.ended
+  const isSent = sender.stdout.readableEnded
+  if (!isSent) sender.stop()
+  // The last file of the stream proves that it is whole, whatever has happened to the sender since.
+  if (received.code === 0) return done
+  const sent = await sender.ended
+  if (isSent && sent.code !== 0) throw failure`the copy has failed on ${from}: ${withRedoAdvice(from, lastWords(sent))}`
+  throw failure`the files of ${from} were not received: ${lastWords(received)}`
+}
+
+/** Returns the GTIDs of the copy. Those that mariadb-backup notes leave out each domain that another server has written last. */
+async function prepare({ pair, primary: [from], sides }: Copying, here: RootShell, { account }: OwnServer) {
+  const hasEvents = (await sides.source.select('SELECT 1 AS name FROM information_schema.EVENTS LIMIT 1')).length > 0
+  const forEvents = hasEvents ? [`--aria-block-size=${settingOf(sides.own, 'aria_block_size')}`] : []
+  const ran = await here.run(scriptOf(account, shell('backup-prepare'), newFolder(sides.own), ...forEvents), {
+    timeoutMs: 24 * 3_600_000,
+  })
+  if (ran.code !== 0) throw failure`mariadb-backup cannot prepare the files of ${from}: ${lastWords(ran)}`
+  const [file = '', offset = ''] = ran.stdout.trim().split('\t')
+  const name = file.replaceAll('\\', '\\\\').replaceAll("'", "''")
+  const [position] = await sides.source.select(
+    `SELECT CONCAT('at ', BINLOG_GTID_POS('${posix.basename(name)}', ${Number(offset) || 0})) AS name`,
+  )
+  if (position?.startsWith('at ')) return position.slice(3)
+  throw failure`${from} no longer has ${file}, the binary log that ${pair.node} needs after the copy; let it keep its logs longer`
+}
