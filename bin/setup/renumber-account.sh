@@ -9,6 +9,7 @@ old=$(awk -F: -v name="$name" '$1 == name { print $3 }' "/etc/$table")
 if [ "$table" = passwd ]; then test=-uid colon='' fields=Uid; else test=-gid colon=: fields='Gid|Groups'; fi
 
 # chown takes the bits setuid and setgid from a program. Where another account could put a link in its place, they stay away.
+# It also takes the capabilities of a file, and changes no ACL.
 give_files() {
   find_local "$test" "$old" -type f -perm /6000 -printf '%m %p\n' | while read -r mode path; do
     if [ -f "$path" ] && roots_alone "${path%/*}/" && [ "$(stat -c %a -- "$path")" = "$mode" ]; then
@@ -29,15 +30,23 @@ for status in $(grep -lsE "^($fields):(.*[[:space:]])?$old([[:space:]]|\$)" /pro
   fi
 done
 
+# The active units that stop with these, and their sockets.
+neighbours() (
+. ./active-neighbours.sh
+)
+
+start_again() { for unit in $units; do systemctl start -- "$unit" || :; done; }
+
 give_files
 if [ -n "$units" ]; then
   # shellcheck disable=SC2086
-  for socket in $(systemctl show --value -p TriggeredBy -- $units); do ! systemctl -q is-active -- "$socket" || units="$socket $units"; done
-  # shellcheck disable=SC2086
-  trap 'for unit in $units; do systemctl start -- "$unit" || :; done' EXIT
+  units="$(neighbours $units) $units"
+  trap start_again EXIT
   # shellcheck disable=SC2086
   systemctl stop -- $units
-  give_files
 fi
 if [ "$table" = passwd ]; then usermod -u "$new" "$name"; else groupmod -g "$new" "$name"; fi
+start_again
+# They may have made files until their stop.
+[ -z "$units" ] || give_files
 sync

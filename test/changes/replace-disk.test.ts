@@ -292,6 +292,18 @@ describe('tandem node replace', { ...needs(...forStandIns), timeout: 900_000 }, 
     await expectWholeNode()
   })
 
+  test('a machine joins without data while the group is stopped by order', async () => {
+    told = { group: { state: 'halted', on: [], newestOn: ['alpha'] } }
+    expect((await type(newDisk)).code).toBe(4)
+    expect(await type()).toMatchObject({ code: 0, said: expect.stringContaining('beta has no copy of the data yet') })
+  })
+
+  test('a link that another account can rename moves nothing aside', async () => {
+    await alpha.sh('install -d -o shop /srv/own; ln -s /srv/shop/orders /srv/own/link')
+    const { said } = await type({ ...newDisk, dryRun: true }).finally(() => alpha.sh('rm -r /srv/own'))
+    expect(said).toContain('move the original /srv/orders and /srv/shop aside')
+  })
+
   test('refuses a smaller disk', async () => {
     await newMachine(63)
     expect(await type(newDisk)).toMatchObject({ code: 4, err: expect.stringContaining('less than the 67108864') })

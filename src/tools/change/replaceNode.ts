@@ -15,7 +15,6 @@ import { textOf } from '../../files/sharedFiles.ts'
 import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
 import { wrap } from '../../system/terminal.ts'
-import { isServing } from '../../views/verdicts.ts'
 import { advisesReseed } from '../replace/database.ts'
 import { canTakeOver, forAWhile, hasLeftovers, lastSteps, offerTrial } from '../replace/finish.ts'
 import { type NodePlan, planNode } from '../replace/plan.ts'
@@ -146,7 +145,8 @@ async function round(run: Run, progress: Progress): Promise<void> {
   const [idle] = withData.flatMap(group => whyNotServing(status!, group.name) ?? [])
   // A node that has rebooted waits for the heartbeats of a machine that answers at the address of its partner.
   const waits = idle !== undefined && joining?.status === undefined && !isAgain
-  const refusal = unproven ?? (waits ? undefined : idle)
+  const isHalted = withData.some(group => groupIn(status!, group.name)?.state === 'halted')
+  const refusal = unproven ?? (waits && !(isHalted && hasDataOptions) ? undefined : idle)
   if (refusal !== undefined) throw failure`${name} cannot get the data of ${source.name}: ${refusal}`
   const warn = (text: string): void => terminal.out(`  ${wrap(`warning: ${text}`, 94).join('\n    ')}\n`)
   const site: Site = {
@@ -184,6 +184,10 @@ async function round(run: Run, progress: Progress): Promise<void> {
   }, exit.failed)
   if (!(await prepareAndJoin(run, progress, plan, joining, brokenOff))) return
   if (withData.length === 0) return
+  if (waits && isHalted)
+    return terminal.out(
+      `${name} has no copy of the data yet, because ${idle}\nWhen it serves, type this command again.\n`,
+    )
   if (!isAgain && (waits || plan.isUnsure)) return again(run, progress, withData, waits).catch(brokenOff)
   await runSteps(plan.copy, terminal).catch(brokenOff)
   if (!isDone || isAgain) terminal.out(`${name} has a full copy of the data.\n`)
@@ -261,10 +265,9 @@ async function again(run: Run, { found, source }: Progress, groups: readonly Gro
     status.groups.some(({ invalidOn }) => invalidOn?.includes(name)) ||
     status.drbd?.some(({ resync, splitBrain }) => resync || splitBrain) === true
   if (waits)
-    await untilStatus(source.remote, status => {
-      const all = groups.flatMap(group => groupIn(status, group.name) ?? [])
-      return all.every(isServing) ? 'done' : all.some(({ state }) => state === 'halted') ? 'failed' : 'not yet'
-    })
+    await untilStatus(source.remote, status =>
+      groups.every(group => whyNotServing(status, group.name) === undefined) ? 'done' : 'not yet',
+    )
   else await forAWhile(pair, hasVerdict)
   const members: Member[] = []
   for (const node of run.members) {

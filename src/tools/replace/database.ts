@@ -160,7 +160,7 @@ async function serverSteps(
     accountsStep(there, server, passwords),
     restartStep(there, server, 1),
     wayOfCopyStep(pair, site.flags.roundFloats === true, site.tools.warn),
-    awaitCopyStep(there, server, mayErase(site, 'databases')),
+    awaitCopyStep(there, server, mayErase(site, 'databases'), known.name),
   ]
 }
 

@@ -85,7 +85,13 @@ interface Found {
   readonly isLinked: boolean
 }
 
-export async function planDisk(site: Site, report: Replicated, named: string | undefined): Promise<CopyPlan> {
+/** @param texts by file, with the edits for the resources so far. One file may have several. */
+export async function planDisk(
+  site: Site,
+  report: Replicated,
+  named: string | undefined,
+  texts: Map<string, string>,
+): Promise<CopyPlan> {
   const { pair, tools } = site
   const [here, there] = pair
   const { resource } = report
@@ -93,23 +99,24 @@ export async function planDisk(site: Site, report: Replicated, named: string | u
   const { file } = own
   if (file === undefined)
     throw failure`drbdadm on ${here.name} finds no file for ${resource}; to see why, type there: drbdadm dump ${resource}`
-  const [text = ''] = await readTexts(here.remote, [file])
+  const text = texts.get(file) ?? (await readTexts(here.remote, [file]))[0] ?? ''
   const inFile = hostIn(text, resource, there.name)
   const peer = peerIn(report, there.name)
   const isLinked = peer !== undefined && peer.role !== 'Unknown'
   const found = { site, report, own, theirs, file, inFile, isLinked }
   const hasDisk = (theirs.disks[0] ?? inFile?.disks[0]) !== 'none'
   const { steps, path, loss, isNew } = hasDisk ? await chooseCopy(found, named) : { steps: [] }
-  const addresses = await newAddresses(found)
+  const addresses = await newAddresses(found, text)
   const edited = withHost(text, resource, there.name, { host: theirs.host, disk: path, addresses })
+  texts.set(file, edited)
   const isChanged = edited !== text || theirs.file === undefined
   const copy = hasDisk ? [diskSyncStep(pair, { resource, bytes: own.dataBytes }, tools.bar)] : []
   // A file that names a disk by another link, or that a person keeps for each node, is no reason to disturb a copy that works.
   if (isLinked && !isNew && site.theirStatus)
     return { early: [], prepare: [], copy: peer.disk === 'UpToDate' ? [] : copy, isUnsure: false }
-  const newFile = { path: file, text: edited, mode: '600' }
+  const newFile = () => ({ path: file, text: texts.get(file)!, mode: '600' })
   const common = theirs.file === undefined ? await commonFiles(here, file) : []
-  const writes = await allInOrder([filesStep(there, () => [...common, newFile]), filesStep(here, () => [newFile])])
+  const writes = await allInOrder([filesStep(there, () => [...common, newFile()]), filesStep(here, () => [newFile()])])
   return {
     early: [{ node: there.name, says: 'load the module drbd', run: () => loadModule(there) }],
     prepare: [
@@ -237,9 +244,11 @@ async function takeDisk(found: Found, named: string | undefined, usual: string, 
 }
 
 /** For each address that the file has for the machine, but the machine has not: its address in the same network as the other node. */
-async function newAddresses({ site: { pair }, inFile, file, report, isLinked }: Found): Promise<Map<string, string>> {
+async function newAddresses(
+  { site: { pair }, inFile, file, report, isLinked }: Found,
+  text: string,
+): Promise<Map<string, string>> {
   const [here, there] = pair
-  const [text = ''] = await readTexts(here.remote, [file])
   const ownAddresses = hostIn(text, report.resource, here.name)?.addresses ?? []
   const networkOf = (at: number): Network | undefined =>
     sharedNetworks(pair).find(([mine]) => comparable(mine.address) === comparable(ownAddresses[at] ?? ''))

@@ -72,7 +72,8 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   const moving = unitsOf(groups)
   if (here.architecture !== there.architecture && recipesOf(unitsOf(onDisk)).some(({ isBinary }) => isBinary))
     throw failure`${here.name} has the architecture ${here.architecture}, and ${there.name} has ${there.architecture}, so the database of one could not read the files of the other\nChoose a machine of the same kind.`
-  const disks = await inTurn(reports, report => planDisk(site, report, named.get(report.resource)))
+  const texts = new Map<string, string>()
+  const disks = await inTurn(reports, report => planDisk(site, report, named.get(report.resource), texts))
   const databases = await inTurn(
     copied.flatMap(group => group.resources.filter(isDatabase).map(resource => ({ group, resource }))),
     ({ group, resource }) => inspectDatabase(site, group, resource),
@@ -118,7 +119,8 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   const handOver = await planHandOver(there, moving, stopsDaemon || install.length > 0)
   const files = await clusterFilesSteps(site)
   const early = copies.flatMap(plan => plan.early)
-  const isWhole = !stopsDaemon && !settings.isCopied && install.length === 0 && site.theirStatus !== undefined
+  const isWhole =
+    !stopsDaemon && !settings.isCopied && install.length + needs.steps.length === 0 && site.theirStatus !== undefined
   if (!isWhole) for (const warning of needs.warnings) tools.warn(warning)
   if (!isWhole && here.release !== there.release && survey.locales.length > 0) tools.warn(sortsDifferently)
   const prepare = [
@@ -180,12 +182,15 @@ async function planMount({ pair: [here, there], ending }: Site, mount: string) {
     .map(line => line.split('\t') as [string, string])
     .filter(words => words.length === 2)
   const measured = await measureFolders(here, mount, [])
-  const look = `[ -d "$1" ] && [ -z "$(ls -A "$1")" ] || echo "$1"; shift
+  const look = `[ -d "$1" ] && [ -z "$(ls -A "$1")" ] && ! mountpoint -q "$1" || echo "$1"; shift
 while [ $# -gt 0 ]; do [ "$(readlink "$1")" = "$2" ] || echo "$1"; shift 2; done`
   const unlike = await printedLines(there.remote, look, [mount, ...links.flat()])
   const [mounted] = await printedLines(there.remote, 'findmnt -no SOURCE --mountpoint "$1" || :', [mount])
-  if (mounted !== undefined)
-    throw failure`${mounted} is mounted on ${mount} of ${there.name}, where the replicated disk belongs; unmount it`
+  if (mounted?.startsWith('/dev/drbd')) throw failure`${there.name} has mounted ${mounted} on ${mount}; unmount it`
+  // A pair that was made by hand may have the replicated disk in /etc/fstab.
+  const obstacles = `grep -qs '^[[:space:]]*/dev/drbd' /etc/fstab && ! mountpoint -q "$1" && exit\n${shell('folder-obstacles')}`
+  const [obstacle] = unlike.includes(mount) ? await printedLines(there.remote, obstacles, [mount]) : []
+  if (obstacle !== undefined) throw failure`on ${there.name}, ${obstacle}`
   const lacking = links.filter(([path]) => unlike.includes(path))
   const folders: Moved = {
     mount,
