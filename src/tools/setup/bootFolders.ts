@@ -1,7 +1,7 @@
 /** What a service needs in places that a boot empties, such as /run and /dev/shm. The boot of the other machine must make it too. */
 import { posix } from 'node:path'
 import { listed } from '../../common/words.ts'
-import type { Folder } from './needs.ts'
+import type { Folder } from './folders.ts'
 import type { Pair } from './networks.ts'
 import { missingOn } from './serviceSettings.ts'
 import { shell } from './shell.ts'

@@ -8,6 +8,15 @@ import type { Pair } from './networks.ts'
 import { shell, withTrust } from './shell.ts'
 import { endless, printedLines, script, valuesOf } from './steps.ts'
 
+export interface Folder {
+  readonly path: string
+  readonly mode: string
+  readonly owner: string
+  readonly group: string
+  /** Of its file system. */
+  readonly type: string
+}
+
 export interface DataFolders {
   readonly mount: string
   /** Folders outside the mount point. Each becomes a symbolic link to its copy on the disk. */

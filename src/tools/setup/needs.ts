@@ -4,7 +4,7 @@ import { isPrintable } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { planBoot } from './bootFolders.ts'
 import { apparmorSteps, planSelinux } from './confinement.ts'
-import { isWithin, outermost } from './folders.ts'
+import { type Folder, isWithin, outermost } from './folders.ts'
 import { clientHostsSteps } from './hosts.ts'
 import type { Machine } from './machine.ts'
 import type { Pair } from './networks.ts'
@@ -12,15 +12,6 @@ import { missingOn, type Right } from './serviceSettings.ts'
 import { shell } from './shell.ts'
 import { patient, printedLines, type Step, script, valuesOf } from './steps.ts'
 import { accountsOf, type Survey } from './survey.ts'
-
-export interface Folder {
-  readonly path: string
-  readonly mode: string
-  readonly owner: string
-  readonly group: string
-  /** Of its file system. */
-  readonly type: string
-}
 
 interface File {
   readonly path: string
