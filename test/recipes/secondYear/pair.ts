@@ -37,7 +37,11 @@ function startClient(site: Site, product: Product) {
   const writing = (async () => {
     for (let id = 1e6; isOn; id++) {
       const sentMs = performance.now()
-      const [file, ...words] = site.outside(product.write({ address, port: product.port, id, hasTls: false, key: '' }))
+      const write = product.write({ address, port: product.port, id, hasTls: false, key: '' })
+      // A slow login is no outage. The pause shows it.
+      const [file, ...words] = site.outside(
+        write.map(word => word.replace(/(connect.timeout)=2/, `$1=${site.isSlow ? 15 : 5}`)),
+      )
       if ((await execa(file!, words, { reject: false, timeout: 20_000 })).failed) failed++
       else {
         confirmed.push(id)
@@ -110,7 +114,8 @@ export async function makePair(site: Site, product: Product, { options, before =
   const isPromised = async (host: GuestName, active: string): Promise<boolean> => {
     const { output } = await type(host, 'tandem status --json')
     const [group] = output.startsWith('{') ? JSON.parse(output).groups : []
-    return group?.on[0] === active && group.takeover?.promised === true
+    const isAble = options.includes('--person-decides') ? group?.state === 'running' : group?.takeover?.promised
+    return group?.on[0] === active && isAble === true
   }
 
   return {
@@ -141,7 +146,7 @@ export async function makePair(site: Site, product: Product, { options, before =
         `the promise of a take-over from ${active}`,
         patienceMs,
         async () => (await isPromised('n1', active)) && isPromised('n2', active),
-        1_000,
+        site.isSlow ? 5_000 : 1_000,
       ),
     async expectAllWrites(host: GuestName) {
       const wanted = [...Array.from({ length: oldRows }, (_, at) => at + 1), ...client.confirmed]
