@@ -6,7 +6,7 @@ import { needs } from '../needs.ts'
 import { debianBeforeUpgrade, debianWith, forRecipes, useNextDebian } from './debian.ts'
 import { openMachines } from './lived/machines.ts'
 import { type Product, products } from './lived/products.ts'
-import { openSite, type Site, treeOf } from './lived/site.ts'
+import { openSite, type Site } from './lived/site.ts'
 import { addWitness, reboot, reinstall, snapshot } from './secondYear/hosts.ts'
 import { makePair, type Pair, swapped } from './secondYear/pair.ts'
 import { patienceMs, report } from './site.ts'
@@ -100,16 +100,21 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await pair.expectAllWrites('n1')
   })
 
+  /** Of a machine that has only Debian. */
+  const emptyTree = () => debianWith([], ['mariadb-server', 'mariadb-backup'])
+
+  /** Only alpha has MariaDB at first. No package has MySQL here, so both nodes have that. */
+  function pairWithReplica(product: Product): Promise<Pair> {
+    const isMysql = product === products.mysql
+    const opening = openSite(product, inject('deb'), false, { hasThird: true, ...(!isMysql && { tree: emptyTree() }) })
+    return pairOn(opening, product, '--database --witness gamma', isMysql ? '' : product.install)
+  }
+
   test.each(['mariadb', 'mysql'] as const)('%s: a lost node', async name => {
     const product = products[name]
-    const pair = await pairOn(
-      openSite(product, inject('deb'), false, { hasThird: true }),
-      product,
-      '--database --witness gamma',
-    )
+    const pair = await pairWithReplica(product)
     await losePower(pair, 'n1')
-    await reinstall(pair.site, 'n1', treeOf(product))
-    // No package has MySQL here.
+    await reinstall(pair.site, 'n1', emptyTree())
     if (name === 'mysql') await pair.sh('n1', product.install)
     await pair.play('A lost node', swapped)
     await pair.untilAble('beta')
@@ -119,15 +124,10 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
   })
 
   test('MariaDB: a lost witness, a restore, and new addresses', async () => {
-    const { mariadb } = products
-    const pair = await pairOn(
-      openSite(mariadb, inject('deb'), false, { hasThird: true }),
-      mariadb,
-      '--database --witness gamma',
-    )
+    const pair = await pairWithReplica(products.mariadb)
     const { site } = pair
 
-    await reinstall(site, 'n3', treeOf(mariadb))
+    await reinstall(site, 'n3', emptyTree())
     await pair.play('A lost witness')
     await pair.untilAble('alpha')
     await expectUnnoticed(pair, 'a new witness')
@@ -191,7 +191,10 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await pair.untilAble('alpha')
     await expectUnnoticed(pair, 'a larger disk')
 
-    await pair.play('A second disk')
+    await pair.play('A second disk', undefined, async command => {
+      if (command === 'tandem push')
+        await pair.sh('n1', 'until drbdadm dstate r1 | grep -qx UpToDate/UpToDate; do sleep 2; done')
+    })
     await pair.untilAble('alpha')
     await pair.noticed('a second disk')
     await pair.sh('n1', 'echo kept >/srv/more/file; tandem move main --to beta')
