@@ -5,7 +5,7 @@ import { commandsIn } from './page.ts'
 const text = readFileSync('docs/tasks/second-year.md', 'utf8')
 
 test('each section with commands has a scene that types it', () => {
-  const scenes = readFileSync('test/recipes/second-year.test.ts', 'utf8')
+  const scenes = ['second-year', 'replace'].map(name => readFileSync(`test/recipes/${name}.test.ts`, 'utf8')).join()
   const sections = [...new Set(commandsIn(text).map(({ section }) => section))]
   expect(sections).toContain('A lost node')
   expect(sections.filter(section => !scenes.includes(`'${section}'`))).toEqual([])

@@ -171,18 +171,6 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     return pairOn(opening, postgresql, '--disk /dev/vg0/data --service postgresql --person-decides')
   }
 
-  test('real DRBD: a lost disk', async () => {
-    const pair = await pairWithDrbd()
-    await pair.sh('n2', 'drbdadm detach --force r0; lvremove -qy vg0/data')
-    await pair.noticed('the loss of the disk')
-    await pair.play('A lost disk', text => text.replace('/dev/vdc', '/dev/vg0/more'))
-    await pair.untilAble('alpha')
-    await expectUnnoticed(pair, 'the new disk')
-    await pair.must('n1', 'tandem move main --to beta')
-    await pair.noticed('a move')
-    await pair.expectAllWrites('n2')
-  })
-
   test('real DRBD: a larger disk, a second disk, and back to one server', async () => {
     const pair = await pairWithDrbd()
     const megabytes = 'df -m --output=size /var/lib/postgresql | tail -n 1'
