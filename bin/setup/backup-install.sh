@@ -19,6 +19,7 @@ apt_get() { apt-get -q -y -o DPkg::Lock::Timeout=120 --no-remove --no-install-re
 
 # Each package that apt would touch must be new. `Inst NAME [OLD]` is an upgrade; `Conf` alone ends an earlier installation.
 add_package() {
+  [ -z "$(dpkg --audit)" ] || return # a pending trigger may restart the server
   plan=$(apt_get --simulate install "mariadb-backup=$version" 2>&1) &&
     printf '%s\n' "$plan" | awk '$1 == "Inst" && $3 !~ /^\[/ { new[$2] = 1 } $1 ~ /^(Inst|Conf|Remv)$/ && !($2 in new) { exit 1 }' &&
     apt_get install "mariadb-backup=$version" >/dev/null

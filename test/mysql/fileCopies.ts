@@ -177,6 +177,16 @@ export const fileCopies: readonly Case[] = [
     }),
   },
   {
+    name: 'a write just after the restart is not hidden',
+    only: /^mariadb/,
+    run: onPair(async pair => {
+      const { server } = pair.replica
+      addLines(server, `init_file = ${give(server, 'init.sql', "INSERT INTO app.t VALUES (1, 'own');\n")}`)
+      assert.match(JSON.stringify(await reseedOf(pair)), /something has written to the server of beta.*isBegun/)
+      assert.equal(pair.replica.pair.memory.memory().role, 'rebuilding')
+    }),
+  },
+  {
     name: 'files go to the folders of this server, and folders with other files stay',
     only: /^mariadb/,
     run: onPair(async pair => {
@@ -189,7 +199,12 @@ export const fileCopies: readonly Case[] = [
       await server.stop()
       const redo = give(server, 'redo')
       execFileSync('sh', ['-c', 'mv data/ib_logfile0 data/aria_log* redo'], { cwd: server.dir })
-      await restartWith(server, `innodb_log_group_home_dir = ${redo}`, `aria_log_dir_path = ${redo}`)
+      await restartWith(
+        server,
+        `innodb_log_group_home_dir = ${redo}`,
+        `aria_log_dir_path = ${redo}`,
+        'innodb_undo_tablespaces = 2',
+      )
       await pair.replica.tend()
       await insert(pair.primary, 3)
       await copy(pair)

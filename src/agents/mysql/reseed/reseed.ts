@@ -2,7 +2,7 @@
 
 import { statfsSync } from 'node:fs'
 import { exactSeconds } from '../../../common/duration.ts'
-import { Failure } from '../../../common/failure.ts'
+import { Failure, failure } from '../../../common/failure.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { unlessThrows } from '../../../common/unlessThrows.ts'
 import { pause } from '../../../system/clock.ts'
@@ -283,6 +283,9 @@ async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way)
     await closeToWrites(session)
     await freeOfLimits(session, own)
     if (position !== undefined) {
+      // Its binary log was empty before the restart. The next statement would hide such a write, and keep its rows.
+      if ((await readState(session)).position !== '')
+        throw failure`something has written to the server of ${pair.node} since its restart, so the copy is not exact. Write read_only = ON in its my.cnf, and stop the jobs of root that write to it; or add --dump`
       await resetAll(session)
       await executeSlowly(pair, session, ['SET GLOBAL gtid_slave_pos=?', position])
     }
@@ -305,21 +308,27 @@ async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way)
     await execute(session, statements.removeSource, ...statements.replicateFrom(source, false), statements.startReplica)
     // The copy is complete, so the role `rebuilding` need no longer prevent a promotion. The usual checks of a replica apply instead.
     await recorded(pair, memory.begin('replica'))
-    const failure = await catchUp(pair, session, from, tell)
-    if (failure !== undefined) return { why: `the data were copied, but ${failure}`, isBegun: true }
+    const behind = await catchUp(pair, session, from, tell)
+    if (behind !== undefined) return { why: `the data were copied, but ${behind}`, isBegun: true }
     return { from, bytes, tookMs: host.clock.nowMs() - beganMs }
   })
 }
 
 /** The other nodes see a new copy by the time at which the table mysql.db was made: see `copyTime`. Files keep the former time. */
 async function markAsCopied(pair: Pair, session: Session, { flavour, version }: DatabaseState): Promise<void> {
+  // MySQL has the events of the primary as enabled, and only super_read_only keeps them from running.
+  const [row] = await session.query('SELECT @@GLOBAL.event_scheduler AS scheduler')
+  const scheduler = (to: string) =>
+    flavour === 'MySQL' && row?.['scheduler'] === 'ON' ? [[`SET GLOBAL event_scheduler=${to}`] as const] : []
   await executeSlowly(
     pair,
     session,
     ['SET SESSION sql_log_bin=0'],
+    ...scheduler('OFF'),
     ...(flavour === 'MySQL' ? [['SET GLOBAL super_read_only=OFF'] as const] : []),
     ['ALTER TABLE mysql.db FORCE'],
     ...statementsFor(version).readOnly(true),
+    ...scheduler('ON'),
     // That time has whole seconds. Rows that go missing later in the same second would count as copied.
     ['DO SLEEP(1 - MICROSECOND(NOW(6)) / 1000000)'],
   )
