@@ -148,9 +148,7 @@ export const fileCopies: readonly Case[] = [
         )
         await insert(pair.primary, 1)
         await copy(pair, dump ? /by a dump.*you have asked/ : undefined, { dump })
-        // MariaDB lets a former primary go on only from what it has written under its own id, or received.
-        await pair.primary.server.run("SET GLOBAL gtid_slave_pos = CONCAT(@@gtid_binlog_pos, ',3-9-5')")
-        for (const _ of ['there', 'back']) {
+        for (const _ of ['there', 'back', 'there again']) {
           await move(pair)
           await insert(pair.primary, 1)
           await assertSame(pair, 'app.t')
@@ -278,11 +276,11 @@ export const fileCopies: readonly Case[] = [
     only: /^mariadb/,
     run: onPair(async pair => {
       const { primary, replica } = pair
-      await primary.server.run('SET GLOBAL innodb_log_file_size = 4194304')
+      await primary.server.run('SET GLOBAL innodb_log_file_size = 16777216')
       const source = backupHostOf(shellBeside(primary.server))!
       const send: typeof source.send = login => {
         const [sender, stdout] = [source.send(login), new PassThrough()]
-        const rows = Array.from({ length: 60 }, () => "INSERT INTO app.large (text) VALUES (REPEAT('x', 300000))")
+        const rows = Array.from({ length: 200 }, () => "INSERT INTO app.large (text) VALUES (REPEAT('x', 300000))")
         // The stream stands still while the primary writes several times the size of its log.
         sender.stdout.once('readable', () => void primary.server.run(...rows).finally(() => sender.stdout.pipe(stdout)))
         return { ...sender, stdout }

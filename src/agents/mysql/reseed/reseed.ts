@@ -276,6 +276,7 @@ async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way)
     await releaseCommits(pair, session, own, primary)
     await resetAll(session)
     await dropAll(session)
+    if (settings.addresses.size === 2) await withDatabaseOf(pair, from, forgetFormerSource)
   })
   // The server may have restarted.
   return withOwn(pair, async session => {
@@ -291,9 +292,7 @@ async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way)
     }
     await markAsCopied(pair, session, own)
     const after = await readState(session)
-    // A primary that was once a replica counts that position as its own, even if its binary log never had it. So it
-    // belongs to the history. As a position of this replica, it could make the primary skip transactions.
-    const state = binlogState(`${before.applied},${before.values.get('gtid_binlog_state') ?? ''}`, after.applied)
+    const state = binlogState(before.values.get('gtid_binlog_state') ?? '', after.applied)
     await withNextLogNumber(pair, session, () => executeSlowly(pair, session, ...statements.setHistory(state)))
     if (after.semiSync !== undefined) {
       const { sourceEnabled, replicaEnabled } = after.semiSync.names
@@ -312,6 +311,28 @@ async function rebuild({ pair, session, own, primary, tell }: Copying, way: Way)
     if (behind !== undefined) return { why: `the data were copied, but ${behind}`, isBegun: true }
     return { from, bytes, tookMs: host.clock.nowMs() - beganMs }
   })
+}
+
+/** Errors of MariaDB for a position that is older than its binary log. */
+const behindBinlog = [1947, 1948]
+
+/**
+ * A MariaDB that was once a replica keeps that position, even if its binary log never had it. No copy has those GTIDs, so the primary
+ * would count as diverged after the next move. Nor can a copy take them over: the primary drops them as soon as it replicates.
+ */
+async function forgetFormerSource(session: Session): Promise<void> {
+  const { flavour, applied, values } = await readState(session)
+  if (flavour !== 'MariaDB') return
+  const logged = parseGtids(flavour, values.get('gtid_binlog_state') ?? '')
+  if (subtract(parseGtids(flavour, applied), logged).size === 0) return
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await execute(session, ['SET GLOBAL gtid_slave_pos=@@GLOBAL.gtid_binlog_pos'])
+    } catch (error) {
+      // A commit has come in between.
+      if (!(error instanceof DatabaseError && behindBinlog.includes(error.errno)) || tries === 1_000) throw error
+    }
+  }
 }
 
 /** The other nodes see a new copy by the time at which the table mysql.db was made: see `copyTime`. Files keep the former time. */

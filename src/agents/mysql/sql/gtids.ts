@@ -94,23 +94,18 @@ export function formatGtids(flavour: Flavour, gtids: Gtids): string {
  * The value of MariaDB's `gtid_binlog_state` for a database that was just copied: the last transaction of each server. The newest
  * transaction of a domain must come last: MariaDB takes it as the position of the server, and replicas continue there.
  *
- * @param state all that the source had before the copy.
+ * @param state `gtid_binlog_state` of the source before the copy.
  * @param applied `gtid_slave_pos` after the copy: the newest transaction of each domain.
  */
 export function binlogState(state: string, applied: string): string {
   const last = new Map<string, string>()
-  for (const word of [...oldestFirst(state), ...oldestFirst(applied)]) {
+  for (const word of `${state},${applied}`.split(',').map(one => one.trim())) {
     const server = word.slice(0, word.lastIndexOf('-'))
     last.delete(server) // a Map keeps the order of insertion: this makes `set` put the server last
-    last.set(server, word)
+    if (word !== '') last.set(server, word)
   }
   return [...last.values()].join(',')
 }
-
-const oldestFirst = (list: string): string[] =>
-  [...list.matchAll(/(?<=^|[,\s])\d+-\d+-(\d+)(?=$|[,\s])/g)]
-    .sort((a, b) => Number(a[1]) - Number(b[1]))
-    .map(([word]) => word)
 
 /**
  * Whether `position` is at or after `target`. For MariaDB, compares the highest number in each GTID domain, and ignores server IDs.
