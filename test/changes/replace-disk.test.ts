@@ -9,7 +9,7 @@ import { replaceNode } from '../../src/tools/change/replaceNode.ts'
 import { setup } from '../../src/tools/setup/setup.ts'
 import { newTerminal } from '../cli/fake.ts'
 import { needs } from '../needs.ts'
-import { isLong } from '../size.ts'
+import { isLong, rounds } from '../size.ts'
 import { generations, sessionOn, statusOf, type Told, writeGenerations } from './setup/standInCluster.ts'
 import { forStandIns, openStandIn, type StandIn } from './setup/standIns.ts'
 
@@ -218,11 +218,11 @@ describe('tandem node replace', { ...needs(...forStandIns), timeout: 900_000 }, 
   })
 
   // The long form breaks off at each program of each step, with the ways in turn. The short one takes a few steps.
-  test.for(steps.filter((_, at) => isLong || at % 5 === 1))(
+  test.for(steps.filter((_, at) => isLong || at % 7 === 4))(
     'after a break at "%s", the same command finishes',
     async step => {
       const flags = { ...newDisk, erase: [''] }
-      for (let after = 0; after < (isLong ? 99 : 1); after++) {
+      for (let after = 0; after < rounds({ short: 1, long: 99 }); after++) {
         const way = ways[(steps.indexOf(step) + after) % ways.length]!
         if (after > 0) await newMachine()
         await beta.sh('mkfs.ext4 -q /dev/shared')
