@@ -116,11 +116,12 @@ export async function prepareReplacement(
     await start.run(id)
     if (data?.isStandby()) await joining.ask('order', { verb: 'standby' })
   }
+  const install = Object.keys(own!.files).length > 0 || joining.status ? [installStep(own!)] : []
   const hasCopies = settings.groups.some(isReplicated)
   const plan = {
     change: changeOf('replace', name, flags, session),
     nodes: recordsOf(own!, others),
-    phases: [{ steps: changed.map(one => installStep(one)) }, { steps: [installStep(own!), { ...start, run }] }],
+    phases: [{ steps: changed.map(one => installStep(one)) }, { steps: [...install, { ...start, run }] }],
     result: `The new ${name} is a node of the cluster.${nextSteps(name, settings.witness, session, hasCopies)}`,
   }
   return now => carryOut(plan, now)
