@@ -192,12 +192,11 @@ describe('PostgreSQL with power switches', { ...needs(...forRecipes), timeout: l
       drbdadm up r0; drbdadm disconnect r0; drbdadm primary --force r0; mount /dev/drbd0 /mnt; echo own >/mnt/own; umount /mnt
       drbdadm down r0; mv /etc/drbd.d/r0.res.good /etc/drbd.d/r0.res; systemctl start tandemd`,
     )
-    const advice = async (): Promise<string | undefined> =>
-      (await statusOn('n1')).problems.find(({ code }: { code: string }) => code === 'SPLIT-BRAIN')?.commands?.at(-1)
-        .command
-    const advised = await until('the split brain', patienceMs, advice, 1_000)
-    expect(await type(replace, 4)).toMatch(/may have writes of its own.*--accept-data-loss --reason WHY/)
-    await whileWriting('a split brain', () => type(`${advised} --yes`))
+    await until('the split brain', patienceMs, async () => (await statusOn('n1')).drbd[0].splitBrain, 1_000)
+    const [, order] = /may have writes of its own.*type: (.*--accept-data-loss --reason WHY)/.exec(
+      await type(replace, 4),
+    )!
+    expect(await whileWriting('a split brain', () => type(`${order} --yes`))).toContain('give up its copy of r0')
   })
 
   test('a restored node gets a new copy', needs('long form'), async () => {
