@@ -174,7 +174,9 @@ async function round(run: Run, progress: Progress): Promise<void> {
   if (plan.stopsDaemon && joining?.status && away)
     throw failure`${source.name} does not hear ${away.name}, and may need the vote of ${name} meanwhile; first start tandemd on ${away.name}`
   const isDone = isJoined && plan.prepare.length + plan.copy.length === 0
-  if (isDone && !isAgain && !flags.prove && !(await hasLeftovers(pair))) return sayNothingToDo(run)
+  // The last checks of an earlier call may have failed.
+  const isFit = isDone && canTakeOver(status!, name, withData)
+  if (isFit && !isAgain && !flags.prove && !(await hasLeftovers(pair))) return sayNothingToDo(run)
 
   const toGoOn = `No data of ${source.name} were changed. To go on, ${changeOf('replace', name, flags, session).advice}`
   const brokenOff = reworded(said => {
@@ -191,7 +193,9 @@ async function round(run: Run, progress: Progress): Promise<void> {
   if (!isAgain && (waits || plan.isUnsure)) return again(run, progress, withData, waits).catch(brokenOff)
   await runSteps(plan.copy, terminal).catch(brokenOff)
   if (!isDone || isAgain) terminal.out(`${name} has a full copy of the data.\n`)
-  return finish(run, progress, plan, site).catch(reworded(why => why, exit.failed))
+  return finish(run, progress, plan, site).catch(
+    reworded(why => (why.includes('--prove') ? why : `${why}\n${toGoOn}`), exit.failed),
+  )
 }
 
 /** Nothing but an order overwrites writes that the other node may lack. */
