@@ -39,8 +39,6 @@ export async function reinstall({ containers }: Site, host: Host, tree: string):
     rm /etc/ssh/ssh_host_* /root/.ssh/*; ssh-keygen -A; systemctl restart ssh; echo '${key}' >/root/.ssh/authorized_keys
     for name in one two three; do useradd --system $name; adduser --quiet --system --group early-$name; done`,
   )
-  // The administrator compares the fingerprint of a host that ssh does not know. A changed key is still refused.
-  for (const other of others) await sh(other, 'echo StrictHostKeyChecking accept-new >/root/.ssh/config')
 }
 
 /** Tandem notices only a backup that is older than 10 s. */
