@@ -1,7 +1,7 @@
 /** `tandem mysql reseed` between two containers, beside the bare tool of the server and beside an older Tandem. */
 import { spawn } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { execa } from 'execa'
 import { inNetwork } from '../test/hosts/place.ts'
@@ -171,8 +171,6 @@ async function measure(plan: CopyPlan, server: ServerName) {
   const { debianWith } = await loadDebianTools()
   const { openContainers } = await import('../test/recipes/containers.ts')
   const disk = mkdtempSync('/var/tmp/tandem-copy-')
-  const remove = (): void => rmSync(disk, { recursive: true, force: true })
-  process.once('exit', remove)
   const more = (host: string): string[] =>
     ['mysql', 'bare'].map(name => {
       mkdirSync(join(disk, host, name), { recursive: true })
@@ -180,12 +178,19 @@ async function measure(plan: CopyPlan, server: ServerName) {
     })
   const tree = debianWith([], ['mariadb-server', 'mariadb-backup'])
   const containers = await openContainers(tree, { n1: 'alpha', n2: 'beta' }, { more })
+  /** After a signal, the bench exits at once. */
+  function abandon(): void {
+    for (const host of hosts) process.kill(Number(/\d+/.exec(containers.rootOf(host))![0]), 'SIGKILL')
+    for (const folder of [disk, dirname(containers.share)]) rmSync(folder, { recursive: true, maxRetries: 20 })
+  }
+  process.once('exit', abandon)
   try {
     await makePair(containers, plan, server)
     return await measureOn(containers, plan, server)
   } finally {
+    process.off('exit', abandon)
     await containers.close()
-    remove()
+    rmSync(disk, { recursive: true })
   }
 }
 

@@ -106,7 +106,10 @@ export function newServer(
       if (started.exitCode !== null || started.signalCode !== null)
         throw new Error(`${name} ended: ${lastLines(join(dir, 'err.log'))}`)
       try {
-        return await root(async session => void (await session.query('SELECT 1')))
+        await root(async session => void (await session.query('SELECT 1')))
+        // Tandem knows the account of a server by its socket, and takes one of root that is open to all for nobody's.
+        if (isRoot && serverUser() === 'root') chmodSync(socket, 0o755)
+        return
       } catch (error) {
         if (Date.now() > untilMs) throw error
         await sleep(50)
