@@ -312,7 +312,7 @@ test('tandem setup --database makes a pair of MySQL 8.4, and erases the database
   await expect(containers.sh('n1', command)).rejects.toThrow('beta has databases of its own: wiki')
   const { output: said } = await typeAtTerminal(
     containers.enter('n1'),
-    'tandem setup beta --database --erase beta=databases',
+    'tandem setup beta --database --erase beta=databases --copy-config yes',
     [
       [/^Service address/, '10.77.0.100'],
       [/^(Services \[none\]|Ping node \[10\.77\.0\.254\])/, ''],
