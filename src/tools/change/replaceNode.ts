@@ -137,8 +137,13 @@ async function round(run: Run, progress: Progress): Promise<void> {
   if (isJoined && withData.length === 0 && !hasDataOptions) return sayNothingToDo(run)
   refuseTwin(run, joining)
   const [busy] = withData.length === 0 || joining === undefined ? [] : groupsOn(joining)
-  if (busy !== undefined)
-    throw failure`${name} runs ${busy}, so it is not replaced. If ${source.name} has the data that you want to keep, first type: tandem move ${shellWord(busy)} --to ${source.name}`
+  if (busy !== undefined) {
+    const first = `If ${source.name} has the data that you want to keep, first type: tandem move ${shellWord(busy)} --to ${source.name}`
+    // A script may repeat the plain call after the group has returned to its home.
+    if (isJoined && !hasDataOptions && !flags.acceptDataLoss)
+      return terminal.out(`Nothing to do: ${name} runs ${busy}, so it is not replaced.\n${first}\n`)
+    throw failure`${name} runs ${busy}, so it is not replaced. ${first}`
+  }
 
   const status = withData.length === 0 ? undefined : await statusOf(source)
   const [unproven] = withData.flatMap(group => whyUnproven(status!, group.name) ?? [])
