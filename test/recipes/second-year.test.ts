@@ -128,6 +128,12 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     const { site } = pair
 
     await reinstall(site, 'n3', emptyTree())
+    await until(
+      'the death of gamma',
+      patienceMs,
+      async () => /gamma is dead/.test((await pair.type('n1', 'tandem status')).output),
+      1_000,
+    )
     await pair.play('A lost witness')
     await pair.untilAble('alpha')
     await expectUnnoticed(pair, 'a new witness')
