@@ -1,8 +1,9 @@
 /** Copies the files of MySQL with its clone plugin. The two servers do that between themselves, so it needs no login to a host. */
-import { existsSync } from 'node:fs'
+import { existsSync, statfsSync, statSync } from 'node:fs'
 import { isIPv6 } from 'node:net'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { failure } from '../../../common/failure.ts'
+import { unlessThrows } from '../../../common/unlessThrows.ts'
 import { pause } from '../../../system/clock.ts'
 import { execute, type Pair, withDatabaseOf, withOwn } from '../pair/pair.ts'
 import { withNextLogNumber } from '../server/logFiles.ts'
@@ -10,7 +11,7 @@ import { lacksOf, lacksText } from '../server/privileges.ts'
 import { DatabaseError, ifDatabaseFails, type Session } from '../sql/session.ts'
 import type { RootShell } from './backupHost.ts'
 import { enabledEvents, installExtensions } from './dumpLimits.ts'
-import { hasEncryption, settingOf } from './fileLimits.ts'
+import { hasEncryption, type Side, settingOf } from './fileLimits.ts'
 import { type OwnServer, planRestart, restart } from './restart.ts'
 import type { Copying, WayOrWhyNot } from './way.ts'
 
@@ -23,6 +24,17 @@ const isLoaded = async (session: Session): Promise<boolean> =>
 async function installPlugin(session: Session): Promise<void> {
   if (await isLoaded(session)) return
   await execute(session, ['SET SESSION sql_log_bin=0'], ['INSTALL PLUGIN clone SONAME ?', cloneLibrary])
+}
+
+const overlayType = 0x794c7630
+
+/**
+ * The server renames this folder when it starts on the new files, and crashes if it cannot. overlayfs refuses that for a folder that
+ * comes from the image of a container, and shows such a folder by its single link.
+ */
+function isRedoInImage(own: Side): boolean {
+  const folder = resolve(settingOf(own, 'datadir'), settingOf(own, 'innodb_log_group_home_dir'), '#innodb_redo')
+  return unlessThrows(() => statfsSync(folder).type === overlayType && statSync(folder).nlink === 1) === true
 }
 
 export async function planClone(
@@ -40,6 +52,10 @@ export async function planClone(
     return { why: `the clone plugin copies encrypted tables only with TLS, which ${from} does not offer` }
   if (!(await isLoaded(session)) && !existsSync(join(settingOf(sides.own, 'plugin_dir'), cloneLibrary)))
     return { why: `${node} lacks ${cloneLibrary}, the clone plugin` }
+  if (isRedoInImage(sides.own))
+    return {
+      why: `the datadir of ${node} comes from the image of a container, where the clone plugin cannot replace it`,
+    }
   const missing = await lacksOf(session, ['CLONE_ADMIN', 'SHUTDOWN', 'INSERT'])
   if (missing.length > 0) return { why: lacksText(settings.user, node, missing) }
   const why = await withDatabaseOf(pair, from, async there => {
@@ -66,9 +82,8 @@ export async function planClone(
       await withNextLogNumber(pair, session, async () => {
         bytes = await clone(copying, about)
         copying.tell({ doing: `restarting ${server.unit} on the new files` })
-        // The server ends by itself. Not each unit starts it again.
-        while (/(^|\/)mysqld\0/.test(pair.host.read(`/proc/${server.pid}/cmdline`) ?? ''))
-          await pause(pair.host.clock, 100)
+        // The server ends by itself. Not each unit starts it again, and systemd ignores a start until it has reaped the process.
+        while (/^mysqld/.test(pair.host.read(`/proc/${server.pid}/comm`) ?? '')) await pause(pair.host.clock, 100)
         await restart(pair, here, plan)
       })
       const [status] = await withOwn(pair, now => now.query(statusQuery).catch(ifDatabaseFails([], 'error')))
