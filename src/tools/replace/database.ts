@@ -159,7 +159,7 @@ async function serverSteps(
     ownFilesStep(there, server, folders, ending),
     accountsStep(there, server, passwords),
     restartStep(there, server, 1),
-    wayOfCopyStep(pair, site.flags.roundFloats === true, site.tools.warn),
+    wayOfCopyStep(pair, server.version, site.flags.roundFloats === true, site.tools.warn),
     awaitCopyStep(there, server, mayErase(site, 'databases'), known.name),
   ]
 }

@@ -506,7 +506,7 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
       ownFilesStep(there, server, folders, ending),
       accountsStep(there, server, passwords),
       restartStep(there, server, 1),
-      wayOfCopyStep(pair, data.roundFloats, site.tools.warn),
+      wayOfCopyStep(pair, server.version, data.roundFloats, site.tools.warn),
       awaitCopyStep(there, server, data.erased.includes(`${there.name}=databases`)),
       accountsStep(here, server, passwords),
     ],

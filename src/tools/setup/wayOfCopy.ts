@@ -58,9 +58,14 @@ async function whyNotInstalled(pair: Pair): Promise<WhyNot> {
 }
 
 /** Both servers must run, the other one with its new settings. */
-export const wayOfCopyStep = (pair: Pair, roundFloats: boolean, warn: (text: string) => void): Step => ({
+export const wayOfCopyStep = (
+  pair: Pair,
+  version: string,
+  roundFloats: boolean,
+  warn: (text: string) => void,
+): Step => ({
   node: pair[1].name,
-  says: `see that it has room for the databases, and whether it can get them as files; MariaDB needs mariadb-backup for that, which is installed on ${pair[0].name} too, without an upgrade or a restart`,
+  says: `see that it has room for the databases, and whether it can get them as files; for that, install ${flavourOf(version) === 'MariaDB' ? 'mariadb-backup' : 'the clone plugin'} on ${pair[0].name} too, without an upgrade or a restart`,
   async run() {
     const [here, there] = pair
     const [source, own] = [sideOf(here, await variablesOf(here)), sideOf(there, await variablesOf(there))]
