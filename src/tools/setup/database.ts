@@ -449,7 +449,8 @@ export function ownFilesStep(there: Machine, server: Server, folders: readonly s
       if (keeps) await script(remote, shell('mariadb-keep-folders'), [unit, uuid, user, ...folders], patient)
       else await script(remote, shell('mariadb-new-folders'), [unit, ending, user, ...folders], patient)
       const start = () => script(remote, startUnit, [unit], patient)
-      if (!keeps || (await caught(start()))) {
+      // A unit may count the server as started before that has judged its options.
+      if (!keeps || (await caught(start().then(() => variablesOf(there))))) {
         await addFirstRows(there, server)
         await start()
       }
