@@ -80,7 +80,7 @@ function commandPart({ words, command }: { words: readonly string[]; command: Co
     usage,
     paragraph(`${command.description()}.`),
     ...args.map(one => tagged(`\\fI${roff(one.name())}\\fR`, `${one.description}${defaultText(one.defaultValue)}`)),
-    ...command.options.map(optionItem),
+    ...command.options.filter(({ hidden }) => !hidden).map(optionItem),
     prose(after(command)),
   )
 }

@@ -46,7 +46,7 @@ export function places(
   shared: readonly Option[] = [],
 ): readonly Place[] {
   const below = subcommands(command)
-  const options = [...command.options, ...shared]
+  const options = [...command.options.filter(({ hidden }) => !hidden), ...shared]
   const here: Place = {
     path: path.join(' '),
     words: [...below.map(one => one.name()), ...options.flatMap(flagsOf), '-h', '--help'],

@@ -29,7 +29,7 @@ describe('tandem(8)', () => {
         .split(/^\.S[SH] /m)
         .find(one => one.startsWith(`${roff(path)}\n`))
       expect(part).toContain(roff(command.description()))
-      for (const { flags, description } of command.options) {
+      for (const { flags, description } of command.options.filter(({ hidden }) => !hidden)) {
         expect(part).toContain(`\\fB${roff(flags)}\\fR\n${roff(description)}`)
       }
       for (const argument of command.registeredArguments) expect(part).toContain(roff(argument.description))
