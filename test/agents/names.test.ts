@@ -12,6 +12,9 @@ const serviceFiles = 'src/common/serviceFiles.ts'
 /** The files of `tandem setup` that make a new disk or database pair, before any agent can run. */
 const inSetup = (names: string): string[] => names.split(' ').map(name => `src/tools/setup/${name}.ts`)
 
+/** `tandem node replace` does the same for one node. */
+const replace = 'src/tools/replace/'
+
 /** For each subject: its words, and the files and folders that may have them in their code. */
 const subjects = {
   drbd: {
@@ -31,7 +34,8 @@ const subjects = {
       ],
       // A file system may lie on DRBD, and `keep` must not copy its folder.
       ...['src/agents/filesystem/', 'src/agents/keep/folder.ts'],
-      ...inSetup('dataPlan diskSteps disks drbdResource firstSync programs setup start'),
+      ...inSetup('dataPlan diskSteps disks drbdResource firstSync handlerTrial programs setup start trial'),
+      replace,
     ],
   },
   mysql: {
@@ -40,7 +44,8 @@ const subjects = {
       ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages, serviceFiles],
       'src/agents/ocf/needs.ts', // the names of OCF agents
       'src/common/model.ts', // the released model has no flag for its data
-      ...inSetup('dataAnswers dataPlan database mariadb recipes setup trial'),
+      ...inSetup('dataAnswers dataPlan database firstSync mariadb recipes setup trial wayOfCopy'),
+      replace,
     ],
   },
   nagios: {

@@ -15,8 +15,7 @@ import { textOf } from '../../files/sharedFiles.ts'
 import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
 import { wrap } from '../../system/terminal.ts'
-import { advisesReseed } from '../replace/database.ts'
-import { canTakeOver, forAWhile, hasLeftovers, lastSteps, offerTrial } from '../replace/finish.ts'
+import { canTakeOver, forAWhile, hasLeftovers, hasVerdict, lastSteps, offerTrial } from '../replace/finish.ts'
 import { type NodePlan, planNode } from '../replace/plan.ts'
 import { groupIn, whyNotServing, whyUnproven } from '../replace/proof.ts'
 import type { Site } from '../replace/site.ts'
@@ -268,16 +267,11 @@ function changesAgentsIni({ here }: ChangeSession, { editAgentsIni }: NodePlan):
 async function again(run: Run, { found, source }: Progress, groups: readonly Group[], waits: boolean): Promise<void> {
   const { name, session } = run
   const pair = [source, found.there] as const
-  const hasVerdict = (status: Status): boolean =>
-    canTakeOver(status, name, groups) ||
-    advisesReseed(status) ||
-    status.groups.some(({ invalidOn }) => invalidOn?.includes(name)) ||
-    status.drbd?.some(({ resync, splitBrain }) => resync || splitBrain) === true
   if (waits)
     await untilStatus(source.remote, status =>
       groups.every(group => whyNotServing(status, group.name) === undefined) ? 'done' : 'not yet',
     )
-  else await forAWhile(pair, hasVerdict)
+  else await forAWhile(pair, status => hasVerdict(status, name, groups))
   const members: Member[] = []
   for (const node of run.members) {
     const now = await node.ask('read', { more: Object.keys(node.files) })

@@ -10,6 +10,7 @@ import type { SetupSession } from '../setup/session.ts'
 import { checkStep, fenceTestStep, untilStatus } from '../setup/start.ts'
 import type { Step } from '../setup/steps.ts'
 import { outlineOf } from '../setup/trial.ts'
+import { advisesReseed } from './database.ts'
 import { groupIn } from './proof.ts'
 
 /** Waits for the condition, but not for long: its failure is left to a later step, or to the status. */
@@ -23,6 +24,13 @@ export const canTakeOver = (status: Status, node: string, groups: readonly Group
     const { couldStartOn = [], on = [] } = groupIn(status, name) ?? {}
     return [...couldStartOn, ...on].includes(node)
   })
+
+/** Whether the cluster has found out what the copies on that node are worth. */
+export const hasVerdict = (status: Status, node: string, groups: readonly Group[]): boolean =>
+  canTakeOver(status, node, groups) ||
+  advisesReseed(status) ||
+  status.groups.some(({ invalidOn }) => invalidOn?.includes(node)) ||
+  status.drbd?.some(({ resync, splitBrain }) => resync || splitBrain) === true
 
 export function lastSteps(
   pair: Pair,
