@@ -100,9 +100,12 @@ export async function planBackup(
     async load(empty) {
       await empty()
       const fill = async () => {
+        const before = await sides.source.select(tableFiles)
         const bytes = await receive(copying, here, server, there.send({ ...login, options }), about)
         tell({ doing: 'applying what was written during the copy' })
-        return { bytes, position: await prepare(copying, here, server) }
+        const position = await prepare(copying, here, server)
+        await checkTableFiles(copying, here, server, before)
+        return { bytes, position }
       }
       const copied = await fill().catch(async (error: unknown) => {
         await removeNewFolder(here, server, sides.own)
@@ -114,6 +117,32 @@ export async function planBackup(
       return copied
     },
   }
+}
+
+const tableFiles = `SELECT CONCAT(SPACE, ' ', FILENAME) AS name FROM information_schema.INNODB_SYS_TABLESPACES
+  WHERE FILENAME LIKE './%/%.ibd'`
+
+/**
+ * mariadb-backup can leave out a table without an error, as after IMPORT TABLESPACE. So each file that the primary has had from the
+ * beginning to the end of the copy must be there.
+ */
+async function checkTableFiles(
+  { primary: [from], sides }: Copying,
+  here: RootShell,
+  { account }: OwnServer,
+  before: readonly string[],
+): Promise<void> {
+  const after = new Set(await sides.source.select(tableFiles))
+  const list = scriptOf(account, 'cd "$1" && find . -name "*.ibd" -size +0', newFolder(sides.own))
+  const ran = await here.run(list, { timeoutMs: 3_600_000 })
+  if (ran.code !== 0) throw failure`the new files cannot be listed: ${lastWords(ran)}`
+  const copied = new Set(ran.stdout.split('\n'))
+  const lacking = before
+    .filter(one => after.has(one))
+    .map(one => one.replace(/^\d+ /, ''))
+    .find(path => !copied.has(path))
+  if (lacking !== undefined)
+    throw failure`mariadb-backup has left out the file ${printable(lacking)} of ${from}, as it can after IMPORT TABLESPACE; type this command again later, or now: tandem mysql reseed --dump`
 }
 
 /** In the order of backup-move-in.sh. */
