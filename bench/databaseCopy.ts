@@ -75,7 +75,9 @@ for n in $(seq ${count}); do
   cp -p ../big0.cfg big$n.cfg; cp -p ../big0.ibd big$n.ibd
   q "SET sql_log_bin = 0; ALTER TABLE app.big$n IMPORT TABLESPACE"; rm big$n.cfg
 done
-rm ../big0.*`
+rm ../big0.*
+# Without a checkpoint, mariadb-backup leaves these tables out, and Tandem copies twice.
+q "SET GLOBAL innodb_log_checkpoint_now = ON"`
 
 /** What an administrator would type on the new node, up to files on which a server could start. */
 const bareTool: Readonly<Record<ServerName, string>> = {

@@ -1,7 +1,7 @@
 /** A new copy as files: what it carries, when it gives way to a dump, and what is left after a break at each step. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { backupHostOf } from '../../src/agents/mysql/reseed/backupHost.ts'
@@ -157,6 +157,34 @@ export const fileCopies: readonly Case[] = [
       }),
     }),
   ),
+  {
+    name: 'a table that was imported is not left out, nor one outside the datadir',
+    only: /^mariadb/,
+    run: onPair(async pair => {
+      const { server } = pair.primary
+      const [folder, place] = [join(server.dir, 'data/app'), give(server, 'placed')]
+      const copyFiles = (from: string, to: string) =>
+        execFileSync('cp', ['-p', `${from}/imported.cfg`, `${from}/imported.ibd`, to])
+      await server.root(async session => {
+        await session.query('SET sql_log_bin = 0')
+        await session.query(`CREATE TABLE app.placed (id INT PRIMARY KEY) DATA DIRECTORY = '${place}' SELECT 8 AS id`)
+        await session.query('CREATE TABLE app.imported (id INT PRIMARY KEY) SELECT 7 AS id')
+        await session.query('FLUSH TABLES app.imported FOR EXPORT')
+        copyFiles(folder, server.dir)
+        await session.query('UNLOCK TABLES')
+        await session.query('ALTER TABLE app.imported DISCARD TABLESPACE')
+        copyFiles(server.dir, folder)
+        await session.query('ALTER TABLE app.imported IMPORT TABLESPACE')
+      })
+      // The two servers share this machine, so the file of the primary must make room.
+      const before = (argv: readonly string[]): void => {
+        if (argv.includes('stop')) renameSync(`${place}/app/placed.ibd`, `${place}/of-primary`)
+      }
+      await copy(pair, undefined, { files: copyTools(pair.replica.server, server, { before }) })
+      assert.equal(await pair.replica.server.value('SELECT id FROM app.imported'), '7')
+      assert.equal(await pair.replica.server.value('SELECT id FROM app.placed'), '8')
+    }),
+  },
   {
     name: 'no event of the primary runs when the server starts on the new files',
     run: onPair(async pair => {

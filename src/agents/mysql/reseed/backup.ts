@@ -99,13 +99,19 @@ export async function planBackup(
     how: `as files, with mariadb-backup${lacking && `, which it installs on ${lacking}`}`,
     async load(empty) {
       await empty()
-      const fill = async () => {
+      const fill = async (isAgain = false): Promise<{ bytes: number; position: string }> => {
         const before = await sides.source.select(tableFiles)
         const bytes = await receive(copying, here, server, there.send({ ...login, options }), about)
         tell({ doing: 'applying what was written during the copy' })
         const position = await prepare(copying, here, server)
-        await checkTableFiles(copying, here, server, before)
-        return { bytes, position }
+        const leftOut = await findLeftOut(copying, here, server, before)
+        if (leftOut === undefined) return { bytes, position }
+        const why = `mariadb-backup has left out the file ${printable(leftOut)} of ${from}, as it can after IMPORT TABLESPACE`
+        if (isAgain || !(await makeCheckpoint(sides)))
+          throw failure`${why}; type this command again after the next restart of that server, or now: tandem mysql reseed --dump`
+        pair.host.note(`${why}; ${from} has made a checkpoint, and the copy begins again`)
+        await removeNewFolder(here, server, sides.own)
+        return fill(true)
       }
       const copied = await fill().catch(async (error: unknown) => {
         await removeNewFolder(here, server, sides.own)
@@ -119,30 +125,36 @@ export async function planBackup(
   }
 }
 
-const tableFiles = `SELECT CONCAT(SPACE, ' ', FILENAME) AS name FROM information_schema.INNODB_SYS_TABLESPACES
-  WHERE FILENAME LIKE './%/%.ibd'`
+/** The path is that in the copy, also for a table with DATA DIRECTORY. */
+const tableFiles = `SELECT CONCAT(SPACE, ' ./', SUBSTRING_INDEX(FILENAME, '/', -2)) AS name
+  FROM information_schema.INNODB_SYS_TABLESPACES WHERE FILENAME LIKE '%/%/%.ibd' AND FILENAME NOT LIKE '%/#sql%'`
 
-/**
- * mariadb-backup can leave out a table without an error, as after IMPORT TABLESPACE. So each file that the primary has had from the
- * beginning to the end of the copy must be there.
- */
-async function checkTableFiles(
-  { primary: [from], sides }: Copying,
+/** A file that the primary has had from the beginning to the end of the copy, and that the copy lacks. */
+async function findLeftOut(
+  { sides }: Copying,
   here: RootShell,
   { account }: OwnServer,
   before: readonly string[],
-): Promise<void> {
+): Promise<string | undefined> {
   const after = new Set(await sides.source.select(tableFiles))
   const list = scriptOf(account, 'cd "$1" && find . -name "*.ibd" -size +0', newFolder(sides.own))
   const ran = await here.run(list, { timeoutMs: 3_600_000 })
   if (ran.code !== 0) throw failure`the new files cannot be listed: ${lastWords(ran)}`
   const copied = new Set(ran.stdout.split('\n'))
-  const lacking = before
+  return before
     .filter(one => after.has(one))
     .map(one => one.replace(/^\d+ /, ''))
     .find(path => !copied.has(path))
-  if (lacking !== undefined)
-    throw failure`mariadb-backup has left out the file ${printable(lacking)} of ${from}, as it can after IMPORT TABLESPACE; type this command again later, or now: tandem mysql reseed --dump`
+}
+
+/**
+ * If the redo log has a DISCARD TABLESPACE since its last checkpoint, mariadb-backup takes that table for dropped, although it has
+ * been imported since. A quiet server may make no checkpoint for days. False if the server is too old to make one by order.
+ */
+async function makeCheckpoint({ source }: Copying['sides']): Promise<boolean> {
+  if (!source.variables.has('innodb_log_checkpoint_now')) return false
+  await source.select('SET GLOBAL innodb_log_checkpoint_now = ON')
+  return true
 }
 
 /** In the order of backup-move-in.sh. */
