@@ -24,7 +24,7 @@ units=
 for status in $(grep -lsE "^($fields):(.*[[:space:]])?$old([[:space:]]|\$)" /proc/[0-9]*/status || :); do
   process=${status%/status}
   [ "$(readlink "$process/ns/pid")" = "$(readlink /proc/self/ns/pid)" ] || continue
-  unit=$(sed -nE 's,^0::/system\.slice/([^/]+\.slice/)*([^/]+\.service).*,\2,p' "$process/cgroup" 2>/dev/null) || continue
+  unit=$(sed -nE 's,^(0:|[0-9]+:name=systemd):.*/system\.slice/([^/]+\.slice/)*([^/]+\.service).*,\3,p' "$process/cgroup" 2>/dev/null) || continue
   if [ -n "$unit" ]; then units="$units $unit"
   elif [ "$table" = passwd ]; then echo "$(cat "$process/comm") (process ${process#/proc/}) runs as $name; end it" >&2; exit 1
   fi
@@ -35,7 +35,7 @@ neighbours() (
 . ./active-neighbours.sh
 )
 
-start_again() { for unit in $units; do systemctl start -- "$unit" || :; done; }
+start_again() { for unit in $units; do systemctl start -- "$unit" 2>/dev/null || :; done; }
 
 give_files
 if [ -n "$units" ]; then
@@ -50,3 +50,7 @@ start_again
 # They may have made files until their stop.
 [ -z "$units" ] || give_files
 sync
+trap - EXIT
+for unit in $units; do
+  systemctl start -- "$unit" || { echo "$unit does not start now that $name has the number $new; to see why, type: journalctl -u $unit" >&2; exit 1; }
+done
