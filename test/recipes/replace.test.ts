@@ -3,16 +3,18 @@
  * `LAB_MODULES`, the machines have DRBD 9.
  */
 import { execFileSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, inject, test } from 'vitest'
+import { afterAll, describe, expect, inject, onTestFinished, test } from 'vitest'
 import { diskFolder } from '../../scripts/debSystem.mjs'
+import { shell } from '../../src/tools/setup/shell.ts'
 import { openPage } from '../docs/page.ts'
 import { type GuestName, type Lab, type Machine, openLab } from '../lab/lab.ts'
 import { until } from '../lab/pair.ts'
 import { labFolder } from '../machines/folder.mjs'
 import { needs } from '../needs.ts'
 import { endAtFirstFailure } from '../suite.ts'
+import { openContainers } from './containers.ts'
 import { debianWith, forRecipes, suite } from './debian.ts'
 import { patienceMs, printDiagnosis, report, seconds, untilWell } from './site.ts'
 import { newWriter, type Writer } from './writer.ts'
@@ -217,6 +219,45 @@ describe('PostgreSQL with power switches', { ...needs(...forRecipes), timeout: l
   })
 })
 
+describe('a pair that a person has made', { ...needs(...forRecipes), timeout: limitMs }, () => {
+  endAtFirstFailure(() => printDiagnosis(lab), patienceMs)
+  afterAll(() => lab?.close())
+
+  const resource = (nth: number, disk: string): string => `resource r${nth} {
+  device /dev/drbd${nth}; disk ${disk}; meta-disk internal; # of both nodes
+  on n1 { address 10.77.1.1:779${nth}; }
+  on n2 { address 10.77.1.2:779${nth}; }
+}`
+  const files = `cat >/etc/drbd.d/data.res <<END\n${resource(0, '/dev/ubdb')}\n${resource(1, '/dev/ubdc')}\nEND
+    cd /etc/ha.d; printf 'auth 1\\n1 sha256 %s\\n' ${'0123456789abcdef'.repeat(4)} | install -m 600 /dev/stdin authkeys
+    printf 'node n1 n2\\nucast eth0 10.77.0.1\\nucast eth0 10.77.0.2\\nping 10.77.0.254\\ndeadtime 10\\nauto_failback off\\n' >ha.cf
+    echo n1 drbddisk::r0 Filesystem::/dev/drbd0::/srv/a::ext4 drbddisk::r1 Filesystem::/dev/drbd1::/srv/b::ext4 10.77.0.100/24/eth0 >haresources
+    mkdir /srv/a /srv/b; modprobe drbd; drbdadm create-md --force all; drbdadm up all`
+
+  test('with two resources in one file gets a new node, which has the data of both', async () => {
+    await boot('nfs-kernel-server', false)
+    await lab.sh('n2', `dpkg --install /lab/host${inject('deb')}`, patienceMs)
+    for (const guest of ['n1', 'n2'] as const) await lab.sh(guest, `set -e; ${files}`, patienceMs)
+    const fill = `drbdadm wait-connect r$n; drbdadm new-current-uuid --clear-bitmap r$n/0; drbdadm primary r$n; mkfs.ext4 -q /dev/drbd$n`
+    await lab.sh('n1', `set -e; for n in 0 1; do ${fill}; drbdadm secondary r$n; done`, patienceMs)
+    for (const guest of ['n1', 'n2'] as const) await lab.sh(guest, 'systemctl enable --now tandemd', patienceMs)
+    await lab.sh(
+      'n1',
+      'until mountpoint -q /srv/b; do sleep 1; done; echo a >/srv/a/file; echo b >/srv/b/file',
+      limitMs,
+    )
+    await lab.switchOff('n2')
+    copyImages('.new', '')
+    await lab.control('start', 'n2')
+    await lab.sh('n2', 'until systemctl is-active -q multi-user.target 2>/dev/null; do sleep 1; done', patienceMs)
+    // The larger disk is that of r1.
+    expect(await type(`${replace} --disk r0=/dev/ubdc --disk r1=/dev/ubdb`, 4)).toMatch(/ubdb/)
+    await type(`${replace} --disk r0=/dev/ubdb --disk r1=/dev/ubdc`)
+    await lab.sh('n1', 'sync; tandem standby', patienceMs)
+    expect(await lab.sh('n2', 'until mountpoint -q /srv/b; do sleep 1; done; cat /srv/[ab]/file', limitMs)).toBe('a\nb')
+  })
+})
+
 describe('NFS with a witness', { ...needs(...forRecipes), timeout: limitMs }, () => {
   endAtFirstFailure(() => printDiagnosis(lab), patienceMs)
   afterAll(() => lab?.close())
@@ -265,4 +306,21 @@ for (my $n = 1; ; $n++) { syswrite($file, "$n\\n") or die "write: $!"; $file->sy
     expect(stored.split('\n').slice(0, confirmed.length)).toEqual(confirmed)
     report(`all ${confirmed.length} records are there`)
   })
+})
+
+test('a service that does not start with the new number of its account is named', {
+  ...needs(...forRecipes, 'systemd-container'),
+  timeout: limitMs,
+}, async () => {
+  const hosts = await openContainers(debianWith([], ['mariadb-server', 'mariadb-backup']), { n1: 'alpha', n2: 'beta' })
+  onTestFinished(hosts.close)
+  writeFileSync(join(hosts.share, 'renumber'), shell('renumber-account'))
+  await hosts.sh(
+    'n2',
+    `set -e; useradd --system -u 700 chime
+    printf '[Service]\\nUser=chime\\nExecStartPre=sh -c "id -u | grep -qx 700"\\nExecStart=sleep 1d\\n' >/etc/systemd/system/chime.service; systemctl start chime`,
+  )
+  expect(await hosts.sh('n2', 'sh -e /share/renumber passwd chime 701 2>&1; echo exit $?')).toMatch(
+    /chime.service does not start now that chime has the number 701.*\nexit 1$/,
+  )
 })

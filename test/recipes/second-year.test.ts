@@ -1,12 +1,14 @@
 /** Types docs/tasks/second-year.md on pairs that `tandem setup` has made, while a client outside writes and judges. */
+import { copyFileSync } from 'node:fs'
 import { afterEach, describe, expect, inject, test } from 'vitest'
 import { until } from '../hosts/shell.ts'
 import { type GuestName, guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
+import { history, packageOf } from '../released/releases.ts'
 import { debianBeforeUpgrade, debianWith, forRecipes, useNextDebian } from './debian.ts'
 import { openMachines } from './lived/machines.ts'
 import { type Product, products } from './lived/products.ts'
-import { openSite, type Site } from './lived/site.ts'
+import { openSite, type Site, standIn } from './lived/site.ts'
 import { addWitness, reboot, reinstall, snapshot } from './secondYear/hosts.ts'
 import { makePair, type Pair, swapped } from './secondYear/pair.ts'
 import { patienceMs, report } from './site.ts'
@@ -121,6 +123,67 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await expectUnnoticed(pair, 'the replacement')
     expect(await pair.sh('n1', 'id -u mysql')).not.toBe(await pair.sh('n2', 'id -u mysql'))
     await losePower(pair, 'n2')
+  })
+
+  for (const release of ['a8ccc9b9', '11387bad'] as const)
+    test(`MariaDB: a lost node of a pair that ${release} has made`, needs(history(release)), async () => {
+      const product = products.mariadb
+      const opening = openSite(product, packageOf(release), false, { hasThird: true, tree: emptyTree() })
+      const pair = await pairOn(opening, product, '--database --witness gamma', product.install)
+      const { containers, share } = pair.site
+      copyFileSync(inject('deb'), `${share}/new.deb`)
+      for (const host of ['n3', 'n2', 'n1'] as const) {
+        await containers!.sh(host, 'dpkg --install /share/new.deb && systemctl restart tandemd')
+        await pair.untilAble('alpha')
+      }
+      await losePower(pair, 'n1')
+      await reinstall(pair.site, 'n1', emptyTree())
+      await pair.play('A lost node', swapped)
+      await pair.untilAble('beta')
+      await expectUnnoticed(pair, 'the replacement')
+      await losePower(pair, 'n2')
+    })
+
+  /** Returns what the command has said. */
+  async function replaceByNextDebian(pair: Pair, node: 'alpha' | 'beta', options = ''): Promise<string> {
+    const trust = `ssh-keygen -R ${node} && ssh-keyscan ${node} >>/root/.ssh/known_hosts`
+    const command = `tandem node replace ${node} --yes --prove ${options}`
+    const host = node === 'beta' ? 'n1' : 'n2'
+    expect(await pair.type(host, `${trust} && ${command}`)).toMatchObject({
+      code: 4,
+      output: expect.stringContaining('--allow-other-release'),
+    })
+    const said = await pair.must(host, `${command} --allow-other-release`)
+    if (process.env['TANDEM_SHOW']) report(said)
+    return said.replace(/\s+/g, ' ')
+  }
+
+  test('MariaDB: a node is installed anew with the next Debian', async () => {
+    const tree = debianBeforeUpgrade(['rsync', 'mariadb-server', 'mariadb-backup'])
+    const opening = openSite(products.mariadb, inject('deb'), false, { tree, hasThird: true })
+    const pair = await pairOn(opening, products.mariadb, '--database --witness gamma')
+    await reinstall(pair.site, 'n2', emptyTree())
+    await pair.noticed('the loss of the replica')
+    expect(await replaceByNextDebian(pair, 'beta')).toMatch(/by a dump.*No test move is offered/)
+    await pair.untilAble('alpha')
+    await expectUnnoticed(pair, 'the replacement')
+    await losePower(pair, 'n1')
+  })
+
+  test('PostgreSQL: a node that is installed anew with the next Debian gets no data to run', async () => {
+    const tree = debianBeforeUpgrade(['drbd-utils', 'rsync', 'locales', 'postgresql'])
+    const opening = openSite(postgresql, inject('deb'), false, { tree, hasThird: true })
+    const pair = await pairOn(opening, postgresql, '--disk /dev/vdb --service postgresql --witness gamma')
+    await pair.site.cutPower('n2')
+    await reinstall(pair.site, 'n2', debianWith(['drbd-utils', 'rsync'], ['postgresql', 'locales']))
+    await pair.site.sh('n2', `set -e; ${standIn}`)
+    await pair.noticed('the loss of beta')
+    expect(await replaceByNextDebian(pair, 'beta', '--disk /dev/vdb --erase')).toMatch(
+      /No test move is offered.*stays in standby/,
+    )
+    await expectUnnoticed(pair, 'the replacement')
+    expect(JSON.parse((await pair.type('n1', 'tandem status --json')).output).groups[0].takeover.promised).toBe(false)
+    await pair.expectAllWrites('n1')
   })
 
   test('MariaDB: a lost witness, a restore, and new addresses', async () => {

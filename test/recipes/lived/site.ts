@@ -19,7 +19,7 @@ for (const name of ['existsSync', 'readFileSync', 'openSync']) {
   fs[name] = (path, ...more) => real(path === '/proc/drbd' ? '/etc/proc-drbd' : path, ...more)
 }`
 
-const standIn = `cd /usr/local/sbin
+export const standIn = `cd /usr/local/sbin
 for name in drbdadm drbdsetup; do install /stand-in/drbd.pl $name; done
 printf '#!/bin/sh\\necho 8.4.11\\n' >modinfo; printf '#!/bin/sh\\n' >modprobe; chmod +x modinfo modprobe
 echo 'version: 8.4.11 (api:1/proto:86-101)' >/etc/proc-drbd; cp /stand-in/proc.cjs /etc/proc-drbd.cjs
