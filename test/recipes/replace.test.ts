@@ -56,7 +56,7 @@ async function backUp(name: string): Promise<void> {
 async function restore(name: string): Promise<void> {
   await lab.switchOff('n2')
   await until('the loss of n2', patienceMs, async () =>
-    /fenced|believed|barred/.test((await statusOn('n1')).nodes[1].death),
+    /fenced|believed|barred/.test((await statusOn('n1')).nodes.find(({ name }) => name === 'n2').death),
   )
   await writer.untilWriting()
   copyImages(`.${name}`, '')
