@@ -1,7 +1,7 @@
 /** Logs in to another node with the ssh settings of the administrator. It leaves no key and no entry in known_hosts behind. */
 import { attempt, Failure, failure } from '../common/failure.ts'
 import type { Terminal } from '../system/terminal.ts'
-import { knownKeys, refusalOf, type ShownKey } from './hostKeys.ts'
+import { fingerprintOf, knownKeys, refusalOf, type ShownKey } from './hostKeys.ts'
 import type { Attempt, Login } from './link.ts'
 import { logIn, suitsLibrary } from './login.ts'
 import type { RemoteFlags } from './options.ts'
@@ -22,15 +22,18 @@ export interface ConnectOptions extends RemoteFlags {
 /** Fingerprints that the administrator has accepted, by host. A command that connects twice asks only once. */
 const accepted = new Map<string, string>()
 
+const hostName = /^[a-z\d][\w.:-]*$/i
+
 /** A `Failure` says what is wrong and what to type. Connect to one node after the other, because each may ask questions. */
 export async function connect(node: string, options: ConnectOptions): Promise<Remote> {
   const { terminal, host = node, hostKey = [], silenceMs = 10_000 } = options
-  if (!/^[a-z\d][\w.:-]*$/i.test(host)) throw failure`"${host}" is not the name of a host`
+  if (!hostName.test(host)) throw failure`"${host}" is not the name of a host`
   const all: SshSettings[] = []
   for (const account of await accounts(terminal.env)) all.push(await readSshSettings(host, account, options))
   const known = await knownKeys(all)
+  const ofNode = await fingerprintsOf(node, host, all, options)
   const check = async (key: ShownKey): Promise<string | undefined> => {
-    const given = accepted.get(host) === key.fingerprint ? [key.fingerprint] : hostKey
+    const given = [accepted.get(host), ...ofNode].includes(key.fingerprint) ? [key.fingerprint] : hostKey
     const refusal = await refusalOf(node, key, { known, given }, terminal)
     if (refusal === undefined) accepted.set(host, key.fingerprint)
     return refusal
@@ -60,6 +63,16 @@ export async function connect(node: string, options: ConnectOptions): Promise<Re
   if (!(remote instanceof Failure)) return remote
   login.link.close()
   throw remote
+}
+
+/** A node keeps its host keys at a new address. */
+async function fingerprintsOf(node: string, host: string, all: readonly SshSettings[], flags: RemoteFlags) {
+  if (host === node || !hostName.test(node)) return []
+  const known = await knownKeys(await Promise.all(all.map(({ account }) => readSshSettings(node, account, flags))))
+  const revoked = known.filter(({ marker }) => marker === '@revoked')
+  return known
+    .filter(({ marker, base64 }) => marker === '' && revoked.every(one => one.base64 !== base64))
+    .map(({ base64 }) => fingerprintOf(Buffer.from(base64, 'base64')))
 }
 
 interface Outcome {
