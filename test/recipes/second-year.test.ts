@@ -125,24 +125,42 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await losePower(pair, 'n2')
   })
 
-  for (const release of ['a8ccc9b9', '11387bad'] as const)
-    test(`MariaDB: a lost node of a pair that ${release} has made`, needs(history(release)), async () => {
-      const product = products.mariadb
-      const opening = openSite(product, packageOf(release), false, { hasThird: true, tree: emptyTree() })
-      const pair = await pairOn(opening, product, '--database --witness gamma', product.install)
-      const { containers, share } = pair.site
-      copyFileSync(inject('deb'), `${share}/new.deb`)
-      for (const host of ['n3', 'n2', 'n1'] as const) {
-        await containers!.sh(host, 'dpkg --install /share/new.deb && systemctl restart tandemd')
-        await pair.untilAble('alpha')
-      }
-      await losePower(pair, 'n1')
-      await reinstall(pair.site, 'n1', emptyTree())
-      await pair.play('A lost node', swapped)
-      await pair.untilAble('beta')
-      await expectUnnoticed(pair, 'the replacement')
-      await losePower(pair, 'n2')
-    })
+  /** The pair is then upgraded. */
+  async function pairOfRelease(release: 'a8ccc9b9' | '11387bad', protection: string): Promise<Pair> {
+    const [product, hasThird] = [products.mariadb, protection.includes('--witness')]
+    const opening = openSite(product, packageOf(release), false, { hasThird, tree: emptyTree() })
+    const pair = await pairOn(opening, product, `--database ${protection}`, product.install)
+    const { containers, share } = pair.site
+    copyFileSync(inject('deb'), `${share}/new.deb`)
+    for (const host of [...(hasThird ? (['n3'] as const) : []), 'n2', 'n1'] as const) {
+      await containers!.sh(host, 'dpkg --install /share/new.deb && systemctl restart tandemd')
+      await pair.untilAble('alpha')
+    }
+    return pair
+  }
+
+  // With 0.3.0, a witness protects a database only together with a hardware watchdog.
+  test('MariaDB: a lost replica of a pair that 0.3.0 has made', needs(history('a8ccc9b9')), async () => {
+    const pair = await pairOfRelease('a8ccc9b9', '--person-decides')
+    await reinstall(pair.site, 'n2', emptyTree())
+    await pair.noticed('the loss of the replica')
+    await pair.play('A lost node')
+    await pair.untilAble('alpha')
+    await expectUnnoticed(pair, 'the replacement')
+    await pair.must('n1', 'tandem move main --to beta')
+    await pair.noticed('the move')
+    await pair.expectAllWrites('n2')
+  })
+
+  test('MariaDB: a lost node of a pair that 0.4.0 has made', needs(history('11387bad')), async () => {
+    const pair = await pairOfRelease('11387bad', '--witness gamma')
+    await losePower(pair, 'n1')
+    await reinstall(pair.site, 'n1', emptyTree())
+    await pair.play('A lost node', swapped)
+    await pair.untilAble('beta')
+    await expectUnnoticed(pair, 'the replacement')
+    await losePower(pair, 'n2')
+  })
 
   /** Returns what the command has said. */
   async function replaceByNextDebian(pair: Pair, node: 'alpha' | 'beta', options = ''): Promise<string> {
@@ -164,7 +182,7 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     const pair = await pairOn(opening, products.mariadb, '--database --witness gamma')
     await reinstall(pair.site, 'n2', emptyTree())
     await pair.noticed('the loss of the replica')
-    expect(await replaceByNextDebian(pair, 'beta')).toMatch(/by a dump.*No test move is offered/)
+    expect(await replaceByNextDebian(pair, 'beta')).toMatch(/will be a dump.*No test move is offered/)
     await pair.untilAble('alpha')
     await expectUnnoticed(pair, 'the replacement')
     await losePower(pair, 'n1')
