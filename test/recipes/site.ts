@@ -63,8 +63,9 @@ export function untilWell(lab: Lab): Promise<GuestName> {
       const status = await statusOf({ lab, root: installed }, guest)
       const [group, disk] = [status?.groups[0], status?.drbd?.[0]]
       const isCopied = disk?.disk === 'UpToDate' && disk.peers[0]?.disk === 'UpToDate'
-      if (status?.state !== 'ok' || status.problems.length > 0 || group?.state !== 'running' || !isCopied)
-        return undefined
+      // One delay of a busy machine is shown for an hour.
+      const problems = status?.problems.filter(({ code }) => code !== 'SLOW-MANAGER') ?? []
+      if (status?.state !== 'ok' || problems.length > 0 || group?.state !== 'running' || !isCopied) return undefined
       seen.push(group.on.join())
     }
     return guests.find(guest => seen.every(on => on === guest))
