@@ -350,12 +350,32 @@ export async function bringUp(
   const before = await readState(operation, name)
   if ('unknown' in before) return { failed: before.unknown }
   const apart = pair?.copy.mayConnect() === false ? pair : undefined
+  const isDiskless =
+    before.state?.role === 'Secondary' && diskOf(before.state) === 'Diskless' && !isClient(before.state)
+  if (isDiskless && host.sinceBoot.read(halfUpFile(name)) !== undefined) {
+    const down = await runCommand(operation, 'drbdadm', ['down', name], 30_000)
+    return down.ok ? configure(operation, name, 'up', [name], apart) : { failed: explainFailure(down, name) }
+  }
   if (before.state === undefined) return configure(operation, name, 'up', [name], apart)
+  host.sinceBoot.remove(halfUpFile(name))
   if (before.state.role === 'Primary' || diskOf(before.state) !== 'Diskless' || isClient(before.state) || !attach)
     return { state: before.state, fresh: false }
   if (before.state.connections.size === 0 && apart === undefined) return configure(operation, name, 'adjust')
   return configure(operation, name, 'attach', lostVolumes(name, before.state))
 }
+
+/**
+ * Exists while the steps of `up` have not come as far as the disk, because one has failed or taken too long, or tandemd has ended. The
+ * resource then looks like one whose disk was detached, and would stay without it.
+ */
+const halfUpFile = (name: string): string => `drbd-${name}.half-up`
+
+/** With this exit code, drbdadm has stopped waiting for one of its commands. */
+const tookTooLong = 20
+
+const hasTriedDisk = (ran: Ran): boolean =>
+  ran.ok ||
+  (![undefined, tookTooLong].includes(exitCodeOf(ran)) && /\b(attach|drbdmeta)\b/.test(`${ran.command} ${ran.output}`))
 
 async function configure(
   operation: DrbdOperation,
@@ -364,9 +384,13 @@ async function configure(
   parts: readonly string[] = [name],
   apart?: InPair,
 ): Promise<BroughtUp> {
+  const { sinceBoot } = operation.host
+  // A full run folder must not keep the resource down.
+  if (command === 'up') await sinceBoot.write(halfUpFile(name), '\n').catch(() => undefined)
   const ran = apart
     ? await upApart(operation, name, apart)
     : await runCommand(operation, 'drbdadm', [command, ...parts], 30_000)
+  if (hasTriedDisk(ran)) sinceBoot.remove(halfUpFile(name))
   const after = await readState(operation, name)
   if ('unknown' in after) return { failed: after.unknown }
   const failure = ran.ok ? undefined : explainFailure(ran, name)

@@ -126,3 +126,33 @@ test.each([
   await during(3_000)
   expect([...new Set(found)]).toEqual([expected])
 })
+
+describe('a resource that is left half up', () => {
+  async function secondTry(step: string, failure: { code: number; output: string }) {
+    const { host, bound, drbd, finish, during } = inPair({ isUp: false, version: 9 }, { heard: false })
+    const usual = drbd.answers.get(`drbdadm ${step}`)
+    drbd.answers.set(`drbdadm ${step}`, () => failure)
+    drbd.answers.set('drbdadm down', () => Object.assign(drbd, { isUp: false }) && fine)
+    expect(await finish(bound.prepare(host))).toMatchObject({ ok: false })
+    if (usual) drbd.answers.set(`drbdadm ${step}`, usual)
+    else drbd.answers.delete(`drbdadm ${step}`)
+    await during(0)
+    await finish(bound.prepare(host))
+    return { disk: drbd.disk, first: (await during(0))[0] }
+  }
+
+  // On a busy host, the first new-peer of DRBD 9 can need longer than drbdadm waits: the kernel loads a module for it.
+  test.each([
+    ['new-peer', 20, "Command 'drbdsetup new-peer r0 1' did not terminate within 5 seconds"],
+    ['attach', 20, "Command 'drbdmeta 0 v09 /dev/vdb internal apply-al' did not terminate within 5 seconds"],
+    ['new-path', 10, 'IP 10.0.0.2 not found on this host'],
+  ])('after %s with exit code %i is brought up anew', async (step, code, output) =>
+    expect(await secondTry(step, { code, output })).toEqual({ disk: 'UpToDate', first: 'drbdadm down r0' }),
+  )
+
+  test('because its disk is refused stays as it is', async () =>
+    expect(await secondTry('attach', { code: 255, output: 'No valid meta data found' })).toEqual({
+      disk: 'Diskless',
+      first: undefined,
+    }))
+})
