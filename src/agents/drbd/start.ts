@@ -353,6 +353,9 @@ export async function bringUp(
   const isDiskless =
     before.state?.role === 'Secondary' && diskOf(before.state) === 'Diskless' && !isClient(before.state)
   if (isDiskless && host.sinceBoot.read(halfUpFile(name)) !== undefined) {
+    // With fencing, the primary of DRBD 9 refuses to let a node without a disk go.
+    if ([...before.state!.connections.values()].some(({ state }) => state !== 'StandAlone'))
+      await runCommand(operation, 'drbdadm', ['disconnect', '--force', name])
     const down = await runCommand(operation, 'drbdadm', ['down', name], 30_000)
     return down.ok ? configure(operation, name, 'up', [name], apart) : { failed: explainFailure(down, name) }
   }

@@ -265,6 +265,11 @@ async function newAddresses(
   return moved
 }
 
+/** With fencing, the primary of DRBD 9 refuses to let a node go whose disk it cannot mark as outdated. */
+const takeDown = `[ -e /proc/drbd ] || exit 0
+if drbdadm dstate "$1" 2>/dev/null | grep -q ^Diskless; then drbdadm disconnect --force "$1" || :; fi
+drbdadm down "$1"`
+
 /** @param mustBeAncestor the question before the steps may have waited for hours, in which that copy may have served. */
 function downStep(found: Found, mustBeAncestor: boolean): Step {
   const [here, there] = found.site.pair
@@ -273,7 +278,7 @@ function downStep(found: Found, mustBeAncestor: boolean): Step {
     node: there.name,
     says: `take ${resource} down; tandemd brings it up again`,
     async run() {
-      await script(there.remote, '[ ! -e /proc/drbd ] || drbdadm down "$1"', [resource], patient)
+      await script(there.remote, takeDown, [resource], patient)
       if (!mustBeAncestor) return
       const [own, theirs] = await allInOrder([lookAtCopy(here, resource), lookAtCopy(there, resource)])
       if (isConsistent(theirs)) failIf(lossOf({ ...found, own }, generationsOf(theirs)))
