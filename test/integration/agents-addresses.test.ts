@@ -308,6 +308,20 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
     expect(ip('route', 'show', 'default')).toContain('src 10.9.0.1 ')
   })
 
+  test("works with a gateway that has onlink, as Debian's ifupdown writes it", async () => {
+    openHost(0)
+    ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
+    ip('route', 'add', 'default', 'via', '10.9.0.254', 'dev', 'eth0', 'onlink')
+    const run: Host['run'] = request =>
+      host.run({ ...request, file: 'ip', args: ['netns', 'exec', here, request.file, ...request.args] })
+    const source = bind('IPsrcaddr', '10.9.0.9')
+    await job('start', [vip('10.9.0.9')], undefined)
+    expect(await source.start({ ...host, run }, { holdUntilMs: undefined })).toEqual({ ok: true })
+    expect(ip('route', 'show', 'default')).toMatch(/src 10.9.0.9 onlink/)
+    expect(await source.stop({ ...host, run })).toEqual({ ok: true })
+    expect(ip('route', 'show', 'default')).toMatch(/src 10.9.0.1 onlink/)
+  })
+
   test('can be started and stopped after ifdown and ifup', async () => {
     openHost(0)
     const ifup = (): void => {
@@ -337,6 +351,37 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
     host.close()
     await sleep(4_000) // the kernel removes an address up to 1.4 s after its lease
     expect(ip('route', 'show', 'default')).toContain('via 10.9.0.254')
+  })
+})
+
+describe('a route that has a service address as its source', () => {
+  const routes = [
+    '10.9.0.0/24 dev eth0 proto kernel scope link',
+    'default via 10.9.0.254 dev eth0 onlink',
+    '192.0.2.0/24 via 10.9.0.253 dev eth0 table 7 proto static metric 5 mtu 1400',
+  ]
+  const shown = () => ip('-4', 'route', 'show', 'table', 'all', 'type', 'unicast')
+
+  async function startWithRoutes(leaseMs: number | undefined): Promise<string> {
+    ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
+    for (const route of routes.slice(1)) ip('route', 'add', ...route.split(' '))
+    const before = shown()
+    expect(await job('start', [vip('10.9.0.9')], leaseMs)).toEqual({ ok: true })
+    for (const route of routes) ip('route', 'replace', ...route.split(' '), 'src', '10.9.0.9')
+    return before
+  }
+
+  test('outlasts its stop', async () => {
+    openHost(0)
+    const before = await startWithRoutes(undefined)
+    expect(await job('stop', [vip('10.9.0.9')], undefined)).toEqual({ ok: true })
+    expect([addresses().includes('10.9.0.9'), shown()]).toEqual([false, before])
+  })
+
+  test('comes back after the end of its lease', async () => {
+    const before = await startWithRoutes(3_000)
+    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
+    await expect.poll(shown, { timeout: patienceMs }).toBe(before)
   })
 })
 

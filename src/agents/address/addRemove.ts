@@ -1,4 +1,5 @@
 /** Adds and removes service addresses. A change counts as done only when the output of `ip addr show` confirms it. */
+
 import { interfaceNamed, portText, scoped } from '../../common/hostNetwork.ts'
 import type { Outcome } from '../../common/types.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
@@ -10,6 +11,7 @@ import { type KeeperState, keepSecondaries, reasonOf, unguard, write } from './k
 import type { Queued } from './patientIp.ts'
 import { deafenLine } from './resetClients.ts'
 import { find, findAnywhere, ownAddressText, type PlacedAddress, place } from './serviceAddress.ts'
+import { restoreRoutes, routeLines, showSourced } from './sourcedRoutes.ts'
 
 /** Adding this many addresses takes noticeable time. So each is announced to the network at once, not after the last one. */
 const many = 50
@@ -188,10 +190,17 @@ async function deleteNow(
   wanted: readonly ServiceAddress[],
   isLeaving: boolean,
 ): Promise<Outcome | NoAnswer> {
-  const before = await changeAndShow(state.ip, '')
+  const before = await showSourced(
+    state.ip,
+    wanted.map(({ address }) => address),
+  )
   if ('noAnswer' in before) return before
   state.remember(before.interfaces)
   const present = wanted.flatMap(one => findAnywhere(one, before.interfaces))
+  const isGone = (source: string): boolean =>
+    wanted.some(({ address }) => address === source) && !present.some(({ address }) => address === source)
+  await restoreRoutes(state, isGone)
+  state.sourced = state.sourced.filter(({ source }) => !wanted.some(({ address }) => address === source))
   if (present.length === 0) return done
   // Removing an address of the host itself would cut the host off.
   const foreign = present.filter(({ own }) => !own)
@@ -208,9 +217,12 @@ async function deleteNow(
     keepSecondaries(state, one)
     state.ownRemovals.set(scoped(one), state.clock.nowMs() + ownEventMs)
   }
+  const sourced = before.sourced.filter(({ source }) => foreign.some(({ address }) => address === source))
+  for (const { source, words } of sourced) state.note(`a route has ${source} as its source, and becomes: ${words}`)
   const after = await changeAndShow(
     state.ip,
-    foreign.map(one => freeRouteLine(one, before.interfaces) + deleteLine(one)).join(''),
+    routeLines('replace', sourced) +
+      foreign.map(one => freeRouteLine(one, before.interfaces) + deleteLine(one)).join(''),
   )
   if ('noAnswer' in after) return after
   state.remember(after.interfaces)

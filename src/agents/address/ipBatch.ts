@@ -62,7 +62,7 @@ export function freeRouteLine(
 }
 
 /** Higher than the metrics that network managers use, so that the host's own route wins when it is back. */
-const repairMetric = 32_000
+export const repairMetric = 32_000
 
 export const routeLine = ({ network, device, source }: MissingRoute): string =>
   `route replace ${network} dev ${device}${source === undefined ? '' : ` src ${source}`} metric ${repairMetric}\n`
@@ -149,11 +149,18 @@ export interface ShownInterfaces {
   readonly complaints: readonly string[]
 }
 
-/** Sends the commands in `lines` to `ip`, and returns all interfaces with their addresses after that. */
-export async function changeAndShow(ip: Ip, lines: string): Promise<ShownInterfaces | NoAnswer> {
+/** Sends the commands in `lines` to `ip`, and returns all interfaces with their addresses after that, and the answers to `lines`. */
+export async function changeAndShow(
+  ip: Ip,
+  lines: string,
+): Promise<(ShownInterfaces & { readonly answers: readonly string[] }) | NoAnswer> {
   const answer = await ip.ask(lines + showAllLine, isInterfaces)
   if ('noAnswer' in answer) return answer
-  return { interfaces: readInterfaces(answer.lines.at(-1) ?? ''), complaints: answer.complaints }
+  return {
+    interfaces: readInterfaces(answer.lines.at(-1) ?? ''),
+    complaints: answer.complaints,
+    answers: answer.lines.slice(0, -1),
+  }
 }
 
 /** Asks `ip` for all interfaces and for the routes to each wanted address. */

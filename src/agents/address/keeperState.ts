@@ -97,6 +97,8 @@ export interface KeeperState
   readonly handicaps: Map<string, Handicap & { readonly of: Held }>
   /** For a service address, the host's own address that it was last added anew for. */
   readonly steppedBehind: Map<string, string>
+  /** See sourcedRoutes.ts. */
+  sourced: readonly SourcedRoute[]
   /** For a missing address, since when its interface has had carrier, but no address of the host. */
   readonly waitingSinceMs: Map<string, number>
   /** The addresses that each killed `ip` process was told to add. It may still do so, until it has ended. */
@@ -156,6 +158,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
     onHandicap,
     handicaps,
     steppedBehind: new Map(),
+    sourced: [],
     waitingSinceMs: new Map(),
     lateOrders: new Set(),
     afterLateOrder: () => {},
@@ -340,4 +343,11 @@ export async function reasonOf({ clock }: KeeperState, complaints: readonly stri
   await pause(clock, complaintMs)
   // Leave out the line "Command failed", in which `ip` only gives the number of the command.
   return complaints.filter(line => !line.startsWith('Command failed')).join(' ') || 'no reason given'
+}
+
+/** A route that has a service address as its source. */
+export interface SourcedRoute {
+  readonly source: string
+  /** What follows `ip route add`, with another source. */
+  readonly words: string
 }

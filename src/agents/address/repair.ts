@@ -1,4 +1,5 @@
 /** Finds the service addresses that are missing or have no lease, and repairs that if this node may have them. */
+
 import { spanText } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
@@ -16,6 +17,7 @@ import {
   write,
 } from './keeperState.ts'
 import { findAnywhere, otherInterfaceText, type PlacedAddress } from './serviceAddress.ts'
+import { restoreRoutes } from './sourcedRoutes.ts'
 
 /** Whether the address was found here without a lease, or with one that the renewer does not know. */
 const lacksLease = ({ lease, leaseSeconds }: KeeperState, { placed: { key, lasts }, hasLifetime }: Held): boolean =>
@@ -72,6 +74,10 @@ export async function checkNow(state: KeeperState, addresses: Iterable<string>):
   unguard(
     state,
     nowhere.map(({ placed }) => placed.key),
+  )
+  // When an interface is configured anew, its routes are not ours to bring back.
+  await restoreRoutes(state, source =>
+    nowhere.some(({ placed }) => placed.address === source && state.held.get(placed.key)?.hasExpired),
   )
   const mayRestore = ({ placed: { key } }: Held): boolean => state.mayRestore(key, state.held.get(key)?.hasExpired)
   const ready = gone.filter(one => mayRestore(one) && !waits(state, one, looked.interfaces))

@@ -2,16 +2,19 @@
  * Keeps the service addresses reachable and harmless while other programs change the network of the host. Repairs what it can, and
  * reports what it cannot, so that the group moves to a node that can serve it.
  */
+
 import { fullPrefix, subnetOf } from '../../common/hostNetwork.ts'
 import { displaced, footingOf, handicapOf, missingRoute, newPlaceOf, type Surroundings } from './footing.ts'
 import { changeAndShow, deleteLine, freeRouteLine, replaceLine, routeLine, showWithRoutes } from './ipBatch.ts'
 import { type Held, isHere, type KeeperState, keepSecondaries, reasonOf, whereItIs, write } from './keeperState.ts'
 import { find } from './serviceAddress.ts'
+import { noteRoutes } from './sourcedRoutes.ts'
 
 /** Looks at the network and repairs it. Resolves to false if `ip` did not answer. */
 export async function upkeepNow(state: KeeperState): Promise<boolean> {
   const first = await lookAround(state)
   if (first === undefined) return false
+  await noteRoutes(state)
   await removeCopies(state, first)
   const moved = (await followHost(state, first)) || (await stepBehindHost(state, first))
   const around = moved ? await lookAround(state) : first

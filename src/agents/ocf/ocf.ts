@@ -1,5 +1,7 @@
 /** OCF resource agents: how haresources names them, how they are called, and what their exit codes mean. */
+
 import { usualOperations } from '../../config/operations.ts'
+import { ownProgram } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -153,7 +155,13 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       if (changes === before && seen.status !== 'unknown') shouldRun = seen.status === 'running'
       return seen
     },
-    ready: async () => [refusal() ?? []].flat().map(cannot),
+    async ready(host) {
+      const why = refusal()
+      if (why !== undefined) return [cannot(why)]
+      if (callsCloud(agent.type, agentText(file))) return []
+      const ran = await runScript(host, scriptAs(names.short), 'validate-all')
+      return lacksProgram(ran, context) ? [cannot(explainOcf(ran))] : []
+    },
     advice: async () => (refusal() === undefined ? needsOf(agent, file).map(need => might(sentenceOf(need))) : []),
   }
 }
@@ -162,15 +170,26 @@ const endsWith = ({ end }: Ran, wanted: readonly number[]): boolean => end.by ==
 const isRefusal = (ran: Ran): boolean => endsWith(ran, [5])
 const wrongParameters = [2, 6]
 
+const missingProgram =
+  /couldn't find command|\b(binary|program|executable|command)\b.*\b(not found|not exist|missing|not installed)|not (installed|executable)/i
+
+/**
+ * On a waiting node, an agent also misses the addresses and the disks of its group, and says so with the same exit code. So only words
+ * about a program count, and only about one that does not come with the group.
+ */
+function lacksProgram({ ok, end, output }: Ran, { movingFolders = [] }: BindContext): boolean {
+  const lines = ok || end.by !== 'exit' ? [] : output.split('\n').filter(line => missingProgram.test(line))
+  return lines.length > 0 && !movingFolders.some(folder => output.includes(`${folder}/`))
+}
+
 /** Environment variables that some OCF agents need under Tandem, by agent type. Parameters in haresources override them. */
 const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   // By default, the agent Delay sleeps for 30 s in each status check, which exceeds Tandem's time limit for that check.
   Delay: { OCF_RESKEY_mondelay: '0' },
-  // When the agent IPsrcaddr stops, it expects `ip` to list only one primary address on the interface: the host's own. But the
-  // kernel also counts Tandem's service addresses as primary, because they have the mask /32. So the agent calls `ip` through this
-  // Perl wrapper, which hides the service addresses. The Perl code has no blanks, because the agent splits the variable at blanks.
   IPsrcaddr: {
-    IP2UTIL: 'perl -e print(grep{$ARGV[-1]ne"primary"||!/deprecated|lft\\s\\dsec/}`ip\\x20@ARGV`);exit($?>>8) --',
+    get IP2UTIL(): string {
+      return `sh ${ownProgram('ip-for-srcaddr')}`
+    },
   },
 }
 

@@ -76,7 +76,7 @@ export function fakeKernel(clock: Clock) {
         return shown.length === 0 ? undefined : JSON.stringify(shown.map(show))
       }
       case 'route show':
-        return JSON.stringify(kernel.routes)
+        return JSON.stringify(kernel.routes.filter(route => !words.includes('src') || route.prefsrc === after('src')))
       default:
         return undefined
     }

@@ -169,3 +169,15 @@ describe('an agent of another provider', () => {
     '. $(dirname $0)/db-common.sh',
   ])('is not named for %j', text => expect(needs(text)).toBe(''))
 })
+
+test.each([
+  ["ocf-exit-reason:Setup problem: couldn't find command: mail", 1],
+  ["ocf-exit-reason:nginx binary not found! Please verify you've installed it", 1],
+  ["ocf-exit-reason:Setup problem: couldn't find command: /srv/disk/bin/server", 0],
+  ['ocf-exit-reason:Source address 10.0.0.100 appears not to be available on this system.', 0],
+])('a waiting node whose agent says "%s" has %i reasons against a start', async (output, count) => {
+  const context = { resource: 'a', directives: new Map(), movingFolders: ['/srv/disk'] } as unknown as BindContext
+  const run = async () => ({ command: 'agent', ok: false, end: { by: 'exit', code: 5 }, output })
+  const bound = ocf({ provider: 'test', type: 'a', parameters: {} }, context)
+  expect(await bound.ready!({ ...newNode().host, run } as Host)).toHaveLength(count)
+})
