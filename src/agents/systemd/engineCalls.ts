@@ -33,7 +33,8 @@ function readOptions(words: readonly string[]): { options: readonly string[]; re
 export const optionValue = ({ options }: Pick<EngineCall, 'options'>, name: string): string | undefined =>
   options.find(one => one.startsWith(`${name}=`))?.slice(name.length + 1)
 
-export const isDetachOption = (word: string): boolean => /^(-[iPt]*d[iPt]*|--detach(=true)?|--wait)$/.test(word)
+export const isDetachOption = (word: string): boolean =>
+  /^(-[iPqt]*d([iPqt]*|[iPqt]*[a-zA-Z].*)|--detach(=true)?|--wait)$/.test(word)
 
 function callIn(words: readonly string[], folder: string | undefined): EngineCall | undefined {
   const at = words.findIndex(word => /(^|\/)(docker|podman)(-compose)?$/.test(word))

@@ -42,7 +42,7 @@ const properties = [
   ...['Triggers', 'TriggeredBy', 'Accept', 'Type', 'RemainAfterExit', 'ExecStart', 'Job', 'InvocationID'],
   ...['ControlGroup', 'TasksCurrent', 'TimeoutStartUSec', 'TimeoutStopUSec', 'TimeoutUSec'],
   ...['ConditionResult', 'ConditionTimestampMonotonic', 'AssertResult', 'AssertTimestampMonotonic'],
-  'InactiveExitTimestampMonotonic',
+  ...['InactiveExitTimestampMonotonic', 'MainPID', 'ExecMainPID'],
 ]
 
 /**

@@ -23,9 +23,11 @@ const spanUnitsMs: Readonly<Record<string, number>> = {
   us: 0.001,
 }
 
+export const isEndless = (text: string | undefined): boolean => text === 'infinity' || text === '0'
+
 /** Reads a time limit as systemctl prints it: `1min 30s`, `infinity`. 0 means no limit too. */
 function spanMs(text: string | undefined): number | undefined {
-  if (text === 'infinity' || text === '0') return Number.POSITIVE_INFINITY
+  if (isEndless(text)) return Number.POSITIVE_INFINITY
   if (!text) return undefined
   const parts = text.split(' ').map(word => /^([\d.]+)([a-z]+)$/.exec(word) ?? [])
   const ms = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (spanUnitsMs[unit] ?? Number.NaN), 0)

@@ -16,6 +16,7 @@ import {
   ownUnit,
 } from './family.ts'
 import { watchForHeldJobs } from './heldJobs.ts'
+import { watchRemains } from './remains.ts'
 import {
   hasJob,
   isChanging,
@@ -38,7 +39,10 @@ const atOnce = '--job-mode=ignore-dependencies'
 const leftoverMs = 5_000
 
 /** @param before undefined if systemd has not answered. */
-export async function stopUnit(work: Work, before: Family | undefined): Promise<Outcome> {
+export const stopUnit = (work: Work, before: Family | undefined): Promise<Outcome> =>
+  stopUnlessHeld(work, before).finally(watchRemains(work, before))
+
+async function stopUnlessHeld(work: Work, before: Family | undefined): Promise<Outcome> {
   const held = new AbortController()
   const endWatch = watchForHeldJobs(work, before, () => held.abort())
   const outcome = await stopFamily({ ...work, doer: { ...work.doer, cancel: held.signal } }, before).finally(endWatch)

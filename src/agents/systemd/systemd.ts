@@ -1,4 +1,5 @@
 /** Systemd units as resources. A unit runs if it and its parts run, and is stopped if none of them has a process: see family.ts. */
+
 import { type Advised, advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
@@ -24,13 +25,16 @@ import {
   timerProperties,
 } from './obstacles.ts'
 import { udpAdvice } from './openUdp.ts'
-import { type Asker, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
+import { endlessStopAdvice, hasOnlyRemains } from './remains.ts'
+import { type Asker, hasJob, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
 import { starterProperties, starters } from './starters.ts'
 import { killUnit, stopUnit } from './stop.ts'
 import type { Work } from './work.ts'
 
 const lookAgainMs = 250
+/** After the end of a main process, systemd usually needs less to end the others. */
+const tidiesUpMs = 2_000
 const readyMs = 20_000
 /** Time limit of `systemctl daemon-reload`. */
 const reloadMs = 60_000
@@ -126,13 +130,19 @@ export function systemd(unit: string, context: BindContext): Bound {
   }
 
   async function monitor(host: Host, purpose?: 'probe'): Promise<Seen> {
-    const untilMs = ownMs(host.clock) + timeouts.monitorMs
+    const beganMs = ownMs(host.clock)
+    const untilMs = beganMs + timeouts.monitorMs
     for (;;) {
       const family = await look(host)
       if (isUnknown(family))
         return family.isRefusal
           ? turnedAway(family.unknown, busAdvice(unit))
           : { status: 'unknown', why: family.unknown }
+      const dead = broken(family).find(one => hasOnlyRemains(one) && !hasJob(one))
+      if (dead !== undefined && ownMs(host.clock) >= Math.min(untilMs, beganMs + tidiesUpMs)) {
+        const why = `the main process of ${dead.id} has ended (${dead.result}), but other processes of it are left`
+        return { status: 'unknown', why, isBroken: true }
+      }
       if (!broken(family).some(isChanging) || ownMs(host.clock) >= untilMs) {
         const seen = judgeFamily(family, host)
         if (seen.status !== 'running') return seen
@@ -174,6 +184,7 @@ export function systemd(unit: string, context: BindContext): Bound {
       return [
         ...(await adviceOn(asker, family)),
         ...timerAdvice(family),
+        ...(written.stop === undefined ? endlessStopAdvice(family, resource) : []),
         ...(await containerAdvice(asker, family)),
         ...(await udpAdvice(asker, family, context)),
       ]

@@ -53,6 +53,7 @@ test.each<[string, Properties, string[]]>([
   ['/usr/bin/docker start web', oneshot, ['ExecStart=/usr/bin/docker start --attach web']],
   ['docker container start web db', oneshot, ['write the unit as in']],
   ['docker run --rm -itd --name web app', oneshot, ['only calls "docker run"']],
+  ['docker run -dp 80:80 --name web app', oneshot, ['only calls "docker run"']],
   ['podman pod start web', oneshot, ['only calls "podman pod start"']],
   ['podman-compose up --detach', oneshot, ['ExecStart=podman-compose up --abort-on-container-exit']],
   ['podman compose up', simple, ['stays active if a container stops']],

@@ -21,7 +21,7 @@ const noLease = { holdUntilMs: undefined }
 function slowSystemd(units: Record<string, Properties>, operations: Partial<BindContext['operations']> = {}) {
   const clock = fakeClock()
   const cutOff = new AbortController()
-  const jobs = { listed: '', stops: [] as string[][], stopEnds: false }
+  const jobs = { listed: '', stops: [] as string[][], stopEnds: false, kills: 0 }
   const shown = (name: string): string =>
     Object.entries({ Id: name, LoadState: 'loaded', ActiveState: 'inactive', Result: 'success', ...units[name] })
       .map(([key, value]) => `${key}=${value}\n`)
@@ -31,6 +31,8 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     const ended = (end: Ran['end'], output = ''): Ran => ({ command: 'systemctl', ok: end.by === 'exit', end, output })
     if (verb === 'show') return Promise.resolve(ended({ by: 'exit', code: 0 }, names.map(shown).join('\n')))
     if (verb === 'list-jobs') return Promise.resolve(ended({ by: 'exit', code: 0 }, jobs.listed))
+    if (verb === 'kill') jobs.kills += 1
+    if (verb === 'kill') return Promise.resolve(ended({ by: 'exit', code: 0 }))
     if (verb === 'stop') jobs.stops.push(request.args.slice(2))
     if (verb === 'stop' && jobs.stopEnds) return Promise.resolve(ended({ by: 'exit', code: 0 }))
     return new Promise(resolve => {
@@ -38,7 +40,7 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
       request.cancel?.addEventListener('abort', () => resolve(ended({ by: 'refused', why: 'cancelled' })))
     })
   }
-  const host = { clock, run, exists: () => false, cutOff: () => cutOff.signal } as unknown as Host
+  const host = { clock, run, note: () => {}, exists: () => false, cutOff: () => cutOff.signal } as unknown as Host
   const context = { resource: 'db', operations: { ...usualOperations, ...operations } } as BindContext
   const bound = systemd('db.service', context)
   function begin(work: Promise<Outcome>): () => Outcome | undefined {
@@ -58,6 +60,28 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     stop: () => begin(bound.stop(host)),
   }
 }
+
+describe('the remains of a unit without a limit', () => {
+  const stopping = {
+    ActiveState: 'deactivating',
+    TimeoutStopUSec: 'infinity',
+    MainPID: '0',
+    ExecMainPID: '7',
+    ControlPID: '0',
+  }
+
+  test.each([
+    ['a main process that has ended', {}, [0, 1]],
+    ['a main process that lives', { MainPID: '7' }, [0, 0]],
+    ['no known main process', { ExecMainPID: '0' }, [0, 0]],
+    ['a stop command that still runs', { ControlPID: '8' }, [0, 0]],
+  ])('with %s', async (_, more, kills) => {
+    const { stop, clock, jobs } = slowSystemd({ 'db.service': { ...stopping, ...more } })
+    stop()
+    const killsAfter = (ms: number) => clock.advance(ms).then(() => jobs.kills)
+    expect([await killsAfter(10_000), await killsAfter(10_000)]).toEqual(kills)
+  })
+})
 
 describe('time limits', () => {
   test.each([
