@@ -110,6 +110,11 @@ function byContact(c: Cluster): number {
 
 export const holdsAddress = (c: Cluster): boolean => c.config.groups.some(group => holdsAddressOf(c, group))
 
+/** A slow script delays the first look at its group. Without a peer, nothing else renews the addresses of the group meanwhile. */
+const mayHoldAddress = ({ config, members, groups }: Cluster): boolean =>
+  members.beatAtMs - members.bornAtMs >= config.timing.warntimeMs &&
+  config.groups.some(({ name, resources }) => !groups.get(name)!.run.known && resources.some(({ address }) => address))
+
 function holdsAddressOf(c: Cluster, { name, resources }: Group): boolean {
   const { live } = c.groups.get(name)!.run
   for (let i = 0; i < live; i++) if (resources[i]!.address) return true
@@ -130,7 +135,7 @@ const readMarkWaitMs = 25
 /** When a renewal needs a step of its own. Infinity if this node has no leases, or the heartbeat process has not reported yet. */
 export function nextHoldTickMs(c: Cluster): number {
   const { timing } = c.config
-  if (leaseSeconds(timing) === 0 || !holdsAddress(c) || !Number.isFinite(c.members.beatAtMs))
+  if (leaseSeconds(timing) === 0 || !(holdsAddress(c) || mayHoldAddress(c)) || !Number.isFinite(c.members.beatAtMs))
     return Number.POSITIVE_INFINITY
   return (
     c.heldAtMs +

@@ -141,7 +141,7 @@ function groupsToRestore(c: Cluster): readonly GroupName[] {
     // The lease has ended unnoticed, and the silent peer finds the address free. If this node added it again before it has judged the
     // lapse, both nodes would have it.
     const isUnjudged = run.job === undefined && !groupState(c, group.name).lapsed && hasRival
-    if (isUnjudged) return false
+    if (isUnjudged || !run.known) return false
     return keeps && run.job?.op !== 'stop' // rule: no-lease-renewal-while-stopping
   })
   return restore.map(group => group.name)
