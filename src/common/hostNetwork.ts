@@ -28,6 +28,8 @@ export interface Interface {
   readonly altNames?: readonly string[]
   /** The bridge or bond whose port it is. That one gets all its packets, so a port can carry no address. */
   readonly portOf?: string
+  /** The VRF to which it belongs. */
+  readonly vrf?: string
   readonly index: number
   /** Undefined if it is not an Ethernet interface. */
   readonly mac: string | undefined
@@ -306,12 +308,14 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
         return isTagged(one) ? { ...shown, tagged: true as const } : shown
       })
       // A VRF is a master too, but has no broadcasts.
-      const portOf =
-        link.master && entries.find(one => one.ifname === link.master && one.flags?.includes('BROADCAST'))?.ifname
+      const master = link.master ? entries.find(one => one.ifname === link.master) : undefined
+      const portOf = master?.flags?.includes('BROADCAST') && master.ifname
+      const vrf = !portOf && master?.flags?.includes('MASTER') && master.ifname
       return {
         device,
         ...(link.altnames && { altNames: link.altnames }),
         ...(portOf && { portOf }),
+        ...(vrf && { vrf }),
         index,
         mac,
         up,

@@ -303,10 +303,12 @@ function checkScript(at: Word, resource: Resource, host: HostFacts, diagnostics:
   const faults = diagnostics.isStrict && !open ? host.parameterFaults?.(resource) : undefined
   for (const fault of faults ?? []) diagnostics[fault.isDoubt ? 'doubt' : 'warning']('HA233', at, fault)
   if (text === undefined) return
-  diagnostics.warning('HA210', at, { text, why: 'the group cannot start here', fix: remedyFor(resource, host) })
+  diagnostics.warning('HA210', at, { text, why: 'the group cannot start here', fix: remedyFor(resource, host, text) })
 }
 
-function remedyFor({ agent }: Resource, host: HaResourcesContext['host']): string {
+function remedyFor({ agent }: Resource, host: HaResourcesContext['host'], fault: string): string {
+  if (fault.endsWith(' is not NAME=VALUE'))
+    return 'write each parameter as NAME=VALUE; "::" separates them, except within an IPv6 address'
   if (host.hasScript(agent))
     return `correct the arguments; to see what they mean, type: tandem agent describe ${shellWord(agent)}`
   if (/^name$/i.test(agent)) return 'to give the group a name, write for example name=web'

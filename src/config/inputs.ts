@@ -138,6 +138,8 @@ export interface HostFacts {
   readonly interfaces?: readonly string[] | undefined
   /** The name of the interface that has this name or alternative name. */
   realName?(name: string): string | undefined
+  /** The VRF that keeps the heartbeats of this interface from Tandem. */
+  vrfOf?(device: string): string | undefined
   /** Whether this host has the address, with or without carrier. A link-local address counts only on `device`. */
   isMine?(address: string, device: string): boolean
   /** The address that /etc/hosts has for this name. For the name of this host it may be 127.0.1.1, as on Debian. */

@@ -43,6 +43,7 @@ export function readLinks(
   const found = [...links.values()].map(({ link, at }) => ({ link: placed(link, host), at }))
   const used = found.filter(({ link }) => !link.own)
   for (const { link, at } of used) checkInterface(link.device, at, host, diagnostics)
+  checkVrfs(used, host, diagnostics)
   if (!entries.some(entry => isLink(entry) && entry.values.length > 0)) reportNoLinks(diagnostics)
   const devices = new Set(used.map(({ link }) => link.device))
   const hasPeers = allOf(entries, 'node').length > 1
@@ -60,7 +61,7 @@ export function readLinks(
   return found.map(({ link }) => link)
 }
 
-export type LinkFacts = Pick<HostFacts, 'interfaces' | 'isMine' | 'realName'>
+export type LinkFacts = Pick<HostFacts, 'interfaces' | 'isMine' | 'realName' | 'vrfOf'>
 
 /** The link as this host sees it now: with the real name of its interface, and `own` if it has an address of this host. */
 export function placed({ own: _, ...link }: Link, host: LinkFacts): Link {
@@ -69,6 +70,19 @@ export function placed({ own: _, ...link }: Link, host: LinkFacts): Link {
   const own = link.kind === 'ucast' && !link.peer.startsWith('127.') && host.isMine?.(link.peer, written)
   const device = host.interfaces?.includes(written) ? written : (host.realName?.(written) ?? written)
   return { ...link, device, ...(own && { own: true as const }) }
+}
+
+function checkVrfs(used: readonly { link: Link; at: Word }[], host: LinkFacts, diagnostics: Diagnostics): void {
+  const inside = used.flatMap(({ link: { device }, at }) =>
+    [host.vrfOf?.(device) ?? []].flat().map(vrf => ({ device, vrf, at })),
+  )
+  const isAll = inside.length === used.length
+  for (const { device, vrf, at } of inside)
+    diagnostics[isAll ? 'error' : 'warning']('HA147', at, {
+      text: `${device} is in the VRF ${vrf}, and Tandem sends and receives no heartbeats there`,
+      why: isAll ? 'the nodes would never meet, and each would take the groups' : 'this link does not work',
+      fix: 'write a link on an interface that is in no VRF',
+    })
 }
 
 function checkPort(at: Word | undefined, links: readonly Link[], diagnostics: Diagnostics): void {

@@ -228,6 +228,7 @@ export const codes = {
   HA144: 'all links on one interface',
   HA145: 'port that any user can open',
   HA146: 'udpport after a link',
+  HA147: 'link in a VRF',
   HA150: 'auto_failback missing',
   HA151: 'auto_failback legacy',
   HA152: 'nice_failback',

@@ -25,7 +25,8 @@ export function readResourceWord(word: Word, diagnostics: Diagnostics): Resource
   if (word.text.startsWith('[') || bareAddress.test(word.text)) {
     return { word, agent: { ...word, text: 'IPaddr' }, args: splitArgs(word) }
   }
-  const [agent, ...written] = splitArgs(word) as [Word, ...Word[]]
+  const [agent, ...pieces] = splitArgs(word) as [Word, ...Word[]]
+  const written = agent.text === 'ocf' ? withWholeAddresses(word, pieces) : pieces
   const args = written.filter(arg => arg.text !== '')
   const empty = written.find(arg => arg.text === '')
   if (empty) {
@@ -46,6 +47,30 @@ export function splitArgs(word: Word): Word[] {
   const before = from > 0 ? splitWord(part(word, 0, from - 2), '::') : []
   const [rest, ...after] = splitWord(part(word, closing + 1), '::') as [Word, ...Word[]]
   return [...before, part(word, from, rest.endColumn - word.column), ...after]
+}
+
+/**
+ * Each argument of an OCF agent after its name is NAME=VALUE. So a piece without a name goes on with the value before it, as in
+ * `destination=fd00:99::/64`, if that value has an IPv6 address there. An empty piece is the end of an address, such as `fd00::`.
+ */
+function withWholeAddresses(word: Word, pieces: readonly Word[]): readonly Word[] {
+  const whole: Word[] = []
+  for (const piece of pieces) {
+    const before = whole.length > 1 ? whole.at(-1)! : undefined
+    const [left, right] = [
+      /(?<![\w.])[\da-f:]{0,40}$/i.exec(before?.text.slice(-50) ?? ''),
+      /^[\da-f:.]{0,45}(?!\w)/i.exec(piece.text),
+    ]
+    const goesOn =
+      before?.text.includes('=') &&
+      !/^[A-Za-z_]\w*=/.test(piece.text) &&
+      left &&
+      right &&
+      isIpv6(`${left[0]}::${right[0]}`)
+    if (goesOn) whole[whole.length - 1] = part(word, before!.column - word.column, piece.endColumn - word.column)
+    else whole.push(piece)
+  }
+  return whole
 }
 
 function checkBrackets(word: Word, diagnostics: Diagnostics): boolean {

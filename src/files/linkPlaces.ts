@@ -2,12 +2,14 @@
  * Finds out for the heartbeat process what it cannot see itself: the addresses on interfaces without carrier, and the alternative
  * names of interfaces.
  */
+import { existsSync } from 'node:fs'
 import type { LinkStats } from '../beat/lines.ts'
 import { type Interface, interfaceNamed, isMine, readHostNetwork } from '../common/hostNetwork.ts'
 import { type LinkFacts, placed } from '../config/links.ts'
 import type { Link } from '../config/settings.ts'
 import { activeInterfaces } from '../system/activeInterfaces.ts'
 import { nowMs } from '../system/clock.ts'
+import { readText } from '../system/optionalFiles.ts'
 import { realProbe } from '../system/probe.ts'
 
 /** Calls `list` at most once, and only when a fact is needed. */
@@ -17,6 +19,13 @@ export function linkFacts(list: () => readonly Interface[]): LinkFacts {
   return {
     isMine: (address, device) => isMine(address, all(), device),
     realName: name => interfaceNamed(name, all())?.device,
+    vrfOf(device) {
+      const isBridged =
+        readText('/proc/sys/net/ipv4/udp_l3mdev_accept') === '1\n' || readText('/proc/self/cgroup').includes('/vrf/')
+      // Only an interface with a master needs a start of `ip`.
+      const mayBeIn = existsSync(`/sys/class/net/${device}/master`) || !existsSync(`/sys/class/net/${device}`)
+      return isBridged || !mayBeIn ? undefined : interfaceNamed(device, all())?.vrf
+    },
   }
 }
 
