@@ -38,6 +38,17 @@ export function noteEqualVersions(stateDir: string, versions: Versions, say: Say
   return save(stateDir, { ...readPastVersions(stateDir, say), ...Object.fromEntries(lists) })
 }
 
+/** A version that a command has written and taken back was never meant to be there, and so is none that both nodes have had. */
+export async function forgetUndone(stateDir: string, undone: Versions, restored: Versions): Promise<void> {
+  const past = readPastVersions(stateDir, () => undefined)
+  const lists = Object.entries(undone).flatMap(([name, version]) => {
+    const list = past[name] ?? []
+    const at = list.at(-1) === restored[name] ? list.length - 2 : list.length - 1
+    return list[at] === version && version !== restored[name] ? [[name, list.toSpliced(at, 1)]] : []
+  })
+  if (lists.length > 0) await save(stateDir, { ...past, ...Object.fromEntries(lists) })
+}
+
 export const forgetVersions = (stateDir: string): void => textFiles(stateDir).remove(fileName)
 
 const save = (stateDir: string, past: PastVersions): Promise<void> =>

@@ -211,7 +211,7 @@ export function installStep(
       if (names.every(name => versionOf(now.files[name]) !== versionOf(files[name]))) return
       for (const endMs = performance.now() + undoMs; ; await sleep(1000)) {
         try {
-          await to.ask('install', { id, files: pick(present, names), from: versionsOf(files) })
+          await to.ask('install', { id, files: pick(present, names), from: versionsOf(files), isUndo: true })
           return
         } catch (error) {
           if (error instanceof NodeLost || performance.now() >= endMs) throw error

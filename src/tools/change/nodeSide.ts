@@ -17,9 +17,23 @@ import { readInterfaces } from '../../common/hostNetwork.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import { type Digests, type FileChange, keepScripts, readChange, removeChange, saveChange } from '../../files/change.ts'
 import { filesCopy, keysHash, readPresent } from '../../files/configuration.ts'
-import { forgetVersions, noteEqualVersions, type PastVersions, readPastVersions } from '../../files/pastVersions.ts'
+import {
+  forgetUndone,
+  forgetVersions,
+  noteEqualVersions,
+  type PastVersions,
+  readPastVersions,
+} from '../../files/pastVersions.ts'
 import { hostFacts } from '../../files/readFiles.ts'
-import { editedSince, type FileSet, readShared, textOf, type Versions, writeShared } from '../../files/sharedFiles.ts'
+import {
+  editedSince,
+  type FileSet,
+  readShared,
+  textOf,
+  type Versions,
+  versionsOf,
+  writeShared,
+} from '../../files/sharedFiles.ts'
 import type { ControlRequest, TrialResult } from '../../protocol/requests.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
 import { failureOf, thisHost } from '../../remote/remote.ts'
@@ -165,7 +179,7 @@ export const requests = {
   /** Writes the files, and reloads if tandemd runs. If tandemd refuses them, the former files come back. */
   async install(
     folders: Folders,
-    { id, files, from }: { id: string; files: FileSet; from: Versions },
+    { id, files, from, isUndo }: { id: string; files: FileSet; from: Versions; isUndo?: boolean },
   ): Promise<TrialResult | null> {
     const { configDir, stateDir, runDir } = folders
     if (readChange(stateDir, fail)?.id !== id) throw new Error('another command has begun to change the files')
@@ -181,11 +195,13 @@ export const requests = {
       result = await askDaemon(runDir, { verb: 'reload', isLenient: true, id })
     } catch (error) {
       await writeShared(configDir, former)
+      await forgetUndone(stateDir, versionsOf(files), versionsOf(former))
       // Otherwise tandemd would go on saying that the files are not in force.
       if (error instanceof TakenBack && Object.keys(files).length > 0)
         await ask(runDir, { verb: 'reload', isLenient: true })
       throw error
     }
+    if (isUndo) await forgetUndone(stateDir, from, versionsOf(files))
     // The next node must not reload before this one knows again which nodes are up and what runs here.
     await until(runDir, 10_000, ({ nodes, groups }) =>
       [...nodes, ...groups].every(({ state }) => !['unseen', 'late', 'unknown'].includes(state)),

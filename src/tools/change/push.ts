@@ -27,7 +27,7 @@ export async function push(session: ChangeSession): Promise<void> {
   for (const { files } of nodes) if (files['ha.cf']) refuseOtherNodes(nodesIn(textOf(files['ha.cf'])), session)
 
   const wish = { filesFor: () => travelling(here.files, named) }
-  const apart = settings.witness ? `, except that the witness ${settings.witness} has only what it needs` : ''
+  const apart = exceptionsIn(nodes, session)
   for (const node of nodes) noteLeftAlone(node, session)
   const needsWork = (node: Member): boolean =>
     node.change !== undefined ||
@@ -37,6 +37,7 @@ export async function push(session: ChangeSession): Promise<void> {
       ([name, file]) => versionOf(file) !== versionOf(node.files[name]),
     )
   const names = listed(settings.nodes)
+  const files = nodes.some(node => keepsAgentsIni(node, session)) ? 'ha.cf, haresources, keys and scripts' : 'files'
   if (!members.some(needsWork)) {
     const { errors } = await here.ask('check', { files: {} })
     if (errors.length > 0)
@@ -45,7 +46,7 @@ export async function push(session: ChangeSession): Promise<void> {
     for (const node of members.filter(one => isEarlier(one, here)))
       await refuseUnreadable(node, {}, await node.ask('check', { files: {} }), session)
     noteWitness(members, wish, session)
-    return terminal.out(`Nothing to do: ${names} use the same files${apart}.\n`)
+    return terminal.out(`Nothing to do: ${names} use the same ${files}${apart}.\n`)
   }
 
   // This node comes last, because its former files are gone: only tandemd can still return to their lines.
@@ -66,7 +67,7 @@ export async function push(session: ChangeSession): Promise<void> {
       change: { name: 'push', advice: `type on ${here.name}: ${command}` },
       nodes: new Map(deliveries.map(({ to, record }) => [to, record])),
       phases: [{ steps: deliveries.filter(({ to }) => needsWork(to)).map(one => tried(installStep(one), session)) }],
-      result: `${names} have the same files${apart}.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,
+      result: `${names} have the same ${files}${apart}.${stopped.length > 0 ? ` tandemd does not run on ${listed(stopped)}.` : ''}`,
     },
     session,
   )
@@ -98,11 +99,25 @@ function refuseOtherNodes(former: readonly string[], { settings }: ChangeSession
     throw new Failure(`ha.cf no longer lists ${removed}; to remove that node, type: tandem node remove ${removed}`)
 }
 
-function noteLeftAlone(node: Member, { here, named, terminal }: ChangeSession): void {
+function noteLeftAlone(node: Member, session: ChangeSession): void {
+  const { here, terminal } = session
   const own = Object.keys(node.files).filter(name => isScript(name) && !here.files[name])
   if (own.length > 0)
     terminal.out(`Left alone, because ${node.name} has it and this node does not: ${own.join(', ')}\n`)
-  const file = here.files['agents.ini']
-  if (file && !named.includes('agents.ini') && versionOf(file) !== versionOf(node.files['agents.ini']))
+  if (here.files['agents.ini'] && keepsAgentsIni(node, session))
     terminal.out(`agents.ini differs on ${node.name}, and is left alone. To copy it, type: tandem push agents.ini\n`)
+}
+
+const keepsAgentsIni = ({ files }: Member, { here, named }: ChangeSession): boolean =>
+  !named.includes('agents.ini') && versionOf(here.files['agents.ini']) !== versionOf(files['agents.ini'])
+
+/** Follows "have the same". */
+function exceptionsIn(nodes: readonly Member[], session: ChangeSession): string {
+  const { witness } = session.settings
+  const others = nodes.filter(node => keepsAgentsIni(node, session)).map(({ name }) => name)
+  const exceptions = [
+    ...(others.length > 0 ? [`agents.ini differs on ${listed(others)}`] : []),
+    ...(witness ? [`the witness ${witness} has only what it needs`] : []),
+  ]
+  return exceptions.length === 0 ? '' : `, ${others.length > 0 ? 'but' : 'except that'} ${exceptions.join(', and ')}`
 }
