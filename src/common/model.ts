@@ -22,6 +22,7 @@ export interface Model extends ClusterPolicy {
   /** The names of the ping nodes. They are on the first network. */
   readonly pings: readonly string[]
   readonly failbackDelayMs?: number
+  readonly loneStart?: true
   readonly unfencedTakeover: boolean
   /** Empty if ha.cf has no `fence` lines. */
   readonly fences: readonly ModelFence[]

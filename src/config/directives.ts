@@ -151,6 +151,11 @@ const table = {
     time,
     'only with auto_failback on: the least time for which the home of a group must have been up and healthy before the group returns. A time that is not longer than deadtime has no effect. Default: deadtime',
   ),
+  lone_start: one(
+    'on|off',
+    truth,
+    'only with two nodes, a ping node and no group with data. on: a node that boots alone waits for the other one only until a ping node has answered for deadtime, or at least for 3 s. It then takes the groups if the other node answers no probe, or with fence lines, if it is confirmed off. off: it waits for initdead. Default: off',
+  ),
   nice_failback: one(
     'on|off',
     truth,

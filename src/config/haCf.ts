@@ -54,6 +54,7 @@ export function readHaCf(text: string, host: HostFacts, diagnostics: Diagnostics
     ipfail: readIpfail(entries, pinged, diagnostics),
     splitPolicy: readSplitPolicy(entries, nodes, pinged, diagnostics),
     ...(unfencedTakeover === undefined ? {} : { unfencedTakeover }),
+    ...(readLast(entries, 'lone_start') && { loneStart: true }),
     spares: readSpares(entries, able, host.nodeName, diagnostics),
     ...readFailback(entries, timing, diagnostics),
     allowInsecureAuth: readLast(entries, 'allow_insecure_auth') ?? false,

@@ -116,6 +116,8 @@ export interface Settings extends ClusterPolicy {
    * is missing or has no effect, so it is longer than deadtime.
    */
   readonly failbackDelayMs?: number
+  /** `lone_start on`. It may differ between the nodes. */
+  readonly loneStart?: true
   readonly keys: Keys
   readonly logging: Logging
   readonly respawn: readonly Respawn[]

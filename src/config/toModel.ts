@@ -65,6 +65,7 @@ export function toModel(settings: Settings, measured: Measurements = {}): Model 
     autoFailback,
     ...(settings.failbackDelayMs !== undefined && { failbackDelayMs: settings.failbackDelayMs }),
     splitPolicy,
+    ...(settings.loneStart && { loneStart: true }),
     unfencedTakeover: settings.unfencedTakeover !== false,
     fences: [...settings.fences].map(
       ([node, ways]): ModelFence => ({

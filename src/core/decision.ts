@@ -1,4 +1,5 @@
 /** Records why a group moved. This happens at the moment of the move, because the facts behind it change afterwards. */
+
 import { seconds } from '../common/duration.ts'
 import { becauseOf, fencedText } from '../common/reasons.ts'
 import type { Assignment, Group, NodeId } from '../common/types.ts'
@@ -8,6 +9,7 @@ import { lacksCarrier, pingsReachedBy } from './connectivity.ts'
 import { isHard, purposes, unfit } from './fitness.ts'
 import { isHealthy, isSick } from './health.ts'
 import { isHeardThere, reasonsAgainst, textOf, whyRankedAfter, whyUnable } from './hosting.ts'
+import { loneWaitMs } from './loneStart.ts'
 import { type Decision, eventId, type Move, type NodeView, type Rejected } from './note.ts'
 import { silence as silenceOf, silenceText } from './silence.ts'
 import { type Cluster, groupOf, ownerOf, type Silence } from './state.ts'
@@ -153,7 +155,8 @@ function deathOf({ config, members }: Cluster, node: NodeId): string {
   const { gen, fenced } = members.peers.get(node)!
   const { initdeadMs, deadtimeMs } = config.timing
   const silent = `silent for ${seconds(members.readMarkAtMs - members.traces.get(node)!.arrivedAtMs)}`
-  const limit = gen === 0 ? `initdead is ${seconds(initdeadMs)}` : `deadtime is ${seconds(deadtimeMs)}`
+  const atStart = loneWaitMs(config) === undefined ? `initdead is ${seconds(initdeadMs)}` : 'lone_start is on'
+  const limit = gen === 0 ? atStart : `deadtime is ${seconds(deadtimeMs)}`
   return `${silent}, ${limit}${fenced ? `; it was ${fencedText(fenced)}` : ''}`
 }
 

@@ -400,6 +400,8 @@ export interface ClusterConfig extends ClusterPolicy {
   readonly groups: readonly Group[]
   /** The least wait before a group returns to its home, if that is longer than deadtime. */
   readonly failbackDelayMs?: number | undefined
+  /** See `loneStart.ts`. */
+  readonly loneStart?: boolean | undefined
   readonly fencing: boolean
   /** Only for two nodes with fencing: the short turn that ha.cf states. */
   readonly fenceTurnMs?: number | undefined

@@ -11,6 +11,7 @@ import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import type { Effect, Event, Order } from './events.ts'
 import { isTurnUnsettled, shortTurnMs } from './fenceTurn.ts'
+import { loneWaitMs } from './loneStart.ts'
 import { type Ruling, refuse } from './refusals.ts'
 import { otherNodes } from './rightNode.ts'
 import { isUnproven, silence, silenceOf } from './silence.ts'
@@ -208,7 +209,7 @@ function whyNotConfirmed(c: Cluster, node: NodeId, peer: Peer | undefined): stri
   if (node === c.config.witness) return `${node} is the witness: it runs no groups, so it need not be fenced`
   if (peer.left) return `${node} has been shut down, so it need not be fenced`
   if (peer.health === 'unseen')
-    return `this node still waits for the first heartbeat of ${node}; try again ${exactSeconds(timing.initdeadMs)} after the start of this node`
+    return `this node still waits for the first heartbeat of ${node}; try again ${exactSeconds(loneWaitMs(c.config) ?? timing.initdeadMs)} after the start of this node`
   if (peer.health !== 'dead') return `${node} is not dead: this node has heard it within deadtime` // rule: only-dead-nodes-are-confirmed
   return isUnproven(c, peer) ? `${node} is not off: it sends heartbeats, but does not hear this node` : undefined // rule: sender-is-not-off
 }

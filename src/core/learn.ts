@@ -22,6 +22,7 @@ import { successorAfterFailures } from './failures.ts'
 import { confirmedOff, foundOff } from './fencing.ts'
 import { learnRecovery, learnVerdict } from './health.ts'
 import { learnDuplicate, updateRunningTwice } from './heldAddresses.ts'
+import { unseenLimitMs } from './loneStart.ts'
 import { isStoppedByOperator, newerStop } from './operatorStops.ts'
 import { obey } from './orders.ts'
 import { learnSyncReport } from './recordKeeping.ts'
@@ -33,6 +34,7 @@ import { type Cluster, groupOf, neverAsked, note, type Outside, withFact, withGr
 import { heardSuspension, isInMaintenance } from './suspension.ts'
 import { learnSuspension } from './suspensionMerge.ts'
 import { isSuspensionOrder, obeySuspension } from './suspensionOrders.ts'
+import { pingedAtMs } from './votes.ts'
 
 const notes = (changes: readonly Change[]): readonly Effect[] => changes.map(note)
 
@@ -41,7 +43,14 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'tick':
       return [c, []]
     case 'readMark': {
-      const [members, changes] = readMark(c.members, event.atMs, event.lateMs, nowMs, c.config.timing)
+      const [members, changes] = readMark(
+        c.members,
+        event.atMs,
+        event.lateMs,
+        nowMs,
+        c.config.timing,
+        unseenLimitMs(c, event.atMs),
+      )
       return [
         members === c.members ? c : { ...c, members, readMarkWasLate: hasWaited(members, event.atMs, nowMs) },
         notes(changes),
@@ -90,7 +99,7 @@ export function learn(c: Cluster, event: Event, nowMs: number): Next<Cluster, Ef
     case 'off':
       return foundOff(c, event, nowMs)
     case 'ping':
-      return [{ ...c, outside: pinged(c.outside, event.name, event.atMs) }, []]
+      return [{ ...c, outside: pinged(c, event.name, event.atMs) }, []]
     case 'carrier':
       return [{ ...c, outside: seenCarrier(c.outside, event) }, []]
     case 'asked':
@@ -173,10 +182,12 @@ function reportHeard(before: Peer | undefined, heard: Heard): Report {
   return report.suspension === undefined ? report : { ...report, suspension: heardSuspension(before, heard) }
 }
 
-const pinged = (outside: Outside, name: string, atMs: number): Outside => ({
-  ...outside,
-  pings: new Map(outside.pings).set(name, Math.max(atMs, outside.pings.get(name) ?? Number.NEGATIVE_INFINITY)),
-})
+function pinged(c: Cluster, name: string, atMs: number): Outside {
+  const { outside, config } = c
+  const pings = new Map(outside.pings).set(name, Math.max(atMs, outside.pings.get(name) ?? Number.NEGATIVE_INFINITY))
+  const isAfterGap = config.loneStart && atMs - pingedAtMs(c) >= config.timing.warntimeMs // rule: ping-gap-begins-lone-wait-anew
+  return { ...outside, pings, ...(isAfterGap && { pingedSinceMs: atMs }) }
+}
 
 function seenCarrier(outside: Outside, { device, up, groups }: Extract<Event, { type: 'carrier' }>): Outside {
   const noCarrier = new Map(outside.noCarrier)

@@ -5,7 +5,6 @@
  * For each peer, the first entry that applies counts. Starts, orders, `tandem status`, `--dry-run` and the log all use this list.
  */
 
-import { exactSeconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Claim, Group, NodeId } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
@@ -20,6 +19,7 @@ import { hasOldRecord, mayHaveForgotten } from './dirtyFlags.ts'
 import type { Risk } from './events.ts'
 import { hasChecks, isSick, lacksVerdict } from './health.ts'
 import { canRun, whyNotOrdered, whyUnable } from './hosting.ts'
+import { firstWaitText } from './loneStart.ts'
 import { declareLost, lacksQuorum, lostAdvice, refusesAlone } from './lostNodes.ts'
 import { mayHaveData, startsThereFirst } from './newestData.ts'
 import {
@@ -125,7 +125,7 @@ const constraints: readonly Constraint[] = [
     always: true,
     when: ({ kind }) => kind === 'unseen', // rule: no-start-before-peer-was-seen
     says: (c, node) =>
-      `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after initdead (${exactSeconds(c.config.timing.initdeadMs)})`,
+      `waits for the first heartbeat of ${node}; if none arrives, this node starts the group after ${firstWaitText(c.config)}`,
     passes: true,
   },
   {

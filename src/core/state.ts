@@ -324,6 +324,8 @@ export const neverAsked: Inquiry = {
 export interface Outside {
   /** For each ping node: when the newest answered probe was sent. */
   readonly pings: ReadonlyMap<string, number>
+  /** Only with `lone_start`: since when a ping node has answered without a gap. */
+  readonly pingedSinceMs?: number
   /** Interfaces without carrier, with the groups that have addresses on them. */
   readonly noCarrier: ReadonlyMap<string, readonly GroupName[]>
   readonly inquiries: ReadonlyMap<NodeId, Inquiry>

@@ -182,6 +182,7 @@ const settingOf = (model: Model): Setting => ({
   fencing: model.fences.length > 0,
   autoFailback: model.autoFailback,
   failbackDelayMs: model.failbackDelayMs,
+  loneStart: model.loneStart,
   unfencedTakeover: model.unfencedTakeover,
   ...(model.fenceTurnMs !== undefined && { fenceTurnMs: model.fenceTurnMs }),
   ...(model.reversed && { reversed: true }),

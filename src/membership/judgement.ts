@@ -33,6 +33,7 @@ export function readMark(
   wokeLateMs: number,
   nowMs: number,
   own: Timing,
+  unseenLimitMs: number,
 ): readonly [Membership, readonly Change[]] {
   if (atMs < m.readMarkAtMs) return [m, []]
   const lateMs = Math.max(wokeLateMs, atMs - m.readMarkAtMs - m.timing.keepaliveMs) // rule: restart-counts-as-pause
@@ -46,7 +47,7 @@ export function readMark(
   if (hasWaited(m, atMs, nowMs)) return [{ ...excused, readMarkAtMs: atMs, beatAtMs }, changes]
   for (const peer of excused.peers.values()) {
     const silentMs = atMs - excused.traces.get(peer.node)!.heardAtMs
-    const notice = noticeOf(peer, silentMs, m.timing)
+    const notice = noticeOf(peer, silentMs, m.timing, unseenLimitMs)
     const health = notice === undefined ? peer.health : healthAfter[peer.health][notice]
     if (health === peer.health) continue
     peers ??= new Map(m.peers)
@@ -111,8 +112,8 @@ function ageReports(m: Membership, atMs: number): Membership['peers'] {
 const isUnheard = ({ timing }: Membership, { heardAtMs }: Trace, atMs: number): boolean =>
   heardAtMs < atMs - timing.keepaliveMs
 
-function noticeOf(peer: Peer, silentMs: number, timing: Timing): Notice | undefined {
-  const deadMs = peer.health === 'unseen' ? timing.initdeadMs : deadtimeOf({ timing }, peer) // rule: dead-after-deadtime
+function noticeOf(peer: Peer, silentMs: number, timing: Timing, unseenLimitMs: number): Notice | undefined {
+  const deadMs = peer.health === 'unseen' ? unseenLimitMs : deadtimeOf({ timing }, peer) // rule: dead-after-deadtime
   if (silentMs >= deadMs) return 'deadtime'
   return silentMs >= warntimeOf({ timing }, peer) ? 'warntime' : undefined
 }

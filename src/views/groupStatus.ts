@@ -1,7 +1,6 @@
 /** What `tandem status` shows about one group: where it is, why, what it waits for, and what happens if its node dies. Pure. */
 
 import { type AdviceStep, type Advised, advise, onEach, toType } from '../common/advice.ts'
-import { exactSeconds } from '../common/duration.ts'
 import { becauseOf } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Group, GroupName, NodeId } from '../common/types.ts'
@@ -10,6 +9,7 @@ import { isInvalid, mayHaveMore } from '../core/copies.ts'
 import { isHard, unfit } from '../core/fitness.ts'
 import { checksOf, isLessSick } from '../core/health.ts'
 import { candidates, lastResorts, reasonsAgainst, successors, unwritableSuccessor, whyUnable } from '../core/hosting.ts'
+import { firstWaitText } from '../core/loneStart.ts'
 import { isolationAdvice, isolationText, lostAdvice, refusesAlone, silentNodes } from '../core/lostNodes.ts'
 import { whyStaysSick } from '../core/moves.ts'
 import { countsAsNoData } from '../core/newestData.ts'
@@ -280,7 +280,7 @@ function whyItWaits(c: Cluster, group: Group): string {
 function whyStopped(c: Cluster, group: Group, successor: NodeId | undefined): string {
   const { self } = c.config
   const { owner } = c.groups.get(group.name)!.assignment
-  const afterInitdead = `after initdead (${exactSeconds(c.config.timing.initdeadMs)})`
+  const afterInitdead = `after ${firstWaitText(c.config)}`
   const isolated = isolationText(c)
   if (owner !== self) {
     const peer = c.members.peers.get(owner)

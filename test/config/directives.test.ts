@@ -65,6 +65,7 @@ const obeyed: Readonly<
   spare: ['spare BETA', s => s.spares, ['beta']],
   witness: ['witness Gamma', s => [s.nodes, s.witness], [['alpha', 'beta', 'gamma'], 'gamma']],
   auto_failback: ['auto_failback on', s => s.autoFailback, true],
+  lone_start: ['lone_start on', s => s.loneStart, true],
   failback_delay: ['auto_failback on\nfailback_delay 5m', s => s.failbackDelayMs, 300_000],
   exact_lease: ['exact_lease off', s => s.exactLease, false],
   logfile: ['logfile /var/log/ha-log', s => s.logging.logfile, '/var/log/ha-log'],

@@ -53,7 +53,7 @@ test('a fence line is named for each secret that messages hide', () => {
 test('of the directives that work, only these are held back: a new one needs a choice', () => {
   const supported = Object.keys(directives).filter(name => directives[name as Directive].support.is === 'supported')
   const heldBack = supported.filter(name => linesForWitness(`${name} a b c`) === '')
-  expect(heldBack).toEqual(['respawn', 'alert', 'fence', 'fence_turn', 'failed_stop'])
+  expect(heldBack).toEqual(['lone_start', 'respawn', 'alert', 'fence', 'fence_turn', 'failed_stop'])
 })
 
 test('the nodes know the digest of the lines that the witness gets', () => {

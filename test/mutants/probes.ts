@@ -58,4 +58,16 @@ export const probeMutants: readonly Mutant[] = [
     part: '2 * answerAgeMs(config.timing)',
     becomes: '0',
   },
+  { name: 'a lone node starts early without probes', rule: 'lone-start-needs-evidence', becomes: '' },
+  { name: 'a lone node with data starts early', rule: 'lone-start-only-without-data', becomes: '' },
+  {
+    name: 'one answer of a ping node ends the wait of a lone node',
+    rule: 'lone-start-waits-for-network',
+    becomes: 'return waitMs',
+  },
+  {
+    name: 'the wait of a lone node goes on across a gap of its ping node',
+    rule: 'ping-gap-begins-lone-wait-anew',
+    becomes: 'const isAfterGap = outside.pingedSinceMs === undefined',
+  },
 ]

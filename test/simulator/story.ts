@@ -176,6 +176,7 @@ export function readSetting(line: string): Setting {
     slowestAgentMs: 200,
     autoFailback: words.get('failback') === 'on',
     ...(words.has('delay') && { failbackDelayMs: number('delay', 0) * 1000 }),
+    ...(words.get('lone') === 'on' && { loneStart: true }),
     fencing: words.get('fencing') === 'on',
     unfencedTakeover: words.get('unfenced') !== 'no',
     splitPolicy: 'take',

@@ -17,6 +17,7 @@ import { sayOperations, usualOperations } from '../../config/operations.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
 import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
+import { loneWaitMs } from '../../core/loneStart.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
 import { isFencedByRecord, isStorage } from '../../resources/safetyClass.ts'
 import { filesHere } from '../../system/program.ts'
@@ -83,7 +84,7 @@ export function describeSettings(settings: Settings): string {
       'heartbeat',
       `every ${say(timing.keepaliveMs)}, late after ${say(timing.warntimeMs)}, dead after ${say(timing.deadtimeMs)}`,
     ],
-    ['at start', `a node that sends no heartbeat is dead after ${say(timing.initdeadMs)}`],
+    ['at start', `a node that sends no heartbeat is dead after ${say(timing.initdeadMs)}${loneStartText(settings)}`],
     [
       'failback',
       settings.autoFailback
@@ -188,4 +189,16 @@ function describeGroup({ name, homes, resources }: Group, { operations }: Settin
       return changed.length > 0 ? [['', `${name}: ${changed.join(', ')}`]] : []
     }),
   ]
+}
+
+function loneStartText(settings: Settings): string {
+  if (!settings.loneStart) return ''
+  const waitMs = loneWaitMs({
+    ...settings,
+    fencing: settings.fences.size > 0,
+    pings: settings.pings.map(({ name }) => name),
+  })
+  return waitMs === undefined
+    ? '; lone_start has no effect: it needs two nodes, a ping node, split_policy ask or fence lines, and no data'
+    : `, or once a ping node has answered for ${say(waitMs)}`
 }

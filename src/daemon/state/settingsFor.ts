@@ -16,6 +16,7 @@ export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig 
   groups: settings.groups,
   autoFailback: settings.autoFailback,
   ...(settings.failbackDelayMs !== undefined && { failbackDelayMs: settings.failbackDelayMs }),
+  ...(settings.loneStart && { loneStart: true }),
   fencing: settings.fences.size > 0,
   ...(settings.fenceTurnMs !== undefined && { fenceTurnMs: settings.fenceTurnMs }),
   ...(settings.reversed && { reversed: true }),

@@ -12,6 +12,7 @@ import { otherLines } from '../../core/changedFiles.ts'
 import { turnInForce } from '../../core/fenceTurn.ts'
 import { unfit } from '../../core/fitness.ts'
 import { differing } from '../../core/learn.ts'
+import { firstWaitText } from '../../core/loneStart.ts'
 import { differsText } from '../../core/noteText.ts'
 import { stoppedText } from '../../core/operatorStops.ts'
 import { hasPledge } from '../../core/pledges.ts'
@@ -290,7 +291,7 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
   const { timing } = c.config
   if (peer.left) return 'was shut down, and had stopped its groups before'
   if (peer.health === 'dead' && peer.gen === 0)
-    return `no heartbeat since tandemd started on this node, for longer than initdead (${exactSeconds(timing.initdeadMs)})`
+    return `no heartbeat since tandemd started on this node, for longer than ${firstWaitText(c.config)}`
   if (peer.health === 'dead')
     return `no heartbeat for ${silentS} s, longer than deadtime (${exactSeconds(timing.deadtimeMs)})${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
   if (isLongSilent(c, peer.node))
@@ -298,7 +299,7 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
   if (peer.health === 'late')
     return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSeconds(timing.deadtimeMs)}`
   if (peer.health === 'unseen')
-    return `no heartbeat since tandemd started on this node; it counts as dead after initdead (${exactSeconds(timing.initdeadMs)})`
+    return `no heartbeat since tandemd started on this node; it counts as dead after ${firstWaitText(c.config)}`
   if (peer.unresponsive) return 'its heartbeats arrive, but its tandemd does not respond'
   if (peer.report?.unwritable === true)
     return 'cannot write its state folder, and takes over no groups from a node that may be alive'

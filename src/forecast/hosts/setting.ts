@@ -19,6 +19,7 @@ export interface Setting extends Files, ClusterPolicy {
   readonly machines?: readonly NodeId[]
   readonly links: readonly string[]
   readonly failbackDelayMs?: number | undefined
+  readonly loneStart?: boolean | undefined
   /** The value of `unfenced_takeover` in ha.cf. The default is true. */
   readonly unfencedTakeover?: boolean
   /** The longest time that a well-behaved agent needs to start or stop a resource other than an address. */
@@ -51,7 +52,7 @@ export const filesFor = (files: Files, node: NodeId): Files =>
 
 /** The configuration of the manager of a node. */
 export const settingsOf = (
-  { autoFailback, failbackDelayMs, unfencedTakeover = true, reversed, deadpingMs, ipfail }: Setting,
+  { autoFailback, failbackDelayMs, loneStart, unfencedTakeover = true, reversed, deadpingMs, ipfail }: Setting,
   files: Files,
   self: NodeId,
 ): ClusterConfig => ({
@@ -59,6 +60,7 @@ export const settingsOf = (
   self,
   autoFailback,
   failbackDelayMs,
+  ...(loneStart && { loneStart }),
   fencing: files.fencing && self !== files.witness,
   unfencedTakeover,
   ...(reversed && { reversed }),
