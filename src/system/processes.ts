@@ -1,7 +1,7 @@
 /** Whether a process still runs, and signals to its group. */
 
 import { unlessThrows } from '../common/unlessThrows.ts'
-import { readIfThere } from './optionalFiles.ts'
+import { readIfThere, readText } from './optionalFiles.ts'
 
 /** Fields of /proc/PID/stat, see proc(5). */
 export interface ProcessStat {
@@ -24,6 +24,11 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
   const text = readIfThere(`/proc/${pid}/stat`)
   return text === undefined ? undefined : processStat(text)
 }
+
+export const isAlive = (pid: number): boolean => !['Z', undefined].includes(readProcessStat(pid)?.state)
+
+/** Any account can give a process any name. The real user counts, because a setuid program has root only as the effective one. */
+export const isOfRoot = (pid: number): boolean => /^Uid:\s0\s/m.test(readText(`/proc/${pid}/status`))
 
 /** The start time of a process; empty if there is no such process. */
 export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startTime ?? ''

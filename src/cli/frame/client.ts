@@ -11,6 +11,7 @@ import { setupRecordPath, usualFolders } from '../../common/folders.ts'
 import { unlessThrows } from '../../common/unlessThrows.ts'
 import { type AnswerTo, type ControlRequest, type Ending, termsOf, type Verb } from '../../protocol/requests.ts'
 import { loginName } from '../../system/login.ts'
+import { heartbeatPid, vrrpPid } from '../../system/otherManagers.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
 export const defaultRunDir = usualFolders.runDir
@@ -47,7 +48,9 @@ export async function ask<V extends Verb>(
 ): Promise<DaemonReply<V>> {
   const reply = await reach(runDir, request, options)
   if (reply.ok || reply.code !== exit.notRunning || runDir !== defaultRunDir) return reply
-  const why = existsSync(setupRecordPath) ? unfinishedSetup : await fileErrorText(usualFolders.configDir)
+  const why = existsSync(setupRecordPath)
+    ? unfinishedSetup
+    : (otherManagerText() ?? (await fileErrorText(usualFolders.configDir)))
   return why === undefined ? reply : { ...reply, why }
 }
 
@@ -124,6 +127,15 @@ function parse(text: string): Record<string, unknown> | undefined {
 
 const unfinishedSetup =
   'the daemon is not running on this node, because "tandem setup" is not finished. No data are lost. If that command has ended, type it again, with the same options'
+
+/** A start of tandemd beside it would be refused, or would fight over the addresses. */
+function otherManagerText(): string | undefined {
+  // Beside a Tandem that starts at boot, keepalived has other addresses.
+  const isEnabled = existsSync('/etc/systemd/system/multi-user.target.wants/tandemd.service')
+  const other = heartbeatPid() !== undefined ? 'Heartbeat' : !isEnabled && vrrpPid() !== undefined && 'keepalived'
+  if (other === false) return undefined
+  return `the daemon is not running on this node, but ${other} is. To replace ${other} without an outage, type: tandem migrate`
+}
 
 function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string): [ExitCode, string] {
   if (error.code === 'ENOENT' || error.code === 'ECONNREFUSED') {

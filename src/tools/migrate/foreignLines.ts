@@ -10,6 +10,7 @@ const ownDirectives: readonly string[] = [
   'announce',
   'failed_stop',
   'fence',
+  'lone_start',
   'metrics',
   'spare',
   'split_policy',

@@ -1,4 +1,5 @@
 /** `tandem migrate` for a keepalived pair, and `tandem migrate --back`: checks both nodes, shows the plan, and carries it out. */
+
 import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { allInOrder, attempt, caught, Failure, failure, onFailure, reworded } from '../../common/failure.ts'
@@ -7,6 +8,7 @@ import { withoutKeys } from '../../common/untrustedText.ts'
 import { connect } from '../../remote/connect.ts'
 import { askText, confirm } from '../../remote/questions.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
+import { heartbeatPid, wayBackByHand } from '../../system/otherManagers.ts'
 import { layoutOf, type Terminal } from '../../system/terminal.ts'
 import type { Both, Imported, NodeInput } from '../import/model.ts'
 import { renderFindings } from '../import/report.ts'
@@ -16,7 +18,6 @@ import { inspect, type Machine } from '../setup/machine.ts'
 import { planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
 import { filesStep, type NewFile, renderSteps, runOrUndo, type Step } from '../setup/steps.ts'
-import { heartbeatPid } from './heartbeatProcesses.ts'
 import { type Choices, choose, loginsFor, vrrpNetworks } from './keepalivedNetwork.ts'
 import { type AskKeepalived, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf } from './keepalivedNode.ts'
 import { toKeepalived, toTandem } from './keepalivedOrder.ts'
@@ -143,7 +144,8 @@ async function logIn(
     problems.push(remote.message)
   }
   const advice = flags.peer === undefined ? '\nIf the other node has another name or address, add: --peer HOST' : ''
-  throw new Failure(`${problems[0]}${advice}`, exit.failed)
+  const byHand = flags.back ? `\nIf it is dead, go back on this node alone: ${wayBackByHand}` : ''
+  throw new Failure(`${problems[0]}${advice}${byHand}`, exit.failed)
 }
 
 /** Only Tandem can check the other node, so its package goes there before the plan. */

@@ -19,5 +19,7 @@ export const withHandOverTimes = (haCf: string): string =>
     ...handOverLines.map(line => line + ending),
     ...withoutHandOverTimes(haCf)
       .split('\n')
-      .map(line => (/^\s*(keepalive|warntime|deadtime|initdead|deadping)\b/i.test(line) ? commentPrefix + line : line)),
+      .map(line =>
+        /^\s*(keepalive|warntime|deadtime|initdead|lone_start|deadping)\b/i.test(line) ? commentPrefix + line : line,
+      ),
   ].join('\n')

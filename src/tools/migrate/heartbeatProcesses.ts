@@ -2,10 +2,10 @@
 import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readText } from '../../system/optionalFiles.ts'
-import { allPids, isAlive, isOfRoot, openedBy, parentOf, signal } from './processes.ts'
+import { heartbeatPidFile } from '../../system/otherManagers.ts'
+import { isAlive } from '../../system/processes.ts'
+import { allPids, openedBy, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
-
-const pidFile = '/run/heartbeat.pid'
 
 /** The scripts with which Heartbeat starts and stops resources. If one were killed, its resource would be left half started. */
 const resourceWork = /\/(harc|ResourceManager|mach_down|req_resource|ha\.d\/+rc\.d\/\S+)\b/
@@ -15,12 +15,6 @@ interface Process {
   readonly pid: number
   readonly name: string
   readonly command: string
-}
-
-/** The pid of Heartbeat's master process; undefined if Heartbeat does not run. */
-export function heartbeatPid(): number | undefined {
-  const pid = Number(readText(pidFile))
-  return readText(`/proc/${pid}/comm`) === 'heartbeat\n' && isAlive(pid) && isOfRoot(pid) ? pid : undefined
 }
 
 /** The process and all its descendants. Services are not among them: the scripts that started them have ended. */
@@ -64,7 +58,7 @@ export async function killHeartbeat(master: number): Promise<readonly number[]> 
   for (const pid of others) signal(pid, 'SIGTERM')
   if (!(await within(5_000, () => !own.some(isAlive))))
     throw new Error(`process ${own.find(isAlive)} of Heartbeat does not end`)
-  for (const file of [pidFile, '/run/lock/subsys/heartbeat']) rmSync(file, { force: true })
+  for (const file of [heartbeatPidFile, '/run/lock/subsys/heartbeat']) rmSync(file, { force: true })
   return others
 }
 

@@ -2,6 +2,7 @@
  * The helper process of `tandem migrate` on one node. It is independent of the terminal and of ssh, so each step that it has begun
  * is completed. If the orders stop, it leaves the node in a safe state, and writes that state to the system log.
  */
+
 import { once } from 'node:events'
 import { mkdirSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
@@ -10,8 +11,9 @@ import { dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readJsonLines } from '../../system/jsonLines.ts'
 import { succeeds } from './initSystem.ts'
-import { type HelperAnswer, type HelperOrder, type HelperRole, helperSocket } from './orders.ts'
+import type { HelperAnswer, HelperOrder, HelperRole } from './orders.ts'
 import type { Steps } from './steps.ts'
+import { helperSocket } from './tandemService.ts'
 
 /** Without an order for this long, the helper finishes by itself. The other node may take this long for one step. */
 const idleMs = 90_000

@@ -1,7 +1,9 @@
 /** Starts the helper process of `tandem migrate` on a node, and sends it orders. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Remote } from '../../remote/remote.ts'
-import { type HelperAnswer, type HelperOrder, type HelperRole, helperLog, helperSocket } from './orders.ts'
+import { type HelperAnswer, type HelperOrder, type HelperRole, helperLog } from './orders.ts'
+import { helperSocket } from './tandemService.ts'
 
 export interface Helper {
   readonly name: string

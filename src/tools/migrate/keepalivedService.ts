@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { usualFolders } from '../../common/folders.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere, readText } from '../../system/optionalFiles.ts'
+import { keepalivedRecordIn } from '../../system/otherManagers.ts'
 import { findProgram } from '../../system/program.ts'
 import { whyNotAsRoot } from '../../system/rootPrograms.ts'
 import { readStoredNow, type Say } from '../../system/storedFile.ts'
@@ -20,14 +21,19 @@ export interface Service extends Launch {
 }
 
 /** Has the `Service` from the change until the way back. */
-const recordFile = join(usualFolders.stateDir, 'keepalived.json')
+const recordFile = keepalivedRecordIn(usualFolders.stateDir)
 
 export const hasRecord = (): boolean => existsSync(recordFile)
-export const forgetService = (): void => rmSync(recordFile, { force: true })
+
+export function forgetService(): void {
+  rmSync(recordFile, { force: true })
+  setDefaultsLine(guardLine, false)
+}
 
 export async function saveService(service: Service): Promise<void> {
   mkdirSync(usualFolders.stateDir, { recursive: true, mode: 0o750 })
   replaceNow(recordFile, `${JSON.stringify(service)}\n`, 0o600)
+  if (!hasSystemd() && existsSync('/etc/init.d/keepalived')) setDefaultsLine(guardLine, true)
   await must('sync', '-f', recordFile)
 }
 
@@ -82,12 +88,17 @@ function mustBeRoots(path: string): void {
   if (why !== undefined) throw new Error(why)
 }
 
+/** While it exists, bin/may-keepalived allows a start. */
+const passFile = join(usualFolders.runDir, 'may-keepalived')
+
 /** @param more options after the usual ones; a unit has them from `setBalancerOnly`. */
 export async function startKeepalived({ name, isUnit, argv, folder, tmp }: Service, ...more: string[]): Promise<void> {
   if (isUnit) {
     await succeeds('systemctl', 'reset-failed', `${name}.service`)
     // A restart, because systemd may not have noticed the kill yet. Without -q, an error names the journal.
-    await must('systemctl', 'restart', '--job-mode=ignore-dependencies', `${name}.service`)
+    const restart = ['systemctl', 'restart', '--job-mode=ignore-dependencies', `${name}.service`]
+    writeFileSync(passFile, '')
+    await must(...restart).finally(() => rmSync(passFile, { force: true }))
   } else {
     mustBeRoots(argv[0]!)
     await must(
@@ -107,6 +118,16 @@ export const isBalancerOnly = (): boolean => allKeepalived().some(({ runsVrrp })
 
 const defaults = '/etc/default/keepalived'
 const checkLine = 'DAEMON_ARGS="$DAEMON_ARGS --check" # written by tandem migrate: Tandem has the addresses\n'
+/** The init script reads that file. Under systemd, debian/50-tandem-guard.conf does the same. */
+const guardLine =
+  'case $1 in *start | force-reload) [ ! -x /usr/lib/tandem/bin/may-keepalived ] || /usr/lib/tandem/bin/may-keepalived || exit 1 ;; esac # written by tandem migrate\n'
+
+function setDefaultsLine(line: string, is: boolean): void {
+  const text = readIfThere(defaults) ?? ''
+  const rest = text.replace(line, '')
+  const wanted = is ? `${rest}${/[^\n]$/.test(rest) ? '\n' : ''}${line}` : rest
+  if (wanted !== text) writeFileSync(defaults, wanted)
+}
 
 /** Whether each later start of keepalived gets `--check`: it then serves virtual_server, and runs no VRRP. */
 export async function setBalancerOnly({ name, isUnit, argv }: Service, is: boolean): Promise<void> {
@@ -121,12 +142,7 @@ export async function setBalancerOnly({ name, isUnit, argv }: Service, is: boole
     if (is) writeFileSync(path, text)
     else rmSync(path)
     await systemctl('daemon-reload')
-  } else {
-    const text = readIfThere(defaults) ?? ''
-    const rest = text.replace(checkLine, '')
-    const wanted = is ? `${rest}${/[^\n]$/.test(rest) ? '\n' : ''}${checkLine}` : rest
-    if (wanted !== text) writeFileSync(defaults, wanted)
-  }
+  } else setDefaultsLine(checkLine, is)
   await must('sync', '-f', '/etc')
 }
 

@@ -28,7 +28,7 @@ export function forwardText(plan: KeepalivedPlan, writes: readonly string[], wid
   const [first, second] = plan.order
   const steps = [
     ...writes,
-    'Keep keepalived from taking the addresses at boot, on both nodes. Its files stay as they are.',
+    'Keep keepalived from starting, at boot or by hand, on both nodes. Its files stay as they are.',
     `Kill keepalived on ${first.name}, then on ${second.name}, so that it removes no address and calls no script.`,
     ...(first.part.keepsBalancer
       ? ['Start keepalived again with --check, now and at each boot: it goes on serving virtual_server.']

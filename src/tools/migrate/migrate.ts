@@ -45,10 +45,14 @@ async function fromEither(flags: MigrateFlags, terminal: Terminal): Promise<Exit
   }
 }
 
+/** `tandem check` advises sha256, but Heartbeat must be able to start again if the change fails. */
+const withKeysForHeartbeat = (checked: string): string =>
+  checked.replace(/ sha256(\s+KEY"\s+with\s+a\s+key\s+from\s+)"tandem\s+key\s+new"/g, ' sha1$1"openssl rand -hex 20"')
+
 function usable(report: NodeReport, name: string, terminal: Terminal): Node {
   const { files, usesPacemaker, checked } = report
   if (files !== undefined) return { ...report, files }
-  if (!usesPacemaker) terminal.err(`${checked}\n`)
+  if (!usesPacemaker) terminal.err(`${withKeysForHeartbeat(checked)}\n`)
   const why = usesPacemaker
     ? `Heartbeat on ${name} runs with "crm" (Pacemaker), and Tandem cannot read that configuration; stay with Pacemaker`
     : `the files of ${name} have the errors above; correct them on both nodes`

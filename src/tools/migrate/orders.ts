@@ -1,10 +1,7 @@
 /** What `tandem migrate` tells its helper process on each node, and what the helper answers. Each is one line of JSON. */
-import { join } from 'node:path'
-import { usualFolders } from '../../common/folders.ts'
 import type { KeepalivedPart } from './keepalivedPlan.ts'
 import type { Manager } from './tandemService.ts'
 
-export const helperSocket = join(usualFolders.runDir, 'migrate.sock')
 export const helperLog = '/var/log/tandem-migrate.log'
 
 /** The part of a node in the change. */

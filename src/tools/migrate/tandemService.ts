@@ -8,17 +8,18 @@ import { type Interface, readInterfaces, type ShownAddress } from '../../common/
 import { keepRespawning } from '../../daemon/host/respawn.ts'
 import type { Status } from '../../protocol/status.ts'
 import { thisHost } from '../../remote/remote.ts'
-import { readText } from '../../system/optionalFiles.ts'
-import { descendantsOf } from '../../system/processes.ts'
+import { filesIn, readText } from '../../system/optionalFiles.ts'
+import { heartbeatPid, migrateSocketIn } from '../../system/otherManagers.ts'
+import { descendantsOf, isAlive, isOfRoot } from '../../system/processes.ts'
 import { fixedEnvironment, startProcess } from '../../system/program.ts'
-import { heartbeatPid } from './heartbeatProcesses.ts'
 import { addDropIns, hasSystemd, must, removeDropIns, succeeds, systemctl } from './initSystem.ts'
-import { allPids, isAlive, isOfRoot, openedBy, signal } from './processes.ts'
+import { allPids, openedBy, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export type Manager = 'Heartbeat' | 'keepalived' | 'Tandem' | 'none'
 
 const { runDir, stateDir } = usualFolders
+export const helperSocket = migrateSocketIn(runDir)
 export const daemons = ['tandemd', 'tandem-beat', 'tandem-lease']
 const units = daemons.map(name => `${name}.service`)
 /** Where tandemd writes its output on a host without systemd. */
@@ -65,11 +66,10 @@ export function tandemService(): TandemService {
     permanent = (await addressesHere()).flatMap(({ address, validSeconds }) =>
       validSeconds === undefined ? address : [],
     )
+    await endRemains()
     forgetEarlierCluster()
-    if (hasSystemd()) {
-      await succeeds('systemctl', 'reset-failed', ...units) // an old failure would look like one of this start
-      await systemctl('start', '--no-block', 'tandemd.service')
-    } else spawnDaemon()
+    if (hasSystemd()) await systemctl('start', '--no-block', 'tandemd.service')
+    else spawnDaemon()
     const hasFailed = async () =>
       hasSystemd() ? succeeds('systemctl', '-q', 'is-failed', units[0]!) : !isAlive(childPid)
     const found = await within(limitMs, async () => (await statusHere()) ?? ((await hasFailed()) && 'failed'), 200)
@@ -95,17 +95,31 @@ export function tandemService(): TandemService {
     const tools = descendantsOf(pid).filter(one => /^(ip|nft)\n$/.test(readText(`/proc/${one}/comm`)))
     for (const one of [...leasePids(), ...tools, pid, beat]) signal(one, 'SIGKILL')
     childPid = 0
-    await thisHost().run(['nft', '-f', '-'], { input: removalLine })
+    await removeTables()
     if (!(await within(5_000, () => pid === 0 || !isAlive(pid)))) throw new Error('tandemd does not end')
     await removeLeases(addresses)
-    if (hasSystemd()) {
-      await systemctl('stop', ...units)
-      await succeeds('systemctl', 'reset-failed', ...units)
-    } else await endHeartbeatProcess()
-    keepRespawning(runDir, { say: () => undefined }) // ends the programs that tandemd has left
+    await endRemains()
   }
 
   return { start, end, kill }
+}
+
+const removeTables = (): Promise<unknown> => thisHost().run(['nft', '-f', '-'], { input: removalLine })
+
+/**
+ * Nothing of a tandemd that has ended may outlive it. A new tandem-lease, for one, would take over the list of the old one, and remove
+ * the addresses of the other manager.
+ */
+async function endRemains(): Promise<void> {
+  rmSync(join(runDir, 'lease.list'), { force: true })
+  for (const pid of leasePids()) signal(pid, 'SIGKILL')
+  if (hasSystemd()) {
+    await systemctl('stop', ...units)
+    await succeeds('systemctl', 'reset-failed', ...units) // an old failure would look like one of the next start
+  } else await endHeartbeatProcess()
+  await removeTables()
+  keepRespawning(runDir, { say: () => undefined }) // ends the programs that tandemd has left
+  for (const path of filesIn(runDir)) if (path !== helperSocket) rmSync(path, { recursive: true, force: true })
 }
 
 const mainPid = async (unit: string): Promise<number> =>
@@ -134,7 +148,7 @@ export async function setTandemAtBoot(verb: 'enable' | 'disable'): Promise<void>
 function forgetEarlierCluster(): void {
   const state = join(stateDir, 'state.json')
   if (existsSync(state)) renameSync(state, `${state}.before-migrate`)
-  for (const path of [join(stateDir, 'files'), join(runDir, 'held')]) rmSync(path, { recursive: true, force: true })
+  rmSync(join(stateDir, 'files'), { recursive: true, force: true })
 }
 
 export const interfacesHere = async (): Promise<readonly Interface[]> =>

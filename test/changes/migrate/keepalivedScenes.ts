@@ -1,6 +1,9 @@
 /** The tests of `tandem migrate` with keepalived, for hosts with systemd and without. `TANDEM_SHOW=1` prints the output of each command. */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { pick, randomFor } from '../../../src/forecast/hosts/random.ts'
 import type { Status } from '../../../src/protocol/status.ts'
+import { wayBackByHand } from '../../../src/system/otherManagers.ts'
 import { until } from '../../hosts/shell.ts'
 import { needs } from '../../needs.ts'
 import { rounds } from '../../size.ts'
@@ -201,6 +204,59 @@ if [[ $order = *'"${step}"'* ]]; then rm "$0"; ${script}; else pass; fi
       expect((await onBoth(site, 'cat /run/notified')).join()).not.toMatch(/MASTER|FAULT/)
     })
   }
+
+  /** The start of the manager that does not run is refused, says why, and disturbs no client. */
+  async function startOther(manager: Manager, side: Side): Promise<void> {
+    const unit = manager === 'Tandem' ? 'keepalived' : 'tandemd'
+    const start = `systemctl restart ${unit}; sleep 1; journalctl -n 20 -u ${unit}; systemctl reset-failed ${unit}`
+    if (manager === 'keepalived') expect((await pair.tandem(side, 'status')).output).toContain('type: tandem migrate')
+    if (manager === 'keepalived' && !site.hasSystemd) return
+    const said = await site.sh(side, `set +e; ${site.hasSystemd ? start : '/etc/init.d/keepalived restart'}; :`)
+    expect(said).toMatch(/not started: .*type: tandem migrate/s)
+    await expectOnly(manager)
+  }
+
+  const orders = rounds({ short: 1, long: 20 })
+  test(`${orders} random orders of changes, failed changes and starts of the other manager, with a slow tandemd`, async () => {
+    const tandemd = '/usr/lib/tandem/bin/tandemd'
+    const random = randomFor(1, 'orders')
+    await before('keepalived', 'one instance')
+    await onBoth(site, `cp -p ${tandemd} /run/tandemd.real; sed -i '1a sleep 2' ${tandemd}`)
+    try {
+      for (let order = 0; order < orders; order++) {
+        const drawn = Array.from({ length: 3 }, () => pick(random, ['change', 'change', 'fail', 'start']))
+        for (const step of order === 0 ? ['start', 'change', 'start', 'change'] : drawn) {
+          const [manager, side] = [state!.manager!, pick(random, sides)]
+          const to = manager === 'Tandem' ? 'keepalived' : 'Tandem'
+          if (step === 'start') await startOther(manager, side)
+          else if (step === 'change') await change(to, side)
+          else {
+            await intercept(
+              side,
+              to === 'Tandem' ? 'start-tandem' : 'stand-in',
+              `pass | sed 's/^{/{"failure":"no luck",/'`,
+            )
+            const { code, output } = await pair.tandem(side, commandTo[to])
+            await expectOnly(code === 0 ? to : (/(Tandem|keepalived) serves the addresses/.exec(output)![1] as Manager))
+          }
+          await expectUndisturbed('random orders')
+        }
+      }
+    } finally {
+      await onBoth(site, `cat /run/tandemd.real >${tandemd}`)
+    }
+  }, 7_200_000)
+
+  test('the way back by hand works without the other node', async context => {
+    if (!site.hasSystemd) context.skip('the advice is for systemd')
+    await before('keepalived', 'one instance')
+    state = undefined
+    await site.sh(0, 'systemctl -q disable --now tandemd')
+    await site.sh(1, wayBackByHand)
+    const isServed = async () => (await pair.formsOn(1)).join() === ownForms[0]!.join()
+    await until('the addresses of keepalived', 30_000, isServed, 200)
+    await site.sh(0, 'systemctl start keepalived')
+  })
 
   test('refuses, and changes nothing', long, async () => {
     await before('Tandem', 'one instance')
