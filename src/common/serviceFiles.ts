@@ -16,6 +16,7 @@ export const unitsOf = {
   nagios: /^nagios4?$/,
   nfs: /^nfs-server$/,
   apache: /^(apache2|httpd)$/,
+  web: /^(apache2|httpd|nginx|haproxy)$/,
 } as const
 
 /** The units that an agent may drive, although its arguments name none. */

@@ -162,7 +162,7 @@ export const compareKey: AgentKey = {
   kind: 'text',
   default: undefined,
   summary:
-    'in a group with data, the nodes compare the packages of a service and its usual files in /etc, and the status warns of a difference. Write further files and folders with their full paths, and with ! before the path those that may differ; off: nothing is compared',
+    'the nodes compare the packages of a service and its usual files in /etc, and the status warns of a difference. Write further files and folders with their full paths, and with ! before the path those that may differ; off: nothing is compared',
   read(text) {
     const wrong = text === 'off' ? undefined : text.split(/\s+/).find(word => !/^!?\/./.test(word))
     if (wrong === undefined) return { value: text }

@@ -1,5 +1,5 @@
 /**
- * The settings and packages of the services that have data, in a form that nodes can compare. A file is known by a hash with the
+ * The settings and packages of the services, in a form that nodes can compare. A file is known by a hash with the
  * key of the cluster, so nobody else can try passwords against it.
  */
 import { createHash, createHmac } from 'node:crypto'
@@ -32,7 +32,8 @@ import { ownInstaller } from '../system/installAdvice.ts'
 
 /**
  * Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, `choice PATH` with `choiceIn`, and
- * `account FOLDER` with the owner of each topmost folder that is not root's.
+ * `account FOLDER` with the owner of each topmost folder that is not root's. The same items for the groups without data begin with
+ * `service `: a node of an earlier release has none of them, and overlooks them.
  */
 export type Inventory = ReadonlyMap<string, string>
 
@@ -69,8 +70,18 @@ function groupsToCompare({ groups, self }: Compared): readonly Group[] {
   return own.filter(({ homes }) => homes.length === nodes.size)
 }
 
-function scopeOf(settings: Compared, installer: Installer) {
-  const resources = groupsToCompare(settings).flatMap(group => group.resources)
+const ofServices = 'service '
+
+export const groupsWithoutData = ({ groups, self }: Compared): readonly Group[] =>
+  groups.filter(group => !hasData(group) && group.homes.length > 1 && group.homes.includes(self))
+
+export const hasServicesToCompare = (settings: Compared): boolean =>
+  scopeOf(settings, groupsWithoutData(settings), ownInstaller() ?? 'apt').paths.length > 0
+
+type Scope = ReturnType<typeof scopeOf>
+
+function scopeOf(settings: Compared, groups: readonly Group[], installer: Installer) {
+  const resources = groups.flatMap(group => group.resources)
   const wordsOf = ({ name }: Resource): readonly string[] => settings.operations.get(name)?.compare ?? []
   const chosen = resources.filter(resource => !wordsOf(resource).includes('off'))
   const units = chosen.flatMap(resource => unitsFor(resource, installer))
@@ -134,7 +145,37 @@ const packageDatabases = ['/var/lib/dpkg/status', '/var/lib/rpm/rpmdb.sqlite', '
 /** Returns a function that takes the inventory. It reads again only what has changed. Empty if there is nothing to compare. */
 export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): () => Promise<Inventory> {
   const installer = ownInstaller() ?? 'apt'
-  const { paths, leftOut, replicates, patterns } = scopeOf(settings, installer)
+  const groups = groupsWithoutData(settings)
+  const [ofData, others] = [groupsToCompare(settings), groups].map(some => scopeOf(settings, some, installer)) as [
+    Scope,
+    Scope,
+  ]
+  const rest = {
+    ...others,
+    leftOut: [...others.leftOut, ...ofData.leftOut, ...ofData.paths],
+    patterns: others.patterns.filter(pattern => !ofData.patterns.includes(pattern)),
+  }
+  // Nodes that may run other groups have other files, so their keys differ.
+  const names = groups
+    .map(({ name }) => name)
+    .sort()
+    .join()
+  const [readData, readRest] = [partReader(settings, host, ofData, ''), partReader(settings, host, rest, names)]
+  return async () =>
+    new Map([
+      ...(await readData()),
+      ...[...(await readRest())].map(([item, value]) => [`${ofServices}${item}`, value] as const),
+    ])
+}
+
+function partReader(
+  settings: Compared,
+  host: Pick<Host, 'run'>,
+  scope: Scope,
+  about: string,
+): () => Promise<Inventory> {
+  const installer = ownInstaller() ?? 'apt'
+  const { paths, leftOut, replicates, patterns } = scope
   const secret = settings.keys.secrets.get(settings.keys.send)
   if (secret === undefined || paths.length === 0) return async () => new Map()
   const key = createHash('sha256').update('inventory of Tandem').update(secret).digest()
@@ -198,7 +239,7 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
   }
 
   return async () => {
-    const inventory = new Map([['key', hash('')]])
+    const inventory = new Map([['key', hash(about)]])
     for (const path of paths) await walk(path, inventory)
     for (const [name, version] of await versions()) inventory.set(`package ${name}`, version)
     return inventory
@@ -207,7 +248,11 @@ export function inventoryReader(settings: Compared, host: Pick<Host, 'run'>): ()
 
 /** The choices of a node that apply to a group with a disk, by path. The servers of a database pair each have their own data. */
 export function choicesIn(inventory: Inventory, settings: Compared, group: Group): ReadonlyMap<string, string> {
-  const { paths, replicates, startsAllClusters } = scopeOf({ ...settings, groups: [group] }, ownInstaller() ?? 'apt')
+  const { paths, replicates, startsAllClusters } = scopeOf(
+    settings,
+    groupsToCompare({ ...settings, groups: [group] }),
+    ownInstaller() ?? 'apt',
+  )
   if (replicates || !group.resources.some(mountOf)) return new Map()
   const applies = (path: string): boolean =>
     paths.some(folder => isWithin(path, folder)) && (startsAllClusters || !isStartConf(path))
@@ -227,7 +272,21 @@ export interface NodeInventory {
 export type HostDifference = Advised & { readonly text: string }
 
 /** What would be different after a move. Nothing can be said while the nodes sign with different keys. */
-export function differencesOf(first: NodeInventory, second: NodeInventory): readonly HostDifference[] {
+export const differencesOf = (first: NodeInventory, second: NodeInventory): readonly HostDifference[] => [
+  ...differencesInPart(first, second),
+  ...differencesInPart(servicesOf(first), servicesOf(second)),
+]
+
+const servicesOf = ({ node, inventory }: NodeInventory): NodeInventory => ({
+  node,
+  inventory: new Map(
+    [...inventory].flatMap(([item, value]) =>
+      item.startsWith(ofServices) ? [[item.slice(ofServices.length), value] as const] : [],
+    ),
+  ),
+})
+
+function differencesInPart(first: NodeInventory, second: NodeInventory): readonly HostDifference[] {
   const key = first.inventory.get('key')
   if (key === undefined || key === unreadable || key !== second.inventory.get('key')) return []
   const items = [...new Set([...first.inventory.keys(), ...second.inventory.keys()])].sort()

@@ -216,8 +216,9 @@ const table = [
       kind: v.optional(v.picklist(drillKinds)),
       // How long the other nodes have to begin the take-over.
       maxMs: v.optional(v.pipe(v.number(), v.minValue(1), v.maxValue(longestDrillMs))),
-      // The probe connects to this TCP port of the service addresses. Missing: it pings them.
+      // The probe connects to this TCP port of the service addresses. Missing: it asks the service, or pings them.
       port: v.optional(whole(65_535)),
+      onlyPings: v.optional(v.boolean()),
       user,
     },
     {

@@ -83,7 +83,6 @@ test.for([
 test.for([
   ['compare = off', () => ({ compare: 'off' })],
   ['a path with !', () => ({ compare: `${dir} !${dir}/main` })],
-  ['a group without data', () => ({ line: 'postgresql' })],
   ['a file on the disk of the group', () => ({ line: `Filesystem::/dev/sdb::${dir} postgresql` })],
 ] as const)('%s is not compared', async ([, options]) =>
   expect(await after(() => write('pg_hba.conf', 'x'), options())).toEqual([]),
@@ -104,4 +103,10 @@ test('a setting that chooses the data is in the inventory as it is, and no other
     'data_directory = /data/main',
     'auto',
   ])
+})
+
+test('the settings of a service without data are compared too, but not with a node of an earlier release', async () => {
+  const options = { line: '10.0.0.100 postgresql' }
+  expect(await after(() => write('pg_hba.conf', 'other\n'), options)).toEqual([expect.stringContaining('differs')])
+  expect(differencesOf(await take('alpha', options), { node: 'beta', inventory: new Map() })).toEqual([])
 })

@@ -1,6 +1,10 @@
 /** Acts as a client during a drill: asks a service address 20 times a second, and notes when answers arrive. */
-import { connect } from 'node:net'
+import { unitsOf } from '../../common/serviceFiles.ts'
+import { type Group, isService } from '../../common/types.ts'
+import type { Settings } from '../../config/settings.ts'
 import { openProber } from '../../daemon/network/prober.ts'
+import { unitsFor } from '../../files/inventory.ts'
+import { askService, type ServiceQuestion, urlOf } from '../../system/askService.ts'
 import { nowMs } from '../../system/clock.ts'
 
 export interface ClientProbe {
@@ -12,15 +16,51 @@ export interface ClientProbe {
 }
 
 const intervalMs = 50
-const connectLimitMs = 1_000
+/** sshd and MySQL shut out a host that often connects without a login. */
+const punishing = [22, 3306]
+
+/** Where the group serves clients, as far as its checks and the names of its services say; the best question first. */
+export function questionsFor(
+  { resources }: Group,
+  { operations }: Pick<Settings, 'operations'>,
+  host: string,
+): readonly ServiceQuestion[] {
+  const ofChecks = resources.flatMap((resource): ServiceQuestion | [] => {
+    const { target, host: site } = operations.get(resource.name)?.check ?? {}
+    if (target === undefined || target.by === 'command') return []
+    const url = new URL(target.by === 'http' ? target.url : `tcp://host:${target.port}`)
+    const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80)
+    // A health check often has a port of its own, which the firewall keeps from other hosts.
+    if (!isService(resource) && port !== 80 && port !== 443) return []
+    if (punishing.includes(port)) return []
+    return { host, port, ...(url.protocol === 'http:' && { path: url.pathname, site }) }
+  })
+  const isWeb = resources.flatMap(resource => unitsFor(resource)).some(unit => unitsOf.web.test(unit))
+  return [
+    ...ofChecks.toReversed(),
+    ...(isWeb
+      ? [
+          { host, port: 80, path: '/' },
+          { host, port: 443 },
+        ]
+      : []),
+  ]
+}
+
+/** Goes on with the first question that the service answers now, and otherwise pings the address. */
+export async function startServiceProbe(address: string, questions: readonly ServiceQuestion[]): Promise<ClientProbe> {
+  for (const question of questions) {
+    const status = await askService(question)
+    if (status !== undefined) return startAsking(question, status)
+  }
+  return startClientProbe(address, undefined)
+}
 
 /** @param port a TCP port to connect to; undefined: ping the address. */
 export function startClientProbe(address: string, port: number | undefined): ClientProbe {
+  if (port !== undefined) return startAsking({ host: address, port }, 0)
   const answersMs: number[] = []
-  const answered = (atMs: number): void => void answersMs.push(atMs)
-  return port === undefined
-    ? { what: `ping ${address}`, answersMs, close: keepPinging(address, answered) }
-    : { what: `port ${port} of ${address}`, answersMs, close: keepConnecting(address, port, answered) }
+  return { what: `ping ${address}`, answersMs, close: keepPinging(address, atMs => void answersMs.push(atMs)) }
 }
 
 function keepPinging(address: string, answered: (atMs: number) => void): () => void {
@@ -29,13 +69,16 @@ function keepPinging(address: string, answered: (atMs: number) => void): () => v
   return prober.close
 }
 
-function keepConnecting(host: string, port: number, answered: (atMs: number) => void): () => void {
-  const timer = setInterval(() => {
-    const socket = connect({ host, port, timeout: connectLimitMs })
-    socket.on('connect', () => answered(nowMs()))
-    for (const event of ['connect', 'timeout', 'error']) socket.on(event, () => socket.destroy())
+/** An error page is no answer, unless the service gave one before. 429 may come from a limit on the rate of this probe. */
+function startAsking(question: ServiceQuestion, before: number): ClientProbe {
+  const answersMs: number[] = []
+  const counts = (status: number): boolean => status < 400 || before >= 400 || status === 429
+  const timer = setInterval(async () => {
+    const status = await askService(question)
+    if (status !== undefined && counts(status)) answersMs.push(nowMs())
   }, intervalMs)
-  return () => clearInterval(timer)
+  const what = question.path === undefined ? `port ${question.port} of ${question.host}` : urlOf(question)
+  return { what, answersMs, close: () => clearInterval(timer) }
 }
 
 /**

@@ -26,8 +26,9 @@ refused unless the cluster is healthy and another node is ready. Afterwards the 
 The default is "network". It is "move" if ha.cf has fence lines, if ha.cf forbids an automatic
 take-over, or if nft is missing.
 
-A probe on this node pings the first address of each group 20 times a second. An address can
-answer before the service does; to measure the service, name its port.
+A probe on this node asks the first address of each group 20 times a second: by HTTP or TCP if the
+group has a web server or a check with a port, and otherwise by ping. An address can answer a ping
+before the service works; to measure the service then, name its port.
 
   tandem drill --port 443
 
@@ -39,6 +40,7 @@ interface Flags {
   readonly json: boolean
   readonly max?: number
   readonly port?: number
+  readonly onlyPings?: boolean
 }
 
 export function addDrill(program: Command, terminal: Terminal, finish: (code: number) => void): void {
@@ -48,7 +50,8 @@ export function addDrill(program: Command, terminal: Terminal, finish: (code: nu
     .addArgument(new Argument('[what]', 'the kind of drill, or what to do').choices([...drillKinds, 'list', 'abort']))
     .option('-y, --yes', 'do not ask for a confirmation', false)
     .option('--dry-run', 'only say what the drill would do', false)
-    .option('--port <number>', 'let the probe connect to this TCP port instead of sending pings', countUpTo(65_535))
+    .option('--port <number>', 'let the probe connect to this TCP port', countUpTo(65_535))
+    .option('--only-pings', 'let the probe only ping, as if a firewall keeps this node from the service')
     .option('--max <time>', 'time limit for the take-over to begin, such as 60s (default: deadtime + 20s)', limit)
     .option('--json', 'print the result as JSON (schema tandem/drills/v1)', false)
     .option('--measure', 'measure the outage; this is the default')
@@ -60,7 +63,7 @@ export function addDrill(program: Command, terminal: Terminal, finish: (code: nu
 
 export async function drillCommand(
   what: DrillKind | 'list' | 'abort' | undefined,
-  { runDir, yes, dryRun, json, max, port }: Flags & { readonly runDir: string },
+  { runDir, yes, dryRun, json, max, port, onlyPings }: Flags & { readonly runDir: string },
   terminal: Terminal,
 ): Promise<number> {
   const { width } = layoutOf(terminal, false)
@@ -71,7 +74,7 @@ export async function drillCommand(
 
   async function send(step: DrillRequest['step'], kind?: DrillKind): Promise<DrillAnswer> {
     const onNote = (note: string): void => say(`${clean(note)}\n`)
-    const request = { verb: 'drill', step, kind, maxMs: max, port } as const
+    const request = { verb: 'drill', step, kind, maxMs: max, port, onlyPings } as const
     const reply = await ask(runDir, request, { onNote })
     return reply.ok ? { code: exit.failed, text: '', ...reply.answer } : { code: reply.code, text: reply.why }
   }

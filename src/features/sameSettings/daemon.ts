@@ -1,6 +1,6 @@
 /**
- * What speaks against a take-over of a group with data: the other node has other settings or packages, or has never served the
- * group. Only settings that choose other data prevent it (dataChoices.ts), and other uids end its promise (dataOwners.ts).
+ * What speaks against a take-over of a group: the other node has other settings or packages, or has never served the data of
+ * the group. Only settings that choose other data prevent it (dataChoices.ts), and other uids end its promise (dataOwners.ts).
  */
 import { join } from 'node:path'
 import * as v from 'valibot'
@@ -13,7 +13,14 @@ import { isInMaintenance } from '../../core/suspension.ts'
 import type { FactValues } from '../../daemon/control/sharedFacts.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { ending, repeat } from '../../daemon/resources/repeat.ts'
-import { differencesOf, type HostDifference, type Inventory, inventoryReader } from '../../files/inventory.ts'
+import {
+  differencesOf,
+  groupsWithoutData,
+  type HostDifference,
+  hasServicesToCompare,
+  type Inventory,
+  inventoryReader,
+} from '../../files/inventory.ts'
 import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
@@ -24,6 +31,8 @@ import { compareChoices } from './dataChoices.ts'
 import { dataOwners } from './dataOwners.ts'
 
 const everyMs = 5_000
+/** No decision depends on these differences. */
+const withoutDataMs = 10_000
 /** Data are converted during a maintenance, and the other node should know of that before it ends. */
 const inMaintenanceMs = 1_000
 /** The nodes do not look at the same time, and a change reaches one after the other. */
@@ -54,7 +63,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     const groups = ownGroups(tools).map(({ name }) => name)
     const marks = groups.filter(name => !served.has(name)).map(name => [untried(name), ''] as const)
     tools.facts.share(
-      new Map(groups.length === 0 ? [] : [['groups', `${groups.length}`], ...marks, ...ofOwners, ...inventory]),
+      new Map(groups.length === 0 ? inventory : [['groups', `${groups.length}`], ...marks, ...ofOwners, ...inventory]),
     )
   }
 
@@ -87,10 +96,11 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
   function differences(): readonly HostDifference[] {
     if (tools === undefined || inventory === undefined) return []
     const { settings, facts } = tools
-    const [group] = ownGroups(tools)
+    const groups = [...ownGroups(tools), ...groupsWithoutData(settings)]
+    const [group] = groups
     const owner = group && node().state().groups.get(group.name)?.assignment.owner
     const own = { node: settings.self, inventory }
-    return (group?.homes ?? []).flatMap(peer => {
+    return [...new Set(groups.flatMap(({ homes }) => homes))].flatMap(peer => {
       const theirs = { node: peer, inventory: facts.of(peer) ?? new Map<string, string>() }
       // The files of the node that serves are in use, so they are probably the right ones.
       return peer === owner ? differencesOf(theirs, own) : differencesOf(own, theirs)
@@ -120,7 +130,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
       tools = next
       inventory = undefined
       const groups = ownGroups(next)
-      if (groups.length === 0) return {}
+      if (groups.length === 0 && !hasServicesToCompare(next.settings)) return {}
       const { ended, end: endLooks } = ending()
       end = endLooks
       const read = inventoryReader(next.settings, next.host)
@@ -129,7 +139,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
         owners.compare(c)
         for (const group of groups) if (inventory !== undefined) compareChoices(next, c, group, inventory)
       }
-      const peers = [...new Set(groups.flatMap(({ homes }) => homes))]
+      const peers = [...new Set([...groups, ...groupsWithoutData(next.settings)].flatMap(({ homes }) => homes))]
       let compared: readonly unknown[] = []
       const lookNow = repeat(monotonicClock, ended, 0, async () => {
         const found = await read()
@@ -144,6 +154,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
         compare(c)
         const nowMs = monotonicClock.nowMs()
         since = new Map(differences().map(({ text }) => [text, since.get(text) ?? nowMs]))
+        if (groups.length === 0) return withoutDataMs
         return groups.some(({ name }) => isInMaintenance(c, name)) ? inMaintenanceMs : everyMs
       })
       return {

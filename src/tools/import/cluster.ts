@@ -33,7 +33,7 @@ export function writeHaCf(
     findings.difference(
       'times',
       advertMs.at ?? at,
-      `${times}. A node that boots alone waits up to initdead for the other`,
+      ping === undefined ? `${times}. A node that boots alone waits up to initdead for the other` : times,
       'tandem timing says later which times suit the servers',
       `a take-over comes after ${sayDuration(deadtimeMs)} of silence; with keepalived after ${span}`,
     )
@@ -73,6 +73,7 @@ export function writeHaCf(
     ...(given ? { links: given } : found),
     ping,
     pace,
+    hasNoData: true,
     autoFailback,
     failbackDelayMs: delayMs > deadtimeMs ? delayMs : undefined,
   })

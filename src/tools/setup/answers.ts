@@ -1,10 +1,12 @@
 /** The questions of `tandem setup`. Each answer comes from an option, from the terminal, or from what the machines have. */
+
 import { existsSync, readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { tenths } from '../../common/duration.ts'
 import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { isMine } from '../../common/hostNetwork.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
+import { unitsOf } from '../../common/serviceFiles.ts'
 import { readCheck } from '../../config/check.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
 import { askPassword } from '../../remote/questions.ts'
@@ -13,6 +15,7 @@ import { askForData, type DataAnswers, type DataFlags, wantsData, wantsDisk, why
 import { type Pair, readServiceAddress, type ServiceAddress, sayNetwork, sharedNetworks } from './networks.ts'
 import { pingGapMs } from './pingNode.ts'
 import { whyNoPing, whyNotUnused } from './probes.ts'
+import { proposedCheck } from './proposedCheck.ts'
 import { type Ask, asker, matching } from './questions.ts'
 import { wordsOnDisk } from './recipes.ts'
 import { findInstalled, isService, readServices, type Services, suggestServices } from './services.ts'
@@ -82,9 +85,16 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
     }),
     read: text => readServices(hasDisk ? wordsOnDisk(text, pair[0].installer) : text, pair, installed),
   })
-  const isWeb = !wantsData(flags) && services.units.some(unit => /^(apache2|httpd|nginx|haproxy)$/.test(unit))
+  const isWeb = !wantsData(flags) && services.units.some(unit => unitsOf.web.test(unit))
   const group = flags.name ?? (isWeb ? 'web' : 'main')
-  const check = await askCheck(services.words, group, flags.check ?? (wantsData(flags) ? 'none' : undefined), ask)
+  const givenCheck = flags.check ?? (wantsData(flags) ? 'none' : undefined)
+  // Other words may name an agent that has a check of its own.
+  const last = services.units.find(unit => unit === services.words.findLast(isService))
+  const proposal =
+    givenCheck === undefined && last !== undefined
+      ? await proposedCheck(pair[0], last, !installed[0]!.units.has(last))
+      : undefined
+  const check = await askCheck(services.words, group, givenCheck, proposal, ask)
   const hasNoData = !wantsData(flags) && /^n/i.test(await askData(services.words, flags.data, ask))
   const ping = await ask<PingNode>({
     about:
@@ -108,6 +118,7 @@ async function askCheck(
   words: readonly string[],
   group: string,
   given: string | undefined,
+  proposal: string | undefined,
   ask: Ask,
 ): Promise<Wishes['check']> {
   const [named, second] = words.filter(word => word.startsWith('healthy::'))
@@ -119,15 +130,16 @@ async function askCheck(
     about: aboutCheck,
     text: 'Health check',
     option: '--check CHECK',
-    given: given ?? (service && 'none'),
-    ...(named === undefined && { usual: 'none' }),
+    given: given ?? (proposal === undefined ? service && 'none' : undefined),
+    ...(named === undefined && { usual: proposal ?? 'none' }),
     read(text) {
       if (text === 'none' && named !== undefined) throw failure`${named} needs a check`
       if (text === 'none') return undefined
       const read = readCheck(text)
       if ('bad' in read) throw failure`${read.bad.text}: ${read.bad.why}; ${read.bad.fix.replaceAll('check = ', '')}`
       if (/[\r\n]/.test(text)) throw failure`a check is one line`
-      return { resource, text }
+      // An error page shows that the server works. A move would not mend a site or a backend.
+      return { resource, text, ...(text === proposal && text.startsWith('http') && { anyStatus: true as const }) }
     },
   })
 }

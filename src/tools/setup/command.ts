@@ -48,11 +48,15 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
     .option('--service <name>', 'a service that moves with the address, or none; can be repeated', repeatable, [])
     .option(
       '--check <check>',
-      'a health check: tcp://HOST:PORT, a URL, "command PROGRAM ARGUMENTS", or none. Without --service, the address follows a service that runs on both machines; otherwise it checks the last service',
+      'a health check: tcp://HOST:PORT, a URL, "command PROGRAM ARGUMENTS", or none. Without --service, the address follows a service that runs on both machines; otherwise it checks the last service; default: one for the port of that service',
     )
     .option(
       '--data <none|yes>',
       'none declares that the services have no data, which allows shorter times; default: yes',
+    )
+    .option(
+      '--copy-config <yes|no>',
+      'copy differing settings of the services, and the pages of a web server, to the other machine; default: yes',
     )
     .option('--name <name>', 'the name of the group; default: web for a web server, otherwise main')
     .option('--ping <address>', 'the ping node, or none; default: the router of both machines')
@@ -80,10 +84,6 @@ export function addSetup(program: Command, terminal: Terminal, finish: (code: nu
       'allow erasing a disk that is not empty (NODE=DEVICE), or the databases of the other machine (NODE=databases); can be repeated',
       repeatable,
       [],
-    )
-    .option(
-      '--copy-config <yes|no>',
-      'with data: copy differing settings of the services to the other machine; default: yes',
     )
     .optionsGroup('Fencing, and the protection of data:')
     .option(

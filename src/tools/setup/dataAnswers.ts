@@ -54,8 +54,8 @@ export function whyNotForData(flags: DataFlags): WhyNot {
     return /^n/i.test(flags.data ?? '') ? '--data none contradicts --disk and --database; leave it out' : undefined
   if (flags.witness !== undefined)
     return `--witness needs --disk or --database. Set the pair up without it, then type: tandem node add ${flags.witness} --witness`
-  const { erase, copyConfig, watchdog, personDecides, prove } = flags
-  const given = { erase: erase?.[0], 'copy-config': copyConfig, watchdog, 'person-decides': personDecides, prove }
+  const { erase, watchdog, personDecides, prove } = flags
+  const given = { erase: erase?.[0], watchdog, 'person-decides': personDecides, prove }
   const [name] = Object.entries(given).find(([, value]) => value) ?? []
   return name && `--${name} needs the option --disk or --database`
 }

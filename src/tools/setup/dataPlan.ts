@@ -61,7 +61,7 @@ import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
 import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { newEnding, ownDataOn, planSettings, type SettingsTools } from './secondNode.ts'
+import { comparable, newEnding, ownDataOn, planSettings, type SettingsTools } from './secondNode.ts'
 import { checkNoPipes, type Edit, editSteps } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
@@ -240,15 +240,10 @@ function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): 
  * The sections of agents.ini, and the scripts of their checks. Those lie in resource.d, because `tandem push` and `tandem node replace`
  * copy that folder, and only call the check in the package. A check is patient, because its failure restarts the service.
  */
-function sectionsFor(
-  { answers }: Site,
-  { checks, named }: Survey,
-  compared: readonly string[],
-  ofDatabase: string | undefined,
-) {
+function sectionsFor({ answers }: Site, survey: Survey, compared: readonly string[], ofDatabase: string | undefined) {
   const { words, units } = answers.services
   const wordOf = (unit: string): string | undefined => words.find(word => serviceOf(word) === unit)
-  const own = checks.flatMap(one => {
+  const own = survey.checks.flatMap(one => {
     const word = wordOf(one.unit)
     return word === undefined || word === answers.check?.resource ? [] : { ...one, word }
   })
@@ -262,9 +257,7 @@ function sectionsFor(
     ]),
   )
   if (ofDatabase !== undefined) sections.set(databaseResource, ofDatabase.trimEnd())
-  // Blanks separate the paths. The many files of a server that is in no package would make the line unreadable.
-  const plain = compared.filter(path => /^[\w./+@-]+$/.test(path))
-  const paths = plain.length > 20 ? plain.filter(path => path.startsWith('/etc/') || named.includes(path)) : plain
+  const paths = comparable(compared, survey)
   const owner = [...sections.keys()].at(0) ?? units.map(wordOf).find(word => word !== answers.check?.resource)
   if (owner !== undefined && paths.length > 0)
     sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)

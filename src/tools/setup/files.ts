@@ -1,4 +1,5 @@
 /** The configuration files that `tandem setup` writes. Does no I/O. */
+
 import { agentFacts } from '../../agents/builtins.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { usualKeyFile } from '../../config/fencePrograms.ts'
@@ -6,6 +7,7 @@ import { readSettings } from '../../config/readSettings.ts'
 import { renderProblems } from '../../config/render.ts'
 import type { SetupAnswers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
+import { isService } from './services.ts'
 import type { NewFile, WhyNot } from './steps.ts'
 import { type ProtectionLines, textsFor } from './texts.ts'
 import type { Pace } from './times.ts'
@@ -31,6 +33,7 @@ export function filesFor(
   key: Buffer,
   pace: Pace = 'usual',
   storage?: Storage,
+  compared: readonly string[] = [],
 ): NewFile[] {
   const { address, services, group, check, ping, fencing } = answers
   const { haCf, haResources, ...texts } = textsFor({
@@ -47,6 +50,8 @@ export function filesFor(
     ],
     check,
     pace,
+    hasNoData: storage === undefined,
+    ...(compared.length > 0 && { compare: { resource: services.words.findLast(isService)!, paths: compared } }),
   })
   const agentsIni = [texts.agentsIni, storage?.section].filter(Boolean).join('\n') || undefined
   const hasPassword = /:\/\/[^/]*@/.test(check?.text ?? '')

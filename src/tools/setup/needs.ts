@@ -99,6 +99,8 @@ const notCopied =
 const obeyed =
   /^\/(boot|root|var\/(spool\/cron|lib\/(apt|dnf|dpkg|rpm|systemd|tandem)))\/|\/\.ssh\/|^\/etc\/[^/]+\.d\/.*\.res$|^\/etc\/(ld\.so\.|rc[.\d]|(ana)?cron|sudoers|nologin|(apparmor\.d|apt|default|dnf|ha\.d|init\.d|netplan|network|NetworkManager|security|selinux|ssh|sysconfig)\/)|^\/(etc|(usr\/(local\/)?)?lib)\/(systemd|udev|(binfmt|exports|logrotate|modprobe|modules-load|pam|profile|sysctl|sysusers|tmpfiles|yum\.repos)\.d)\//
 
+export const isObeyed = (path: string): boolean => obeyed.test(path)
+
 function isCopied({ path, isLink, from }: File): boolean {
   // The administrator may have replaced a folder of a package, or one for logs, by a link.
   if (isLink && /^\/var\/(lib|log|spool|cache)\/./.test(path)) return true
@@ -118,7 +120,7 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
   const rights = await rightsTo(here, accounts, unsure)
   const isAllowed = ({ path }: { readonly path: string }): boolean => paths.isOfRoot(path) || rights.has(path)
   const wanted = all.filter(isCopied).filter(isAllowed)
-  const held = wanted.filter(({ path }) => obeyed.test(path) && !paths.isOfRoot(path))
+  const held = wanted.filter(({ path }) => isObeyed(path) && !paths.isOfRoot(path))
   const own = wanted.filter(file => !held.includes(file))
   const unread = all.filter(file => isCopied(file) && !isAllowed(file) && survey.named.includes(file.path))
   const large = own.find(({ bytes }) => bytes > mostBytes)

@@ -1,4 +1,5 @@
 /** Turns the answers into the files and steps of `tandem setup`, after the last checks that change nothing. */
+
 import { randomBytes } from 'node:crypto'
 import { allInOrder, failIf } from '../../common/failure.ts'
 import { packagesOf } from '../../config/fencePrograms.ts'
@@ -11,6 +12,7 @@ import type { Machine } from './machine.ts'
 import { heartbeatNetworks, type Network, type Pair } from './networks.ts'
 import { choosePace, type Known, planLease, wantsExactLease } from './pace.ts'
 import { gapBetween } from './pingNode.ts'
+import { planPlainServices } from './plainServices.ts'
 import { type PrepareFlags, planInstall } from './prepare.ts'
 import { whyNoHeartbeats } from './probes.ts'
 import { programsOn } from './programs.ts'
@@ -55,13 +57,14 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
   const link = witness && (await findWitnessLink(pair, found[0]!, witness))
   const links = link ? found.with(0, [found[0]![0], { ...found[0]![1], device: link.device }]) : found
   const data = answers.data && (await planData(pair, answers, answers.data, links, tools))
+  const plain = data ? undefined : await planPlainServices(pair, services.units, tools)
   const toWitness = link ? pair.map(machine => [machine, link.address] as const) : []
   const hostGapMs = await gapBetween([[here, links[0]![1].address], ...toWitness])
   const pace = await planPace(pair, { ...answers, nodes: pair, hostGapMs }, flags, warn)
   const storage = data && { ...data.storage, protection: { ...answers.data, witness: link } }
   const key = randomBytes(32)
-  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage)
-  const usual = await usualSteps(pair, answers, flags, filesNow, data)
+  const filesNow = (): NewFile[] => filesFor(pair, answers, links, key, pace.now().pace, storage, plain?.compared)
+  const usual = await usualSteps(pair, answers, flags, filesNow, (data ?? plain)!.packages, data)
   const forWitness = (): NewFile[] => filesForWitness(pair, answers, links[0]!, key, storage!, link!, pace.now().pace)
   const ofWitness = witness ? await witnessSteps(here, witness, flags, forWitness, link?.instance) : []
   // With data, most warnings only say that the copy is not finished. The last status shows those that remain.
@@ -85,7 +88,7 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
         ...usual.write,
         ...data.prepare,
       ]
-    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!]
+    : [...usual.install, ...pace.steps, ...usual.write, ...usual.handOver[1]!, ...plain!.steps]
   // Without data the start can be undone too. The other node then stops first, or it would take over.
   const start = [
     ...pair.map(({ remote }) => startStep(remote)),
@@ -128,6 +131,7 @@ async function usualSteps(
   answers: SetupAnswers,
   flags: PlanFlags,
   filesNow: () => NewFile[],
+  lacking: readonly string[],
   data?: DataPlan,
 ) {
   const [here] = pair
@@ -136,7 +140,7 @@ async function usualSteps(
   const programs = data?.programs ?? []
   const installs = await allInOrder(
     pair.map(async (machine, at) => {
-      const ofServices = [...services.packages[at]!, ...(machine === here ? [] : (data?.packages ?? []))]
+      const ofServices = [...services.packages[at]!, ...(machine === here ? [] : lacking)]
       const packages = [...new Set(ofServices), ...(await fencePackages(machine, fencing.devices))]
       // A recommended plugin that this host lacks would be a difference for good.
       const isExact = machine !== here && (data?.packages.length ?? 0) > 0

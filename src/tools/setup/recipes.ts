@@ -80,18 +80,26 @@ const nagios: Recipe = {
   },
 }
 
-const apache: Recipe = {
-  units: unitsOf.apache,
+const webServer = (units: RegExp, script: 'ask-apache' | 'ask-nginx' | 'ask-haproxy'): Recipe => ({
+  units,
   async survey({ remote }) {
-    const lines = await printedLines(remote, shell('ask-apache'), [], patient)
+    const lines = await printedLines(remote, shell(script), [], patient)
     const warnings = valuesOf(lines, 'unread').map(
       file =>
         `${file} is not read, because it is no plain file or lies behind a link of another account; copy the certificates and other files that it names yourself`,
     )
-    const [named, folders, ofRoot] = [valuesOf(lines, 'named'), valuesOf(lines, 'folder'), valuesOf(lines, 'ofRoot')]
-    return { named, folders, ofRoot, warnings }
+    const [named, folders, trees, sites, ofRoot] = ['named', 'folder', 'tree', 'site', 'ofRoot'].map(key =>
+      valuesOf(lines, key),
+    )
+    return { named: named!, folders: [...folders!, ...sites!], trees: trees!, sites: sites!, ofRoot: ofRoot!, warnings }
   },
-}
+})
+
+const webServers = [
+  webServer(unitsOf.apache, 'ask-apache'),
+  webServer(/^nginx$/, 'ask-nginx'),
+  webServer(/^haproxy$/, 'ask-haproxy'),
+]
 
 const nullmailer: Recipe = {
   units: /^nullmailer$/,
@@ -176,7 +184,7 @@ put_folder "$1/.nfs-clients" 700 root root
   note: 'Clients must mount the service address, with NFSv4 and the options hard,timeo=100.',
 }
 
-const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, apache, nullmailer, nfs]
+const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, ...webServers, nullmailer, nfs]
 
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))
@@ -195,6 +203,14 @@ export async function surveyServices(machine: Machine, units: readonly string[],
     surveyUnits(machine, units),
   ])
   return joinSurveys(parts)
+}
+
+/** Without a disk, only web servers are asked: their answers need no running service, and name no data that must move. */
+export async function surveySites(machine: Machine, units: readonly string[]): Promise<Survey> {
+  const asked = recipesOf(units).filter(recipe => webServers.includes(recipe))
+  return joinSurveys(
+    await allInOrder([...asked.map(recipe => recipe.survey!(machine, units, '')), surveyUnits(machine, units)]),
+  )
 }
 
 /** Adds what belongs to a service on a disk: the list of NFS clients, and the web page of Nagios. */

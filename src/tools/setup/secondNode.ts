@@ -63,3 +63,10 @@ export async function planSettings(
   const isCopied = copy.length > 0
   return { steps: [...needs.steps, ...copy, ...(isCopied ? needs.check : []), ...needs.sameData], isCopied, further }
 }
+
+/** Blanks separate the paths of `compare`. The many files of a server that is in no package would make the line unreadable. */
+export function comparable(paths: readonly string[], { named, sites }: Survey): readonly string[] {
+  const plain = paths.filter(path => /^[\w./+@-]+$/.test(path))
+  const isMain = (path: string): boolean => path.startsWith('/etc/') || [...named, ...sites].includes(path)
+  return plain.length > 20 ? plain.filter(isMain) : plain
+}

@@ -38,6 +38,8 @@ export interface Survey {
   readonly data: readonly string[]
   /** Other folders that it serves. */
   readonly served: readonly string[]
+  /** The folders from which a web server takes its pages. */
+  readonly sites: readonly string[]
   /** The files and folders that its settings name: further settings, keys, programs, and places for logs and sockets. */
   readonly named: readonly string[]
   /**
@@ -89,6 +91,7 @@ const nothing: Survey = {
   ...{
     data: [],
     served: [],
+    sites: [],
     named: [],
     ofRoot: [],
     folders: [],

@@ -24,24 +24,29 @@ export interface Wishes {
   /** As haresources has them, in the order of their start. */
   readonly resources: readonly string[]
   /** A health check for one of the resources, such as `healthy::proxy`. */
-  readonly check?: { readonly resource: string; readonly text: string } | undefined
+  readonly check?: { readonly resource: string; readonly text: string; readonly anyStatus?: true } | undefined
+  /** Files and folders that the nodes compare, besides the usual settings. */
+  readonly compare?: { readonly resource: string; readonly paths: readonly string[] }
   readonly pace: Pace
+  /** No group has data. With a ping node, a node that boots alone then need not wait long. */
+  readonly hasNoData?: boolean
 }
 
 export interface Texts {
   readonly haCf: string
   readonly haResources: string
-  /** Undefined without a check. */
+  /** Undefined if it would be empty. */
   readonly agentsIni: string | undefined
 }
 
 export function textsFor(wishes: Wishes): Texts {
-  const { nodes, group, resources, check, pace } = wishes
+  const { nodes, group, resources, pace } = wishes
   const words = [nodes[0], `name=${group}`, ...(pace === 'withoutData' ? ['data=none'] : []), ...resources]
-  return { haCf: haCfFor(wishes), haResources: `${words.join(' ')}\n`, agentsIni: check && agentsIni(check) }
+  return { haCf: haCfFor(wishes), haResources: `${words.join(' ')}\n`, agentsIni: agentsIni(wishes) }
 }
 
-interface ClusterWishes extends Pick<Wishes, 'nodes' | 'links' | 'ping' | 'fences' | 'protection' | 'pace'> {
+interface ClusterWishes
+  extends Pick<Wishes, 'nodes' | 'links' | 'ping' | 'fences' | 'protection' | 'pace' | 'hasNoData'> {
   /** Interfaces for heartbeats, where the addresses of the nodes are not known. */
   readonly broadcasts?: readonly string[]
   readonly autoFailback?: boolean
@@ -69,6 +74,9 @@ export function haCfFor(wishes: ClusterWishes): string {
     [`warntime ${write(warntimeMs)}`, `silent for ${say(warntimeMs)}: a warning`],
     [`deadtime ${write(deadtimeMs)}`, `silent for ${say(deadtimeMs)}: the other node takes over`],
     ['initdead 60', 'the same after a boot'],
+    ...(wishes.hasNoData && ping !== undefined && !witness
+      ? [['lone_start on', 'but sooner, if the ping node answers']]
+      : []),
     autoFailback
       ? ['auto_failback on', 'after a repair the services return to their home']
       : ['auto_failback off', 'after a repair the services stay where they are'],
@@ -87,9 +95,16 @@ export function haCfFor(wishes: ClusterWishes): string {
   return lines.map(([line = '', why]) => (why === undefined ? `${line}\n` : `${line.padEnd(27)} # ${why}\n`)).join('')
 }
 
+function agentsIni({ check, compare }: Wishes): string | undefined {
+  const sections = new Map(check && [[check.resource, checkLines(check)]])
+  if (compare)
+    sections.set(compare.resource, [...(sections.get(compare.resource) ?? []), `compare = ${compare.paths.join(' ')}`])
+  return [...sections].map(([resource, lines]) => `[${resource}]\n${lines.join('\n')}\n`).join('\n') || undefined
+}
+
 /** Only `healthy::` is asked twice a second, and only if that starts no process. Other resources keep their usual interval. */
-function agentsIni({ resource, text }: NonNullable<Wishes['check']>): string {
+function checkLines({ resource, text, anyStatus }: NonNullable<Wishes['check']>): readonly string[] {
   const interval = /^command/i.test(text) ? '1s' : '500ms'
   const often = resource.startsWith('healthy::') ? [`monitor_interval = ${interval}`] : []
-  return `${[`[${resource}]`, `check = ${text}`, ...often, 'fall = 2'].join('\n')}\n`
+  return [`check = ${text}`, ...(anyStatus ? ['check_status = 2xx,3xx,4xx,5xx'] : []), ...often, 'fall = 2']
 }

@@ -31,6 +31,7 @@ const inArchives = [/\$archives\b/, 'a folder from mktemp'] as const
 const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'add-locales.sh': [/>>\/etc\/locale.gen/, 'a file of the system'],
   'ask-apache.sh': [/^"\$control" -t/, 'from roots_program'],
+  'ask-nginx.sh': [/^"\$control" -T/, 'from roots_program'],
   'backup-install.sh': [/\$(archives|unpacked)\b/, 'a folder from mktemp, and one in /var/cache'],
   'backup-look.sh': asServer,
   'backup-move-in.sh': asServer,
