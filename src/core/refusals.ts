@@ -60,6 +60,8 @@ export function whyOtherLine(c: Cluster, group: Group): string | undefined {
 /** The message for an unknown group name. It suggests the most similar name in haresources, or lists all names. */
 export function noGroup({ config }: Cluster, name: string): string {
   const names = config.groups.map(group => group.name)
+  if (config.self === config.witness) return 'the witness does not know the groups: type this command on another node'
+  if (names.length === 0) return `no group ${name}; haresources is empty`
   const meant = closestWord(name, names)
   return `no group ${name}; ${meant === undefined ? `haresources has ${names.join(', ')}` : `did you mean ${meant}?`}`
 }

@@ -1,10 +1,12 @@
 /** Orders that suspend something in the whole cluster: `disarm` and `arm`, `maintenance on` and `off`. */
+
 import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { disarmOf, maintenancesOf } from '../common/suspension.ts'
 import type { GroupName, Next, NodeId, SuspendingOrder } from '../common/types.ts'
 import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder, Typed } from './events.ts'
 import type { Note } from './note.ts'
+import { noGroup } from './refusals.ts'
 import { whyNoOrders } from './rightNode.ts'
 import type { Cluster } from './state.ts'
 import { releaseMs } from './suspension.ts'
@@ -82,10 +84,10 @@ function wrongSpan({ config }: Cluster, forMs: number): string | undefined {
     : undefined
 }
 
-function namedGroups({ config }: Cluster, group: GroupName | undefined): readonly GroupName[] | string {
-  const names = config.groups.map(({ name }) => name)
+function namedGroups(c: Cluster, group: GroupName | undefined): readonly GroupName[] | string {
+  const names = c.config.groups.map(({ name }) => name)
   if (group === undefined) return names
-  return names.includes(group) ? [group] : `no group ${group}; haresources has ${names.join(', ')}`
+  return names.includes(group) ? [group] : noGroup(c, group)
 }
 
 const groupsIn = (order: SuspensionOrder): readonly GroupName[] =>

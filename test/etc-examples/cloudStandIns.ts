@@ -60,6 +60,8 @@ export function standIn(provider: Provider) {
   function hetzner(line: string, body: { server: number }): Answer {
     const count = cloud.listed.length
     if (line === `POST /v1/floating_ips/${count}/actions/assign`) return assign(body.server)
+    if (line === `GET /v1/floating_ips/${count}/actions?status=running`)
+      return [200, { actions: cloud.isLocked ? [{ id: 1, status: 'running' }] : [] }]
     const [path, query] = line.split('?')
     if (path !== 'GET /v1/floating_ips') return action(line, 'GET /v1/actions')
     const asked = new URLSearchParams(query)

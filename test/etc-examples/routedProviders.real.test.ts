@@ -184,6 +184,12 @@ describe('only hetzner-cloud', options, () => {
     expect([await call('start', ip), cloud.holder]).toEqual(['(0)', ids.alpha])
   })
 
+  test('an address that may be on its way to another server confirms no start', async context => {
+    const { cloud, call } = await rent('hetzner-cloud', context, 'patience=0')
+    Object.assign(cloud, { holder: ids.alpha, isLocked: true })
+    expect(await call('start')).toMatch(/locked.*\(1\)$/s)
+  })
+
   test('maintenance is not taken for a refused login', async context => {
     const { cloud, call } = await rent('hetzner-cloud', context)
     cloud.fault = () => (cloud.requests.length === 1 ? cloud.error(403, 'maintenance') : undefined)

@@ -57,7 +57,7 @@ export const Facts = v.object({
   programs: v.optional(Texts),
   /** What needs each program, by path. Only for the resources that run on the node. */
   programUses: v.optional(Texts),
-  /** The settings and packages of the services with data. A node with another release may leave it out. */
+  /** The settings and packages of the services. A node with another release may leave it out. */
   inventory: v.optional(Texts),
   /** Whether a disk or a database of a group runs on the node. Missing: no group has data, or the node has another release. */
   serves: v.optional(v.boolean()),
@@ -118,8 +118,30 @@ export function factsFromFile(file: string): readonly Facts[] | Problem {
   return 'problem' in facts ? { problem: `${file}: ${facts.problem}` } : facts
 }
 
-/** Runs `tandem facts` on the node. Fails if ssh would ask for a password. */
-export async function factsBySsh(host: Host, node: NodeId): Promise<PeerFacts | { readonly problem: string }> {
+/**
+ * Runs `tandem facts` on the node. Fails if ssh would ask for a password.
+ * @param addresses where it may be, for an ssh that knows it only by its address, as after `tandem migrate --peer ADDRESS`.
+ */
+export async function factsBySsh(
+  host: Host,
+  node: NodeId,
+  addresses: readonly string[] = [],
+): Promise<PeerFacts | { readonly problem: string }> {
+  const byName = await factsFrom(host, node)
+  if (!('problem' in byName && /Host key verification failed|Could not resolve hostname/.test(byName.problem)))
+    return byName
+  for (const address of addresses) {
+    const found = await factsFrom(host, address)
+    if ('facts' in found && found.facts.node === node) return found
+  }
+  return byName.problem.includes('Host key')
+    ? {
+        problem: `ssh does not know the host key of ${node}, or knows another one. To see which, and to accept it, type: ssh ${node} true`,
+      }
+    : byName
+}
+
+async function factsFrom(host: Host, node: string): Promise<PeerFacts | { readonly problem: string }> {
   const ssh = unattendedSsh(node, ['tandem', 'facts'])
   const beforeMs = Date.now()
   // The other node runs several programs, and gives each of them 10 s.

@@ -100,10 +100,14 @@ function checkLive(settings: Settings, options: LiveOptions): Promise<LiveResult
     const fromFiles = given.flatMap(({ file, found }) =>
       'problem' in found ? [] : found.map((facts): PeerFacts => ({ facts, by: `from ${file}` })),
     )
+    const addresses = settings.links.flatMap(link => (link.kind === 'ucast' && !link.own ? link.peer : []))
     const peers = await Promise.all(
       nodesToCompare(settings).map(async node => {
         const own = fromFiles.find(({ facts }) => facts.node === node)
-        return { node, found: own ?? (ssh ? await factsBySsh(host, node) : notAsked) }
+        return {
+          node,
+          found: own ?? (ssh ? await factsBySsh(host, node, settings.witness ? [] : addresses) : notAsked),
+        }
       }),
     )
     const theirs = peers.flatMap(({ found }) => ('facts' in found ? [found.facts] : []))

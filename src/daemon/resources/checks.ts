@@ -169,12 +169,16 @@ function watchHealth(
   const distinct = new Map(groups.flatMap(({ own }) => own.map(one => [keyOf(one), one])))
   for (const key of memory.keys()) if (!distinct.has(key)) memory.delete(key)
 
+  const blamed = new Set<string>()
   function tell(): void {
     for (const { group, own } of groups) {
       const failed = own.filter(one => verdictOf(one).passes === false)
       const [first] = failed
       const isOpen = own.some(one => verdictOf(one).passes === undefined)
-      if (first === undefined && isOpen) continue
+      // A check that passes again must not be blamed until a slower one has its first result.
+      if (first === undefined && isOpen && !blamed.has(group)) continue
+      if (first === undefined) blamed.delete(group)
+      else blamed.add(group)
       const undecided = isOpen || own.some(one => hasJustFailed(verdictOf(one)))
       const rising = first === undefined && !undecided && own.some(one => verdictOf(one).streak !== one.check.rise)
       const why = first && `${first.resource.name}: ${verdictOf(first).why}`

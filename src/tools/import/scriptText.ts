@@ -97,7 +97,7 @@ const onlyReads =
 const leadsCommand = /^(?:if|then|elif|else|while|until|do|exec|source|[.!{]|\w+=.*)$/
 const scriptEnding = /\.(?:sh|bash|py|pl|rb|php)$/
 const data =
-  /^\/(?:dev|proc|sys|run|var\/(?:run|lock|log))\/|(?:\/|\.(?:lock|pid|sock|log|co?nf|cfg|ini|json|ya?ml|xml|txt|pem|crt|key))$/
+  /^\/(?:dev|proc|sys|run|var\/(?:run|lock|log))\/|\/logs?\/|(?:\/|\.(?:lock|pid|sock|log|out|err|co?nf|cfg|ini|json|ya?ml|xml|txt|pem|crt|key))$/
 
 /** The files that these lines may run. A folder in a variable is taken for that of the script. */
 export function callsIn(lines: readonly string[]): readonly Call[] {
@@ -120,7 +120,10 @@ export function callsIn(lines: readonly string[]): readonly Call[] {
       const isScript = scriptEnding.test(path)
       const isPath = /^\.{0,2}\/[\w/.+@-]{1,200}$/.test(path) || (isRun && isScript && /^[\w/.-]+$/.test(path))
       if (isPath && (isScript || at === first || !data.test(path)))
-        calls.push({ path: path.startsWith('/') ? path : folder + path, isSure: isScript || at === first || isRun })
+        calls.push({
+          path: path.startsWith('/') ? path : folder + path,
+          isSure: isScript || ((at === first || isRun) && !data.test(path)),
+        })
       isRun ||= runsOthers.test(program)
     }
   }

@@ -18,7 +18,7 @@ function setUp(own = groups, keys = {}, memory = new Map()) {
   const clock = fakeClock(0)
   const values = { check: 'tcp://web:1', monitor_interval: 1_000, rise: 2, fall: 3, ...keys }
   const operations = operationsWith(new Map(Object.entries(values)), [])
-  const [failing, refusing] = [new Set<string>(), new Set<string>()]
+  const [failing, refusing, hanging] = [new Set<string>(), new Set<string>(), new Set<string>()]
   const [asked, posted]: [string[], Event[]] = [[], []]
   const slow = { ms: 0 }
   const [names, stale] = [new Map<string, string[]>(), new Set<string>()]
@@ -33,6 +33,7 @@ function setUp(own = groups, keys = {}, memory = new Map()) {
     sources: () => ['10.0.0.2'],
     async run(_, resource) {
       asked.push(resource)
+      if (hanging.has(resource)) await new Promise(() => {})
       if (slow.ms > 0) await new Promise<void>(resolve => clock.after(slow.ms, resolve))
       if (refusing.has(resource)) return { why: 'answers 401', advice: advise('correct the password') }
       return failing.has(resource) ? 'down' : undefined
@@ -42,7 +43,7 @@ function setUp(own = groups, keys = {}, memory = new Map()) {
   })
   /** Lets time pass, and returns what the core was told. */
   const pass = (ms: number) => clock.advance(ms).then(() => posted.splice(0))
-  return { core, failing, refusing, asked, slow, checks, memory, pass, names, stale }
+  return { core, failing, refusing, hanging, asked, slow, checks, memory, pass, names, stale }
 }
 
 describe('a check that is turned away', () => {
@@ -262,4 +263,13 @@ describe('healthy::', () => {
     checks.end()
     expect([await pass(5_000), asked.length]).toEqual([[], 2])
   })
+})
+
+test('a check that passes again is not blamed until a slower one has its first result', async () => {
+  const { failing, hanging, pass } = setUp([withHealth[1]])
+  hanging.add('healthy::b')
+  failing.add('healthy::a')
+  expect((await pass(5_000)).at(-1)).toMatchObject({ why: 'healthy::a: down' })
+  failing.clear()
+  expect((await pass(5_000)).at(-1)).toMatchObject({ why: undefined, undecided: true })
 })
