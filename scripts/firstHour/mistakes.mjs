@@ -147,6 +147,7 @@ export async function plantMistakes(guests, { check, commands: [install] }) {
     const answers = [
       [/^Service address/, ['10.77.0.1OO', '10.77.0.100']],
       [/^Services/, ['ngnix', 'nginx']],
+      [/^Health check \[http:/, ''],
       [/^Data of the services|^Ping node|^Power switch/, ''],
       [/Go on\?/, 'y'],
     ]

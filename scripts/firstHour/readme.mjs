@@ -33,11 +33,8 @@ export function commandsOfPage() {
   return commands
 }
 
-/** The page shows the exact lease, which most hosts have. The kernel of the machines lacks the tables for it. */
-const varies = [/exact address lease of \d+ ms \(nftables\)|address lease [\d.]+ s of \d+ s left/g]
-
 function pageOn(guests, sections, answers) {
-  const page = pageAtTerminal(path, host => [guests.program, 'exec', host], answers, { sections, varies })
+  const page = pageAtTerminal(path, host => [guests.program, 'exec', host], answers, { sections })
   const type = async (command, ...patterns) =>
     mustShow({ code: 0, output: await page.play(`alpha# ${command}`) }, 0, ...patterns)
   return { ...page, type }
@@ -48,6 +45,7 @@ const answers = [
   ...loginAnswers,
   [/^Service address/, '10.77.0.100'],
   [/^Services/, 'nginx'],
+  [/^Health check \[http:/, ''],
   [/^Data of the services \[yes\]/, ''],
   [/^Ping node \[10\.77\.0\.254\]/, ''],
   [/^Power switch of alpha/, '10.77.0.201'],
@@ -91,7 +89,7 @@ async function losePower(guests, check) {
   const untilShown = async (node, pattern) => {
     let shown = ''
     const look = async () => {
-      shown = await sh(node, 'tandem status', { allow: true }).catch(String)
+      shown = await sh(node, 'tandem status -v', { allow: true }).catch(String)
       return pattern.test(shown) || shown
     }
     await until(`${pattern} on ${node}`, look, 180)
@@ -110,7 +108,7 @@ async function losePower(guests, check) {
       await untilServed(guests, 120)
       const outageS = (performance.now() - lostMs) / 1000
       await until(`the service on ${survivor}`, runsOn(survivor))
-      const shown = await sh(survivor, 'tandem status; tandem status --links', { allow: true })
+      const shown = await sh(survivor, 'tandem status -v; tandem status --links', { allow: true })
       must(!shown.includes(cableAddress(survivor)), `${survivor} shows its own address:\n${shown}`)
       return `after ${outageS.toFixed(1)} s; status had said "${promised}"`
     })

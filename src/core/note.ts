@@ -169,5 +169,12 @@ export interface Move {
   readonly decision: Decision
 }
 
+/** The node whose death or return the note tells of. */
+export function silentIn(note: Note): NodeId | undefined {
+  if (note.code === 'assigned') return note.now.because === 'owner-dead' ? note.was.owner : undefined
+  const codes = ['node-late', 'node-dead', 'node-up', 'link-dead', 'fence', 'fenced']
+  return codes.includes(note.code) && 'node' in note ? note.node : undefined
+}
+
 /** `web/12.beta`: move 12 of web, decided by beta. */
 export const eventId = (group: GroupName, { counter, minter }: Epoch): string => `${group}/${counter}.${minter}`

@@ -56,7 +56,8 @@ export interface Feature {
 export interface NodeHooks {
   /** Sees each event of the heartbeat process before the core does. */
   fromBeat?(event: Event): void
-  noted?(note: Note, state: Cluster): void
+  /** @param isOfDrill the note is about a failure that a drill has caused. */
+  noted?(note: Note, state: Cluster, isOfDrill: boolean): void
   /** Called each time the core has processed all waiting events. */
   settled?(state: Cluster): void
   /** A service address of this group was lost, or is back. */
@@ -85,6 +86,8 @@ export interface NodeTools extends Required<OperatorFencingOptions> {
   readonly host: Pick<Host, 'run' | 'use'>
   /** One feature may use them. */
   readonly facts: SharedFacts
+  /** What is wrong on each node, in the same way. */
+  readonly causes: SharedFacts
   readonly notices: Notices
   readonly serviceInterfaces: NetworkWatch['serviceInterfaces']
   /** Gives a report of this node to the heartbeat process. */

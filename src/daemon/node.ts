@@ -4,13 +4,14 @@ import type { LockedMemory } from '../agents/base/addresses.ts'
 import type { GroupName } from '../common/types.ts'
 import { mayBatch } from '../core/batching.ts'
 import { leaseTerms } from '../core/heldAddresses.ts'
-import type { Note } from '../core/note.ts'
+import { type Note, silentIn } from '../core/note.ts'
 import { textOf } from '../core/noteText.ts'
 import { replicatesAs } from '../core/records.ts'
 import type { Cluster } from '../core/state.ts'
 import { boot } from '../core/step.ts'
 import type { Status } from '../protocol/status.ts'
 import { monotonicClock, nowMs } from '../system/clock.ts'
+import { inDrill } from '../views/drillTexts.ts'
 import type { Notices } from './control/notices.ts'
 import { performer } from './effects.ts'
 import type { RunningNode } from './feature.ts'
@@ -67,10 +68,12 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
   let exiting = false
 
   function noted(note: Note): void {
-    journal.write(textOf(note))
+    const silent = silentIn(note)
+    const isOfDrill = silent !== undefined && questions.notices.isDrilled(silent)
+    journal.write(isOfDrill ? inDrill(textOf(note)) : textOf(note))
     orders.noted(note)
     if (note.code === 'ordered' && note.words.startsWith('clear')) network.client.excuse(note.groups)
-    for (const one of hooks) one.noted?.(note, state())
+    for (const one of hooks) one.noted?.(note, state(), isOfDrill)
   }
 
   function settled(c: Cluster): void {

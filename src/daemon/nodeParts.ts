@@ -123,7 +123,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     publish: heartbeat.publish,
     say: warn,
   })
-  const { publish, whyHeld, facts, notices } = questions
+  const { publish, whyHeld, facts, causes, notices } = questions
   const { serviceInterfaces } = network
   const tools = {
     ...fencing,
@@ -133,6 +133,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
     publish,
     whyHeld,
     facts,
+    causes,
     notices,
     serviceInterfaces,
   }

@@ -16,6 +16,8 @@ const forms: ReadonlyMap<string, Partial<StatusCall>> = new Map([
   ['--here', { here: true }],
   ['--links', { links: true }],
   ['-l', { links: true }],
+  ['--verbose', { verbose: true }],
+  ['-v', { verbose: true }],
 ])
 
 /** Separates the options that all commands have. */
@@ -41,7 +43,7 @@ export function readPlainStatus(args: readonly string[]): StatusCall | undefined
   const [group, ...otherWords] = rest.filter(word => !forms.has(word))
   if (command !== 'status' || otherForms.length + otherWords.length > 0) return undefined
   if (group?.startsWith('-')) return undefined
-  return { runDir, color, group, json: false, links: false, watch: false, ...form }
+  return { runDir, color, group, json: false, links: false, verbose: false, watch: false, ...form }
 }
 
 function moveIn([command, ...rest]: readonly string[]): Order | undefined {

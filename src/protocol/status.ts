@@ -31,6 +31,16 @@ const problem = object({
   commands: optional(commands),
 })
 
+export const CauseSchema = object({
+  code: text('That of a problem; or FAILED, BLOCKED, HALTED, DOWN, TWICE or ALONE of a group; or NODE.'),
+  node: text('The node that has told it.'),
+  group: optional(text()),
+  about: optional(text('With the code NODE: that node.')),
+  text: text(),
+  fix: optional(text('What to do, often with a command.')),
+  commands: optional(commands),
+})
+
 const node = object({
   name: text(),
   state: oneOf(
@@ -272,6 +282,12 @@ export const StatusSchema = v.object({
   ),
   headline: text('The first line of "tandem status".'),
   problems: list(problem),
+  causes: optional(
+    list(
+      CauseSchema,
+      'What is wrong on this node and on those that it hears: each cause once, the worst first. Absent in earlier releases.',
+    ),
+  ),
   timing: object({ keepaliveS: number(), warntimeS: number(), deadtimeS: number(), initdeadS: number() }),
   autoFailback: flag(),
   fenceTurn: optional(
@@ -320,6 +336,7 @@ export const StatusSchema = v.object({
         tookS: optional(
           number('From the last heartbeat of a dead node, or else from the decision, until all groups ran.'),
         ),
+        fromDecision: optional(onlyTrue('tookS begins at the decision. Clients may have had no service before that.')),
       },
       'The last time that groups moved because of a failure.',
     ),
@@ -373,6 +390,7 @@ export const StatusSchema = v.object({
 
 export type Status = TypeOf<typeof StatusSchema>
 export type StatusProblem = TypeOf<typeof problem>
+export type Cause = TypeOf<typeof CauseSchema>
 export type ManagerStatus = NonNullable<Status['manager']>
 export type NodeStatus = TypeOf<typeof node>
 export type NodeState = NodeStatus['state']

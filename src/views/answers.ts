@@ -25,6 +25,18 @@ export interface StatusAnswer {
 export const answerText = ({ question, answer, detail }: StatusAnswer): string =>
   clean(`${question} ${answer} ${detail}`)
 
+/** Of these, what `tandem status` shows without --verbose: the place of each group, its fate, and what is at risk. */
+export const briefAnswersOf = (status: Status): readonly StatusAnswer[] => [
+  ...(status.groups.length > mostPlaces
+    ? placeAnswer(status)
+    : status.groups.flatMap(group => placeAnswer({ ...status, groups: [group] }))),
+  ...deathAnswers(status),
+  ...cutAnswer(status).map(one => ({ ...one, detail: '' })),
+  ...drillAnswer(status).filter(({ trouble }) => trouble),
+]
+
+const mostPlaces = 10
+
 export const answersOf = (status: Status): readonly StatusAnswer[] => [
   ...placeAnswer(status),
   ...deathAnswers(status),
@@ -164,8 +176,9 @@ export const momentOf = (time: string, now: string): string => `${shortDay(time,
 function failoverAnswer({ lastFailover, time: now, node }: Status): StatusAnswer {
   const question = 'last fail-over:'
   if (lastFailover === undefined) return { question, answer: 'none', detail: `in the history of ${node}` }
-  const { time, earlier, because, groups, tookS } = lastFailover
-  const result = tookS === undefined ? 'had to move' : `ran again after ${tenths(tookS)}`
+  const { time, earlier, because, groups, tookS, fromDecision } = lastFailover
+  const result =
+    tookS === undefined ? 'had to move' : `${fromDecision ? 'then moved within' : 'ran again after'} ${tenths(tookS)}`
   const answer = `${earlier ? 'before ' : ''}${momentOf(time, now)}`
   return { question, answer, detail: `(${because}; ${someOf(groups)} ${result})` }
 }

@@ -28,3 +28,10 @@ export function verdictOf(drill: DrillRecord): string {
 
 export const lastDrillText = (drill: DrillRecord, now: string): string =>
   `last drill ${shortDay(drill.time, now)}, ${verdictOf(drill)}`
+
+/** A line of the log or the history about the node that a drill makes fail. It is no reason for alarm. */
+export const inDrill = <Line extends { readonly level: string; readonly text: string }>(line: Line): Line => ({
+  ...line,
+  level: line.level === 'CRIT' ? 'info' : line.level,
+  text: `drill: ${line.text}`,
+})

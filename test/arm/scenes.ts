@@ -89,7 +89,7 @@ async function play(): Promise<void> {
 try {
   await play()
 } catch (error) {
-  for (const host of hosts) console.log(await containers.sh(host, 'tandem status; journalctl -n 60').catch(String))
+  for (const host of hosts) console.log(await containers.sh(host, 'tandem status -v; journalctl -n 60').catch(String))
   throw error
 } finally {
   await holders.close()

@@ -223,7 +223,7 @@ describe('mistakes of a new user', () => {
   test.each([
     [['takover'], 'Did you mean takeover?'],
     [['failover'], 'tandem takeover (on the node that gets the groups)'],
-    [['restart'], 'systemctl restart tandemd'],
+    [['restart'], 'tandem stop GROUP, and then tandem start GROUP'],
     [['constructor'], "unknown command 'constructor'"],
     [['takeover', 'web'], 'one of all, local, foreign, failback'],
     [['takeover', 'web'], 'tandem move GROUP --to NODE'],

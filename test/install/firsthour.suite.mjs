@@ -23,7 +23,7 @@ const parts = {
   unfenced: { play: withoutFencing, hasCable: true },
   mistakes: { play: plantMistakes, hasCable: false },
 }
-const diagnosis = 'tandem status; journalctl -u "tandem*" -n 60 --no-pager -o short-precise | cut -c8-240'
+const diagnosis = 'tandem status -v; journalctl -u "tandem*" -n 60 --no-pager -o short-precise | cut -c8-240'
 
 async function onFreshMachines(deb, hasCable, work) {
   const tree = freshDebian(deb)

@@ -45,7 +45,7 @@ test('both nodes say which addresses a client has confirmed, and why not the oth
   await start(undefined, `${address}/24/eth1 192.0.2.9/32/lo`)
   await onBoth('the answers', now => answers(now)?.join() === 'confirmed,unconfirmed')
   for (const node of [alpha, beta])
-    expect((await type(node, 'status')).out.replace(/\s+/g, ' ')).toContain(
+    expect((await type(node, 'status', '-v')).out.replace(/\s+/g, ' ')).toContain(
       `${address} is confirmed by beta; 192.0.2.9 is not confirmed: it is on lo`,
     )
   await powerLoss(testbed, beta)

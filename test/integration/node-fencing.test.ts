@@ -110,7 +110,7 @@ test('fencing of beta is proven: beta is switched off and on, and runs its group
   expect({ code, err }).toEqual({ code: 0, err: '' })
   expect(out).toContain('fencing of beta is proven')
   await untilStatus(alpha, 'all as before', found => well(found) && runs('svc::db', 'beta')(found))
-  expect((await type(alpha, 'status')).out).toMatch(/fencing\s+proven\s+\d{4}-/)
+  expect((await type(alpha, 'status', '-v')).out).toMatch(/fencing\s+proven\s+\d{4}-/)
   expect((await type(alpha, 'explain', 'svc::db')).out).toMatch(/fencing +beta .*proven \d{4}-.*\(off\s+after/s)
   expect((await type(alpha, 'history')).out).toContain('fence prove beta')
 })

@@ -45,7 +45,8 @@ const limitMs = 40_000
 
 const failedOnBoth = (name: string) => (seen: Status) =>
   group(seen, name).state === 'failed' && group(seen, name).failedOn.length === 2
-const statusText = async (node: TestNode): Promise<string> => (await type(node, 'status')).out.replace(/\s+/g, ' ')
+const statusText = async (node: TestNode): Promise<string> =>
+  (await type(node, 'status', '-v')).out.replace(/\s+/g, ' ')
 const crash = (node: TestNode, name: string): void => rmSync(join(node.host.dir, 'svc', `${name}.up`))
 const starts = (node: TestNode): number => calls(node).filter(call => call.startsWith('start')).length
 

@@ -112,7 +112,7 @@ describe('datagrams', () => {
         // A sender with another key and the name of the receiver belongs to another cluster.
         expect.arrayContaining(['not-tandem', 'short', node === alpha ? 'wrong-cluster' : 'wrong-key']),
       )
-      expect((await type(node, 'status')).out).toContain('datagrams refused:')
+      expect((await type(node, 'status', '-v')).out).toContain('datagrams refused:')
     }
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
     const messages = since.map(text => text()).join('')

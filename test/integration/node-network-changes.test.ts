@@ -84,7 +84,7 @@ test('the port of a bridge takes away the promise, and a move is refused', async
   await start(`${address}/24/eth1`)
   await onBoth('the refusal', now => group(now, 'lb').takeover?.why?.includes('could not start') === true)
   expect((await type(alpha, 'move', 'lb', '--to', 'beta')).code).toBe(4)
-  expect((await type(beta, 'status')).out.replace(/\s+/g, ' ')).toContain('eth1 is a port of br9')
+  expect((await type(beta, 'status', '-v')).out.replace(/\s+/g, ' ')).toContain('eth1 is a port of br9')
   await on(beta, `ip link del br9; ip addr add ${own(beta)}/24 dev eth1`)
   await onBoth('the promise', isFine)
 })

@@ -34,7 +34,7 @@ test('a name on one node restarts nothing, and shows in its status and its log',
     shortLine: ['vip', 'svc::web', 'orders'],
     resources: line.map(name => ({ name })),
   })
-  expect((await type(alpha, 'status')).out).toMatch(/vip.*, svc::web, orders/)
+  expect((await type(alpha, 'status', '-v')).out).toMatch(/vip.*, svc::web, orders/)
   expect(calls(alpha)).toEqual(['start web', 'start db'])
 
   const logged = logFromNow(alpha)
@@ -42,7 +42,7 @@ test('a name on one node restarts nothing, and shows in its status and its log',
   await type(alpha, 'stop', 'shop')
   await untilStatus(alpha, 'the failed stop', now => group(now, 'shop').state === 'blocked', limitMs)
   await until('the line in the log', limitMs, () => /orders.*no luck with db/.test(logged()))
-  const { out } = await type(alpha, 'status')
+  const { out } = await type(alpha, 'status', '-v')
   expect(out).toContain('orders')
   expect(out + logged()).not.toContain('svc::db')
 }, 180_000)

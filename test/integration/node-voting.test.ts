@@ -59,7 +59,7 @@ test('a node that only votes never starts a group, and status shows no warnings 
   for (const node of testbed.nodes.values()) startDaemon(testbed, node)
   for (const node of testbed.nodes.values())
     await untilStatus(node, 'all well', seen => well(seen) && runs(name, 'alpha')(seen))
-  expect((await type(gamma, 'status')).out).not.toMatch(/systemd|script/)
+  expect((await type(gamma, 'status', '-v')).out).not.toMatch(/systemd|script/)
 
   await powerLoss(testbed, alpha)
   const seen = await untilStatus(gamma, 'the group on beta', runs(name, 'beta'))

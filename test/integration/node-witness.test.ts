@@ -46,7 +46,7 @@ async function boot(node: TestNode): Promise<void> {
 }
 
 test('the witness says what it is, and takes no orders about groups', async () => {
-  expect((await type(gamma, 'status')).out).toContain('witness: votes, runs no groups')
+  expect((await type(gamma, 'status', '-v')).out).toContain('witness: votes, runs no groups')
   expect(await type(gamma, 'standby')).toMatchObject({
     code: 4,
     err: expect.stringContaining(

@@ -202,7 +202,7 @@ async function repeatFailures(pair: Pair, check: () => void): Promise<void> {
 
 /** Prints status and logs of both guests after a failure. */
 async function printDiagnosis({ lab, root }: Pair): Promise<void> {
-  const command = `head -1 /proc/drbd; timeout 5 drbdsetup events2 --now; ${root}/bin/tandem status; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -40`
+  const command = `head -1 /proc/drbd; timeout 5 drbdsetup events2 --now; ${root}/bin/tandem status -v; tail -40 /var/log/ha-log; journalctl -t systemd -t tandem-watchdog -t tandem-last-resort -t tandem-beat -n 20 --no-pager; dmesg | tail -40`
   for (const guest of guests) {
     const { stdout } = await lab
       .exec(guest, ['sh', '-c', `(${command}) 2>&1`], { timeout: 90_000 })

@@ -97,7 +97,7 @@ describe('a real Nagios under Tandem', { ...needs(...forNagios), timeout: 120_00
     appendFileSync(path, 'retention_update_interval=60\n')
     const fix = 'write retention_update_interval=1 in /etc/nagios4/nagios.cfg'
     await untilStatus(active, 'the warning', ({ problems }) => problems.some(one => one.fix === fix), patienceMs)
-    expect((await type(active, 'status')).out).toContain(`fix: ${fix}`)
+    expect((await type(active, 'status', '-v')).out).toContain(`fix: ${fix}`)
     if (isLong) expect(JSON.stringify(await checkLive(active))).toContain(fix)
     writeFileSync(path, good)
     await untilStatus(active, 'no warning', ({ problems }) => !problems.some(one => one.fix === fix), patienceMs)

@@ -184,7 +184,7 @@ describe('recipe monitoring-spare', needs(...forKeep, 'nagios4-core'), () => {
 
     // An order makes the daemon check now what it otherwise checks every five minutes.
     expect((await type(gamma, 'move', 'north', '--to', 'gamma')).code).toBe(4)
-    const shown = (await type(gamma, 'status')).out.replace(/\s+/g, ' ')
+    const shown = (await type(gamma, 'status', '-v')).out.replace(/\s+/g, ' ')
     expect(shown).toContain(`north could start here, but ${ownCheck} is not installed; 2 services use it`)
     expect(shown).toContain(`${module} is not installed`)
     await untilStatus(

@@ -85,7 +85,7 @@ async function staysAlone(pair: WholePair): Promise<void> {
     assert.deepEqual([state, takeover?.promised ?? false], ['alone', false])
   })
   await untilServed(pair)
-  const { out } = await typeOn(pair, pair.primary.node.name, 'tandem status')
+  const { out } = await typeOn(pair, pair.primary.node.name, 'tandem status -v')
   assert.match(out.replace(/\s+/g, ' '), /commits do not wait/)
 }
 

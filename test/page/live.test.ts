@@ -68,7 +68,7 @@ describe('the page of beta', needs(forPages), () => {
     await expect
       .poll(
         async () => {
-          const [headline = '', answers = ''] = (await type(beta, 'status')).out.split('\n\n')
+          const [headline = '', answers = ''] = (await type(beta, 'status', '-v')).out.split('\n\n')
           const band = words(await textOf(page, '.band'))
           const isSame = band.includes(words(headline.split('\n')[0]!.replace('cluster shop', '')))
           const shown = words(await textOf(page, '.answers'))

@@ -162,7 +162,7 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
 
   endAtFirstFailure(async () => {
     for (const guest of guests)
-      report(await containers.sh(guest, 'tandem status; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
+      report(await containers.sh(guest, 'tandem status -v; journalctl -n 30 -u tandemd -u tandem-beat').catch(String))
   }, patienceMs)
 
   test('--check on fresh hosts shows the files, and changes nothing', async () => {

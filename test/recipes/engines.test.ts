@@ -193,7 +193,7 @@ describe('containers', { ...needs(...forRecipes, 'systemd-container'), timeout: 
     beforeAll(() => onBoth('systemctl enable --now tandemd').then(() => {}))
     beforeEach(async ({ onTestFailed }) => {
       onTestFailed(async () => {
-        const command = 'tandem status; journalctl -n 60 -u tandemd -u web -u shop -u wiki | cut -c8-260'
+        const command = 'tandem status -v; journalctl -n 60 -u tandemd -u web -u shop -u wiki | cut -c8-260'
         for (const guest of guests) report(`--- ${guest}\n${await containers.sh(guest, command)}`)
       })
       active = await untilServed()

@@ -52,7 +52,7 @@ describe('the recipe haproxy-pair', { ...needs(...forRecipes, 'systemd-container
   beforeEach(({ onTestFailed }) =>
     onTestFailed(async () => {
       const command =
-        'tandem status; journalctl -n 150 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
+        'tandem status -v; journalctl -n 150 -o short-precise -u "tandem*" -u haproxy -u nftables | cut -c8-260'
       for (const guest of guests) report(`--- ${guest}\n${await containers.sh(guest, command)}`)
     }, patienceMs),
   )

@@ -90,7 +90,7 @@ describe('tandem setup --database', {
     await containers.sh('n1', `printf '[mysqld]\\nmax_connections = 77\\n' >/etc/mysql/conf.d/shop.cnf`)
   }, roundLimitMs)
   endAtFirstFailure(
-    async () => void report((await type('tandem status; journalctl -n 40 -u tandemd -u mariadb')).said),
+    async () => void report((await type('tandem status -v; journalctl -n 40 -u tandemd -u mariadb')).said),
     patienceMs,
   )
   afterAll(() => containers?.close())

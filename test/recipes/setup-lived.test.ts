@@ -22,7 +22,7 @@ async function on<T>(server: Server, work: (pair: Pair) => Promise<T>, open = op
   } catch (error) {
     for (const host of ['n1', 'n2'] as const) {
       const { said } = await pair.type(
-        `tandem status; journalctl -q -o cat -n 12 -u tandemd -u '${pair.product.unit}*'`,
+        `tandem status -v; journalctl -q -o cat -n 12 -u tandemd -u '${pair.product.unit}*'`,
         host,
       )
       report(`--- ${host}\n${said}`)

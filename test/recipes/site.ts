@@ -119,7 +119,7 @@ export async function reboot(lab: Lab): Promise<GuestName> {
 
 export async function printDiagnosis(lab: Lab): Promise<void> {
   const command =
-    '(tandem status; systemctl --failed; journalctl -q -g "Out of memory|oom-kill|got signal" | tail -n 5; journalctl -b -q -g drbd | head -n 40 | cut -c8-260; journalctl -n 400 -o short-precise | grep -v -e "kernel: block" -e heartbeat -e sshd -e runuser | tail -n 50 | cut -c8-260) 2>&1'
+    '(tandem status -v; systemctl --failed; journalctl -q -g "Out of memory|oom-kill|got signal" | tail -n 5; journalctl -b -q -g drbd | head -n 40 | cut -c8-260; journalctl -n 400 -o short-precise | grep -v -e "kernel: block" -e heartbeat -e sshd -e runuser | tail -n 50 | cut -c8-260) 2>&1'
   for (const guest of guests) {
     const shown = await lab.exec(guest, ['sh', '-c', command]).then(({ stdout }) => stdout, String)
     report(`--- ${guest}\n${shown}`)

@@ -37,7 +37,7 @@ const otherNames: Readonly<Record<string, string>> = {
   cleanup: 'tandem clear',
   disable: 'tandem stop GROUP',
   enable: 'tandem start GROUP',
-  restart: 'systemctl restart tandemd',
+  restart: 'tandem stop GROUP, and then tandem start GROUP',
   stonith: 'tandem fence off NODE --reason WHY',
   test: 'tandem check --live, or tandem agent test RESOURCE',
   lint: 'tandem check',

@@ -31,11 +31,11 @@ Exit codes of "tandem status --plugin":
   3  UNKNOWN: there is no such group, or this user has no permission to read the status
 
 The service addresses of this node stop answering if its heartbeats no longer count, for
-example because it is cut off. The "address lease" in the output is the time that is
+example because it is cut off. The "address lease" of --verbose is the time that is
 left until then. An "exact address lease" ends within milliseconds of its time, because
 nftables silences the address.
 
-A node is "sick" if a healthy:: check fails there. The status on that node says why.`
+A node is "sick" if a healthy:: check fails there.`
 
 type StatusFlags = Omit<StatusOptions, keyof GlobalFlags | 'group'> & { readonly plugin?: boolean }
 
@@ -49,6 +49,7 @@ export function addStatus(program: Command, terminal: Terminal, finish: (code: n
       'show which nodes receive heartbeats from each other. For each heartbeat link of this node, also show how many heartbeats were lost, and the longest gap between two heartbeats in the last hour',
       false,
     )
+    .option('-v, --verbose', 'also show fencing, the last fail-over, links, leases and each resource', false)
     .option('-w, --watch', 'refresh every second, until Ctrl-C', false)
     .option('--json', 'print JSON (schema tandem/status/v1)', false)
     .addOption(

@@ -2,8 +2,9 @@
 import { clean } from '../../common/untrustedText.ts'
 import type { Status } from '../../protocol/status.ts'
 import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
-import { answersOf, answerText } from '../../views/answers.ts'
-import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows } from './statusSentences.ts'
+import { answersOf, answerText, briefAnswersOf } from '../../views/answers.ts'
+import { causesOf, furtherCauses, isInHeadline } from '../../views/commonCauses.ts'
+import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows, nodesSentence } from './statusSentences.ts'
 
 export interface RenderOptions extends Layout {
   /** The number of lines available. If the page is too long, resources are left out, but never explanations or commands. */
@@ -17,7 +18,7 @@ type Line = readonly Piece[]
 
 const levels: readonly Detail[] = ['all', 'troubled', 'none']
 
-/** The status as text: problems first, then the answers, then nodes and groups with the worst at the top. */
+/** The status of --verbose: problems first, then the answers, then nodes and groups with the worst at the top. */
 export function renderStatus(status: Status, options: RenderOptions): string {
   const shown = options.group === undefined ? status : { ...status, groups: onlyGroup(status, options.group) }
   let lines: readonly Line[] = []
@@ -25,7 +26,44 @@ export function renderStatus(status: Status, options: RenderOptions): string {
     lines = page(shown, level, options.width)
     if (lines.length <= options.height) break
   }
-  const paint = painter(options.color)
+  return painted(lines, options.color)
+}
+
+/** More causes would push the places of the groups off the screen. */
+const mostCauses = 4
+
+/** The status at a glance: what is wrong and what helps, where the groups run, what happens if their node dies, and the nodes. */
+export function renderBrief(status: Status, { group, width, color }: RenderOptions): string {
+  const shown = group === undefined ? status : { ...status, groups: onlyGroup(status, group) }
+  const causes = causesOf(status, group)
+  const said = (text: string, tone: Tone = 'plain'): Line[] => paragraph('', '  ', text, tone, width)
+  const fixes = (fix: string | undefined): Line[] => (fix === undefined ? [] : said(`fix: ${fix}`))
+  const first = causes.slice(0, mostCauses)
+  const more = causes.length - first.length
+  const warnings = status.problems.filter(({ level }) => level === 'warning')
+  const lines = [
+    ...headline(status, width),
+    ...first.flatMap((cause, at) => [
+      ...(at === 0 && isInHeadline(status, cause) ? [] : said(`cause: ${cause.text}`, 'bad')),
+      // Causes with the same advice have it once, after the last of them.
+      ...fixes(first[at + 1]?.fix === cause.fix ? undefined : cause.fix),
+    ]),
+    ...(more > 0 ? said(`and ${more} more; to see all, type: tandem status --verbose`) : []),
+    ...(causes.length > 0 ? [[]] : []),
+    ...(shown.groups.length === 0 ? [[whyNoGroups(status)]] : []),
+    ...briefAnswersOf(shown).flatMap(one => said(answerText(one), one.trouble ? 'bad' : 'plain')),
+    ...said(nodesSentence(status)),
+    ...(warnings.length > 0 ? [[]] : []),
+    ...warnings.flatMap(({ text, fix }) => [
+      ...said(`warning: ${text}`, 'warn'),
+      ...(fix ? paragraph('  ', '    ', `fix: ${fix}`, 'plain', width) : []),
+    ]),
+  ]
+  return painted(lines, color)
+}
+
+function painted(lines: readonly Line[], color: boolean): string {
+  const paint = painter(color)
   const paintPiece = (piece: Piece): string => (typeof piece === 'string' ? piece : paint(piece))
   return lines.map(line => `${line.map(paintPiece).join('').trimEnd()}\n`).join('')
 }
@@ -57,7 +95,9 @@ function headline(status: Status, width: number): Line[] {
 
 function problems(status: Status, width: number): Line[] {
   const listed = status.problems.filter(problem => problem.fix !== undefined || !status.headline.includes(problem.text))
-  return listed.flatMap(({ level, text, fix }) => [
+  const said = [status.headline, ...listed.map(({ text }) => text), ...status.groups.flatMap(({ why }) => why ?? [])]
+  const further = furtherCauses(status, said).map(cause => ({ ...cause, level: 'error' }))
+  return [...further, ...listed].flatMap(({ level, text, fix }) => [
     ...paragraph(`  ${level.padEnd(9)}`, ' '.repeat(11), text, level === 'error' ? 'bad' : 'warn', width),
     ...(fix ? paragraph(' '.repeat(11), ' '.repeat(16), `fix: ${fix}`, 'plain', width) : []),
   ])
@@ -68,10 +108,15 @@ function nodeTable(rows: readonly NodeRow[], width: number): Line[] {
   return table(['node', 'state'], cells, rows, width)
 }
 
-function groupTable({ nodes }: Status, rows: readonly GroupRow[], width: number): Line[] {
-  const isWitness = nodes.some(({ here, witness }) => here && witness)
-  if (isWitness) return [['the witness does not know the groups: type this command on another node']]
-  if (rows.length === 0) return [['no groups: haresources is empty']]
+const isWitness = ({ nodes }: Status): boolean => nodes.some(({ here, witness }) => here && witness)
+
+const whyNoGroups = (status: Status): string =>
+  isWitness(status)
+    ? 'the witness does not know the groups: type this command on another node'
+    : 'no groups: haresources is empty'
+
+function groupTable(status: Status, rows: readonly GroupRow[], width: number): Line[] {
+  if (isWitness(status) || rows.length === 0) return [[whyNoGroups(status)]]
   const cells = rows.map(row => [row.name, { text: row.state, tone: row.tone }, row.place, row.since])
   return table(['group', 'state', 'on', 'for'], cells, rows, width)
 }

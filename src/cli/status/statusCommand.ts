@@ -7,7 +7,7 @@ import { failOn, layoutOf, type Terminal } from '../../system/terminal.ts'
 import { verdictOf } from '../../views/verdicts.ts'
 import { ask } from '../frame/client.ts'
 import { renderLinks } from './renderLinks.ts'
-import { renderStatus } from './renderStatus.ts'
+import { renderBrief, renderStatus } from './renderStatus.ts'
 
 export interface StatusOptions {
   readonly runDir: string
@@ -15,6 +15,7 @@ export interface StatusOptions {
   readonly json: boolean
   /** Show which nodes hear each other instead of what runs where. JSON always has both. */
   readonly links: boolean
+  readonly verbose?: boolean
   readonly watch: boolean
   readonly color: boolean
   /** Only the exit code tells whether this node runs the group. */
@@ -91,7 +92,9 @@ function asJson(status: Status, group: string | undefined, indent: number): stri
 function asText(status: Status, options: StatusOptions, terminal: Terminal, height: number): string {
   const { width, color } = layoutOf(terminal, options.color)
   if (options.links) return renderLinks(status, { width: Math.max(80, width), color })
-  return renderStatus(status, { width, height, color, group: options.group })
+  // A daemon of an earlier release names no causes.
+  const render = options.verbose || status.causes === undefined ? renderStatus : renderBrief
+  return render(status, { width, height, color, group: options.group })
 }
 
 /** Output to a pipe or a file may have any number of lines. */

@@ -72,6 +72,16 @@ export function nodeRows(status: Status): NodeRow[] {
   return [...nodes, ...(status.pings ?? []).map(pingRow)]
 }
 
+/** Such as `nodes: alpha up (you are here), beta dead`. A ping node is named only if it is silent. */
+export function nodesSentence({ nodes, pings = [] }: Status): string {
+  const words = nodes.map(node => {
+    const remarks = [node.here && 'you are here', node.witness && 'witness', node.standby && 'standby'].filter(Boolean)
+    return `${node.name} ${node.death === 'left' ? 'shut down' : shownState(node)}${remarks.length > 0 ? ` (${remarks.join(', ')})` : ''}`
+  })
+  const silent = pings.filter(({ state }) => state !== 'up').map(({ name, state }) => `ping node ${name} ${state}`)
+  return `nodes: ${[...words, ...silent].join(', ')}`
+}
+
 /** The row for a ping node: a host, such as a router, that the nodes ping to test their own network connection. */
 const pingRow = ({ name, state, lastS }: PingStatus): NodeRow => ({
   name: clean(name),

@@ -42,6 +42,7 @@ export interface HolderQuestions {
   /** Why one of the groups could not be stopped where it runs. If that cannot be found out, `tell` gets the reason. */
   whyHeld(groups: readonly Group[], tell?: Tell): Promise<string | undefined>
   readonly facts: SharedFacts
+  readonly causes: SharedFacts
   readonly notices: Notices
   /** All reports of this node must go through this function. */
   publish(report: Report): void
@@ -63,6 +64,7 @@ const PeerRequest = v.object({
   ),
   answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
   facts: v.optional(FactsNote),
+  causes: v.optional(FactsNote),
   notices: v.optional(NoticesNote),
 })
 type PeerRequest = v.InferOutput<typeof PeerRequest>
@@ -84,11 +86,12 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   const [oneQuestion, oneSearch] = [newQueue(), newQueue()]
   /** All that the latest `look` has read of the peers. It seldom changes, and `look` follows each heartbeat. */
   let seen: string | undefined
-  const facts = openFactsExchange(() => {
+  function onShare(): void {
     seen = undefined
     update()
-  })
-  const notices = openNotices(node => peerRequestOf(state(), node)?.notices, update)
+  }
+  const [facts, causes] = [openFactsExchange(onShare), openFactsExchange(onShare, true)]
+  const notices = openNotices(state, node => lastRequestOf(state(), node)?.notices, update)
 
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
@@ -97,8 +100,15 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     const isKnown = peers.every(peer => peer.report?.readsPeerRequests)
     const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsPeerRequests)
     const isFree = question === undefined && ready.length === 0
+    const ofFacts = isKnown ? facts.note() : undefined
+    const ofCauses = isHeard ? causes.note() : undefined
+    // Two pages would make the heartbeat too long for one frame.
     const request = isFree
-      ? { facts: isKnown ? facts.note() : undefined, notices: isHeard ? notices.note() : undefined }
+      ? {
+          facts: ofFacts,
+          causes: ofCauses && ofFacts?.page ? { ...ofCauses, page: undefined } : ofCauses,
+          notices: isHeard ? notices.note() : undefined,
+        }
       : { question, answers: ready }
     if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
@@ -152,6 +162,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
     const requests = new Map(living.map(({ node }) => [node, peerRequestOf(state(), node)]))
     facts.hear(new Map([...requests].map(([node, request]) => [node, request?.facts])))
+    causes.hear(new Map([...requests].flatMap(([node, request]) => (request?.causes ? [[node, request.causes]] : []))))
     const asked = [...requests.values()].flatMap(request => request?.question ?? [])
     for (const id of answers.keys()) if (!asked.some(one => one.id === id)) answers.delete(id)
     for (const one of asked) if (!answers.has(one.id)) void answer(one)
@@ -242,6 +253,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     prepare,
     whyHeld,
     facts,
+    causes,
     notices,
     publish,
     look,
@@ -260,11 +272,13 @@ const allRead = ({ members }: Cluster): boolean =>
     ({ health, report }) => health === 'dead' || (report?.readsPeerRequests ?? health === 'unseen'),
   )
 
-function peerRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
-  const peer = members.peers.get(node)
-  if (peer?.report?.peerRequest === undefined || peer.health === 'dead') return undefined
-  return parseJson(PeerRequest, peer.report.peerRequest) // a later version may use peer requests for something else
+function lastRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
+  const text = members.peers.get(node)?.report?.peerRequest
+  return text === undefined ? undefined : parseJson(PeerRequest, text) // a later version may use peer requests for something else
 }
+
+const peerRequestOf = (c: Cluster, node: NodeId): PeerRequest | undefined =>
+  c.members.peers.get(node)?.health === 'dead' ? undefined : lastRequestOf(c, node)
 
 /** Returns a function that runs the work that it is given, one piece after the other. */
 function newQueue(): <T>(work: () => Promise<T>) => Promise<T> {

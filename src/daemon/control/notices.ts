@@ -2,22 +2,29 @@
 import * as v from 'valibot'
 import type { AgentNotices } from '../../agents/base/clusterView.ts'
 import type { NodeId } from '../../common/types.ts'
+import type { Cluster } from '../../core/state.ts'
 
 /** The words of each topic. */
 export const NoticesNote = v.record(v.string(), v.array(v.string()))
 export type NoticesNote = v.InferOutput<typeof NoticesNote>
 
-type Topic = 'errors' | 'hardware' | 'taken-back' | `of ${string}`
+type Topic = 'drill' | 'errors' | 'hardware' | 'taken-back' | `of ${string}`
 
 export interface Notices {
   /** Replaces what this node says on that topic. */
   post(topic: Topic, words: readonly string[]): void
   /** What that node says now. Nothing while it is dead, and for a moment during a move. */
   of(node: NodeId, topic: Topic): readonly string[]
+  /** Whether a drill makes that node silent, or switches it off. Only words for people may depend on that. */
+  isDrilled(node: string): boolean
 }
 
-/** @param changed called when `note` has changed. */
+/**
+ * @param noteOf the last note of a node, even of a dead one.
+ * @param changed called when `note` has changed.
+ */
 export function openNotices(
+  state: () => Cluster,
   noteOf: (node: NodeId) => NoticesNote | undefined,
   changed: () => void,
 ): Notices & { note(): NoticesNote | undefined } {
@@ -29,7 +36,11 @@ export function openNotices(
       else own.set(topic, [...words])
       changed()
     },
-    of: (node, topic) => noteOf(node)?.[topic] ?? [],
+    of: (node, topic) => (state().members.peers.get(node)?.health === 'dead' ? [] : (noteOf(node)?.[topic] ?? [])),
+    isDrilled: node =>
+      [own.get('drill'), ...[...state().members.peers.keys()].map(peer => noteOf(peer)?.['drill'])].some(words =>
+        words?.includes(node),
+      ),
     note: () => (own.size === 0 ? undefined : Object.fromEntries(own)),
   }
 }

@@ -19,9 +19,10 @@ export type FactsNote = v.InferOutput<typeof FactsNote>
 type Item = readonly [string, string]
 
 const pageLength = 500
+const noFacts = ''
 
 export interface SharedFacts {
-  /** With no facts, this node shares nothing and asks for nothing. */
+  /** With no facts, this node shares nothing. */
   share(facts: FactValues): void
   /** The last whole list of that node. */
   of(node: NodeId): FactValues | undefined
@@ -33,14 +34,18 @@ export interface FactsExchange extends SharedFacts {
   note(): FactsNote | undefined
 }
 
-/** @param changed called when `note` has changed by a call of `share`. */
-export function openFactsExchange(changed: () => void): FactsExchange {
-  let own = { sum: '', items: [] as readonly Item[] }
+/**
+ * @param changed called when `note` has changed by a call of `share`.
+ * @param asksAlways also a node without facts asks for those of the others.
+ */
+export function openFactsExchange(changed: () => void, asksAlways = false): FactsExchange {
+  let own = { sum: noFacts, items: [] as readonly Item[] }
   const whole = new Map<NodeId, { readonly sum: string; readonly facts: FactValues }>()
   const coming = new Map<NodeId, { readonly sum: string; readonly items: readonly Item[] }>()
   let askedFrom: number | undefined
 
   function take(node: NodeId, { sum, page }: FactsNote): void {
+    if (sum === noFacts) whole.set(node, { sum, facts: new Map() })
     if (sum === own.sum && whole.get(node)?.sum !== sum) whole.set(node, { sum, facts: new Map(own.items) })
     if (whole.get(node)?.sum === sum) return void coming.delete(node)
     const before = coming.get(node)?.sum === sum ? coming.get(node)!.items : []
@@ -63,7 +68,8 @@ export function openFactsExchange(changed: () => void): FactsExchange {
   return {
     share(facts) {
       const items = [...facts].sort(([a], [b]) => (a < b ? -1 : 1))
-      const sum = createHash('sha256').update(JSON.stringify(items)).digest('base64url').slice(0, 10)
+      const hash = createHash('sha256').update(JSON.stringify(items)).digest('base64url').slice(0, 10)
+      const sum = items.length === 0 ? noFacts : hash
       if (sum === own.sum) return
       own = { sum, items }
       askedFrom = undefined
@@ -71,7 +77,7 @@ export function openFactsExchange(changed: () => void): FactsExchange {
     },
     of: node => whole.get(node)?.facts,
     hear(notes) {
-      if (own.items.length === 0) return
+      if (own.items.length === 0 && !asksAlways) return
       for (const node of coming.keys()) if (!notes.has(node)) coming.delete(node)
       for (const node of whole.keys()) if (!notes.has(node)) whole.delete(node)
       for (const [node, note] of notes) if (note !== undefined) take(node, note)
@@ -79,7 +85,7 @@ export function openFactsExchange(changed: () => void): FactsExchange {
       askedFrom = asked.length === 0 ? undefined : Math.max(0, Math.min(...asked))
     },
     note() {
-      if (own.items.length === 0) return undefined
+      if (own.items.length === 0 && !(asksAlways && coming.size > 0)) return undefined
       // Of several nodes with the same list, the one that is furthest behind counts.
       const lists = [...coming.values()].sort((a, b) => b.items.length - a.items.length)
       return {

@@ -221,12 +221,22 @@ export function noPeerHeard(
   const where = listening.length > 0 ? `this node listens on ${listening.join(', ')}` : 'no link is open'
   const reasons = Object.entries(refused).map(([why, count]) => `${count} ${why}`)
   const received = reasons.length > 0 ? `refused datagrams: ${reasons.join(', ')}` : 'no datagram has arrived'
+  const names = peers.map(({ node }) => node).join(', ')
   return {
-    text: `no heartbeat from ${peers.map(({ node }) => node).join(', ')} has arrived since tandemd started; ${where}; ${received}`,
+    text: `no heartbeat from ${names} has arrived since tandemd started; ${where}; ${received}`,
     ...advise(
-      'check that authkeys is the same on all nodes',
+      ...(reasons.length > 0
+        ? ['check that authkeys is the same on all nodes']
+        : [
+            `switch ${names} on`,
+            ...onEach(
+              'or, if it runs, type there',
+              'systemctl start tandemd',
+              peers.map(({ node }) => node),
+            ),
+          ]),
       ...onEach(
-        'to see whether heartbeats pass, type on both nodes',
+        `${reasons.length > 0 ? '' : 'if that runs too, '}to see whether heartbeats pass, type on both nodes`,
         `nft list ruleset; tcpdump -ni ${device} udp port ${port}`,
         c.config.nodes,
       ),

@@ -42,6 +42,7 @@ export const errorRules: Readonly<Record<string, ErrorRule>> = {
   HEARTBEAT: { what: 'a second machine with the name of a node' },
   'INVALID-COPY': { what: 'an invalid copy of the data' },
   ISOLATED: { what: 'being cut off', toldAs: ['dead', 'down'] },
+  KEEPALIVED: { what: 'a keepalived that runs beside Tandem', forMs: 10_000 },
   LINK: { what: 'a heartbeat link that does not work', toldAs: ['link', 'dead'] },
   MAINTENANCE: { noAlert: 'an operator has ordered it, and it ends by itself after a reminder' },
   'MOUNT-LINK': { what: 'a link of an account on the way to a mount point' },

@@ -12,6 +12,8 @@ import { cutBetweenWords } from '../../common/untrustedText.ts'
 import { type Cluster, ownerOf } from '../../core/state.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
+import { furtherCauses } from '../../views/commonCauses.ts'
+import { nodeAdvice } from '../../views/nodeAdvice.ts'
 import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
 import { maintenanceCommands } from '../../views/suspended.ts'
@@ -215,7 +217,7 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
   if (lie !== undefined) return [{ ...fenceCondition(config.self, about, lie), forMs: 0 }]
   if (state === 'unseen') return [{ kind: 'dead', about, text: 'is not heard yet', forMs: neverMs }]
   if (death === 'left') {
-    const fix = `switch ${about} on; or, if it runs, type there: systemctl start tandemd`
+    const { fix } = nodeAdvice(node)!
     const forMs = standing.disarmed || node.standby ? workMs : minuteMs
     return [
       {
@@ -231,7 +233,7 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
   if (state === 'dead') {
     const known = death === 'doubted' || death === 'barred' ? 'is unreachable, but might be alive' : 'died'
     const text = generation === undefined ? 'is missing' : known
-    const fix = `repair ${about}, or the network to it; ${about} then joins the cluster by itself`
+    const { fix } = nodeAdvice(node)!
     // A node without groups does not announce its restart. The move of a group is told at once, and this with it.
     const restartMs = Math.max(0, bridgeMs - config.timing.deadtimeMs)
     return [{ kind: 'dead', ...details, text, fix, forMs: standing.disarmed ? workMs : restartMs }]
@@ -378,8 +380,10 @@ export function begunText(conditions: readonly Condition[], status: Status, when
   // names it already.
   const cause = dead !== undefined && ['down', 'failing', 'twice'].includes(first.kind) ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
-  const fixes = conditions.flatMap(({ fix }) => fix ?? [])
-  const happened = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
+  const said = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
+  const causes = furtherCauses(status, said)
+  const fixes = [...conditions, ...causes].flatMap(({ fix }) => fix ?? [])
+  const happened = [...said, ...causes.map(({ text }) => text)]
   return { subject: `${sentence(alike)}${cause}`, body: bodyOf(happened, status, when, fixes) }
 }
 

@@ -43,6 +43,7 @@ function openDrills(options: NodeTools, stateDir: string) {
 
   const tools: DrillTools = {
     node,
+    settings,
     fencer: options.fencer,
     proofs: openProofs(options),
     ports: settings.links.map(({ port }) => port),
@@ -127,7 +128,14 @@ function openDrills(options: NodeTools, stateDir: string) {
         logged(line)
         tell(line)
       }
-      return finish(undo, await runDrill(tools, plan, undo, { port: request.port, tell: both, abort }))
+      options.notices.post('drill', target === undefined ? [] : [target])
+      const outcome = await runDrill(tools, plan, undo, {
+        port: request.port,
+        onlyPings: request.onlyPings,
+        tell: both,
+        abort,
+      }).finally(() => options.notices.post('drill', []))
+      return finish(undo, outcome)
     })
   }
 

@@ -3,12 +3,14 @@
  *
  * A drill of the kind `network` cannot make a group run on two nodes, because this node goes silent only after it has stopped all
  * its groups and saved the order `standby` to disk. Until then its heartbeats repeat the old report, so the other nodes believe
- * that the groups run here. They do not know of the drill, and decide as in a real failure.
+ * that the groups run here. They decide as in a real failure; only their log says that it is a drill.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { seconds } from '../../common/duration.ts'
 import { scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
+import type { Settings } from '../../config/settings.ts'
 import { claimOf } from '../../core/claims.ts'
 import type { Order } from '../../core/events.ts'
 import { ownerOf } from '../../core/state.ts'
@@ -18,7 +20,7 @@ import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import type { DrillRecord } from '../../protocol/drill.ts'
 import { holds } from '../../resources/run.ts'
 import { nowMs } from '../../system/clock.ts'
-import { type ClientProbe, longestGapMs, startClientProbe } from './clientProbe.ts'
+import { type ClientProbe, longestGapMs, questionsFor, startClientProbe, startServiceProbe } from './clientProbe.ts'
 import type { Unfinished } from './drillFile.ts'
 import { type DrillPlan, destinationOf } from './plan.ts'
 import { beginSilence, endSilence } from './silence.ts'
@@ -27,6 +29,7 @@ import { answeredMs, inSeconds, resultOf, type Stopwatch, watched } from './stop
 export interface DrillTools {
   readonly node: () => OrderTarget
   readonly proofs: Proofs
+  readonly settings: Pick<Settings, 'operations'>
   readonly fencer: Pick<Fencer, 'switchOff'>
   /** The UDP ports of the heartbeats. */
   readonly ports: readonly number[]
@@ -36,6 +39,7 @@ export interface DrillTools {
 
 export interface DrillOptions {
   readonly port: number | undefined
+  readonly onlyPings?: boolean | undefined
   readonly tell: TellLine
   readonly abort: AbortSignal
 }
@@ -111,7 +115,13 @@ export async function runDrill(
   async function startProbes(): Promise<string | undefined> {
     for (const group of groups) {
       const [first] = serviceAddresses(group)
-      if (first !== undefined && probes.size < mostProbes) probes.set(group.name, startClientProbe(scoped(first), port))
+      if (first === undefined || probes.size >= mostProbes) continue
+      const address = scoped(first)
+      const questions = options.onlyPings ? [] : questionsFor(group, tools.settings, address)
+      probes.set(
+        group.name,
+        port === undefined ? await startServiceProbe(address, questions) : startClientProbe(address, port),
+      )
     }
     await until(answerMs.before, '', () => [...probes.values()].every(({ answersMs }) => answersMs.length > 0))
     for (const [name, probe] of probes) {
@@ -166,7 +176,8 @@ export async function runDrill(
       (await until(moveMs, 'the start did not end', () => watches.every(({ runningMs }) => runningMs !== undefined)))
     if (why !== undefined) return why
     for (const { group, to } of watches) tell(`${group.name}: runs on ${to}`)
-    const silent = 'the groups run, but the probe has no answer from their new node; check its network and its firewall'
+    const silent =
+      'the groups run, but the probe has no answer from their new node; check the service there, its network and its firewall'
     return until(answerMs.after, silent, () => watches.every(one => !probeOf(one) || answeredMs(one, probeOf(one))))
   }
 

@@ -66,7 +66,7 @@ export async function historyFeature({ dirs, say, hide, settings }: Daemon): Pro
     join() {
       const recorder = newRecorder(stamp, once.add)
       return {
-        noted: (note, state) => recorder.noted(note, state, nowMs()),
+        noted: (note, state, isOfDrill) => recorder.noted(note, state, nowMs(), isOfDrill),
         settled: state => recorder.look(state, nowMs()),
         address: (group, change) => recorder.address(group, change, nowMs()),
         status: recent.withFailover,

@@ -11,8 +11,9 @@ import { groupsMeant } from '../../config/groupNames.ts'
 import { shownName } from '../../config/secretParts.ts'
 import { eventId, type NodeView } from '../../core/note.ts'
 import type { HistoryRecord, MoveRecord } from '../../protocol/record.ts'
-import type { GroupStatus, NodeStatus } from '../../protocol/status.ts'
+import type { Cause, GroupStatus, NodeStatus } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
+import { causesOf } from '../../views/commonCauses.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 import { inPresentForm } from './firstRecords.ts'
 import { type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
@@ -26,6 +27,8 @@ export interface Explanation {
   readonly group: string
   /** The present state of the group. */
   readonly now?: GroupStatus
+  /** What is wrong with it, or with the cluster, as in the status. Missing: nothing. */
+  readonly causes?: readonly Cause[]
   /** The record (code `assigned`) of the decision that put the group on its present node; missing if older than all records. */
   readonly decision?: HistoryRecord
   /** Earlier moves, the newest first. */
@@ -70,8 +73,10 @@ export async function explainCommand(name: string, options: ReadOptions, termina
   const addresses = await findRecords(options, { group, codes, limit: addressesShown })
   const node = status.ok ? status.status.node : moves.records.at(-1)!.node
   const fencing = status.ok ? status.status.nodes.filter(({ here, fence }) => !here && fence !== undefined) : []
+  const causes = status.ok ? causesOf(status.status, group) : []
   const explanation = {
     ...explain(group, node, now, moves, addresses.ok ? addresses.records : []),
+    ...(causes.length > 0 && { causes }),
     ...(fencing.length > 0 && { fencing }),
   }
   const { width } = layoutOf(terminal, options.color)
@@ -128,14 +133,18 @@ function decisionFor(
 }
 
 export function renderExplain(explanation: Explanation, width: number): string {
-  const { now, decision, before, addresses, fencing = [] } = explanation
+  const { now, decision, before, addresses, causes = [], fencing = [] } = explanation
   const lines: readonly string[] = [
     ...wrap(where(explanation), width),
+    ...causes.flatMap(({ text, fix }) => [
+      ...titled('cause', [text], width),
+      ...titled('fix', fix ? [fix] : [], width),
+    ]),
     '',
     ...(decision?.move === undefined
       ? noDecision(explanation, width)
       : decided(decision, inPresentForm(decision.move), width)),
-    ...(now === undefined ? [] : present(now, width)),
+    ...(now === undefined ? [] : present(now, causes, width)),
     ...titled('fencing', fencing.flatMap(fencingLines), width),
     ...titled('address', addresses.map(addressLine), width),
     ...titled('before', before.map(moveLine), width),
@@ -153,8 +162,8 @@ function titled(title: string, texts: readonly string[], width: number): string[
   const rows = texts.map(text => (text.includes('\t') ? text.split('\t') : ['', text]) as [string, string])
   const column = Math.min(30, Math.max(...rows.map(([name]) => name.length)))
   const lines = rows.flatMap(([name, text]) => {
-    const head = column === 0 ? '' : `${name.slice(0, column).padEnd(column)}  `
-    const hang = ' '.repeat(Math.max(2, head.length))
+    const head = column === 0 ? '' : `${name.padEnd(column)}  `
+    const hang = ' '.repeat(column + 2)
     const [first = '', ...rest] = wrap(text, width - leadSize - hang.length, width - leadSize - head.length)
     return [`${head}${first}`, ...rest.map(line => `${hang}${line}`)]
   })
@@ -244,12 +253,12 @@ function noDecision({ now, group, node }: Explanation, width: number): string[] 
 }
 
 /** The present state of the group: what is wrong, what to do, and what happens if its node dies. */
-function present({ why, fix, failback, ifDies }: GroupStatus, width: number): string[] {
+function present({ why, fix, failback, ifDies }: GroupStatus, causes: readonly Cause[], width: number): string[] {
   return titled(
     'now',
     [
-      ...(why === undefined ? [] : [why]),
-      ...(fix === undefined ? [] : [`fix: ${fix}`]),
+      ...(why === undefined || causes.length > 0 ? [] : [why]),
+      ...(fix === undefined || causes.length > 0 ? [] : [`fix: ${fix}`]),
       ...(failback ? [`it ${failback.why}`] : []),
       ifDies,
     ],
@@ -267,6 +276,5 @@ const addressLine = ({ time, text }: HistoryRecord): string =>
 
 function moveLine({ time, event, move, text }: HistoryRecord): string {
   const moved = move === undefined ? clean(text) : `${move.from} -> ${move.to}: ${move.because}`
-  const when = move?.earlier ? ', or earlier' : ''
-  return `${dayOf(time)} ${clockOf(time).slice(0, 8)}${when}\t${moved} [${event}]`
+  return `${move?.earlier ? 'before ' : ''}${dayOf(time)} ${clockOf(time).slice(0, 8)}\t${moved} [${event}]`
 }

@@ -85,9 +85,10 @@ export function newRecentHistory(): RecentHistory {
 
 function summaryOf(moves: readonly Move[]): FailoverStatus {
   const { time, move } = moves[0]!.decision
-  const { from, because, earlier } = move!
-  const facts = { time, from, because, groups: moves.map(({ decision }) => decision.group!) }
+  const { from, because, earlier, rule } = inPresentForm(move!)
+  const facts = { time, from, because, groups: [...new Set(moves.map(({ decision }) => decision.group!))] }
   if (earlier) return { ...facts, earlier }
   if (!moves.every(one => one.hasEnded && timelineFor(one).state === 'done')) return facts
-  return { ...facts, tookS: Math.round(Math.max(...moves.map(one => timelineFor(one).totalMs)) / 100) / 10 }
+  const tookS = Math.round(Math.max(...moves.map(one => timelineFor(one).totalMs)) / 100) / 10
+  return { ...facts, tookS, ...(rule !== 'owner-dead' && { fromDecision: true }) }
 }

@@ -8,6 +8,7 @@ import { goes, textOf } from '../../core/noteText.ts'
 import { obstacles, obstacleText } from '../../core/starting.ts'
 import { type Cluster, groupOf } from '../../core/state.ts'
 import type { HistoryRecord, MoveRecord, RecordDraft } from '../../protocol/record.ts'
+import { inDrill } from '../../views/drillTexts.ts'
 import { groupStatus } from '../../views/groupStatus.ts'
 import { newRecordLimit } from './repeatedRecords.ts'
 
@@ -29,7 +30,7 @@ export const newStamp =
 
 export interface Recorder {
   /** Adds a note (a report of the core that something has happened) to the history. `c`: the state of the core afterwards. */
-  noted(note: Note, c: Cluster, nowMs: number): void
+  noted(note: Note, c: Cluster, nowMs: number, isOfDrill?: boolean): void
   /** Called each time the core has processed all waiting events. Records changes for which the core reports no note. */
   look(c: Cluster, nowMs: number): void
   /** A service address of this group was lost, or is back. */
@@ -53,7 +54,8 @@ export function newRecorder(stamp: StampRecord, add: (record: HistoryRecord) => 
   }
 
   return {
-    noted(note, c, nowMs) {
+    noted(note, c, nowMs, isOfDrill) {
+      const worded = (draft: RecordDraft): RecordDraft => (isOfDrill ? asDrilled(draft) : draft)
       switch (note.code) {
         case 'link-up':
         case 'link-dead':
@@ -70,16 +72,13 @@ export function newRecorder(stamp: StampRecord, add: (record: HistoryRecord) => 
           return put({ ...jobDraft(note, note.job, groupOf(c, note.job.group), start.atMs), event: start.event }, nowMs)
         }
         case 'assigned':
-          return put(moveDraft(note, note.mintedHere, isEarlier(c, note.decision.toldBy, nowMs)), nowMs)
+          return put(worded(moveDraft(note, note.mintedHere, isEarlier(c, note.decision.toldBy, nowMs))), nowMs)
         case 'ordered':
           put({ code: note.code, ...textOf(note), groups: note.groups, words: note.words, ...userOf(note) }, nowMs)
           for (const move of note.moves) put(moveDraft(move, true, false), nowMs)
           return
         default:
-          return put(
-            draftOf(note, c, group => lastEvent.get(group) ?? eventNow(c, group)),
-            nowMs,
-          )
+          return put(worded(draftOf(note, c, group => lastEvent.get(group) ?? eventNow(c, group))), nowMs)
       }
     },
     look(c, nowMs) {
@@ -91,6 +90,11 @@ export function newRecorder(stamp: StampRecord, add: (record: HistoryRecord) => 
     },
   }
 }
+
+const asDrilled = ({ move, ...draft }: RecordDraft): RecordDraft => ({
+  ...inDrill(draft),
+  ...(move && { move: { ...move, because: `${move.because} in a drill` } }),
+})
 
 const eventNow = (c: Cluster, group: GroupName): string => eventId(group, c.groups.get(group)!.assignment.epoch)
 
@@ -173,7 +177,7 @@ function deathOf(note: Note & { code: 'node-dead' }, c: Cluster): Pick<HistoryRe
   const { deadtimeMs, initdeadMs } = c.config.timing
   return {
     lastHeardAtMs: Math.round(c.members.traces.get(note.node)!.heardAtMs * 1000) / 1000,
-    limitMs: note.neverSeen ? initdeadMs : deadtimeMs,
+    limitMs: note.neverSeen ? Math.min(initdeadMs, note.silentMs) : deadtimeMs,
   }
 }
 

@@ -114,5 +114,7 @@ function textOf({ level, text, atMs, event, move, job, unkept }: HistoryRecord):
   const shownEvent = move === undefined || event === undefined ? '' : ` [${event}]`
   const took = job === undefined ? '' : ` after ${fineSpan(atMs - job.beganAtMs)}`
   const repeated = unkept === undefined ? '' : ` (${unkept} more like this before, not recorded)`
-  return `${shownLevel}${clean(text)}${took}${shownEvent}${repeated}`
+  // The reason of a failure may end with a command.
+  const timed = clean(text).replace(job?.ok === false ? /(?<= failed)(?=: )|$/ : /$/, took)
+  return `${shownLevel}${timed}${shownEvent}${repeated}`
 }

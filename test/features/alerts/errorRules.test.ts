@@ -25,7 +25,7 @@ test('the search finds a code however it is written', () => {
 
 test('each error has a row in src/features/alerts/errorRules.ts, with its alert or the reason against one', () => {
   const found = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter(name => name.endsWith('.ts'))
+    .filter(name => name.endsWith('.ts') && name !== 'views/causes.ts') // causes explain errors and states, and are none
     .flatMap(name => codesIn(readFileSync(join(root, 'src', name), 'utf8')))
   const errors = [...new Set(found)].filter(code => !warnings.includes(code))
   expect(Object.keys(errorRules).sort()).toEqual(errors.sort())

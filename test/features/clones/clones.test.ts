@@ -11,6 +11,7 @@ function pairWith(macs: Record<string, string>, { kind = 'veth', owner = 'alpha'
   const nodes = {}
   function start(name: string): void {
     const notices = openNotices(
+      () => ({ members: { peers: new Map() } }),
       node => (nowMs < quietUntilMs ? undefined : nodes[node].notices.note()),
       () => {},
     )

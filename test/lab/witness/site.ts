@@ -233,7 +233,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
     },
     async diagnosis() {
       const command =
-        '(timeout 5 drbdsetup events2 --now --statistics; tandem status; tail -50 /var/log/ha-log; journalctl -u tandem-last-resort -n 10 --no-pager; dmesg | tail -30) 2>&1; :'
+        '(timeout 5 drbdsetup events2 --now --statistics; tandem status -v; tail -50 /var/log/ha-log; journalctl -u tandem-last-resort -n 10 --no-pager; dmesg | tail -30) 2>&1; :'
       const ofGuest = async (guest: GuestName): Promise<string> =>
         `--- ${guest}\n${states[guest] === 'on' ? await lab.sh(guest, command, 30_000).catch(String) : states[guest]}`
       return [...(await Promise.all(guests.map(ofGuest))), '--- w', ...witnessLog.slice(-30)].join('\n')

@@ -125,7 +125,7 @@ export async function openSite(hasWitness = false): Promise<Site> {
     },
     runOfShop: host => containers.sh(host, 'systemctl show -p InvocationID -p ActiveState shop'),
     async printLogs() {
-      const command = 'tandem status; journalctl -n 120 -o short-precise -u "tandem*" -u shop | cut -c8-260'
+      const command = 'tandem status -v; journalctl -n 120 -o short-precise -u "tandem*" -u shop | cut -c8-260'
       for (const host of hosts) report(`--- ${host}\n${await containers.sh(host, command).catch(String)}`)
     },
     async close() {

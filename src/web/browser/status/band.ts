@@ -1,10 +1,11 @@
 /** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
-import { shellWord } from '../../../common/shellWord.ts'
 import { listed } from '../../../common/words.ts'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../protocol/status.ts'
 import { momentOf, someOf } from '../../../views/answers.ts'
+import { furtherCauses } from '../../../views/commonCauses.ts'
 import { clockOf } from '../../../views/localTime.ts'
+import { nodeAdvice } from '../../../views/nodeAdvice.ts'
 import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
 import type { PageConnection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Icon.tsx'
@@ -36,7 +37,14 @@ export function bandOf({ overview, lost }: PageConnection): Band | undefined {
     .map(rule => rule(overview))
     .find(Boolean)
   const band: Found = found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }
-  return { ...band, headline: overview.status.headline, fixes: band.fixes.flat() }
+  const { status } = overview
+  const causes = ['ok', 'moving'].includes(band.sign) ? [] : furtherCauses(status, band.reasons).slice(0, most)
+  return {
+    ...band,
+    headline: status.headline,
+    reasons: [...causes.map(({ text }) => text), ...band.reasons],
+    fixes: distinct([...causes.map(one => stepsOf(one, status.node)), ...band.fixes]).flat(),
+  }
 }
 
 function lostBand(lost: NonNullable<PageConnection['lost']>, status: Status | undefined): Band {
@@ -70,7 +78,7 @@ const distinct = (fixes: readonly Fix[]): readonly Fix[] =>
 
 /** The first advice about these nodes and groups. */
 const fixesOf = ({ node }: Status, nodes: readonly NodeStatus[], groups: readonly StatusAdvice[]): readonly Fix[] =>
-  distinct([...nodes.map(nodeFix), ...groups.map(one => stepsOf(one, node))]).slice(0, most)
+  distinct([...nodes.flatMap(one => nodeAdvice(one) ?? []), ...groups].map(one => stepsOf(one, node))).slice(0, most)
 
 /** Adds the first errors of the status to the reasons and fixes. */
 function withErrors({ problems, headline, node }: Status, band: Found): Found {
@@ -175,19 +183,6 @@ const suspended: Rule = ({ status }) => {
   return { ...band, reasons: [...band.reasons, ...(end ? [end] : [])] }
 }
 
-function nodeFix({ name, state, death, standby }: NodeStatus): Fix {
-  if (standby && state === 'up')
-    return [{ text: `to let ${name} run groups again, type:`, command: `tandem --on ${shellWord(name)} unstandby` }]
-  if (death === 'left')
-    return [{ text: `to bring ${name} back, type there:`, command: 'systemctl start tandemd', on: [name] }]
-  if (death === 'fenced') {
-    const text = `${name} is off. Switch it on; it joins by itself. To see what has happened, type:`
-    return [{ text, command: 'tandem history --since 1h' }]
-  }
-  const text = `bring ${name} back; it joins by itself. If it runs, find out which heartbeats arrive:`
-  return state === 'dead' || state === 'unseen' ? [{ text, command: 'tandem status --links' }] : []
-}
-
 const nodeReasons = ({ nodes }: Status): readonly string[] =>
   unique(nodes.map(({ name, why }) => why && `${name}: ${why}`))
 
@@ -195,7 +190,7 @@ const late: Rule = ({ status }) => {
   const names = status.nodes.filter(({ state }) => state === 'late').map(({ name }) => name)
   if (names.length === 0) return undefined
   const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} late`
-  const fixes = [[{ text: 'to see which heartbeats arrive, type:', command: 'tandem status --links' }]]
+  const fixes = fixesOf(status, status.nodes, [])
   return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
 }
 
@@ -212,16 +207,26 @@ const sick: Rule = ({ status }) => {
 const noTakeover: Rule = ({ status }) => {
   const groups = status.groups.filter(({ state }) => state === 'alone')
   if (groups.length === 0) return undefined
-  const hosts = [...new Set(groups.flatMap(({ on }) => on))]
-  const names = someOf(groups.map(({ name }) => name))
-  const risk = `If ${hosts.join(' or ')} dies now, no other node takes over ${names}.`
+  // A node on which a group has failed still tries it, as the last resort.
+  const lost = groups.filter(({ ifDies }) => !ifDies.includes(' tries to start '))
+  const hosts = [...new Set(lost.flatMap(({ on }) => on))]
+  const risks = [
+    lost.length > 0 &&
+      `If ${hosts.join(' or ')} dies now, no other node takes over ${someOf(lost.map(({ name }) => name))}.`,
+    ...groups.map(group => !lost.includes(group) && group.ifDies),
+  ]
   const causes = status.nodes.some(isTroubled) ? nodeReasons(status) : unique(groups.map(({ why }) => why))
   const fixes = fixesOf(
     status,
     status.nodes,
     groups.filter(one => !isMaintained(status, one)),
   )
-  return withErrors(status, { sign: 'soon', title: 'No node to take over', reasons: [...causes, risk], fixes })
+  return withErrors(status, {
+    sign: 'soon',
+    title: lost.length > 0 ? 'No node to take over' : 'No sure take-over',
+    reasons: [...causes, ...unique(risks)],
+    fixes,
+  })
 }
 
 const degraded: Rule = ({ status }) => {

@@ -1,0 +1,108 @@
+/** A pair without data, as the manual's first example makes it: with Debian's nginx and a site of the user's own, in containers. */
+import { copyFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, describe, expect, inject, test } from 'vitest'
+import { inNetwork } from '../hosts/place.ts'
+import { run, until } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+import { endAtFirstFailure } from '../suite.ts'
+import { type Containers, type Host, openContainers } from './containers.ts'
+import { debianWith, forRecipes } from './debian.ts'
+import { patienceMs, report, seconds } from './site.ts'
+
+const site = `mkdir -p /srv/shop /etc/shop; echo 'our shop' >/srv/shop/index.html; echo 'anna:x' >/etc/shop/users
+rm /etc/nginx/sites-enabled/default
+echo 'server { listen 80; root /srv/shop/; location /admin { auth_basic_user_file /etc/shop/users; } }' >/etc/nginx/conf.d/shop.conf
+systemctl restart nginx`
+
+/** Its worker outlives SIGTERM, and its stop has no limit. */
+const stubborn = `cat >/etc/systemd/system/stubborn.service <<'END'
+[Service]
+TimeoutSec=infinity
+ExecStart=/bin/sh -c "(trap '' TERM; exec sleep 2d) & exec sleep 1d"
+END
+systemctl daemon-reload`
+
+describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 * patienceMs }, () => {
+  let containers: Containers
+  endAtFirstFailure(async () => {
+    for (const host of ['n1', 'n2'] as const)
+      report(await type(host, 'tandem status -v; journalctl -n 30 -u tandemd | cut -c8-200').catch(String))
+  }, patienceMs)
+  afterAll(() => containers?.close())
+
+  async function type(host: Host, line: string): Promise<string> {
+    const output = await containers.sh(host, `(${line}) 2>&1; echo "exit $?"`)
+    if (process.env.TANDEM_SHOW) report(`${host}# ${line}\n${output}`)
+    return output.replace(/\s+/g, ' ')
+  }
+  const says = (host: Host, line: string, wanted: RegExp) =>
+    expect
+      .poll(() => containers.sh(host, `${line} | xargs -0 | tr -s ' \\n' ' '`), {
+        timeout: patienceMs,
+        interval: 1_000,
+      })
+      .toMatch(wanted)
+  const page = () =>
+    run(inNetwork(containers.lan, ['curl', '-sS', '--noproxy', '*', '--max-time', '0.3', 'http://10.77.0.100/'])).catch(
+      () => '',
+    )
+
+  test('setup copies the settings and the site, and proposes a check', async () => {
+    containers = await openContainers(debianWith(['nginx']))
+    copyFileSync(inject('deb'), join(containers.share, 'tandem.deb'))
+    await containers.sh('n1', `set -e; echo 10.77.0.2 n2 >>/etc/hosts; ${site}; dpkg --install /share/tandem.deb`)
+    const setup = 'tandem setup n2 --address 10.77.0.100 --ping 10.77.0.254 --service nginx --data none'
+    expect(await type('n1', `${setup} --yes --dry-run --copy-config no`)).toMatch(
+      /differ on n2.*shop\.conf.*index\.html.* exit 0$/,
+    )
+    expect(await type('n1', `${setup} --yes`)).toMatch(/copy .*\/srv\/shop.* from n1.* exit 0$/)
+    expect(await containers.sh('n2', 'cat /etc/shop/users /etc/ha.d/agents.ini')).toMatch(
+      /^anna:x\n\[nginx\]\ncheck = http:\/\/127.0.0.1\/\n.*compare = \/etc\/shop\/users \/srv\/shop$/s,
+    )
+    expect((await containers.sh('n2', 'tandem status')).split('\n').length).toBeLessThanOrEqual(8)
+    expect(await type('n1', 'tandem move web --to n2')).toMatch(/exit 0$/)
+    expect(await page()).toContain('our shop')
+    await type('n1', 'tandem move web --to n1')
+  })
+
+  test('the drill asks the service; it fails if the other node lacks the site, of which status warns', async () => {
+    await says('n1', 'tandem status', /all well/)
+    expect(await type('n1', 'tandem drill --yes')).toMatch(/probe \(http:\/\/10.77.0.100\/\).*drill passed/)
+    await containers.sh('n2', 'mv /srv/shop/index.html /srv/')
+    await says('n1', 'tandem status', /\/srv\/shop\/index.html exists on n1 but not on n2/)
+    expect(await type('n1', 'tandem drill move --yes')).toMatch(/no answer from their new node.* exit 1$/)
+    await containers.sh('n2', 'mv /srv/index.html /srv/shop/')
+    await says('n1', 'tandem status', /all well.*web runs on n1/)
+  })
+
+  test('push does not call the files the same while agents.ini differs', async () => {
+    await containers.sh('n2', "echo '# of n2' >>/etc/ha.d/agents.ini; tandem reload")
+    expect(await type('n1', 'tandem push --yes')).toMatch(/but agents.ini differs on n2\. exit 0$/)
+  })
+
+  test('after a power cut, a node that boots alone does not wait for initdead', async () => {
+    await Promise.all([containers.crash('n1'), containers.crash('n2')])
+    const beganMs = performance.now()
+    await containers.boot('n2')
+    await until('the site', patienceMs, async () => (await page()).includes('our shop'), 100)
+    report(`a lone boot serves after ${seconds(performance.now() - beganMs)}`)
+    expect(await type('n2', 'tandem history')).not.toMatch(/silent for (\d\d\d|[6-9]\d) s/)
+    expect(await type('n2', 'tandem status')).toMatch(/n1 is dead.*fix: switch n1 on/)
+    await containers.boot('n1')
+    await says('n1', 'tandem status', /all well.*web runs on n2/)
+  })
+
+  test('the remains of a dead service are killed, whatever the limit of its unit', async () => {
+    for (const host of ['n1', 'n2'] as const) await containers.sh(host, stubborn)
+    const push = "echo 'n1 name=odd data=none stubborn' >>/etc/ha.d/haresources; tandem push --yes"
+    expect(await type('n1', push)).toMatch(/exit 0$/)
+    await says('n1', 'systemctl is-active stubborn', /^active/)
+    expect(await type('n1', 'tandem check --live --no-ssh')).toContain(
+      'stubborn.service has no time limit for its stop',
+    )
+    await containers.sh('n1', 'kill -KILL $(systemctl show --value -p MainPID stubborn)')
+    await says('n1', 'journalctl -u tandemd', /other processes of it have not; they get SIGKILL/)
+    await says('n1', 'systemctl is-active stubborn', /^active/)
+  })
+})
