@@ -272,7 +272,7 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     })
     await pair.untilAble('alpha')
     await pair.noticed('a second disk')
-    await pair.sh('n1', 'echo kept >/srv/more/file; tandem move main --to beta')
+    await pair.sh('n1', 'echo kept >/srv/more/file; tandem move main --to beta --timeout 170')
     expect(await pair.sh('n2', 'cat /srv/more/file')).toBe('kept')
     expect(Number(await pair.sh('n2', megabytes))).toBeGreaterThan(before + 80)
     await pair.untilAble('beta')
