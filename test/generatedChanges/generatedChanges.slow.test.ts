@@ -1,5 +1,6 @@
 /** Generated changes of haresources in virtual time. `TANDEM_CHANGE=N` plays only that seed. */
 import { expect, test, vi } from 'vitest'
+import { installed } from '../madeUpHost/host.ts'
 import { generate } from './generate.ts'
 import { play } from './play.ts'
 import { withSimulatedPair } from './simulatedPair.ts'
@@ -11,6 +12,8 @@ vi.mock(import('../../src/system/programFault.ts'), async real => ({
   programFault: () => undefined,
 }))
 vi.mock(import('../../src/system/program.ts'), async real => ({ ...(await real()), beginningOf: () => '' }))
+
+installed({})
 
 test('a change runs, is taken back, or is explained; the advice always ends in "all well"', {
   timeout: 0,

@@ -132,7 +132,7 @@ describe('a node dies', () => {
         if alpha dies now: db would NOT start elsewhere (beta is dead)
 
       What to do:
-        repair beta, or the network to it; beta then joins the cluster by itself
+        switch beta on, or repair the network to it; or, if it runs, type there: systemctl start tandemd
         to see more, type on alpha: tandem status
       "
     `)
