@@ -2,7 +2,7 @@
 . ./lib-trust.sh
 command -v nginx >/dev/null || exit 0
 control=$(roots_program nginx)
-# shellcheck disable=SC2016
+# shellcheck disable=SC2016,SC2020
 "$control" -T 2>/dev/null | sed -n 's,^# configuration file \(/.*\):$,\1,p' | while read -r file; do
   (reach_file "$file") 2>/dev/null || say unread "$file"
   again=''

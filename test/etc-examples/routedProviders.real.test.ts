@@ -46,7 +46,9 @@ describe.each(providers)('%s', options, provider => {
     async ([name, id], context) => {
       const { cloud, call } = await rent(provider, context)
       cloud.holder = ids.alpha
-      expect([await call('start'), await call('status'), cloud.requests.length]).toEqual(['(0)', 'running (0)', 2])
+      expect([await call('start'), await call('status')]).toEqual(['(0)', 'running (0)'])
+      // Hetzner tells of a move that is under way only in further answers.
+      expect(cloud.requests).toHaveLength(provider === 'hetzner-cloud' ? 5 : 2)
       cloud.holder = id
       expect(await call('status')).toBe(`not running: ${address} is routed to ${name} (0)`)
       expect([await call('start'), await call('where'), cloud.actions]).toEqual(['(0)', 'alpha (0)', [ids.alpha]])

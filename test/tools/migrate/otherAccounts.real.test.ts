@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needs } from '../../needs.ts'
 
 const program = `
-import { heartbeatPid } from './heartbeatProcesses.ts'
+import { heartbeatPid } from '../../system/otherManagers.ts'
 import { askHere, statementsHere } from './keepalivedNode.ts'
 import { allKeepalived } from './keepalivedProcesses.ts'
 import { startKeepalived, withText } from './keepalivedService.ts'
