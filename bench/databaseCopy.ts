@@ -75,9 +75,7 @@ for n in $(seq ${count}); do
   cp -p ../big0.cfg big$n.cfg; cp -p ../big0.ibd big$n.ibd
   q "SET sql_log_bin = 0; ALTER TABLE app.big$n IMPORT TABLESPACE"; rm big$n.cfg
 done
-rm ../big0.*
-# Without a checkpoint, mariadb-backup leaves these tables out, and Tandem copies twice.
-q "SET GLOBAL innodb_log_checkpoint_now = ON"`
+rm ../big0.*`
 
 /** What an administrator would type on the new node, up to files on which a server could start. */
 const bareTool: Readonly<Record<ServerName, string>> = {
@@ -158,6 +156,8 @@ async function measureOn(containers: Containers, plan: CopyPlan, server: ServerN
   const all = { server, version, small, bare: median(bare!), older: older && median([older]) }
   if (plan.gigabytes === 1) return { ...all, large: undefined }
   await on('n1', moreTables(plan.gigabytes - 1))
+  // Without a checkpoint, mariadb-backup leaves these tables out, and Tandem copies twice.
+  if (server === 'mariadb') await on('n1', 'q "SET GLOBAL innodb_log_checkpoint_now = ON"')
   const large = await byTandem(`${plan.gigabytes} GB`)
   return { ...all, large: { megabytes: await megabytes(), isExact: await isExact(plan.gigabytes), ...large } }
 }
