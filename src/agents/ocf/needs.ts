@@ -2,6 +2,7 @@
  * What an OCF agent needs from Pacemaker, and what does not work without it. Tandem runs a resource on one node, never promotes it,
  * and has none of Pacemaker's programs. No agent is run to find this out: some call a cloud even to describe themselves.
  */
+import { dirname } from 'node:path'
 import type { ProblemText } from '../../config/problem.ts'
 import { agentText, canPromote, hasSingleMode, pacemakerPrograms } from './text.ts'
 
@@ -105,6 +106,14 @@ export function needsOf(agent: OcfAgent, file: string): readonly ProblemText[] {
       fix: fix ?? `try the agent with "tandem agent test"; if it fails, ${other}`,
     },
   ]
+}
+
+/** The folder into which the agent `mysql` writes its log, and which it does not make. Debian 13 does not have the default one. */
+export function logFolderOf({ provider, type, parameters }: OcfAgent, file: string): string | undefined {
+  if (provider !== 'heartbeat' || type !== 'mysql') return undefined
+  // The last default is the one for Linux.
+  const log = parameters['log'] ?? [...agentText(file).matchAll(/\bOCF_RESKEY_log_default="(\/.*)"/g)].at(-1)?.[1]
+  return log === undefined ? undefined : dirname(log)
 }
 
 /** Why the resource cannot start; undefined if it might. */

@@ -1,14 +1,27 @@
 /** OCF resource agents: how haresources names them, how they are called, and what their exit codes mean. */
 
+import { justType } from '../../common/advice.ts'
+import { shellWord } from '../../common/shellWord.ts'
 import { usualOperations } from '../../config/operations.ts'
 import { ownProgram } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
-import { cannot, done, failed, might, type ResourceProblem, type Seen, thenCheck, turnedAway } from '../base/results.ts'
+import {
+  cannot,
+  cannotWith,
+  done,
+  failed,
+  type Hindrance,
+  might,
+  type ResourceProblem,
+  type Seen,
+  thenCheck,
+  turnedAway,
+} from '../base/results.ts'
 import { lastStopOf, limitOf, outcomeOf, runScript, type Script, type ScriptAction } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
-import { needsOf, type OcfAgent, refusalOf, sentenceOf } from './needs.ts'
+import { logFolderOf, needsOf, type OcfAgent, refusalOf, sentenceOf } from './needs.ts'
 import { agentText, callsCloud } from './text.ts'
 
 export const ocfRoot = '/usr/lib/ocf'
@@ -160,7 +173,7 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       if (why !== undefined) return [cannot(why)]
       if (callsCloud(agent.type, agentText(file))) return []
       const ran = await runScript(host, scriptAs(names.short), 'validate-all')
-      return lacksProgram(ran, context) ? [cannot(explainOcf(ran))] : []
+      return lacksProgram(ran, context) ? [cannot(explainOcf(ran))] : missingLogFolder(agent, host, context)
     },
     advice: async () => (refusal() === undefined ? needsOf(agent, file).map(need => might(sentenceOf(need))) : []),
   }
@@ -180,6 +193,19 @@ const missingProgram =
 function lacksProgram({ ok, end, output }: Ran, { movingFolders = [] }: BindContext): boolean {
   const lines = ok || end.by !== 'exit' ? [] : output.split('\n').filter(line => missingProgram.test(line))
   return lines.length > 0 && !movingFolders.some(folder => output.includes(`${folder}/`))
+}
+
+function missingLogFolder(agent: OcfAgent, host: Host, { movingFolders = [] }: BindContext): readonly Hindrance[] {
+  const folder = logFolderOf(agent, ocfPath(agent))
+  // Any other folder may come with the group.
+  if (
+    !folder?.startsWith('/var/log/') ||
+    movingFolders.some(one => `${folder}/`.startsWith(`${one}/`)) ||
+    host.exists(folder)
+  )
+    return []
+  const make = `install -d -o ${shellWord(agent.parameters['user'] ?? 'mysql')} ${shellWord(folder)}`
+  return [cannotWith(`the agent ${agent.type} writes its log into ${folder}, which is missing`, justType(make))]
 }
 
 /** Environment variables that some OCF agents need under Tandem, by agent type. Parameters in haresources override them. */

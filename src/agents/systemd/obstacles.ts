@@ -10,7 +10,14 @@ import { isTemplate, namesake, typeOf, unitExists } from './lookup.ts'
 import { type Asker, isUnknown, isUp, listed, show, type Unit, wasUnmet } from './show.ts'
 
 export const timerProperties = ['Persistent', 'TimersCalendar']
-export const obstacleProperties = ['FragmentPath', 'DropInPaths', 'RefuseManualStart', 'RefuseManualStop', 'Transient']
+/** With one of these, a unit sees other files than the host does. */
+const ownFiles = ['RootDirectory', 'RootImage', 'MountImages', 'ExtensionImages']
+const binds = ['BindPaths', 'BindReadOnlyPaths']
+export const obstacleProperties = [
+  ...['FragmentPath', 'DropInPaths', 'RefuseManualStart', 'RefuseManualStop', 'Transient'],
+  ...ownFiles,
+  ...binds,
+]
 
 /** The command that adds settings to a unit. */
 export function dropIn(unit: string, name: string, ...lines: readonly string[]): string {
@@ -80,6 +87,31 @@ export async function obstacles(
     const unmet = await unmetNow(asker, one, one === main ? /^(Condition|Assert)/m : /^Assert/m, context)
     const level = mayBecomeTrue(one, context) ? might : cannot
     if (unmet !== undefined) found.push(level(`systemd would not start ${one.id}, because ${unmet} is false`))
+    found.push(...(await missingPrograms(asker, one, context)))
+  }
+  return found
+}
+
+/** The programs of `ExecStart` that the unit needs from this host, also one that a shell there ends with. */
+function programsOf({ has }: Unit): ReadonlySet<string> {
+  if (ownFiles.some(setting => has[setting])) return new Set()
+  const bound = binds.flatMap(setting => has[setting]?.match(/\/[^\s:]*/g) ?? [])
+  const commands = [...(has['ExecStart'] ?? '').matchAll(/\bpath=(.*?) ; argv\[\]=(.*) ; ignore_errors=(\w+)/g)]
+  const paths = commands
+    .filter(([, , , ignores]) => ignores === 'no' || has['Type'] !== 'oneshot')
+    .flatMap(([, path = '', words = '']) => [path, /^\S*sh -c .*\bexec (\/[\w./-]+)(?: |$)/.exec(words)?.[1] ?? ''])
+  return new Set(paths.filter(path => path.startsWith('/') && !bound.some(one => `${path}/`.startsWith(`${one}/`))))
+}
+
+async function missingPrograms(asker: Asker, unit: Unit, context: BindContext): Promise<readonly Hindrance[]> {
+  const { host, resource } = asker
+  const found: Hindrance[] = []
+  for (const path of programsOf(unit)) {
+    // In a process of its own, because the path may lie on a file server that hangs.
+    const { end } = await host.run({ resource, action: 'ready', file: 'test', args: ['-e', path], timeoutMs: 10_000 })
+    if (end.by !== 'exit' || end.code !== 1 || (await isOnGroupDisk(asker, `=${path}`, context))) continue
+    const level = !/^\/(usr|s?bin)\//.test(path) && mayBecomeTrue(unit, context) ? might : cannot
+    found.push(level(`${unit.id} runs ${path}, which is missing; install that program`))
   }
   return found
 }

@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import type { BindContext } from '../../../src/agents/base/agent.ts'
 import type { Host } from '../../../src/agents/base/host.ts'
+import { cannot, might } from '../../../src/agents/base/results.ts'
 import { agentFacts } from '../../../src/agents/builtins.ts'
 import { usefulLine } from '../../../src/agents/systemd/journal.ts'
 import { systemd } from '../../../src/agents/systemd/systemd.ts'
@@ -60,6 +61,53 @@ function slowSystemd(units: Record<string, Properties>, operations: Partial<Bind
     stop: () => begin(bound.stop(host)),
   }
 }
+
+describe('a waiting node that lacks the program of a unit', () => {
+  async function hindrances(path: string, unit: Properties = {}, more: Partial<BindContext> = {}) {
+    const ExecStart = `{ path=${path} ; argv[]=${path} -f ; ignore_errors=${unit.ignores ?? 'no'} ; pid=0 }`
+    const { host } = slowSystemd({ 'db.service': { ExecStart, ...unit } })
+    const answer = (code: number, output = '') => ({ ok: code === 0, end: { by: 'exit', code }, output })
+    const run = async (request: RunRequest) =>
+      request.file === 'test'
+        ? answer(request.args[1] === '/usr/bin/there' ? 0 : 1)
+        : request.file === 'realpath'
+          ? answer(0, request.args.slice(2).join('\n'))
+          : request.args[1] === 'show'
+            ? host.run(request)
+            : answer(0)
+    const bound = systemd('db.service', { resource: 'db', ...more } as BindContext)
+    return (await bound.ready!({ ...host, run, read: () => undefined } as Host)).map(one => JSON.stringify(one))
+  }
+  const afterScript = { line: [{ name: 'mounter' }, { name: 'db' }] } as Partial<BindContext>
+
+  test('is not ready, and the program is named', async () => {
+    expect(await hindrances('/opt/my shop/run')).toEqual([JSON.stringify(cannot(lacks('/opt/my shop/run')))])
+    expect(await hindrances('/usr/sbin/dbd', {}, afterScript)).toEqual([JSON.stringify(cannot(lacks('/usr/sbin/dbd')))])
+  })
+
+  test.each<Properties>([
+    { ignores: 'yes', Type: 'forking' },
+    { BindReadOnlyPaths: '/dev/log:/var/lib/db/dev/log:rbind' },
+    { ExecStart: '{ path=/usr/bin/there ; argv[]=/bin/sh -c set -f; exec /usr/sbin/dbd $OPTS ; ignore_errors=no }' },
+  ])('is not ready with %o either', async unit =>
+    expect(await hindrances('/usr/sbin/dbd', unit)).toEqual([JSON.stringify(cannot(lacks('/usr/sbin/dbd')))]),
+  )
+
+  test('only warns if an earlier resource may bring the program', async () =>
+    expect(await hindrances('/opt/run', {}, afterScript)).toEqual([JSON.stringify(might(lacks('/opt/run')))]))
+
+  test.each<[string, string, Properties, Partial<BindContext>?]>([
+    ['is there', '/usr/bin/there', {}],
+    ['may fail', '/opt/run', { ignores: 'yes', Type: 'oneshot', RemainAfterExit: 'yes' }],
+    ['is in another root', '/opt/run', { RootDirectory: '/jail' }],
+    ['is bound into the unit', '/opt/app/run', { BindReadOnlyPaths: '/srv/v2:/opt/app:rbind' }],
+    ['moves with the group', '/srv/data/run', {}, { movingFolders: ['/srv/data'] }],
+  ])('is ready if the program %s', async (_, path, unit, more) =>
+    expect(await hindrances(path, unit, more)).toEqual([]),
+  )
+
+  const lacks = (path: string) => `db.service runs ${path}, which is missing; install that program`
+})
 
 describe('the remains of a unit without a limit', () => {
   const stopping = {
