@@ -1,4 +1,5 @@
 /** Asks systemd about units, and reads its answers. */
+import { pause } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import type { RunRequest } from '../../system/runner.ts'
 import type { Host } from '../base/host.ts'
@@ -29,10 +30,24 @@ export const isUnknown = (value: object): value is Unknown => 'unknown' in value
 /** For which resource `systemctl` is run, and with which time limit. */
 export interface Asker extends Pick<RunRequest, 'resource' | 'action' | 'timeoutMs' | 'cancel'> {
   readonly host: Host
+  /** It belongs to a start or stop. */
+  readonly reconnects?: true
 }
 
-export const systemctl = ({ host, ...request }: Asker, ...args: readonly string[]): Promise<Ran> =>
-  host.run({ ...request, file: 'systemctl', args: ['--no-ask-password', ...args] })
+/** At `daemon-reexec`, as in each upgrade of systemd or libc, systemd drops its connections. Its jobs go on. */
+const lostConnection =
+  /^(Failed to .*: (Connection (reset by peer|refused)|Transport endpoint is not connected|Message recipient disconnected)|Warning! D-Bus connection terminated)/m
+const reconnecting = { most: 10, pauseMs: 300 }
+
+/** Within a start or stop, a call whose connection was lost is made again. It then waits for the job that is still running. */
+export async function systemctl({ host, reconnects, ...request }: Asker, ...args: readonly string[]): Promise<Ran> {
+  const most = reconnects ? reconnecting.most : 0
+  for (let again = 0; ; again++) {
+    const ran = await host.run({ ...request, file: 'systemctl', args: ['--no-ask-password', ...args] })
+    if (ran.ok || ran.end.by !== 'exit' || again === most || !lostConnection.test(ran.output)) return ran
+    await pause(host.clock, reconnecting.pauseMs)
+  }
+}
 
 export const stateProperties = ['Id', 'Names', 'LoadState', 'ActiveState', 'SubState', 'Result']
 

@@ -53,8 +53,8 @@ export function systemd(unit: string, context: BindContext): Bound {
   const asking = (host: Host): Asker => ({ host, resource, action: 'monitor', timeoutMs: timeouts.monitorMs })
   const checking = (host: Host): Asker => ({ host, resource, action: 'ready', timeoutMs: readyMs })
 
-  async function look(host: Host): Promise<Family | Unknown> {
-    const family = await findFamily(asking(host), unit)
+  async function look(host: Host, asker = asking(host)): Promise<Family | Unknown> {
+    const family = await findFamily(asker, unit)
     if (isUnknown(family)) return family
     last = family
     for (const action of ['start', 'stop'] as const)
@@ -67,11 +67,12 @@ export function systemd(unit: string, context: BindContext): Bound {
   function workOf(host: Host, action: 'start' | 'stop'): Work {
     const ms = timeouts[`${action}Ms`]
     const isOwn = written[action] === undefined && last !== undefined && ownLimitMs(last, action) !== undefined
-    const doer = { host, resource, action, timeoutMs: ms }
+    const doer: Asker = { host, resource, action, timeoutMs: ms, reconnects: true }
+    const asker: Asker = { ...asking(host), reconnects: true }
     return {
       unit,
-      look: () => look(host),
-      asker: asking(host),
+      look: () => look(host, asker),
+      asker,
       doer,
       limit: { ms, isOwn },
       beganMs: host.clock.nowMs(),
