@@ -16,8 +16,10 @@ import { type BindContext, type Bound, defaultTimeouts, type NoAgent, neverStops
 import type { Host } from './base/host.ts'
 import { cannot, done, failed, failedWith, isProblem, type Seen } from './base/results.ts'
 import { checkedStop } from './checkedStop.ts'
+import { leftProcesses } from './leftProcesses.ts'
 import { agentsFor, builtinFor, mayYield, resolve } from './resolve.ts'
 import { isScript, type Recorded, scriptStatus } from './scripts/scriptStatus.ts'
+import { mayHoldStorage } from './scripts/scripts.ts'
 import { systemd } from './systemd/systemd.ts'
 
 /**
@@ -33,6 +35,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   const record = recordOf(resource.name, host)
   const ofScript = scriptStatus(resource.name, host, record.state)
   const ofStop = checkedStop(resource.name, host)
+  const left = leftProcesses(resource.name, host)
+  /** The last answer was an error of the agent. */
+  let isUnwell = false
   /** Why the resource could not be stopped, although it was never started here. */
   let brokenWhy: string | undefined
 
@@ -109,6 +114,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     // While Tandem is turned away, its record counts. Otherwise a new manager would restart what the last one had running.
     const isTrusted = (agent.kind === 'systemd' || agent.kind === 'ocf') && record.state() === 'started'
     if (seen.advice && isTrusted) return { ...seen, status: 'running' }
+    isUnwell = seen.status === 'unknown' && !seen.blind && !seen.advice
     if (!wasWorking && changes === before && seen.status !== 'unknown') {
       if (seen.status === 'stopped' && !hasNoRecord()) await host.sinceBoot.write(unstopped, 'yes\n')
       await record.write(seen.status === 'running' ? nameOf(agent) : '')
@@ -116,6 +122,31 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       if (mayAsk(agent)) await ofStop.saw(seen)
     }
     return seen
+  }
+
+  async function stopBy(agent: Bound): Promise<Outcome> {
+    const hadEnded = Boolean(host.sinceBoot.read(unstopped)) && hasNoRecord()
+    const hadFailed = hadEnded || isUnwell
+    const told = await agent.stop(host)
+    if (!mayAsk(agent)) return told
+    const ask = (): Promise<Seen> => agent.monitor(host, 'probe')
+    const isDead = !told.ok && hadEnded && (await isDeadDaemon(agent, told.why, ask))
+    if (!told.ok && !isDead) return told
+    const outcome = told.ok ? await ofStop.check(told, ask) : done
+    if (!outcome.ok || !hadFailed) return outcome
+    const ended = await left.end()
+    return ended.ok ? outcome : ended
+  }
+
+  /** Many scripts cannot stop a daemon that is dead already. Heartbeat believed their status then. */
+  async function isDeadDaemon(agent: Bound, why: string, ask: () => Promise<Seen>): Promise<boolean> {
+    if (!isScript(agent) || !/: exit code \d/.test(why) || mayHoldStorage(agent.from!)) return false
+    const { status, blind } = await ask()
+    if (status !== 'stopped' || blind) return false
+    host.note(
+      `the stop of ${resource.name} has failed (${why}), but the service had ended before, and counts as stopped`,
+    )
+    return true
   }
 
   return {
@@ -159,10 +190,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       // Another resource of its line was found here. This one has nothing to stop, and its stop could only fail.
       const isIdle = agent.from !== undefined && isUnstarted() && ofStop.isBelieved() && mayAsk(agent)
       if (isIdle && (await monitor(host, 'probe')).status === 'stopped') return done
-      const outcome = await change(async () => {
-        const told = await agent.stop(host)
-        return told.ok && mayAsk(agent) ? ofStop.check(told, () => agent.monitor(host, 'probe')) : told
-      })
+      const outcome = await change(() => stopBy(agent))
       if (outcome.ok && host.sinceBoot.read(unstopped)) await host.sinceBoot.write(unstopped, '')
       if (outcome.ok) await record.write('')
       else if (isUnstarted() && agent.from !== undefined) {
@@ -178,6 +206,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     troubles: () => [
       ...((!isProblem(first) && first.troubles?.()) || []),
       ...ofStop.troubles(),
+      ...(working || isProblem(first) || !(isScript(first) || first.kind === 'ocf')
+        ? []
+        : left.troubles().filter(isUnstarted)),
       ...(context.operations?.check ? [] : ofScript.troubles()), // a check monitors what the script cannot
     ],
     tellsStopped: ofStop.isBelieved,

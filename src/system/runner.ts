@@ -13,6 +13,7 @@ import { findProgram, fixedEnvironment, ownProgram, resetNice, withDefaultLimits
 import { programFault, sayFault } from './programFault.ts'
 import type { End, Ran } from './ran.ts'
 import { whyNotAsRoot } from './rootPrograms.ts'
+import { inStartGroup, startGroupOf } from './startGroups.ts'
 
 const defaultGraceMs = 5_000
 /** Wait this long for a killed process: one in an uninterruptible sleep may never end. */
@@ -99,7 +100,9 @@ async function untilEnd(
 ): Promise<End> {
   const isCheck = onlyLook.has(request.action)
   const keepsNice = request.keeps !== undefined
-  const plain = asAccount(request, file)
+  const own = asAccount(request, file)
+  const group = request.hasStartGroup ? startGroupOf(request.resource, readText) : undefined
+  const plain = group === undefined ? own : inStartGroup(group, [own[0], ...own[1]])
   const [program, args] = request.keeps === 'all limits' ? plain : withDefaultLimits(...plain, isCheck || keepsNice)
   // A node with only addresses never needs it, and its restart costs clients time.
   const { execa } = await import('execa')
@@ -291,6 +294,8 @@ export interface RunRequest {
   readonly cancel?: AbortSignal
   /** True if the program might start background processes that keep writing to its output after it has ended. */
   readonly mayStay?: boolean
+  /** It and its background processes get a control group of their own: see startGroups.ts. */
+  readonly hasStartGroup?: true
   /** Its background processes are killed when it ends, even if it succeeds. */
   readonly leavesNothing?: true
   /** It runs as this user, with the groups of that user and with HOME, USER and LOGNAME. */

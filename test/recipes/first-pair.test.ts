@@ -23,6 +23,18 @@ ExecStart=/bin/sh -c "(trap '' TERM; exec sleep 2d) & exec sleep 1d"
 END
 systemctl daemon-reload`
 
+/** A script whose stop fails if its daemon is dead, and a unit that takes a while to start. */
+const oldService = `cp /bin/sleep /usr/local/bin/oldd; cd /etc/ha.d/resource.d; cat >oldd <<'END'
+#!/bin/sh
+daemon='--pidfile /run/oldd.pid --exec /usr/local/bin/oldd'
+case $1 in
+start) start-stop-daemon --start --background --make-pidfile $daemon -- 1d ;;
+stop) start-stop-daemon --stop --retry 5 $daemon ;;
+status) start-stop-daemon --status $daemon && echo running || echo not running ;;
+esac
+END
+chmod +x oldd; printf '[Service]\\nExecStartPre=/bin/sleep 4\\nExecStart=/bin/sleep 1d\\n' >/etc/systemd/system/slow.service`
+
 describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'), timeout: 3 * patienceMs }, () => {
   let containers: Containers
   endAtFirstFailure(async () => {
@@ -104,5 +116,35 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     await containers.sh('n1', 'kill -KILL $(systemctl show --value -p MainPID stubborn)')
     await says('n1', 'journalctl -u tandemd', /other processes of it have not; they get SIGKILL/)
     await says('n1', 'systemctl is-active stubborn', /^active/)
+  })
+
+  describe('an old script', () => {
+    const pids = (host: Host) => containers.sh(host, 'pidof /usr/local/bin/oldd || :')
+    async function expectOneNewDaemonAfter(fault: string): Promise<void> {
+      const before = await pids('n1')
+      await containers.sh('n1', fault)
+      await expect.poll(() => pids('n1'), { timeout: 60_000, interval: 500 }).toMatch(RegExp(`^(?!${before}$)\\d+$`))
+      await says('n1', 'tandem status old', /old runs on n1/)
+    }
+
+    test('is restarted although its stop fails for a dead daemon', async () => {
+      for (const host of ['n1', 'n2'] as const)
+        await containers.sh(host, `mkdir -p /etc/ha.d/resource.d; ${oldService}`)
+      const lines = 'n1 name=old data=none oldd\nn1 name=slow data=none slow'
+      expect(await type('n1', `echo '${lines}' >>/etc/ha.d/haresources; tandem push --yes`)).toMatch(/exit 0$/)
+      await says('n1', 'tandem status old', /old runs on n1/)
+      await expectOneNewDaemonAfter('kill -KILL $(cat /run/oldd.pid)')
+    })
+
+    test('does not run twice after the loss of its pid file, also with a new tandemd', () =>
+      expectOneNewDaemonAfter('systemctl restart tandemd; sleep 3; rm /run/oldd.pid'))
+  })
+
+  test('a daemon-reexec of systemd fails no start', async () => {
+    const reexec =
+      'until systemctl is-active slow | grep -q activating; do sleep 0.2; done; sleep 1; systemctl daemon-reexec'
+    const [moved] = await Promise.all([type('n1', 'tandem move slow --to n2'), containers.sh('n2', reexec)])
+    expect(moved).toMatch(/exit 0$/)
+    expect(await containers.sh('n2', 'systemctl is-active slow')).toBe('active')
   })
 })

@@ -88,6 +88,12 @@ export function lacksStatus(text: string): boolean {
   return !/status/i.test(code) && !/\$\{?[@*1-9]/.test(rest) && !(includesFiles && !/\bcase\b|\[\s/.test(code))
 }
 
+/** Whether a script may also hold a disk, of which its `status` might say nothing. */
+export const mayHoldStorage = (file: string): boolean =>
+  /mount|drbd|[vl][gv]change|zpool|\bzfs\b|mdadm|cryptsetup|iscsi|losetup/i.test(
+    beginningOf(file).replace(/^\s*#.*$/gm, ''),
+  )
+
 export function runScript(host: Host, script: Script, action: ScriptAction): Promise<Ran> {
   return host.run({
     resource: script.resource,
@@ -97,6 +103,7 @@ export function runScript(host: Host, script: Script, action: ScriptAction): Pro
     env: script.env(action),
     timeoutMs: limitOf(script.timeouts, action),
     mayStay: action === 'start',
+    ...(action === 'start' && { hasStartGroup: true }),
   })
 }
 
