@@ -354,6 +354,25 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
   })
 })
 
+describe('the routes over an interface whose only address is a service address', () => {
+  const shown = () => ip('-4', 'route', 'show', 'table', 'all', 'type', 'unicast')
+
+  async function startWithRoutes(leaseMs: number | undefined): Promise<string> {
+    ip('route', 'add', '198.51.100.0/24', 'via', '10.9.0.254', 'dev', 'eth0', 'onlink')
+    ip('route', 'add', '192.0.2.0/24', 'dev', 'eth0', 'table', '7', 'metric', '5')
+    const before = shown()
+    expect(await job('start', [vip('10.9.0.9/24/eth0')], leaseMs)).toEqual({ ok: true })
+    return before
+  }
+
+  test('outlast its stop', async () => {
+    openHost(0)
+    const before = await startWithRoutes(undefined)
+    expect(await job('stop', [vip('10.9.0.9/24/eth0')], undefined)).toEqual({ ok: true })
+    expect([addresses().includes('10.9.0.9'), shown()]).toEqual([false, before])
+  })
+})
+
 describe('a route that has a service address as its source', () => {
   const routes = [
     '10.9.0.0/24 dev eth0 proto kernel scope link',

@@ -217,7 +217,9 @@ async function deleteNow(
     keepSecondaries(state, one)
     state.ownRemovals.set(scoped(one), state.clock.nowMs() + ownEventMs)
   }
-  const sourced = before.sourced.filter(({ source }) => foreign.some(({ address }) => address === source))
+  const doomed = before.sourced.filter(({ source }) => foreign.some(({ address }) => address === source))
+  const sourced = doomed.filter(({ isOfInterface }) => !isOfInterface)
+  state.sourced = [...state.sourced, ...doomed.filter(({ isOfInterface }) => isOfInterface)]
   for (const { source, words } of sourced) state.note(`a route has ${source} as its source, and becomes: ${words}`)
   const after = await changeAndShow(
     state.ip,
@@ -227,6 +229,10 @@ async function deleteNow(
   if ('noAnswer' in after) return after
   state.remember(after.interfaces)
   const left = wanted.flatMap(one => findAnywhere(one, after.interfaces))
+  await restoreRoutes(
+    state,
+    source => doomed.some(one => one.source === source) && !left.some(({ address }) => address === source),
+  )
   if (left.length === 0) return done
   const own = left.find(one => one.own)
   if (own) return failed(ownAddressText(own))

@@ -345,9 +345,11 @@ export async function reasonOf({ clock }: KeeperState, complaints: readonly stri
   return complaints.filter(line => !line.startsWith('Command failed')).join(' ') || 'no reason given'
 }
 
-/** A route that has a service address as its source. */
+/** A route that the kernel would delete with a service address. */
 export interface SourcedRoute {
   readonly source: string
   /** What follows `ip route add`, with another source. */
   readonly words: string
+  /** The address is the last one of the route's interface. No other source saves the route; it must be added again. */
+  readonly isOfInterface?: true
 }

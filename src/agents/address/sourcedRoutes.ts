@@ -1,6 +1,7 @@
 /**
  * With an IPv4 address, the kernel deletes each route that has it as its source, however the route came to it. Such a route may be the
  * one of the host's own subnet, or the default route. So it gets another source first. bin/modules/LastResort/Routes.pm does the same.
+ * With the last IPv4 address of an interface, the kernel deletes all IPv4 routes over it. These are added again afterwards.
  */
 
 import { type Interface, interfaceNamed, subnetContains } from '../../common/hostNetwork.ts'
@@ -22,6 +23,8 @@ interface ShownRoute extends Hop {
   readonly type?: string
   readonly dst: string
   readonly prefsrc?: string
+  /** Only IPv6 has it. */
+  readonly pref?: string
   readonly tos?: string
   readonly table?: string
   readonly protocol?: string
@@ -49,9 +52,42 @@ export async function showSourced(
     shown.answers.length === filters.length ? filters.flatMap((one, at) => routesIn(shown.answers[at]!, one)) : []
   const sourced = routes
     .filter(({ prefsrc = '' }) => sources.includes(prefsrc))
-    .sort((a, b) => Number(!isDirect(a)) - Number(!isDirect(b)))
+    .sort(directFirst)
     .flatMap(route => withOtherSource(route, shown.interfaces))
-  return { ...shown, sourced }
+  const lone = await routesOfLoneInterfaces(ip, sources, shown.interfaces)
+  const others = sourced.filter(({ words }) => !lone.some(one => one.words === words))
+  return { ...shown, sourced: [...lone, ...others] }
+}
+
+/** The routes over each interface that has no other IPv4 addresses than these. */
+async function routesOfLoneInterfaces(
+  ip: Ip,
+  sources: readonly string[],
+  interfaces: readonly Interface[],
+): Promise<readonly SourcedRoute[]> {
+  const lone = interfaces.flatMap(({ device, addresses }) => {
+    const ipv4 = addresses.filter(({ family }) => family === 4).map(({ address }) => address)
+    return ipv4.length > 0 && ipv4.every(one => sources.includes(one)) ? { device, source: ipv4[0]! } : []
+  })
+  if (lone.length === 0) return []
+  const shown = await changeAndShow(
+    ip,
+    lone.map(({ device }) => `route show table all type unicast dev ${device}\n`).join(''),
+  )
+  if ('noAnswer' in shown || shown.answers.length !== lone.length) return []
+  return lone.flatMap(({ device, source }, at) =>
+    routesIn(shown.answers[at]!, source)
+      .filter(({ pref }) => pref === undefined)
+      .map(route => ({ ...route, dev: device }))
+      .sort(directFirst)
+      .flatMap(route =>
+        [withOtherSource(route, interfaces)].flat().map(({ words }) => ({
+          source,
+          words: sources.includes(route.prefsrc!) ? words : `${words} src ${route.prefsrc}`,
+          isOfInterface: true as const,
+        })),
+      ),
+  )
 }
 
 function routesIn(line: string, source: string | undefined): readonly ShownRoute[] {
@@ -63,6 +99,8 @@ function routesIn(line: string, source: string | undefined): readonly ShownRoute
 }
 
 const isDirect = ({ gateway, via, nexthops, nhid }: ShownRoute): boolean => !gateway && !via && !nexthops && !nhid
+
+const directFirst = (a: ShownRoute, b: ShownRoute): number => Number(!isDirect(a)) - Number(!isDirect(b))
 
 const named = (fields: Readonly<Record<string, unknown>>): string[] =>
   Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
