@@ -16,13 +16,16 @@ type Found = Omit<Cause, 'node'>
 /** These errors say more about a silent node than its state does. */
 const ofSilence = ['SILENT', 'SILENCE', 'VERSION', 'CUT', 'ONE-WAY']
 
-const otherKey: Found = {
-  code: 'KEY',
-  text: 'heartbeats arrive that are signed with another key, so the nodes do not hear each other',
-  ...advise(
-    'copy /etc/ha.d/authkeys from the node that serves to the other one',
-    toType('then', 'systemctl restart tandemd', 'the other node'),
-  ),
+function otherKey({ node, nodes, groups }: Status): Found {
+  const silent = nodes.filter(({ state }) => state === 'dead' || state === 'unseen').map(({ name }) => name)
+  // A node that serves nothing cannot tell whether the other one does.
+  const isSource = silent.length === 1 && groups.some(group => isServing(group) && group.on.includes(node))
+  const [from, to] = isSource ? [node, silent[0]!] : ['the node that serves', 'the other node']
+  return {
+    code: 'KEY',
+    text: `heartbeats arrive that are signed with another key, so this node does not hear ${listed(silent)}`,
+    ...advise(`copy /etc/ha.d/authkeys from ${from} to ${to}`, toType('then', 'systemctl restart tandemd', to)),
+  }
 }
 
 export function causesHere(c: Cluster, status: Status): readonly Cause[] {
@@ -39,7 +42,7 @@ export function causesHere(c: Cluster, status: Status): readonly Cause[] {
   const quoted = (cause: Found) => errors.find(({ text }) => cause.text.includes(text.replace(/^.*? here: /, '')))
   return [
     ...ofGroups.map(cause => ({ ...adviceIn(quoted(cause)), ...cause })),
-    ...(isOtherKey ? [otherKey] : []),
+    ...(isOtherKey ? [otherKey(status)] : []),
     ...status.nodes.flatMap(node => nodeCauses(node, isExplained(node))),
     ...errors.filter(error => !ofGroups.some(cause => cause.code !== 'ALONE' && quoted(cause) === error)),
   ].map(cause => ({ ...cause, node: status.node }))

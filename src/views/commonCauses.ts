@@ -37,8 +37,11 @@ export const withoutNumbers = (text: string): string => text.replace(/\b\d+(\.\d
 const replaced = (text: string, node: string, by: string): string =>
   text.replace(/[\w.-]*\w/g, word => (word === node ? by : word))
 
-/** @param lists by node, with that of this node. A node that is not heard has none. */
-export function commonCauses(lists: ReadonlyMap<string, readonly Cause[]>): readonly Cause[] {
+/**
+ * @param lists by node, with that of this node. A node that is not heard has none.
+ * @param isWell this node says "all well". It judges the take-over itself, and the list of another node may be a moment old.
+ */
+export function commonCauses(lists: ReadonlyMap<string, readonly Cause[]>, isWell: boolean): readonly Cause[] {
   const nodes = [...lists.keys()].sort()
   const knowsMore = (node: string, cause: Cause): boolean =>
     node !== cause.node && [node, 'there'].includes(pointsTo(cause) ?? '') && lists.get(node)!.length > 0
@@ -61,7 +64,9 @@ export function commonCauses(lists: ReadonlyMap<string, readonly Cause[]>): read
   const merged = worstFirst(sets.map(set => (nodes.length === 1 ? set[0]! : oneFor(set, nodes))))
   const halted = merged.flatMap(({ code, group }) => (code === 'HALTED' ? [group] : []))
   const all = merged.filter(({ code, group }) => code !== 'DOWN' || !halted.includes(group))
-  return all.some(({ code }) => code !== 'ALONE' && code !== 'ALERT') ? all.filter(({ code }) => code !== 'ALONE') : all
+  return isWell || all.some(({ code }) => code !== 'ALONE' && code !== 'ALERT')
+    ? all.filter(({ code }) => code !== 'ALONE')
+    : all
 }
 
 /** The words of one node, as a reader on any node needs them. */

@@ -131,5 +131,9 @@ test('the keys differ', async () => {
   await shutDown(beta, alpha)
   configure(beta, { haCf, haresources, agentsIni, authkeys: key('7') })
   startDaemon(testbed, beta)
-  await expectFirst(/authkeys/)
+  await expectFirst(
+    /does not hear beta fix: copy \S+authkeys from alpha to beta; then type on beta: systemctl restart/,
+    [alpha],
+  )
+  await expectFirst(/does not hear alpha fix: copy \S+authkeys from the node that serves/, [beta])
 })

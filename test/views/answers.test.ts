@@ -39,6 +39,7 @@ test.each([
 
 test.each([
   [{ tookS: 10.9 }, '3 Nov 02:14 (beta died; web and db ran again after 10.9 s)'],
+  [{ tookS: 0.4, fromDecision: true }, '3 Nov 02:14 (beta died; web and db then moved within 0.4 s)'],
   [{ earlier: true }, 'before 3 Nov 02:14 (beta died; web and db had to move)'],
 ] as const)('the last fail-over (%#)', (more, text) => {
   const lastFailover = {

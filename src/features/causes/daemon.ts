@@ -81,7 +81,7 @@ export function causesFeature({ node, settings, hide, say }: Daemon): Feature {
       [status.node, own(c, status)],
       ...heard.map(peer => [peer.node, toldBy(peer.node)] as const),
     ])
-    return { ...status, causes: commonCauses(lists) }
+    return { ...status, causes: commonCauses(lists, status.state === 'ok') }
   }
 
   return {
