@@ -45,8 +45,9 @@ function isRight(parts: readonly Word[], diagnostics: Diagnostics): boolean {
 export function checkNoData(declared: Word, placed: readonly PlacedResource[], diagnostics: Diagnostics): void {
   const found = placed.find(({ resource }) => isStorage(resource) || resource.agent === 'keep')
   if (found === undefined) return
+  const name = found.resource.agent === 'ocf' ? `the OCF agent ${found.resource.args[0]}` : found.agent.text
   diagnostics.error('HA230', declared, {
-    text: `${noDataWord} in a group with ${found.agent.text}, which holds data`,
+    text: `${noDataWord} in a group with ${name}, which holds data`,
     why: 'a node that boots alone would start the group on old data',
     fix: `remove ${noDataWord}`,
   })
