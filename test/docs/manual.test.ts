@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type } from '../cli/fake.ts'
+import { agents, units } from '../recipes/agents.ts'
 import { releases } from '../released/releases.ts'
 import { commandsIn, matches } from './page.ts'
 
@@ -45,6 +46,18 @@ test('the README shows commands and output of the HAProxy recipe, which a test t
     typed.some(one => one.command === command && matches(sample, one.sample)),
   )
   expect(isTyped).toEqual([true, true])
+})
+
+test('the manual lists the agents and units that the tests try', () => {
+  const section = read('docs/tasks/services.md').split('## What has been tried')[1]!
+  const listed = (kind: string) =>
+    RegExp(`\\*\\*${kind}:\\*\\* (.*)`)
+      .exec(section)![1]!
+      .match(/[\w-]+/g)!
+      .sort()
+  expect([listed('OCF agents'), listed('Units')]).toEqual(
+    [agents, units].map(rows => rows.map(({ name }) => name).sort()),
+  )
 })
 
 test('only one page names the commits of the releases', () => {
