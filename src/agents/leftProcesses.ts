@@ -1,4 +1,5 @@
 /** The processes that the start of a script or OCF agent has left, and that its stop has not ended. */
+import { advise, toType } from '../common/advice.ts'
 import type { Outcome } from '../common/types.ts'
 import { clean } from '../common/untrustedText.ts'
 import { listed } from '../common/words.ts'
@@ -45,8 +46,10 @@ export function leftProcesses(resource: string, host: Host): LeftProcesses {
       const left = pids()
       if (left.length === 0) return []
       const text = `${resource} is stopped here, but processes from its start still run: ${named(left)}`
-      const fix = `if they belong to the service, it may run twice; then type: kill ${left.slice(0, mostNamed).join(' ')}`
-      return [{ level: 'warning', code: 'STATUS', text, fix }]
+      const advice = advise(
+        toType('if they belong to the service, it may run twice; to end them', `kill ${left.join(' ')}`),
+      )
+      return [{ level: 'warning', code: 'STATUS', text, ...advice }]
     },
   }
 }

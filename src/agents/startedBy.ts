@@ -38,6 +38,8 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   const left = leftProcesses(resource.name, host)
   /** The last answer was an error of the agent. */
   let isUnwell = false
+  /** A supervisor may have started the daemon again that such a stop has killed. */
+  let hasFailedStop = false
   /** Why the resource could not be stopped, although it was never started here. */
   let brokenWhy: string | undefined
 
@@ -126,8 +128,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
 
   async function stopBy(agent: Bound): Promise<Outcome> {
     const hadEnded = Boolean(host.sinceBoot.read(unstopped)) && hasNoRecord()
-    const hadFailed = hadEnded || isUnwell
+    const hadFailed = hadEnded || isUnwell || hasFailedStop
     const told = await agent.stop(host)
+    hasFailedStop = !told.ok
     if (!mayAsk(agent)) return told
     const ask = (): Promise<Seen> => agent.monitor(host, 'probe')
     const isDead = !told.ok && hadEnded && (await isDeadDaemon(agent, told.why, ask))
@@ -216,7 +219,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
       const agent = find()
       if (brokenWhy !== undefined) await monitor()
       if (brokenWhy !== undefined) return [cannot(`its agent can neither check nor stop it: ${brokenWhy}`)]
-      return isMissing(agent) ? [] : ((await agent.ready?.(host)) ?? [])
+      return isMissing(agent) ? [cannot(sentence(agent))] : ((await agent.ready?.(host)) ?? [])
     },
   }
 }

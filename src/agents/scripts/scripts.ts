@@ -90,7 +90,7 @@ export function lacksStatus(text: string): boolean {
 
 /** Whether a script may also hold a disk, of which its `status` might say nothing. */
 export const mayHoldStorage = (file: string): boolean =>
-  /mount|drbd|[vl][gv]change|zpool|\bzfs\b|mdadm|cryptsetup|iscsi|losetup/i.test(
+  /mount|secondary|[vl][gv]change|zpool|\bzfs\b|mdadm|cryptsetup|iscsi|losetup/i.test(
     beginningOf(file).replace(/^\s*#.*$/gm, ''),
   )
 

@@ -76,6 +76,7 @@ export function fakeKernel(clock: Clock) {
         return shown.length === 0 ? undefined : JSON.stringify(shown.map(show))
       }
       case 'route show':
+        if (words.includes('dev')) return JSON.stringify(kernel.routes.map(route => ({ protocol: 'kernel', ...route })))
         return JSON.stringify(kernel.routes.filter(route => !words.includes('src') || route.prefsrc === after('src')))
       default:
         return undefined

@@ -40,6 +40,7 @@ const here = (): Host => {
     sinceBoot: textFiles(logs),
     lasting: textFiles(join(dir, 'state')),
     ...filesHere,
+    read: () => undefined,
     note: () => {},
     alone: (_: string, work: () => Promise<unknown>) => work(),
   } as unknown as Host
