@@ -196,6 +196,12 @@ export const bindContext = (
   node: self,
   homes: group.homes,
   line: group.resources,
+  ofOtherGroups: () =>
+    new Map(
+      rest.groups.flatMap(other =>
+        other.name === group.name ? [] : other.resources.map(one => [one.name, other.name] as const),
+      ),
+    ),
   isShared: !address && isNamedTwice(name, rest.groups),
   configDir,
   directives,

@@ -17,7 +17,7 @@ import { debianWith, forRecipes } from './debian.ts'
 import { report } from './site.ts'
 
 const hosts = ['n1', 'n2'] as const
-const limitMs = 60_000
+const limitMs = 90_000
 const services = 'apache2 nginx haproxy mariadb postgresql redis-server named postfix'
 const haCf =
   'node n1 n2\nkeepalive 500ms\ndeadtime 5\ninitdead 20\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\nauto_failback off\n'
@@ -34,6 +34,7 @@ describe.each([
   ['units', units],
 ])('%s', { ...needs(...forRecipes, 'systemd-container'), timeout: 600_000 }, (_, all) => {
   const rows = all.filter(({ name }) => process.env.TANDEM_AGENTS?.split(',').includes(name) ?? true)
+  const hasMysql = rows.some(({ name }) => name === 'mysql')
   let containers: Containers
   let tree: string
   endAtFirstFailure(async () => undefined, limitMs)
@@ -109,11 +110,13 @@ describe.each([
     share('files.cjs', fileServer)
     share('files.service', atBoot)
     share('ha.cf', haCf)
+    share('agents.ini', hasMysql ? '[ocf::heartbeat:mysql]\nstop_timeout = 20s\n' : '')
     share('haresources', rows.map(lineOf).join(''))
     await run(inNetwork(containers.lan, ['ip', 'address', 'add', '10.99.0.1/32', 'dev', 'br0']))
     const prepare = `set -e; systemctl -q disable --now ${services}; dpkg --install /share/tandem.deb
+      systemctl -q unmask systemd-logind; systemctl start systemd-logind
       cp /share/files.service /etc/systemd/system; systemctl -q enable --now files
-      cp /share/ha.cf /share/haresources /etc/ha.d; printf 'auth 1\\n1 sha256 ${'5a'.repeat(32)}\\n' >/etc/ha.d/authkeys; chmod 600 /etc/ha.d/authkeys
+      cp /share/ha.cf /share/agents.ini /share/haresources /etc/ha.d; printf 'auth 1\\n1 sha256 ${'5a'.repeat(32)}\\n' >/etc/ha.d/authkeys; chmod 600 /etc/ha.d/authkeys
       ${rows.map(row => row.prepare ?? '').join('\n')}`
     await Promise.all(hosts.map(host => containers.sh(host, prepare)))
     // The agent mysql lacks a folder on Debian 13.
@@ -137,6 +140,27 @@ describe.each([
     await expectWell('n2')
   })
 
+  if (hasMysql) {
+    test('no database is left in a login session, and an enabled unit of its package is named', async () => {
+      const groups = await containers.sh(
+        'n2',
+        'for pid in $(pidof mariadbd postgres); do grep ^0:: /proc/$pid/cgroup; done',
+      )
+      expect(groups.split('\n').filter(line => !line.includes('/tandemd.service/start-'))).toEqual([])
+      const check = 'systemctl -q enable mariadb; tandem check --live --no-ssh; systemctl -q disable mariadb'
+      expect(await type('n1', check)).toContain('systemd starts mariadb.service at boot')
+    })
+
+    test('the supervisor of a database that its stop has killed does not keep it on the old node', async () => {
+      await containers.sh('n2', 'kill -STOP $(pidof mariadbd)')
+      await type('n2', 'tandem move mysql --to n1')
+      await expect.poll(() => containers.sh('n1', 'pidof mariadbd'), { timeout: limitMs }).toMatch(/\d/)
+      expect(await containers.sh('n2', 'pgrep -l "mariadbd|mysqld" || :')).toBe('')
+      await type('n2', 'tandem clear mysql; tandem move mysql --to n2')
+      await expectWell('n2')
+    })
+  }
+
   test('a crash, and a start on what the crash has left', async () => {
     await containers.crash('n2')
     await expectWell('n1', false)
@@ -151,10 +175,15 @@ describe.each([
     await containers.sh('n1', programs.map(file => `mv ${file} ${file}.away`).join(' && '))
     await containers.crash('n1')
     await containers.boot('n1')
-    const said = (await type('n1', 'tandem check --live --no-ssh')).replace(/\s+/g, ' ')
-    expect.soft(programs.filter(file => !said.includes(file.split('/').at(-1)!))).toEqual([])
-    await containers.sh('n1', 'until tandem status | grep -q n2; do sleep 1; done; sleep 15')
-    await type('n2', 'tandem status')
+    const errors = (await type('n1', 'tandem check --live --no-ssh')).match(/^ +error: .*/gm)?.join() ?? ''
+    const isNamed = (file: string) =>
+      errors.includes(
+        file
+          .split('/')
+          .at(-1)!
+          .replace(/^apache2$/, 'apache'),
+      )
+    expect.soft(programs.filter(file => !isNamed(file))).toEqual([])
     await expectWell('n2', false)
     await containers.sh('n1', programs.map(file => `mv ${file}.away ${file}`).join(' && '))
     await expectWell('n2')

@@ -18,7 +18,7 @@ export interface Row {
 
 export const packages = [
   ...['resource-agents', 'psmisc', 'curl', 'apache2', 'nginx', 'haproxy', 'mariadb-server', 'postgresql'],
-  ...['redis-server', 'bind9', 'bind9-utils', 'bind9-host', 'postfix', 'bsd-mailx'],
+  ...['redis-server', 'bind9', 'bind9-utils', 'bind9-host', 'postfix', 'bsd-mailx', 'libpam-systemd'],
 ]
 
 /** Runs on both hosts, for agents that start no server. It serves the files in /srv, and says from which address it would call out. */

@@ -77,6 +77,8 @@ export interface BindContext {
   readonly movingFolders?: readonly string[]
   /** All resources of the group, in the order of haresources. */
   readonly line?: readonly Resource[]
+  /** The resources of all other groups, as written, each with the name of its group. */
+  ofOtherGroups?(): ReadonlyMap<string, string>
   /** haresources names this service a second time, so it may run without this group. */
   readonly isShared?: boolean
 }

@@ -122,3 +122,24 @@ export function refusalOf(agent: OcfAgent, file: string): string | undefined {
   // An agent of this name that is not promotable is another one.
   return need && canPromote(agentText(file)) ? sentenceOf(need) : undefined
 }
+
+/** The package of a service also has a unit, which Debian enables. By the type of the agent, its names there and in the RHEL family. */
+const packageUnits: Readonly<Record<string, readonly string[]>> = {
+  apache: ['apache2', 'httpd'],
+  asterisk: ['asterisk'],
+  dhcpd: ['isc-dhcp-server', 'dhcpd'],
+  dovecot: ['dovecot'],
+  mysql: ['mariadb', 'mysql', 'mysqld'],
+  named: ['named'],
+  nginx: ['nginx'],
+  pgsql: ['postgresql'],
+  postfix: ['postfix'],
+  proftpd: ['proftpd'],
+  redis: ['redis-server', 'redis'],
+  slapd: ['slapd'],
+  Squid: ['squid'],
+  vsftpd: ['vsftpd'],
+}
+
+export const packageUnitsOf = ({ provider, type }: OcfAgent): readonly string[] =>
+  provider === 'heartbeat' && Object.hasOwn(packageUnits, type) ? packageUnits[type]! : []

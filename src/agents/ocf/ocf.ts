@@ -16,12 +16,13 @@ import {
   might,
   type ResourceProblem,
   type Seen,
+  startsAtBoot,
   thenCheck,
   turnedAway,
 } from '../base/results.ts'
 import { lastStopOf, limitOf, outcomeOf, runScript, type Script, type ScriptAction } from '../scripts/scripts.ts'
 import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
-import { logFolderOf, needsOf, type OcfAgent, refusalOf, sentenceOf } from './needs.ts'
+import { logFolderOf, needsOf, type OcfAgent, packageUnitsOf, refusalOf, sentenceOf } from './needs.ts'
 import { agentText, callsCloud } from './text.ts'
 
 export const ocfRoot = '/usr/lib/ocf'
@@ -172,8 +173,12 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       const why = refusal()
       if (why !== undefined) return [cannot(why)]
       if (callsCloud(agent.type, agentText(file))) return []
-      const ran = await runScript(host, scriptAs(names.short), 'validate-all')
-      return lacksProgram(ran, context) ? [cannot(explainOcf(ran))] : missingLogFolder(agent, host, context)
+      const script = scriptAs(names.short)
+      const env = { ...script.env('validate-all'), ...levelForReady(agent) }
+      const ran = await runScript(host, { ...script, env: () => env }, 'validate-all')
+      const output = lineOfMissingProgram(ran, context)
+      if (output !== undefined) return [cannot(explainOcf({ ...ran, output }))]
+      return [...missingLogFolder(agent, host, context), ...unitsAtBoot(agent, host)]
     },
     advice: async () => (refusal() === undefined ? needsOf(agent, file).map(need => might(sentenceOf(need))) : []),
   }
@@ -183,6 +188,10 @@ const endsWith = ({ end }: Ran, wanted: readonly number[]): boolean => end.by ==
 const isRefusal = (ran: Ran): boolean => endsWith(ran, [5])
 const wrongParameters = [2, 6]
 
+/** pgsql looks for its programs only at level 10. With a `rep_mode`, it also changes files then. */
+const levelForReady = ({ type, parameters }: OcfAgent): Readonly<Record<string, string>> =>
+  type === 'pgsql' && (parameters['rep_mode'] ?? 'none') === 'none' ? { OCF_CHECK_LEVEL: '10' } : {}
+
 const missingProgram =
   /couldn't find command|\b(binary|program|executable|command)\b.*\b(not found|not exist|missing|not installed)|not (installed|executable)/i
 
@@ -190,10 +199,21 @@ const missingProgram =
  * On a waiting node, an agent also misses the addresses and the disks of its group, and says so with the same exit code. So only words
  * about a program count, and only about one that does not come with the group.
  */
-function lacksProgram({ ok, end, output }: Ran, { movingFolders = [] }: BindContext): boolean {
+function lineOfMissingProgram({ ok, end, output }: Ran, { movingFolders = [] }: BindContext): string | undefined {
   const lines = ok || end.by !== 'exit' ? [] : output.split('\n').filter(line => missingProgram.test(line))
-  return lines.length > 0 && !movingFolders.some(folder => output.includes(`${folder}/`))
+  // A line without a path may be about one that another line has.
+  return lines.find(line => !movingFolders.some(folder => (line.includes('/') ? line : output).includes(`${folder}/`)))
 }
+
+const unitsAtBoot = (agent: OcfAgent, host: Host): readonly Hindrance[] =>
+  packageUnitsOf(agent)
+    .filter(name => host.exists(`/etc/systemd/system/multi-user.target.wants/${name}.service`))
+    .map(name =>
+      startsAtBoot(
+        `systemd starts ${name}.service at boot, but only Tandem may start the service of the agent ${agent.type}`,
+        justType(`systemctl disable ${name}`),
+      ),
+    )
 
 function missingLogFolder(agent: OcfAgent, host: Host, { movingFolders = [] }: BindContext): readonly Hindrance[] {
   const folder = logFolderOf(agent, ocfPath(agent))

@@ -2,10 +2,11 @@
 import { type Advised, advise, adviseIn, justType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { ownInstaller } from '../../system/installAdvice.ts'
+import type { BindContext } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
 import { type Hindrance, mightWith, startsAtBoot } from '../base/results.ts'
-import { type Family, ownUnit } from './family.ts'
-import { typeOf } from './lookup.ts'
+import { type Family, ownUnit, startsWith } from './family.ts'
+import { typeOf, unitName } from './lookup.ts'
 import { type Asker, isDown, isUnknown, listed, show, type Unit } from './show.ts'
 
 /** The properties that name the units which start a unit. */
@@ -52,6 +53,20 @@ export async function starters(asker: Asker, written: string, family: Family): P
   }
   found.push(...family.all.flatMap(unit => byBus(unit, asker.host)))
   return [...new Map(found.map(one => [one.text, one])).values()]
+}
+
+/** The start of this family would start a unit of another group, also while that runs on another node. */
+export function startsOtherGroups({ all }: Family, { resource, ofOtherGroups }: BindContext): readonly Hindrance[] {
+  return [...(ofOtherGroups?.() ?? [])].flatMap(([name, group]) => {
+    const other = unitName(name)
+    const starter = all.find(unit => typeof other === 'string' && listed(unit, ...startsWith).includes(other))
+    if (starter === undefined) return []
+    const text = `${starter.id} starts ${other} of the group ${group}, which may then run on two nodes`
+    return startsAtBoot(
+      text,
+      advise(`write ${name} and ${resource} into one line of haresources, or remove that dependency`),
+    )
+  })
 }
 
 /** The units of a chain that may start the next one at any moment. While the family runs, its own triggers stop with it. */

@@ -28,7 +28,7 @@ import { udpAdvice } from './openUdp.ts'
 import { endlessStopAdvice, hasOnlyRemains } from './remains.ts'
 import { type Asker, hasJob, isChanging, isUnknown, listed, systemctl, type Unknown } from './show.ts'
 import { startUnit } from './start.ts'
-import { starterProperties, starters } from './starters.ts'
+import { starterProperties, starters, startsOtherGroups } from './starters.ts'
 import { killUnit, stopUnit } from './stop.ts'
 import type { Work } from './work.ts'
 
@@ -176,7 +176,9 @@ export function systemd(unit: string, context: BindContext): Bound {
         return [(family.isRefusal ? cannot : might)(`the state of ${unit} is unknown: ${family.unknown}`)]
       if (!('LoadState' in family.main.has) && !runsSystemd(host)) return [cannot('systemd does not run on this host')]
       const found = await obstacles(asker, unit, family, context)
-      return family.main.load === 'loaded' ? [...found, ...(await starters(asker, unit, family))] : found
+      return family.main.load === 'loaded'
+        ? [...found, ...(await starters(asker, unit, family)), ...startsOtherGroups(family, context)]
+        : found
     },
     async advice(host) {
       const asker = checking(host)

@@ -93,6 +93,13 @@ describe('a waiting node that lacks the program of a unit', () => {
     expect(await hindrances('/usr/sbin/dbd', unit)).toEqual([JSON.stringify(cannot(lacks('/usr/sbin/dbd')))]),
   )
 
+  test('is warned of a unit that starts one of another group', async () => {
+    const ofOtherGroups = () => new Map(Object.entries({ cache: 'second', nginx: 'third' }))
+    expect(await hindrances('/usr/bin/there', { Requires: 'sysinit.target cache.service' }, { ofOtherGroups })).toEqual(
+      [expect.stringContaining('db.service starts cache.service of the group second, which may then run on two nodes')],
+    )
+  })
+
   test('only warns if an earlier resource may bring the program', async () =>
     expect(await hindrances('/opt/run', {}, afterScript)).toEqual([JSON.stringify(might(lacks('/opt/run')))]))
 
