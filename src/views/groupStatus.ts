@@ -17,6 +17,7 @@ import { isStoppedByOperator, mayStartByDisk, stoppedText } from '../core/operat
 import { isLeftOut, recordOf } from '../core/records.ts'
 import { nextAttempt, whyNoAttempt } from '../core/retries.ts'
 import { isFree } from '../core/silence.ts'
+import { unansweredOn } from '../core/silentAddresses.ts'
 import { obstacles, obstacleText, whyNotTaken, whyOnlyByOrder } from '../core/starting.ts'
 import { type Cluster, groupState, isLongSilent, ownerOf } from '../core/state.ts'
 import { type Outlook, takerAmong } from '../core/takeover.ts'
@@ -94,7 +95,9 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const unsure =
     outlook.isUnsure && outlook.why && `might NOT start elsewhere (${outlook.why}, but the settings on ${able} differ)`
   const unpromised = unproven && !outlook.why ? `would start on ${able}, but might NOT work (${unproven})` : unsure
-  const start = taker === undefined ? unpromised : `starts on ${taker} about ${afterS} s later${remark}`
+  const doubt =
+    taker && unansweredOn(c, group).includes(taker) ? ` (but ${taker} may be off the network of its address)` : ''
+  const start = taker === undefined ? unpromised : `starts on ${taker} about ${afterS} s later${remark}${doubt}`
   const fate = ifDies(c, group, on, start, lacking ?? outlook.why)
   const takeover =
     taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)

@@ -598,6 +598,7 @@ describe('an address that does not answer', () => {
     core.hear({ web: { answered: true, unanswered: true } })
     const status = statusFrom(core)
     expect(status.headline).toBe('DEGRADED: web runs on alpha, but an address does not answer beta')
+    expect(group(status, 'web').ifDies).toMatch(/later \(but beta may be off the network of its address\)$/)
     const firstLine = (name: string): string => pluginOutput(status, name)[1].split(' |')[0]!
     expect(firstLine('web')).toBe('TANDEM WARNING - web runs on alpha, but an address does not answer')
     expect(firstLine('db')).toBe('TANDEM OK - db runs on beta')
