@@ -1,6 +1,7 @@
 /** Each change of a running cluster takes one command, and no probe of a client is lost. The output is the one in docs/. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ask } from '../../src/cli/frame/client.ts'
 import {
@@ -120,6 +121,19 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     await type(typist, 'tandem push --yes')
     await cluster.untilWell('alpha', 'beta')
     expect([calls(alpha).at(-1), cluster.lostProbes()]).toEqual(['start db', 0])
+  })
+
+  test('after a push that was taken back, the corrected file is accepted, also a minute later', async () => {
+    await cluster.reset(pair)
+    const alpha = cluster.testbed.node('alpha')
+    misbehave(alpha, 'db.start-fails')
+    cluster.edit('alpha', 'haresources', text => text.replace('svc::web', 'svc::web svc::db'))
+    await type('alpha', 'tandem push --yes', 4)
+    behave(alpha, 'db.start-fails')
+    await sleep(65_000) // each node notes the versions of its files once a minute
+    cluster.edit('alpha', 'haresources', text => text.replace('svc::db', 'svc::cache'))
+    await type('alpha', 'tandem push --yes')
+    expect(cluster.read('beta', 'haresources')).toContain('svc::cache')
   })
 
   const mail = 'beta name=mail 10.77.0.101/24/eth0'

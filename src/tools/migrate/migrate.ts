@@ -46,7 +46,7 @@ async function fromEither(flags: MigrateFlags, terminal: Terminal): Promise<Exit
 }
 
 /** `tandem check` advises sha256, but Heartbeat must be able to start again if the change fails. */
-const withKeysForHeartbeat = (checked: string): string =>
+export const withKeysForHeartbeat = (checked: string): string =>
   checked.replace(/ sha256(\s+KEY"\s+with\s+a\s+key\s+from\s+)"tandem\s+key\s+new"/g, ' sha1$1"openssl rand -hex 20"')
 
 function usable(report: NodeReport, name: string, terminal: Terminal): Node {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fc, test as property } from '@fast-check/vitest'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type Facts, factsFromFile, factsSchema } from '../../../src/cli/check/facts.ts'
+import { type Facts, factsBySsh, factsFromFile, factsSchema } from '../../../src/cli/check/facts.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
 import { installed } from '../../madeUpHost/host.ts'
 import { type } from '../fake.ts'
@@ -110,4 +110,16 @@ test('check --live takes one file with the facts of all nodes, also of this one'
   expect(out).toContain(`compared with beta (from ${file})`)
   expect(out).toContain(`compared with gamma (from ${file})`)
   expect(out).not.toContain('the facts of this node')
+})
+
+test('an ssh that knows the other node only by its address is tried there, and the node must have the right name', async () => {
+  const answers = { '10.0.0.2': factsOf('beta'), '10.0.0.3': factsOf('gamma') }
+  const run = async ({ args }) => {
+    const facts = answers[args.at(-3)]
+    const output = facts ? JSON.stringify(facts) : 'Host key verification failed.'
+    return { command: 'ssh', ok: Boolean(facts), end: { by: 'exit', code: facts ? 0 : 255 }, output }
+  }
+  const ask = (...addresses: string[]) => factsBySsh({ run } as never, 'beta' as never, addresses)
+  expect(await ask('10.0.0.3', '10.0.0.2')).toMatchObject({ facts: { node: 'beta' } })
+  expect(await ask('10.0.0.3')).toEqual({ problem: expect.stringContaining('type: ssh beta true') })
 })
