@@ -128,10 +128,11 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
 
   async function stopBy(agent: Bound): Promise<Outcome> {
     const hadEnded = Boolean(host.sinceBoot.read(unstopped)) && hasNoRecord()
-    const hadFailed = hadEnded || isUnwell || hasFailedStop
+    const isUnfinished = hasFailedStop || record.state() === 'unsure'
+    const hadFailed = hadEnded || isUnwell || isUnfinished
     const told = await agent.stop(host)
     hasFailedStop = !told.ok
-    if (!mayAsk(agent)) return told
+    if (!mayAsk(agent)) return told.ok && isUnfinished ? left.end() : told
     const ask = (): Promise<Seen> => agent.monitor(host, 'probe')
     const isDead = !told.ok && hadEnded && (await isDeadDaemon(agent, told.why, ask))
     if (!told.ok && !isDead) return told

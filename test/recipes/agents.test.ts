@@ -126,7 +126,8 @@ describe.each([
     }
     await Promise.all(hosts.map(host => containers.sh(host, 'systemctl -q enable --now tandemd')))
     await expectWell('n1')
-    for (const host of hosts) expect(await type(host, 'tandem check --live --no-ssh')).toMatch(/exit [06]$/) // 6: warnings
+    for (const host of hosts)
+      expect(await type(host, 'tandem check --live --no-ssh')).toMatch(/^(?!.*validate-all).*exit [06]$/s) // 6: warnings
   })
 
   test('a move', async () => {
@@ -160,6 +161,12 @@ describe.each([
       await expectWell('n2')
     })
   }
+
+  if (rows.some(({ resource }) => resource === 'ocf::heartbeat:nginx'))
+    test('settings that the agent refuses are named on the waiting node', async () => {
+      const check = 'cd /etc/nginx/conf.d; echo "bogus;" >x.conf; tandem check --live --no-ssh; rm x.conf'
+      expect(await type('n1', check)).toMatch(/warning: \S+nginx validate-all: exit code \d(?! \(a program)/)
+    })
 
   test('a crash, and a start on what the crash has left', async () => {
     await containers.crash('n2')

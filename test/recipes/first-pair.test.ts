@@ -140,6 +140,22 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
       expectOneNewDaemonAfter('systemctl restart tandemd; sleep 3; rm /run/oldd.pid'))
   })
 
+  test('a start that fails leaves no daemon behind', async () => {
+    const failing = "sed -i 's/-- 1d ;;/-- 1d; rm \\/run\\/oldd.pid; exit 1 ;;/' /etc/ha.d/resource.d/oldd"
+    await containers.sh('n2', failing)
+    expect(await type('n1', 'tandem move old --to n2')).toMatch(/failed to start on n2/)
+    await says('n1', 'tandem status old', /old runs on n1/)
+    expect(await containers.sh('n2', 'pidof /usr/local/bin/oldd || :')).toBe('')
+  })
+
+  test('orderly starts that have used up the start limit of a unit fail no move', async () => {
+    const limited =
+      "printf '[Unit]\\nStartLimitBurst=1\\nStartLimitIntervalSec=1h\\n[Service]\\nExecStart=/bin/sleep 1d\\n' >/etc/systemd/system/limited.service"
+    for (const host of ['n1', 'n2'] as const) await containers.sh(host, limited)
+    await type('n1', "echo 'n1 name=lim data=none limited' >>/etc/ha.d/haresources; tandem push --yes")
+    for (const to of ['n2', 'n1']) expect(await type('n1', `tandem move lim --to ${to}`)).toMatch(/exit 0$/)
+  })
+
   test('a daemon-reexec of systemd fails no start', async () => {
     const reexec =
       'until systemctl is-active slow | grep -q activating; do sleep 0.2; done; sleep 1; systemctl daemon-reexec'

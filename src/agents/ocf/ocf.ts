@@ -178,7 +178,11 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       const ran = await runScript(host, { ...script, env: () => env }, 'validate-all')
       const output = lineOfMissingProgram(ran, context)
       if (output !== undefined) return [cannot(explainOcf({ ...ran, output }))]
-      return [...missingLogFolder(agent, host, context), ...unitsAtBoot(agent, host)]
+      return [
+        ...ownComplaint(agent, ran, context),
+        ...missingLogFolder(agent, host, context),
+        ...unitsAtBoot(agent, host),
+      ]
     },
     advice: async () => (refusal() === undefined ? needsOf(agent, file).map(need => might(sentenceOf(need))) : []),
   }
@@ -203,6 +207,22 @@ function lineOfMissingProgram({ ok, end, output }: Ran, { movingFolders = [] }: 
   const lines = ok || end.by !== 'exit' ? [] : output.split('\n').filter(line => missingProgram.test(line))
   // A line without a path may be about one that another line has.
   return lines.find(line => !movingFolders.some(folder => (line.includes('/') ? line : output).includes(`${folder}/`)))
+}
+
+/** What else the agent finds wrong, such as the settings of its service, if that cannot come from a resource that is not here yet. */
+function ownComplaint({ type }: OcfAgent, ran: Ran, { line = [], resource }: BindContext): readonly Hindrance[] {
+  const before = line.slice(
+    0,
+    Math.max(
+      0,
+      line.findIndex(({ name }) => name === resource),
+    ),
+  )
+  const needsOthers =
+    /^(Route|IPsrcaddr|SendArp)$/.test(type) ||
+    before.some(({ address }) => !address) ||
+    /\b(bind|assign requested address)\b/i.test(ran.output)
+  return needsOthers || !endsWith(ran, [1, 2, 5, 6]) ? [] : [might(explainOcf(ran))]
 }
 
 const unitsAtBoot = (agent: OcfAgent, host: Host): readonly Hindrance[] =>
@@ -290,7 +310,9 @@ const codes: Readonly<Record<number, string>> = {
 export function explainOcf(ran: Ran): string {
   if (ran.end.by !== 'exit') return explain(ran)
   const reason = exitReason(ran.output)
-  const meaning = codes[ran.end.code]
+  // Agents also end with 5 for a file that is missing or wrong.
+  const isOtherLack = ran.end.code === 5 && reason !== undefined && !missingProgram.test(ran.output)
+  const meaning = isOtherLack ? undefined : codes[ran.end.code]
   const code = `exit code ${ran.end.code}${meaning ? ` (${meaning})` : ''}`
   return reason ? `${ran.command}: ${code}: ${reason}` : meaning ? `${explain(ran)} (${meaning})` : explain(ran)
 }

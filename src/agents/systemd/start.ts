@@ -30,7 +30,7 @@ export async function startUnit(given: Work, before: Family | undefined): Promis
   ]
   try {
     if (before !== undefined) await clearTheWay(work, before)
-    const ran = await systemctl(work.doer, 'start', work.unit)
+    const ran = await startBeyondLimit(work)
     const outcome = await outcomeOfStart(work, before, ran)
     // The stop of the unit, which comes before any hand-over, replaces the waiting jobs.
     if (isHeld)
@@ -66,6 +66,17 @@ async function clearTheWay(work: Work, { main, all }: Family): Promise<void> {
   const triggers = main.has['TriggeredBy'] === undefined ? [] : stoppedTriggers(work)
   await run('start', triggers)
   if (triggers.length > 0) await doer.host.sinceBoot?.write(triggersFile(unit), '')
+}
+
+/** systemd also counts orderly starts towards `StartLimitBurst`, and shows that only when it refuses one. */
+async function startBeyondLimit({ doer, unit, look }: Work): Promise<Ran> {
+  const ran = await systemctl(doer, 'start', unit)
+  const now = ran.ok || ran.end.by !== 'exit' ? undefined : await look()
+  const limited =
+    now === undefined || isUnknown(now) ? [] : now.all.filter(({ result }) => result === 'start-limit-hit')
+  if (limited.length === 0) return ran
+  await systemctl(doer, 'reset-failed', ...limited.map(({ id }) => id))
+  return systemctl(doer, 'start', unit)
 }
 
 async function outcomeOfStart(work: Work, before: Family | undefined, ran: Ran): Promise<Outcome> {
