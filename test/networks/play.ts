@@ -281,6 +281,9 @@ async function silence(network: Network, site: Site, dropped: 'arp' | 'all'): Pr
     scene: { kind: 'silence', what, said, ...(await outcome(network, site, 2000)) },
     async repair() {
       await site.shell(owner, unsilenceCommands)
+      // The owner may still give way, for what it has seen just before.
+      const isOver = ({ problems }: Status): boolean => problems.every(({ code }) => code !== 'UNANSWERED')
+      await until('the end of the silence', 60_000, async () => (await statuses(site)).every(isOver), askEveryMs)
       // As `status` advises: until then it promises no take-over to the node that gave way.
       const order = { verb: 'clear', group: group.name }
       await ask(site.hosts[owner], { verb: 'order', order, wait: false, timeoutMs: 0 })
