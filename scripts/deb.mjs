@@ -7,7 +7,6 @@
  *   --version X       use another version than that of package.json, for tests of an upgrade
  *   --next            use higher versions of protocol and files on disk (scripts/nextVersion.mjs), for tests of an upgrade
  */
-import { spawnSync } from 'node:child_process'
 import {
   appendFileSync,
   cpSync,
@@ -24,6 +23,7 @@ import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { copyNode, inspectNode } from './privateNode.mjs'
 import { root } from './steps.mjs'
+import { provideTools, runTool } from './tools.mjs'
 
 const { values } = parseArgs({
   options: {
@@ -37,27 +37,6 @@ const { values } = parseArgs({
 
 /** The files and folders that dpkg-buildpackage needs. */
 const parts = ['LICENSE', 'bin', 'debian', 'dist']
-
-function run(file, args, options = {}) {
-  const { status, error } = spawnSync(file, args, { stdio: 'inherit', cwd: root, ...options })
-  if (error !== undefined || status !== 0)
-    throw new Error(`${file} ${args.join(' ')}: ${error?.message ?? `exit ${status}`}`)
-}
-
-/** Installs the packaging tools if they are missing. */
-function installTools() {
-  const packages = ['dpkg-dev', 'debhelper'].filter(
-    name => !/^Status: .* installed$/m.test(spawnSync('dpkg', ['-s', name], { encoding: 'utf8' }).stdout ?? ''),
-  )
-  if (packages.length === 0) return
-  const install = ['install', '-y', '-q', '--no-install-recommends', ...packages]
-  if (process.getuid?.() !== 0)
-    throw new Error(`packaging tools are missing; type as root: apt-get ${install.join(' ')}`)
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
-  if (spawnSync('apt-get', install, { stdio: 'inherit', env }).status === 0) return
-  run('apt-get', ['update', '-q'], { env })
-  run('apt-get', install, { env })
-}
 
 /** Replaces text in a file of the copy. */
 function edit(file, pattern, replacement) {
@@ -105,7 +84,10 @@ function pack(folder, out, node) {
   // -B: only the package with Node.js. The highest compression would take minutes for it.
   const build = `dpkg-buildpackage ${node === undefined ? '-b' : '-B'} -us -uc --no-check-builddeps`
   const level = node === undefined ? {} : { DPKG_DEB_COMPRESSOR_LEVEL: '1' }
-  run('sh', ['-c', `umask 022; chmod -R u+rwX,go+rX,go-w .; exec ${build}`], { cwd: tree, env: { ...env, ...level } })
+  runTool('sh', ['-c', `umask 022; chmod -R u+rwX,go+rX,go-w .; exec ${build}`], {
+    cwd: tree,
+    env: { ...env, ...level },
+  })
   mkdirSync(out, { recursive: true })
   // The packages of the other kind stay.
   const isOurs = name =>
@@ -118,7 +100,7 @@ function pack(folder, out, node) {
 
 const folder = mkdtempSync(join(tmpdir(), 'tandem-deb-'))
 try {
-  installTools()
+  provideTools(['dpkg-dev', 'debhelper'])
   if (!existsSync(join(root, 'node_modules/esbuild'))) throw new Error('esbuild is missing; type: npm ci')
   if (values.node === undefined && values['node-license'] !== undefined)
     throw new Error('--node-license needs --node PROGRAM')
@@ -128,7 +110,7 @@ try {
     ...(values.version && { TANDEM_VERSION: values.version }),
     ...(values.next && { TANDEM_NEXT: '1' }),
   }
-  run(process.execPath, ['scripts/build.mjs'], { env })
+  runTool(process.execPath, ['scripts/build.mjs'], { env })
   console.log(pack(folder, resolve(values.out), node).join('\n'))
 } catch (error) {
   console.error(`npm run deb: ${error.message}`)

@@ -34,7 +34,7 @@ const forPcs = words('dacite dateutil lxml openssl pkg-resources pycurl pyparsin
 export const forAll = {
   installed: [
     ...forChange.installed,
-    ...words(`rpmlint gpg gpg-agent gearman-job-server gearman-tools mon openssh-server sudo
+    ...words(`rpmlint apt-utils gpg gpg-agent gearman-job-server gearman-tools mon openssh-server sudo
       dbus-daemon dnsmasq-base postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
       keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common qemu-system-arm cpio`),
   ],

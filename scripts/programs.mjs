@@ -10,6 +10,7 @@ import { delimiter, join } from 'node:path'
 export const packages = {
   'ansible-core': 'ansible-playbook',
   apache2: 'apache2',
+  'apt-utils': 'apt-ftparchive',
   'bsd-mailx': 'bsd-mailx',
   binutils: 'readelf',
   'btrfs-progs': 'mkfs.btrfs',

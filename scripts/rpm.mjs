@@ -15,6 +15,7 @@ import { parseArgs } from 'node:util'
 import { copyNode, inspectNode } from './privateNode.mjs'
 import { filesSection, layOut, setModes } from './rpmFiles.mjs'
 import { root } from './steps.mjs'
+import { runTool } from './tools.mjs'
 
 const names = ['tandem', 'tandem-heartbeat-commands']
 /** The name that RPM has for each architecture of Node.js. */
@@ -22,11 +23,6 @@ const architectures = { x64: 'x86_64', arm64: 'aarch64', ppc64: 'ppc64le', s390x
 
 const read = path => readFileSync(join(root, path), 'utf8')
 const escaped = text => text.replaceAll('%', '%%')
-
-function run(file, args, options = {}) {
-  const { status, error } = spawnSync(file, args, { stdio: 'inherit', cwd: root, ...options })
-  if (error !== undefined || status !== 0) throw new Error(`${file}: ${error?.message ?? `exit ${status}`}`)
-}
 
 /** Installs rpmbuild if it is missing. */
 function installTools() {
@@ -36,7 +32,7 @@ function installTools() {
   const install = isDebian ? 'apt-get install -y -q --no-install-recommends rpm' : 'dnf install -y rpm-build'
   if (process.getuid?.() !== 0) throw new Error(`rpmbuild is missing; type as root: ${install}`)
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' }
-  run('sh', ['-c', isDebian ? `${install} || { apt-get update -q && ${install}; }` : install], { env })
+  runTool('sh', ['-c', isDebian ? `${install} || { apt-get update -q && ${install}; }` : install], { env })
 }
 
 /** What the Debian package says about itself. */
@@ -101,8 +97,8 @@ function pack(folder, debian, version, node) {
   const env = { PATH: process.env.PATH, HOME: folder, LC_ALL: 'C.UTF-8', TZ: 'UTC' }
   const seconds = `${debian.date.getTime() / 1000}`
   // Files that are older than SOURCE_DATE_EPOCH would keep their own time.
-  run('find', ['SOURCES', '-exec', 'touch', '-h', '-d', `@${seconds}`, '{}', '+'], { cwd: folder })
-  run('rpmbuild', ['-bb', '--quiet', ...target, ...defines, join(root, 'rpm/tandem.spec')], {
+  runTool('find', ['SOURCES', '-exec', 'touch', '-h', '-d', `@${seconds}`, '{}', '+'], { cwd: folder })
+  runTool('rpmbuild', ['-bb', '--quiet', ...target, ...defines, join(root, 'rpm/tandem.spec')], {
     env: { ...env, SOURCE_DATE_EPOCH: seconds },
     stdio: ['ignore', 'ignore', 'inherit'],
   })
@@ -111,7 +107,7 @@ function pack(folder, debian, version, node) {
 /** The rpm of Debian 12 looks for a program gpg2, which that system does not have. */
 function sign(folder, files, key) {
   const defines = ['--define', '__gpg /usr/bin/gpg', '--define', `_gpg_name ${escaped(key)}`]
-  run('rpmsign', ['--addsign', ...defines, ...files], { cwd: folder, stdio: ['inherit', 'ignore', 'inherit'] })
+  runTool('rpmsign', ['--addsign', ...defines, ...files], { cwd: folder, stdio: ['inherit', 'ignore', 'inherit'] })
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'tandem-rpm-'))
@@ -129,7 +125,7 @@ try {
     throw new Error(`${values.node} is for ${node.arch}; RHEL runs on ${Object.keys(architectures).join(', ')}`)
   if (!existsSync(join(root, 'node_modules/esbuild'))) throw new Error('esbuild is missing; type: npm ci')
   installTools()
-  run(process.execPath, ['scripts/build.mjs'], {
+  runTool(process.execPath, ['scripts/build.mjs'], {
     env: { ...process.env, ...(values.version && { TANDEM_VERSION: values.version }) },
   })
   writeSources(join(folder, 'SOURCES'), node)

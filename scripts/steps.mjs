@@ -14,6 +14,15 @@ export const biome = (...args) => node('node_modules/@biomejs/biome/bin/biome', 
 export const tsc = (...args) => node('node_modules/typescript/bin/tsc', ...args)
 export const knip = (...args) => node('node_modules/knip/bin/knip.js', ...args)
 
+/** The build also works with Node.js 18, so npm lets it install the tools of the tests, which do not. */
+export function refuseOldNode() {
+  if (process.versions.node.localeCompare('20.19', 'en', { numeric: true }) >= 0) return
+  console.error(
+    `The tests need Node.js 20.19 or newer, and this is ${process.versions.node}. "npm run deb" works with it.`,
+  )
+  process.exit(1)
+}
+
 export const build = { name: 'build', command: node('scripts/build.mjs'), limitSeconds: 120 }
 
 /** The file into which vitest writes the results of the step with this name. */

@@ -2,7 +2,7 @@
 import { prepareHosts } from '../test/hosts/prepare.mjs'
 import { runEverything } from './everything.mjs'
 import { outcomeOf, printTotal } from './outcomes.mjs'
-import { build, runStep } from './steps.mjs'
+import { build, refuseOldNode, runStep } from './steps.mjs'
 import { readWords, stepsOf, suites, usageOf } from './suites.mjs'
 
 function end(code, text) {
@@ -15,6 +15,7 @@ if (!Object.hasOwn(suites, name)) end(name === '--help' ? 0 : 2, usageOf())
 if (words.includes('--help')) end(0, usageOf(name))
 const typed = readWords(name, words)
 if (typeof typed === 'string') end(2, `${typed}\n\n${usageOf(name)}`)
+refuseOldNode()
 
 if (name === 'all') {
   const obstacle = await runEverything(typed)

@@ -45,11 +45,11 @@ export const suites = {
     ],
   },
   workflow: {
-    about: 'actionlint on the workflow for GitHub Actions',
+    about: 'actionlint on the workflows for GitHub Actions',
     skipsBuild: true,
     async steps() {
       const { path, lack } = await fromConda('actionlint', 'actionlint')
-      return [leftOut({ name: 'actionlint', command: [path, '.github/workflows/tests.yml'] }, lack)]
+      return [leftOut({ name: 'actionlint', command: [path] }, lack)]
     },
   },
   unit: { about: 'unit tests and stories, on a made-up host', skipsBuild: true },

@@ -1,7 +1,7 @@
 /** `npm test`: builds, and runs the first tier: unit tests, stories and, as root, fail-overs of real daemons. */
 import { outcomeOf, printSteps, printTotal } from './outcomes.mjs'
 import { forDaemons, provide } from './programs.mjs'
-import { build, leftOut, runStep } from './steps.mjs'
+import { build, leftOut, refuseOldNode, runStep } from './steps.mjs'
 import { stepsOfLines, suites } from './suites.mjs'
 import { quick } from './tiers.mjs'
 
@@ -15,6 +15,7 @@ function lackOfDaemons() {
   return missing.length === 0 ? undefined : { kind: 'program', why: `${missing.join(' and ')} cannot be installed` }
 }
 
+refuseOldNode()
 delete process.env.TANDEM_SEED
 if (!(await runStep(build, 'terminal')).ok) process.exit(1)
 

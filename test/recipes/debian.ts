@@ -29,6 +29,8 @@ echo "n1,n2 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`
 export const debianWith = (packages: readonly string[], cached: readonly string[] = []): string =>
   treeWith(suite, packages, cached)
 
+export const debianOf = (release: string, packages: readonly string[]): string => treeWith(release, packages, [])
+
 const ofNext = '-q -o Dir::Etc::SourceList=/etc/apt/next.list -o Dir::State::Lists=/var/lib/apt/next'
 
 /** Debian 12, with all that the upgrade to Debian 13 needs in its cache. */

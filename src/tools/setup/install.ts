@@ -43,6 +43,12 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
   if (all instanceof Failure)
     throw failure`${installer} cannot install ${listed(names)} on ${remote.name}:\n${all.message}\n${tool.advise(all.message, remote.name)}`
   const more = [...new Set(all)].filter(name => name !== 'tandem' && !others.includes(name)).sort()
+  const remarks = [
+    ...(more.length > 0 ? [`that also installs or upgrades ${listed(more)}`] : []),
+    ...(own?.lacksRepository
+      ? [`apt on ${remote.name} knows no repository with Tandem, so it will get no updates; add yours there too`]
+      : []),
+  ]
   // Only the names of what this step has added. Until a later undo, the administrator may install more.
   let removeAdded = ':'
   const run = async (): Promise<void> => {
@@ -55,7 +61,7 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
     {
       node: remote.name,
       says: `install ${listed(names)} with ${installer}`,
-      details: more.length === 0 ? undefined : `(that also installs or upgrades ${listed(more)})`,
+      details: remarks.length === 0 ? undefined : `(${remarks.join('; ')})`,
       run,
       ...undoneBy(remote, () => removeAdded),
     },

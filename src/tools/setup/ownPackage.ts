@@ -15,6 +15,8 @@ export interface OwnPackage {
   /** As the installer calls it. Undefined if the package fits all, which one with a private Node.js does not. */
   readonly architecture: string | undefined
   readonly content: Buffer
+  /** This host has a repository with Tandem, and the new node has none. */
+  readonly lacksRepository?: boolean
 }
 
 /** Packs the installed files again, into $1/tandem.deb. Small systems leave out the documentation, so missing files are no error. */
@@ -62,8 +64,13 @@ export async function findPackage(file: string | undefined, here: Machine, there
   // This host may lack the tools for another kind of package.
   const reader = here.installer === there.installer ? here : there
   const own = await (file === undefined ? packInstalled(here) : readPackage(resolve(file), reader))
-  if (own.architecture === undefined || own.architecture === there.architecture) return own
+  if (own.architecture === undefined || own.architecture === there.architecture)
+    return { ...own, lacksRepository: (await hasRepository(here)) && !(await hasRepository(there)) }
   throw failure`this package of Tandem has a Node.js for ${own.architecture}, but ${there.name} is ${there.architecture}\nName a package for ${there.name} with the option: --package FILE`
+}
+
+async function hasRepository({ remote, installer }: Machine): Promise<boolean> {
+  return installer === 'apt' && (await remote.run(['apt-cache', 'madison', 'tandem'])).stdout.trim() !== ''
 }
 
 async function packInstalled(here: Machine): Promise<OwnPackage> {

@@ -1,0 +1,205 @@
+/** `npm run release` for tags in a clone, and containers that get Tandem by apt from that folder, as docs/tasks/install.md says. */
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { execa } from 'execa'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import packageJson from '../../package.json' with { type: 'json' }
+import { debianTree, inTree } from '../../scripts/debSystem.mjs'
+import { commandsIn } from '../docs/page.ts'
+import { endInput, inNetwork, startReady } from '../hosts/place.ts'
+import { run, until } from '../hosts/shell.ts'
+import { needs } from '../needs.ts'
+import { history, latestRelease } from '../released/releases.ts'
+import { type Containers, type Host, openContainers } from './containers.ts'
+import { debianOf, forRecipes } from './debian.ts'
+import { openServers } from './servers.ts'
+import { patienceMs, report } from './site.ts'
+
+const { version } = packageJson
+const deb = `tandem_${version}_all.deb`
+const setup = 'tandem setup beta --address 10.77.0.100 --ping 10.77.0.254 --service nginx --data none --yes'
+
+const webServer = `require('http').createServer((request, answer) =>
+  require('fs').readFile(process.argv[1] + request.url.replace('/tandem', ''), (error, content) => answer.writeHead(error ? 404 : 200).end(content)),
+).listen(80, '10.77.0.254', () => console.log('ready'))
+process.stdin.on('end', process.exit).resume()`
+
+/** Asks every 10 ms, and prints its counts when its input ends. */
+const client = `let [asked, lost] = [0, 0]
+const ask = () => require('http').get('http://10.77.0.100/', { agent: false, timeout: 900 }, answer => answer.resume())
+  .on('timeout', function () { this.destroy() }).on('error', () => lost++).on('close', () => { asked++; setTimeout(ask, 10) })
+ask(); console.log('ready')
+process.stdin.on('end', () => { console.log(JSON.stringify({ asked, lost })); process.exit() }).resume()`
+
+/** The commands of a section of the manual, for the web server of the test. */
+const typedIn = (page: string, section: string) =>
+  commandsIn(readFileSync(`docs/tasks/${page}`, 'utf8'))
+    .filter(one => one.section === section)
+    .map(({ command }) =>
+      command.replaceAll('https://packages.example.org', 'http://10.77.0.254').replace(/\bapt install/, '$& -y'),
+    )
+
+const forRelease = ['systemd-container', 'apt-utils', 'gpg', 'gpg-agent', 'rpm', history(latestRelease)]
+
+describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * patienceMs }, () => {
+  let dir: string
+  let formerVersion: string
+  const at = (...names: string[]) => join(dir, ...names)
+  const sh = (script: string, reject = true) =>
+    execa('sh', ['-ec', script], { cwd: dir, env: { GNUPGHOME: at('keys') }, all: true, reject })
+  const release = (words: string, reject = true) => sh(`npm --prefix source run release -- ${words}`, reject)
+
+  beforeAll(async () => {
+    dir = mkdtempSync(join(tmpdir(), 'tandem-release-test-'))
+    formerVersion = JSON.parse((await execa('git', ['show', `${latestRelease}:package.json`])).stdout).version
+    // With the changes that are not committed yet.
+    await sh(`git clone -q '${process.cwd()}' source; cd source
+      git --work-tree='${process.cwd()}' add --all; git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m now
+      git reset -q --hard; git tag v${version}; git tag v9.9.9; git tag v${formerVersion} ${latestRelease}
+      mkdir -m 700 ../keys
+      for name in ours other; do gpg -q --batch --passphrase '' --quick-generate-key $name@example.org ed25519 sign never; done`)
+    await release(`v${formerVersion} --key ours@example.org --out former`)
+    cpSync(at('former'), at('both'), { recursive: true })
+    writeFileSync(at('both/planted_1_all.deb'), readFileSync(at(`former/tandem_${formerVersion}_all.deb`)))
+    writeFileSync(at('source/bin/tandem'), 'not in the tag')
+    await release(`v${version} --key ours@example.org --out both`)
+  }, 3 * patienceMs)
+
+  afterAll(async () => {
+    await sh('gpgconf --kill all', false)
+    rmSync(dir, { recursive: true, force: true })
+  })
+
+  async function type(containers: Containers, host: Host, line: string): Promise<string> {
+    const output = await containers.sh(host, `(${line}) 2>&1; echo "exit $?"`)
+    if (process.env.TANDEM_SHOW) report(`${host}# ${line}\n${output}`)
+    return output.replace(/\s+/g, ' ')
+  }
+  const must = async (containers: Containers, host: Host, line: string) =>
+    expect(await type(containers, host, line)).toMatch(/exit 0$/)
+
+  /** Servers that reach no archive of Debian, and a web server at their router with a copy of the folder. */
+  async function openWith(folder: string, hasThird = false): Promise<Containers> {
+    const containers = await openServers(['nginx', 'curl'], [], hasThird)
+    onTestFinished(() => containers.close())
+    rmSync(at('published'), { recursive: true, force: true })
+    cpSync(at(folder), at('published'), { recursive: true })
+    const server = await startReady(inNetwork(containers.lan, [process.execPath, '-e', webServer, at('published')]))
+    onTestFinished(() => endInput(server.process))
+    rmSync(join(containers.share, deb))
+    copyFileSync(at(folder, 'tandem.asc'), join(containers.share, 'tandem.asc'))
+    for (const host of ['n1', 'n2'] as const) await containers.sh(host, ': >/etc/apt/sources.list')
+    return containers
+  }
+  const installing = () => `set -e; cd /share\n${typedIn('install.md', 'Your own apt repository').join('\n')}`
+
+  test('the folder has each package, with signed checksums; a file that somebody has put there is not signed', async () => {
+    const { stdout } = await sh('cd both; gpg -q --verify SHA256SUMS.asc SHA256SUMS; sha256sum -c SHA256SUMS')
+    const namesOf = (one: string) =>
+      ['tandem', 'tandem-heartbeat-commands']
+        .flatMap(name => [`${name}_${one}_all.deb`, `${name}-${one}-1.noarch.rpm`])
+        .concat(`tandem-${one}.tgz`)
+    expect(stdout.match(/^\S+(?=: OK)/gm)!.sort()).toEqual([formerVersion, version].flatMap(namesOf).sort())
+    expect(readFileSync(at('both/Packages'), 'utf8')).not.toContain('planted')
+    await sh(`rpmkeys --dbpath "$PWD/rpmdb" --import both/tandem.asc
+      rpmkeys --dbpath "$PWD/rpmdb" -K both/tandem-${version}-1.noarch.rpm | grep 'signatures OK'
+      tar -tf both/tandem-${version}.tgz package/dist/tandemd.cjs`)
+  })
+
+  test('two builds of one commit give the same bytes', async () => {
+    await release(`v${version} --key other@example.org --out other`)
+    expect(readFileSync(at('other', deb)).equals(readFileSync(at('both', deb)))).toBe(true)
+  })
+
+  test('mistakes are named, and the folder stays as it was', async () => {
+    cpSync(at('former'), at('changed'), { recursive: true })
+    writeFileSync(at(`changed/tandem_${formerVersion}_all.deb`), 'other contents')
+    const before = (await sh('sha256sum both/*')).stdout
+    await sh(
+      `cd source; git -c user.name=test -c user.email=test@example.org commit -qam later; git tag -f v${version}`,
+    )
+    for (const [words, text] of [
+      ['v0.0.7 --key ours@example.org --out both', 'has no tag v0.0.7'],
+      ['v9.9.9 --key ours@example.org --out both', `has the version ${version}`],
+      [`v${version} --out both`, 'name one tag, and the key'],
+      [`v${version} --key nobody@example.org --out both`, 'no secret key "nobody@example.org"'],
+      [`v${version} --key example.org --out both`, '2 secret keys'],
+      [`v${version} --key other@example.org --out both`, 'is not signed with the key'],
+      [`v${version} --key ours@example.org --out changed`, 'has changed since it was signed'],
+      [`v${version} --key ours@example.org --out both`, 'is released already, with other contents'],
+    ])
+      expect(await release(words!, false)).toMatchObject({ exitCode: 1, all: expect.stringContaining(text!) })
+    expect((await sh('sha256sum both/*')).stdout).toBe(before)
+  })
+
+  test('apt refuses another signature and a changed package; then it installs, and setup, a drill and node add pass', async () => {
+    const containers = await openWith('both', true)
+    copyFileSync(at('other/InRelease'), at('published/InRelease'))
+    expect(await type(containers, 'n1', installing())).toMatch(/is not signed.* exit 100$/)
+    copyFileSync(at('both/InRelease'), at('published/InRelease'))
+    writeFileSync(at('published', deb), readFileSync(at('both', deb)).reverse())
+    expect(await type(containers, 'n1', installing())).toMatch(/Hash Sum mismatch.* exit 100$/)
+    copyFileSync(at('both', deb), at('published', deb))
+    await must(containers, 'n1', `${installing()}; apt clean`)
+    expect(await type(containers, 'n1', setup)).toMatch(/apt on beta knows no repository with Tandem.* exit 0$/)
+    expect(await type(containers, 'n1', 'tandem drill --yes')).toContain('drill passed')
+    await must(containers, 'n1', 'tandem node add gamma --witness --yes')
+    expect(await containers.sh('n3', 'tandem --version')).toContain(version)
+    await must(containers, 'n2', installing())
+  })
+
+  test('an upgrade by apt from the last release loses no request', async () => {
+    const containers = await openWith('former')
+    for (const host of ['n1', 'n2'] as const) await must(containers, host, installing())
+    await must(containers, 'n1', setup)
+    const asking = await startReady(inNetwork(containers.lan, [process.execPath, '-e', client]))
+    onTestFinished(() => endInput(asking.process))
+    const counted = new Promise<string>(resolve => asking.lines.once('line', resolve))
+    cpSync(at('both'), at('published'), { recursive: true })
+    for (const host of ['n2', 'n1'] as const) {
+      for (const command of typedIn('upgrade.md', '').slice(0, -1)) await must(containers, host, command)
+      await until(
+        '"all well"',
+        patienceMs,
+        async () => /all well/.test(await type(containers, host, 'tandem status')),
+        1_000,
+      )
+      expect(await containers.sh(host, 'tandem --version')).toContain(version)
+    }
+    await endInput(asking.process)
+    const { asked, lost } = JSON.parse(await counted)
+    report(`the upgrade has lost ${lost} of ${asked} requests`)
+    expect([asked > 100, lost]).toEqual([true, 0])
+    expect(await type(containers, 'n1', 'tandem drill --yes')).toContain('drill passed')
+  })
+
+  test('Debian 12 builds the package with its own Node.js, and a pair with that package fails over', async () => {
+    const system = debianTree(
+      'tandem-builder-bookworm',
+      'bookworm',
+      'apt-get install -y -q --no-install-recommends npm dpkg-dev debhelper',
+    )
+    mkdirSync(at('builder'))
+    await sh(`cp -a '${system}/.' builder; mkdir builder/source; git -C '${process.cwd()}' ls-files -zco --exclude-standard |
+      tar -C '${process.cwd()}' --null -T - -c | tar -x -C builder/source
+      cp -L /etc/resolv.conf /etc/hosts builder/etc; cp /etc/ssl/certs/ca-certificates.crt builder/certificates`)
+    const registry = (await execa('npm', ['config', 'get', 'registry'])).stdout
+    const npm = `export npm_config_registry='${registry}' npm_config_cafile=/certificates HOME=/root; cd /source`
+    expect(inTree(at('builder'), `${npm}; node -v; npm ci && npm run deb`)).toMatch(/^v18\./)
+    expect(inTree(at('builder'), `${npm}; npm test || :`)).toContain('The tests need Node.js 20.19 or newer')
+
+    const containers = await openContainers(debianOf('bookworm', ['nginx']))
+    onTestFinished(() => containers.close())
+    expect(readdirSync(at('builder/source/dist/deb'))).toContain(deb)
+    copyFileSync(at('builder/source/dist/deb', deb), join(containers.share, deb))
+    await must(
+      containers,
+      'n1',
+      `echo 10.77.0.2 n2 >>/etc/hosts; apt install -y /share/${deb} && ${setup.replace('beta', 'n2')}`,
+    )
+    await containers.crash('n1')
+    const page = inNetwork(containers.lan, ['curl', '-sf', '--noproxy', '*', '--max-time', '1', 'http://10.77.0.100/'])
+    await until('the page from n2', patienceMs, () => run(page).then(Boolean, () => false), 200)
+  })
+})
