@@ -1,4 +1,4 @@
-/** The network in the picture of new-pair.md: a switch with a router, and a direct cable. The machines name their interfaces differently. */
+/** The network for new-pair.md: a switch with a router, and a direct cable. The machines name their interfaces differently. */
 import { nodes } from './machines.mjs'
 
 export const interfaces = { alpha: { clients: 'eth0', cable: 'eth1' }, beta: { clients: 'ens18', cable: 'ens19' } }

@@ -16,8 +16,8 @@ const mostSeconds = 600
 const path = join(root, 'docs/getting-started/new-pair.md')
 const sections = {
   build: ['Build the package'],
-  fenced: ['Set up a pair', 'Read the status', 'Try a fail-over with power switches'],
-  unfenced: ['Set up a pair', 'Try a fail-over without power switches'],
+  fenced: ['Install it', 'A pair with power switches'],
+  unfenced: ['Install it', 'Set up the pair', 'Prove a fail-over', 'Read the status'],
 }
 
 /** What a reader with power switches must type, from the build on. `tandem status` is not among it: setup ends with that. */
@@ -122,10 +122,11 @@ async function losePower(guests, check) {
 
 /** The same without power switches. The take-over then depends on what the survivor finds out over the network. */
 export async function withoutFencing(guests, { check, commands: [install, setup] }) {
-  const page = pageOn(guests, sections.unfenced, [[/^Power switch/, 'none'], ...answers])
+  const page = pageOn(guests, sections.unfenced, [[/^Power switch/, ''], ...answers])
   await check(install, () => page.type(install))
   await check(`${setup}, without power switches`, () => page.type(setup, /Without fencing/, ...afterSetup))
   await check('tandem drill', () => page.type('tandem drill', /drill passed/))
+  await check('tandem status', () => page.until('alpha# tandem status').then(() => undefined))
   page.expectAllPlayed()
   await losePower(guests, check)
 }

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { configure, powerLoss, runs, startDaemon, switchOn, untilStatus, well } from '../integration/nodeTestbed.ts'
 import { alpha, beta, testbed, useNodes } from '../integration/useNodes.ts'
 import { chosen, needs } from '../needs.ts'
@@ -40,6 +40,27 @@ describe('in Chromium', needs(forPages), () => {
     await pauseAt(7700)
     await expectPagePicture(page, { file: 'what-if-phone.png', view: 'whatIf', until: '.player' })
     await page.close()
+  })
+
+  describe('the pair of the README', () => {
+    useNodes()
+
+    test('all is well', async () => {
+      const times = 'keepalive 100ms\nwarntime 500ms\ndeadtime 1\ninitdead 30'
+      const haCf = `node alpha beta\n${times}\nbcast eth0\nauto_failback off\nping ${await testbed.gateway()}\n`
+      for (const node of testbed.nodes.values()) {
+        configure(node, { haCf, haresources: 'alpha name=main 10.77.0.100/24/eth0 healthy::main\n' })
+        writeFileSync(join(node.configDir, 'agents.ini'), '[healthy::main]\ncheck = command /bin/true\n')
+        startDaemon(testbed, node)
+      }
+      await untilStatus(beta, 'all well', well, 30_000)
+      const server = await startServer(beta.runDir)
+      onTestFinished(() => server.close())
+      const { page } = await open(server.url, large)
+      await untilTitle(page, 'All well')
+      await expectPagePicture(page, { file: 'first.png', view: 'status', until: '.answers', normalise: timeless })
+      await page.close()
+    })
   })
 
   describe('a real pair', () => {

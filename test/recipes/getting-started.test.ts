@@ -1,6 +1,6 @@
 /**
- * Types the pages for a start on two containers with systemd, and with the keepalived and the Heartbeat of their Debian. new-pair.md needs
- * power switches, so the suite `firsthour` types it.
+ * Types the pages for a start on two containers with systemd, and with the keepalived and the Heartbeat of their Debian. The suite
+ * `firsthour` types all of new-pair.md, with its power switches.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -56,6 +56,18 @@ describe('each command prints its sample', {
     if (task.result?.state === 'fail')
       for (const guest of guests) report(await containers?.sh(guest, 'journalctl -n 60 | cut -c8-260').catch(String))
     await containers?.close()
+  })
+
+  test('new-pair.md, up to its status', async () => {
+    containers = await openServers(['nginx'])
+    await containers.sh('n1', 'dpkg --install /share/tandem_*.deb; uname -n >/var/www/html/index.html')
+    const sections = ['Set up the pair', 'Prove a fail-over', 'Read the status']
+    const page = pageOn(containers, 'docs/getting-started/new-pair.md', sections)
+    await page.play('alpha# tandem setup')
+    await page.play('alpha# tandem drill')
+    await page.until('alpha# tandem status')
+    await untilServedWith('tandemd')
+    page.expectAllPlayed()
   })
 
   test('from-keepalived.md, with the keepalived.conf that it shows', async () => {

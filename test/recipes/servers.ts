@@ -38,10 +38,15 @@ export async function openServers(
 
 const answers: PromptAnswers = [
   [/\[y\/n\] $/i, 'y'],
-  [/^(Services \[none\]|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
+  [/^(Services \[none\]|Health check \[http|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
 ]
 
-export function pageOn(containers: Containers, path: string): Page {
+export function pageOn(containers: Containers, path: string, sections?: readonly string[]): Page {
   const guestOf = (host: string) => guests.find(guest => hostnames[guest] === host)!
-  return pageAtTerminal(path, host => [...containers.enter(guestOf(host)), 'env', '--chdir=/share'], answers)
+  return pageAtTerminal(
+    path,
+    host => [...containers.enter(guestOf(host)), 'env', '--chdir=/share'],
+    answers,
+    sections && { sections },
+  )
 }

@@ -36,7 +36,7 @@ const json = async (...args: Parameters<typeof simulate>) =>
 
 test('docs/tasks/rehearse.md shows the real output; RETELL=1 writes it', async () => {
   const blocks = [...page.matchAll(/^ {4}\$ tandem simulate (.*)\n(?:\n* {4}.*\n)*/gm)]
-  expect(blocks.length).toBeGreaterThan(3)
+  expect(blocks.map(([, words]) => words)).toEqual(['--kill alpha', '--matrix'])
   // The name of the folder is in the output. It must be as long as /etc/ha.d, or the lines would break elsewhere.
   const likeEtc = `/tmp/${randomBytes(2).toString('hex')}`
   symlinkSync(pair, likeEtc)
