@@ -185,9 +185,11 @@ describe('OCF', () => {
   })
   test('the error contains the last exit reason', () => {
     const output = "ocf-exit-reason:first\nnoise\nocf-exit-reason:Couldn't find device [/dev/x]\nmore\n"
-    expect(explainOcf(exited(5, output))).toBe(
-      "/x status: exit code 5 (a program that the agent needs is not installed on this node): Couldn't find device [/dev/x]",
-    )
+    expect(explainOcf(exited(5, output))).toBe("/x status: exit code 5: Couldn't find device [/dev/x]")
+  })
+  test('exit code 5 is put down to a missing program only if the agent does not say otherwise', () => {
+    for (const output of ['', "ocf-exit-reason:Setup problem: couldn't find command: mail"])
+      expect(explainOcf(exited(5, output))).toContain('a program that the agent needs is not installed on this node')
   })
   test('the arguments name provider, type and parameters', () => {
     expect(parseOcf(['linbit:drbd', 'drbd_resource=r0', 'options=a=b'])).toEqual({

@@ -210,18 +210,14 @@ function lineOfMissingProgram({ ok, end, output }: Ran, { movingFolders = [] }: 
 }
 
 /** What else the agent finds wrong, such as the settings of its service, if that cannot come from a resource that is not here yet. */
-function ownComplaint({ type }: OcfAgent, ran: Ran, { line = [], resource }: BindContext): readonly Hindrance[] {
-  const before = line.slice(
-    0,
-    Math.max(
-      0,
-      line.findIndex(({ name }) => name === resource),
-    ),
-  )
+function ownComplaint({ type }: OcfAgent, ran: Ran, context: BindContext): readonly Hindrance[] {
+  const { line = [], movingFolders = [], resource } = context
+  const place = line.findIndex(({ name }) => name === resource)
   const needsOthers =
     /^(Route|IPsrcaddr|SendArp)$/.test(type) ||
-    before.some(({ address }) => !address) ||
-    /\b(bind|assign requested address)\b/i.test(ran.output)
+    line.some(({ address }, at) => at < place && !address) ||
+    movingFolders.some(folder => ran.output.includes(folder)) ||
+    /\b(bind|address)\b/i.test(ran.output)
   return needsOthers || !endsWith(ran, [1, 2, 5, 6]) ? [] : [might(explainOcf(ran))]
 }
 

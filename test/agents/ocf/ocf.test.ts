@@ -173,6 +173,8 @@ describe('an agent of another provider', () => {
 test.each([
   ["ocf-exit-reason:Setup problem: couldn't find command: mail", 1],
   ["ocf-exit-reason:nginx binary not found! Please verify you've installed it", 1],
+  ['ocf-exit-reason:unknown directive "bogus" in /etc/nginx/nginx.conf', 1],
+  ['ocf-exit-reason:Configuration file /srv/disk/my.cnf does not exist', 0],
   ["ocf-exit-reason:Setup problem: couldn't find command: /srv/disk/bin/server", 0],
   ['ocf-exit-reason:Source address 10.0.0.100 appears not to be available on this system.', 0],
 ])('a waiting node whose agent says "%s" has %i reasons against a start', async (output, count) => {
