@@ -309,7 +309,7 @@ describe('the OCF agents of Debian', needs('resource-agents'), () => {
     const parameters = { device: '/dev/nosuchdevice', directory: join(dir, 'mnt'), fstype: 'ext4' }
     const bound = ocf({ provider: 'heartbeat', type: 'Filesystem', parameters }, context('Filesystem'))
     const outcome = await bound.start(host, noLease)
-    expect(outcome).toMatchObject({ ok: false, why: expect.stringMatching(/exit code \d \(.+\): \S/) })
+    expect(outcome).toMatchObject({ ok: false, why: expect.stringMatching(/exit code \d: .*nosuchdevice/) })
   })
 })
 
