@@ -37,6 +37,7 @@ export async function openServers(
 }
 
 const answers: PromptAnswers = [
+  [/^Copy \S+ to beta \[yes\]/, ''],
   [/\[y\/n\] $/i, 'y'],
   [/^(Services \[none\]|Health check \[http|Ping node \[10\.77\.0\.254\]|Power switch of alpha \[none\])/, ''],
 ]
