@@ -141,7 +141,9 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
   })
 
   test('a start that fails leaves no daemon behind', async () => {
-    const failing = "sed -i 's/-- 1d ;;/-- 1d; rm \\/run\\/oldd.pid; exit 1 ;;/' /etc/ha.d/resource.d/oldd"
+    // Its stop succeeds, or the group would rightly be blocked.
+    const failing =
+      "sed -i 's,-- 1d ;;,-- 1d; sleep 1; rm /run/oldd.pid; exit 1 ;;,; s/--stop/& --oknodo/' /etc/ha.d/resource.d/oldd"
     await containers.sh('n2', failing)
     expect(await type('n1', 'tandem move old --to n2')).toMatch(/failed to start on n2/)
     await says('n1', 'tandem status old', /old runs on n1/)
