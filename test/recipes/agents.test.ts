@@ -165,7 +165,9 @@ describe.each([
   if (rows.some(({ resource }) => resource === 'ocf::heartbeat:nginx'))
     test('settings that the agent refuses are named on the waiting node', async () => {
       const check = 'cd /etc/nginx/conf.d; echo "bogus;" >x.conf; tandem check --live --no-ssh; rm x.conf'
-      expect(await type('n1', check)).toMatch(/warning: \S+nginx validate-all: exit code \d(?! \(a program)/)
+      expect(await type('n1', check)).toMatch(/warning: \S+nginx validate-all: .*configuration\s+error/s)
+      const atAddress = check.replace('bogus;', 'server { listen 10.77.0.99:81; }')
+      expect(await type('n1', atAddress)).not.toContain('validate-all')
     })
 
   test('a crash, and a start on what the crash has left', async () => {

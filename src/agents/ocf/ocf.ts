@@ -69,6 +69,12 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
   })
   const probe = async (host: Host, instance: string): Promise<Seen> =>
     judgeOcf(await runScript(host, scriptAs(instance), 'monitor'))
+  function validateAll(host: Host, more: Readonly<Record<string, string>> = {}): Promise<Ran> {
+    const script = scriptAs(names.short)
+    // The details of a complaint must come to Tandem, and not to a log.
+    const env = { ...script.env('validate-all'), HA_LOGFACILITY: 'none', HA_LOGFILE: '', HA_DEBUGLOG: '', ...more }
+    return runScript(host, { ...script, env: () => env }, 'validate-all')
+  }
   const { monitorIntervalMs } = context.operations ?? usualOperations
   /** Why the agent cannot start this resource without Pacemaker, if so. */
   const refusal = (): string | undefined => refusalOf(agent, file)
@@ -145,7 +151,7 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
     },
     async validate(host) {
       if (callsCloud(agent.type, agentText(file))) return undefined
-      const ran = await runScript(host, scriptAs(names.short), 'validate-all')
+      const ran = await validateAll(host)
       return isRefusal(ran) || endsWith(ran, wrongParameters) ? explainOcf(ran) : refusal()
     },
     async stop(host) {
@@ -173,9 +179,7 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
       const why = refusal()
       if (why !== undefined) return [cannot(why)]
       if (callsCloud(agent.type, agentText(file))) return []
-      const script = scriptAs(names.short)
-      const env = { ...script.env('validate-all'), ...levelForReady(agent) }
-      const ran = await runScript(host, { ...script, env: () => env }, 'validate-all')
+      const ran = await validateAll(host, levelForReady(agent))
       const output = lineOfMissingProgram(ran, context)
       if (output !== undefined) return [cannot(explainOcf({ ...ran, output }))]
       return [
@@ -248,6 +252,8 @@ function missingLogFolder(agent: OcfAgent, host: Host, { movingFolders = [] }: B
 const needed: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   // By default, the agent Delay sleeps for 30 s in each status check, which exceeds Tandem's time limit for that check.
   Delay: { OCF_RESKEY_mondelay: '0' },
+  // validate-all refuses the agent's own default for this URL, which no check at level 0 asks.
+  nginx: { OCF_RESKEY_status10url: 'http://localhost/' },
   IPsrcaddr: {
     get IP2UTIL(): string {
       return `sh ${ownProgram('ip-for-srcaddr')}`

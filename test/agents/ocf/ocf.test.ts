@@ -171,6 +171,21 @@ describe('an agent of another provider', () => {
 })
 
 test.each([
+  ['ocf::heartbeat:nginx', 'http://localhost/'],
+  ['ocf::heartbeat:nginx::status10url=http://a/b', 'http://a/b'],
+])('%s is validated with a status URL, without which the agent refuses each usual site', async (resource, url) => {
+  const urls: unknown[] = []
+  const run = async ({ env }: RunRequest) => {
+    urls.push(env?.['OCF_RESKEY_status10url'])
+    return { command: 'agent', ok: true, end: { by: 'exit', code: 0 }, output: '' }
+  }
+  const host = { ...newNode().host, run } as Host
+  await bind(resource).validate!(host)
+  await bind(resource).ready!(host)
+  expect(urls).toEqual([url, url])
+})
+
+test.each([
   ["ocf-exit-reason:Setup problem: couldn't find command: mail", 1],
   ["ocf-exit-reason:nginx binary not found! Please verify you've installed it", 1],
   ['ocf-exit-reason:unknown directive "bogus" in /etc/nginx/nginx.conf', 1],
