@@ -42,6 +42,7 @@ export function commandsIn(text: string): Shown[] {
 
 const varying: readonly (readonly [RegExp, string])[] = [
   [/\b\d{4}-\d\d-\d\d/g, '<date>'],
+  [/\b\d\d? (?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b/g, '<day>'],
   [/(?<![\d:])\d\d:\d\d:\d\d(?:\.\d+)?(?!:?\d)/g, '<time>'],
   [/(?<![\w.])\d+(?:\.\d+)? (?:ms|s|min|h|d)\b(?: \d+ (?:s|min|h)\b)*/g, '<duration>'],
   [/\b[0-9a-f]{8,}\b/g, '<id>'],
