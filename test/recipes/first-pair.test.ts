@@ -154,7 +154,8 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     const limited =
       "printf '[Unit]\\nStartLimitBurst=1\\nStartLimitIntervalSec=1h\\n[Service]\\nExecStart=/bin/sleep 1d\\n' >/etc/systemd/system/limited.service"
     for (const host of ['n1', 'n2'] as const) await containers.sh(host, limited)
-    await type('n1', "echo 'n1 name=lim data=none limited' >>/etc/ha.d/haresources; tandem push --yes")
+    const push = "echo 'n1 name=lim data=none limited' >>/etc/ha.d/haresources; tandem push --yes --overwrite"
+    expect(await type('n1', push)).toMatch(/exit 0$/)
     for (const to of ['n2', 'n1']) expect(await type('n1', `tandem move lim --to ${to}`)).toMatch(/exit 0$/)
   })
 
