@@ -86,7 +86,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
 
   const hasNoRecord = (): boolean => (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''
   const isForeign = (): boolean => !isHome && hasNoRecord()
-  /** A status "stopped" ends the record too, but it may be wrong. Only a stop that succeeds empties this file. */
+  /** A status "stopped" ends the record too, but it may be wrong. Only a stop that succeeds empties this file. `yes`: the start had succeeded. */
   const unstopped = `${fileName(resource.name)}.unstopped`
   const isUnstarted = (): boolean => hasNoRecord() && !host.sinceBoot.read(unstopped)
   /** A script that has never given a clear answer may ignore its argument, and start its service. */
@@ -118,7 +118,8 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     if (seen.advice && isTrusted) return { ...seen, status: 'running' }
     isUnwell = seen.status === 'unknown' && !seen.blind && !seen.advice
     if (!wasWorking && changes === before && seen.status !== 'unknown') {
-      if (seen.status === 'stopped' && !hasNoRecord()) await host.sinceBoot.write(unstopped, 'yes\n')
+      if (seen.status === 'stopped' && !hasNoRecord())
+        await host.sinceBoot.write(unstopped, record.state() === 'unsure' ? 'unsure\n' : 'yes\n')
       await record.write(seen.status === 'running' ? nameOf(agent) : '')
       brokenWhy = undefined
       if (mayAsk(agent)) await ofStop.saw(seen)
@@ -127,8 +128,9 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   }
 
   async function stopBy(agent: Bound): Promise<Outcome> {
-    const hadEnded = Boolean(host.sinceBoot.read(unstopped)) && hasNoRecord()
-    const isUnfinished = hasFailedStop || record.state() === 'unsure'
+    const foundStopped = hasNoRecord() ? host.sinceBoot.read(unstopped)?.trim() : undefined
+    const hadEnded = foundStopped === 'yes'
+    const isUnfinished = hasFailedStop || record.state() === 'unsure' || foundStopped === 'unsure'
     const hadFailed = hadEnded || isUnwell || isUnfinished
     const told = await agent.stop(host)
     hasFailedStop = !told.ok

@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
@@ -79,6 +79,30 @@ function bind(runDir = 'run', name = 'svc::db', isHome = true): Bound {
 const start = (bound: Bound) => bound.start(host, { holdUntilMs: undefined })
 const stop = (bound: Bound) => bound.stop(host)
 const statusOf = async (bound: Bound) => (await bound.monitor(host)).status
+
+describe('a script whose stop fails while its service is down', () => {
+  const failing = (action: string) =>
+    writeFileSync(script, readFileSync(script, 'utf8').replace(`${action})`, '$& exit 1;'))
+
+  test('counts as stopped if the service has run, and has ended by itself', async () => {
+    const bound = bind()
+    await start(bound)
+    failing('stop')
+    rmSync(join(dir, 'up'))
+    expect(await statusOf(bound)).toBe('stopped')
+    expect(await stop(bound)).toEqual({ ok: true })
+  })
+
+  test.each([true, false])('does not after a failed start; a status check between them: %s', async isChecked => {
+    const bound = bind()
+    await start(bound)
+    await stop(bound)
+    for (const action of ['start', 'stop']) failing(action)
+    expect(await start(bound)).toMatchObject({ ok: false })
+    if (isChecked) expect(await statusOf(bound)).toBe('stopped')
+    expect(await stop(bound)).toMatchObject({ ok: false })
+  })
+})
 
 describe('a missing script', () => {
   test.each([
