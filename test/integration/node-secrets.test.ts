@@ -81,7 +81,9 @@ start_timeout = 1s
 const seen = new Map<string, string>()
 
 function expectNoSecret(): void {
-  const lines = [...seen].flatMap(([source, text]) => text.split('\n').map(line => `${source}: ${line}`))
+  // The fingerprint of a host key of this machine can have any letters.
+  const linesOf = (text: string) => text.replaceAll(/SHA256:[\w+/]{43}/g, '').split('\n')
+  const lines = [...seen].flatMap(([source, text]) => linesOf(text).map(line => `${source}: ${line}`))
   const leaks = lines.filter(line => trace.test(line.slice(line.indexOf(': '))) || line.includes(key.slice(-12)))
   seen.clear()
   expect(leaks.map(line => line.slice(0, 600))).toEqual([])

@@ -15,6 +15,7 @@ import {
   pidOf,
   restartBeat,
   restartManager,
+  runIn,
   sleep,
   startDaemon,
   until,
@@ -102,7 +103,12 @@ describe.each([1, 4] as const)('with release 0.2.0 at deadtime %i', needs('nftab
 
   test('an upgrade in place loses no request, and the new manager replaces the old tandem-beat', async () => {
     const beganMs = await startRelease()
-    if (needsLongerTimes) await reloadWith(withRelease(testbed, release), longerTimes)
+    if (needsLongerTimes) {
+      await reloadWith(withRelease(testbed, release), longerTimes)
+      // The release gives the longer lifetime only at its next renewal.
+      const addresses = () => runIn(alpha.host, ['ip', '-o', '-4', 'address'])
+      await until('the longer lifetime', patienceMs, async () => /valid_lft [5-9]sec/.test(await addresses()))
+    }
     await upgrade()
     if (needsLongerTimes) await reloadWith(testbed, haCfAt(4))
     // Only the new processes together outlast this.

@@ -141,7 +141,7 @@ check = command /bin/true
     misbehave(alpha, 'sick')
     await untilStatus(alpha, 'alpha is sick', ({ problems }) => JSON.stringify(problems).includes('sick'))
     await outlast([alpha, beta], 3_000)
-    expect(() => order(testbed, alpha, 'status')).toThrow(/data=none\s+does\s+not\s+count/)
+    expect(() => order(testbed, alpha, 'status -v')).toThrow(/data=none\s+does\s+not\s+count/)
     await holders.untilOnly('alpha')
     expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
 
