@@ -65,6 +65,7 @@ function bind(runDir = 'run', name = 'svc::db', isHome = true): Bound {
     lasting: textFiles(join(dir, 'state')),
     ...filesHere,
     note: () => {},
+    read: () => undefined,
   } as unknown as Host
   const context = {
     resource: name,
