@@ -38,6 +38,8 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
    * other such file was left by the previous manager, and a new request must wait until that start or stop has ended.
    */
   const running = new Set<string>()
+  /** The log files to which a program writes now. Another one gets a file of its own, or each would be judged by the output of both. */
+  const inUse = new Set<string>()
   return async request => {
     await ownRound() // to start a process takes milliseconds, and a reload checks all resources at once
     const command = [request.file, ...request.args].join(' ')
@@ -59,14 +61,16 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
       : await waitForEarlier(runningFile, request, clock, pid => endGroup(pid, request, clock))
     if (busy) return refused(busy)
     if (request.cancel?.aborted) return refused(cancelled)
-    const isPrivate = isCommand && onlyLook.has(request.action)
-    const path = join(logDir, logName(request.resource, isPrivate ? randomUUID() : request.action))
+    const usual = join(logDir, logName(request.resource, request.action))
+    const isPrivate = (isCommand && onlyLook.has(request.action)) || (inUse.has(usual) && !request.mayStay)
+    const path = isPrivate ? join(logDir, logName(request.resource, randomUUID())) : usual
     const log = tryToOpen(path, request.mayStay === true)
     if (log instanceof Error) return refused(log.message)
     // Only a start or stop writes the `.running` file. A status check can run at the same time, and must not overwrite that file.
     const changes = !onlyLook.has(request.action)
     const record = (pid: number) => (changes ? recordRunning(runningFile, pid, request.action) : () => {})
     if (changes) running.add(runningFile)
+    inUse.add(path)
     try {
       const end = await untilEnd(file, request, log, clock, record)
       const ok = end.by === 'exit' && end.code === 0
@@ -76,6 +80,7 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
       return { command, ok, end, output: log.read(), ...(fault && { fault: sayFault(fault) }) }
     } finally {
       if (changes) running.delete(runningFile)
+      inUse.delete(path)
       log.close()
       if (isPrivate) rmSync(path, { force: true })
     }

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextRound, setTimeout as sleep } from 'node:timers/promises'
@@ -24,6 +24,18 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 const newProcess = (): RunProgram => runner(join(dir, 'agents'), monotonicClock)
 const act = (run: RunProgram, action: string, script: string, timeoutMs = 60_000) =>
   run({ resource: 'svc', action, file: '/bin/sh', args: ['-c', script], timeoutMs, graceMs: 500 })
+
+test.each(['monitor', 'stop'])(
+  'two programs of one %s that run at once each get only their own output',
+  async action => {
+    const run = newProcess()
+    const speaks = (own: string, other: string) =>
+      act(run, action, `: >${dir}/${own}; until [ -e ${dir}/${other} ]; do sleep 0.02; done; echo ${own}; sleep 0.2`)
+    const both = await Promise.all([speaks('a', 'b'), speaks('b', 'a')])
+    expect(both.map(({ output }) => output)).toEqual(['a\n', 'b\n'])
+    expect(readdirSync(join(dir, 'agents'))).toEqual([logName('svc', action)])
+  },
+)
 
 describe('while a start runs', () => {
   /** Begins a start that ends when the returned function is called. */

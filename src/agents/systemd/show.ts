@@ -75,7 +75,7 @@ export const askFor = (asker: Asker, properties: readonly string[], names: reado
 
 function readUnits(ran: Ran, names: readonly string[]): readonly Unit[] | Unknown {
   const all = unitsIn(ran)
-  // A check of the daemon and one of a command share their output file, so there may be more units than were asked for.
+  // A check that an earlier manager has left running writes to the same file, so there may be more units than were asked for.
   const units = names.flatMap((name, at) => {
     const byPlace = all.length === names.length || all[at]?.id === '' ? all[at] : undefined
     const unit = all.find(one => one.id === name || listed(one, 'Names').includes(name)) ?? byPlace
