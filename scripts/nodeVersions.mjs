@@ -23,13 +23,14 @@ export async function stepsOnVersions({ options, files }) {
     const env = { TANDEM_TEST_NODE: path, PATH: `${dirname(path)}:${process.env.PATH}` }
     const ofLaunchers = testStep(`launchers on Node.js ${version}`, ['long'], ['test/integration/launchers'], env)
     const ofUnits = testStep(`unit on Node.js ${version}`, ['unit', 'slow', 'programs'], unitTests, env)
-    // vitest needs Node.js 20, so for 18 the bundles are searched instead.
+    // vitest needs Node.js 22, so the bundles are searched instead. What 18 has, 20 has too.
     const ofBundles = testStep('functions of Node.js 18', ['bundles'], [], {
       TANDEM_OPTIONS: JSON.stringify({ oldest: path, newest: found.get('newest')?.path ?? process.execPath }),
     })
     return [
       ...(launchers ? [leftOut(ofLaunchers, noRoot)] : []),
-      ...(version === '18' ? [ofBundles] : unit ? [{ ...ofUnits, command: ofUnits.command.with(0, path) }] : []),
+      ...(version === '18' ? [ofBundles] : []),
+      ...(unit && !['18', '20'].includes(version) ? [{ ...ofUnits, command: ofUnits.command.with(0, path) }] : []),
     ].map(step => leftOut(step, step.lack === undefined ? lack : undefined))
   })
 }

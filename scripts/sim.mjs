@@ -1,5 +1,5 @@
 // Runs many seeds of the simulator on all cores: npm run sim -- --seeds 10000 --first 1 [--workers 2] [--json]
-// With --mixed, the seeds come from all families of test/simulator/changes.ts. Node.js 24 is more than twice as fast as 20.
+// With --mixed, the seeds come from all families of test/simulator/changes.ts.
 // Exit code 1: a rule was violated (a short story in test/stories/failing-SEED.txt repeats it), or the seeds had too few faults.
 //
 // npm run sim -- --digest: prints one hash of the logs of 20 seeds from each family. A change that does not affect behaviour must not change it.

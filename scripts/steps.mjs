@@ -16,9 +16,9 @@ export const knip = (...args) => node('node_modules/knip/bin/knip.js', ...args)
 
 /** The build also works with Node.js 18, so npm lets it install the tools of the tests, which do not. */
 export function refuseOldNode() {
-  if (process.versions.node.localeCompare('20.19', 'en', { numeric: true }) >= 0) return
+  if (Number.parseInt(process.versions.node, 10) >= 26) return
   console.error(
-    `The tests need Node.js 20.19 or newer, and this is ${process.versions.node}. "npm run deb" works with it.`,
+    `The tests need Node.js 26 or newer, and this is ${process.versions.node}. "npm run deb" works with it.`,
   )
   process.exit(1)
 }

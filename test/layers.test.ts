@@ -211,7 +211,7 @@ function foldersInCircles(files: Sources): readonly string[] {
 function circlesIn(imports: ReadonlyMap<string, readonly string[]>): readonly string[] {
   const left = new Set(imports.keys())
   const importsOfLeft = (path: string): readonly string[] => imports.get(path)!.filter(to => left.has(to))
-  for (let before = 0; before !== left.size; ) {
+  for (let before = 0; before !== left.size;) {
     before = left.size
     for (const path of left) if (importsOfLeft(path).length === 0) left.delete(path)
     const imported = new Set([...left].flatMap(importsOfLeft))

@@ -13,7 +13,7 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
-    container: node:20-bookworm
+    container: node:26-bookworm
     steps:
       - uses: actions/checkout@v4
         with:

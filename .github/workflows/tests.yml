@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=6g
     steps:
       - uses: actions/checkout@v4
@@ -63,7 +63,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=6g
     steps:
       - uses: actions/checkout@v4

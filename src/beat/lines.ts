@@ -96,14 +96,7 @@ export type FromBeat =
   | { readonly type: 'stats'; readonly stats: BeatStats; readonly hearing?: Hearing }
 
 export type Trouble =
-  | PureTrouble
-  | 'wrong-key'
-  | 'wrong-cluster'
-  | 'unknown-node'
-  | 'version'
-  | 'send-error'
-  | 'link-lost'
-  | 'link-back'
+  PureTrouble | 'wrong-key' | 'wrong-cluster' | 'unknown-node' | 'version' | 'send-error' | 'link-lost' | 'link-back'
 
 /** A report in JSON, where maps are lists of pairs and sets are lists. It has either `claims` or `changed`. */
 export interface WireReport extends Omit<Report, 'claims' | 'dead' | 'idle'> {

@@ -14,8 +14,7 @@ interface Text {
 
 /** Who confirmed that a dead node is off: its power switch or an operator. `afterMs`: how long the switch took to confirm it. */
 export type Fenced =
-  | { readonly by: 'switch'; readonly afterMs: number }
-  | { readonly by: 'operator'; readonly reason: string }
+  { readonly by: 'switch'; readonly afterMs: number } | { readonly by: 'operator'; readonly reason: string }
 
 /** Says how a node was fenced, in words that can follow "NODE was" or stand alone. */
 export const fencedText = (how: Fenced): string =>

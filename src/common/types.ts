@@ -370,8 +370,7 @@ export interface SyncReport {
 
 /** The answer to an agent or to DRBD's handler. `unrecorded`: the group has no record, so the state of the partner decides. */
 export type AloneAnswer =
-  | { readonly is: 'allowed' | 'unrecorded' }
-  | { readonly is: 'pending' | 'refused'; readonly why: string }
+  { readonly is: 'allowed' | 'unrecorded' } | { readonly is: 'pending' | 'refused'; readonly why: string }
 
 /** Flags of a node: one bit each in a heartbeat, in this order, at most 31. Add new ones at the end; older nodes ignore them. */
 export const nodeFlags = [

@@ -35,8 +35,7 @@ export type Misreading = ProblemText & { readonly isSure: boolean }
 
 /** No text of a problem has a part of the check that may be secret. */
 type Read<T = CheckTarget> =
-  | { readonly value: T; readonly misread?: Misreading | undefined }
-  | { readonly bad: ProblemText }
+  { readonly value: T; readonly misread?: Misreading | undefined } | { readonly bad: ProblemText }
 
 const bad = (text: string, why: string, fix: string): { readonly bad: ProblemText } => ({ bad: { text, why, fix } })
 

@@ -13,7 +13,7 @@ export function readNoData(
 ): { readonly declared: Word | undefined; readonly rest: readonly Word[] } {
   const rest: Word[] = []
   let declared: Word | undefined
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const parts = words.slice(at, at + lengthAt(words, at))
     if (parts.length === 0) rest.push(words[at]!)
     else if (isRight(parts, diagnostics)) declared = parts[0]

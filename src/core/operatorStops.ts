@@ -90,7 +90,7 @@ const stopsOfFormerGroups = ({ disk, groups }: Cluster): readonly (readonly [Gro
 /** The claims that pass such stops on. Their assignment is the oldest that there can be, so it replaces none. */
 export function claimsOfFormerGroups(c: Cluster): ReadonlyMap<GroupName, Claim> {
   const stops = stopsOfFormerGroups(c).slice(0, Math.max(0, mostGroups - c.groups.size))
-  const first = c.config.nodes.reduce((a, b) => (b < a ? b : a))
+  const first = c.config.nodes.toSorted()[0]!
   const assignment = { owner: first, epoch: { counter: 0, minter: first }, by: 'policy', because: 'home' } as const
   const claim = { ...allFalse(claimFlags), assignment, state: 'stopped', contents: 0 } as const
   return new Map(stops.map(([name, { count }]) => [name, { ...claim, stopOrders: count }]))

@@ -169,7 +169,7 @@ export function startChange(
   }
 
   async function goBack(cause: string, to: InForce, hasFailedHere: boolean): Promise<Judged> {
-    for (const endMs = node.clock.nowMs() + fencingLimitMs; node.fencingUnderWay?.() && node.clock.nowMs() < endMs; )
+    for (const endMs = node.clock.nowMs() + fencingLimitMs; node.fencingUnderWay?.() && node.clock.nowMs() < endMs;)
       await pause(node.clock, 100)
     await untilSettled(node)
     const former = { ...to.settings, formerStops: to.formerStops, isWayBack: true }

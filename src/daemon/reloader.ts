@@ -92,7 +92,7 @@ export function newReloader(
 
   /** Undefined: the previous reload is still under way. Most reloads end at once after their reading. */
   async function readForReload(isStrict: boolean) {
-    for (let waits = 0; onlyWatches() || (isReloading() && waits++ < 20); ) await sleep(50)
+    for (let waits = 0; onlyWatches() || (isReloading() && waits++ < 20);) await sleep(50)
     return isReloading() ? undefined : read(isStrict)
   }
 

@@ -76,13 +76,7 @@ export const highestGen = 2 ** 48 - 1
  * version of this node as soon as it hears this node.
  */
 export type RefusedPacket =
-  | 'truncated'
-  | 'malformed'
-  | 'not-tandem'
-  | 'version'
-  | 'next-version'
-  | 'wrong-cluster'
-  | 'unknown-node'
+  'truncated' | 'malformed' | 'not-tandem' | 'version' | 'next-version' | 'wrong-cluster' | 'unknown-node'
 
 const magic = [0x54, 0x44, 0x4d] as const
 const versionAt = 3

@@ -117,6 +117,7 @@ function open({ settings: { host, port, proxy, account }, terminal }: Attempt): 
     detached,
     stdio: ['pipe', 'pipe', 'inherit'],
   })
+  // @ts-expect-error Node.js takes a pair of its own streams too, but its types name only web streams.
   const stream = Duplex.from({ readable: child.stdout!, writable: child.stdin! })
   child.on('error', error => stream.destroy(error))
   return stream.on('close', () => child.kill())

@@ -50,7 +50,7 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
     post,
     order: (order: Order) => post({ type: 'order', id: 1, order }),
     wait(ms: number) {
-      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      for (const endMs = nowMs + ms; nowMs < endMs;) {
         nowMs += 500
         post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }

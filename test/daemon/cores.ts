@@ -107,7 +107,7 @@ export function newCore(
       core.post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
     },
     silence(ms) {
-      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      for (const endMs = nowMs + ms; nowMs < endMs;) {
         nowMs += 500
         core.post({ type: 'readMark', atMs: nowMs, lateMs: 0 })
       }

@@ -136,7 +136,7 @@ export function generate(seed: number): Change {
   const isCommon = seed % 10 === 0
   const done: string[] = []
   let after: readonly Line[] = before
-  for (const wanted = isCommon || chance(random, 0.7) ? 1 : 2; done.length < wanted; ) {
+  for (const wanted = isCommon || chance(random, 0.7) ? 1 : 2; done.length < wanted;) {
     const kind = isCommon ? 'append' : pick(random, [...Object.keys(edits), 'append', 'insert', 'move'])
     const next = edits[kind]!(after, pick(random, after), make)
     if (next === undefined || [before, after].some(lines => textOf(lines) === textOf(next))) continue

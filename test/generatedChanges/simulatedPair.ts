@@ -41,7 +41,7 @@ class AwaitingWorld extends SimulatedWorld {
       await new Promise(setImmediate)
       if (isOver) return result
       if (this.nowMs > 3_600_000) throw new Error('a command does not end')
-      for (this.hasWoken = false; !this.hasWoken; ) {
+      for (this.hasWoken = false; !this.hasWoken;) {
         const { atMs, run } = this.queue.take()
         this.nowMs = atMs
         run()

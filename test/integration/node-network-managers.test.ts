@@ -54,7 +54,7 @@ async function play(start: () => Promise<void>, acts: readonly string[]): Promis
       const before = leases()
       let [servedMs, isOver] = [nowMs(), false]
       const watched = (async () => {
-        for (let isUp = true; !isOver || (!isUp && nowMs() - servedMs < limitMs); ) {
+        for (let isUp = true; !isOver || (!isUp && nowMs() - servedMs < limitMs);) {
           isUp = await isServed()
           outagesMs[at] = Math.max(outagesMs[at]!, nowMs() - servedMs)
           if (isUp) servedMs = nowMs()

@@ -63,7 +63,7 @@ describe('keepalived and the imported Tandem', needs('keepalived'), () => {
         const [wanted, early] = await Promise.all([settled(theirs), settled(ours!)])
         const stepWith = (found: typeof early): Step => ({ pair, before, now, wanted, found, last })
         const isOpen = async () => announced(stepWith(await look(ours!)), said).holders === undefined
-        for (const untilMs = performance.now() + longestWaitMs; performance.now() < untilMs && (await isOpen()); )
+        for (const untilMs = performance.now() + longestWaitMs; performance.now() < untilMs && (await isOpen());)
           await sleep(1_000)
         const step = stepWith((await ours!.holders()) === early.holders ? early : await settled(ours!))
         const why = announced(step, said)

@@ -204,7 +204,7 @@ async function up(args) {
   daemon.on('exit', () => {
     dead = true
   })
-  for (const end = Date.now() + 15000; !(await running()); ) {
+  for (const end = Date.now() + 15000; !(await running());) {
     if (dead || Date.now() > end) throw new LabError(`lab daemon did not start:\n${fs.readFileSync(logFile, 'utf8')}`)
     await new Promise(r => setTimeout(r, 10))
   }
@@ -229,7 +229,7 @@ async function ready(node, boots = 0) {
   const { init } = JSON.parse(fs.readFileSync(path.join(dir, 'lab.json'), 'utf8'))
   if (!init.endsWith('systemd')) return
   // On a busy machine, the first boot takes minutes.
-  for (const end = Date.now() + 300000; ; ) {
+  for (const end = Date.now() + 300000; ;) {
     const r = await exec(node, ['systemctl', 'is-system-running'], { timeout: 120000 })
     if (/^(running|degraded|maintenance)/.test(r.stdout)) return
     if (Date.now() > end) throw new LabError(`${node}: systemd does not get ready: ${r.stdout}${r.stderr}`)
@@ -241,7 +241,7 @@ async function down() {
   const lab = await running()
   if (lab) {
     await control({ command: 'down' })
-    for (const end = Date.now() + 15000; Date.now() < end; ) {
+    for (const end = Date.now() + 15000; Date.now() < end;) {
       try {
         process.kill(lab.pid, 0)
       } catch {

@@ -27,7 +27,7 @@ const noticedMs = 5_000
 /** Returns a sentence for each broken law. */
 export async function playRounds(first: number, count: number, print: (line: string) => void): Promise<string[]> {
   const broken: string[] = []
-  for (let round = first; round < first + count; ) {
+  for (let round = first; round < first + count;) {
     const site: Site = { pair: await openWholePair(), password: 'tandem-secret' }
     const say = (text: string): void => {
       if (broken.includes(`round ${round}: ${text}`)) return

@@ -88,7 +88,7 @@ test('under hostile clients each move succeeds, and no heartbeat is later than w
   async function measure(forMs: number) {
     const moves: number[] = []
     let gapMs = 0
-    for (const endMs = performance.now() + forMs; performance.now() < endMs; )
+    for (const endMs = performance.now() + forMs; performance.now() < endMs;)
       for (const to of ['beta', 'alpha']) {
         const beganMs = performance.now()
         expect(await type(alpha, 'move', 'web', '--to', to)).toMatchObject({ code: 0 })

@@ -187,7 +187,7 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
     const registry = (await execa('npm', ['config', 'get', 'registry'])).stdout
     const npm = `export npm_config_registry='${registry}' npm_config_cafile=/certificates HOME=/root; cd /source`
     expect(inTree(at('builder'), `${npm}; node -v; npm ci && npm run deb`)).toMatch(/^v18\./)
-    expect(inTree(at('builder'), `${npm}; npm test || :`)).toContain('The tests need Node.js 20.19 or newer')
+    expect(inTree(at('builder'), `${npm}; npm test || :`)).toContain('The tests need Node.js 26 or newer')
 
     const containers = await openContainers(debianOf('bookworm', ['nginx']))
     onTestFinished(() => containers.close())

@@ -119,7 +119,7 @@ export type Conditions = Readonly<Record<Name, Condition>>
 export function faultsOf(seed: number, { check }: Pair, count: number): Conditions[] {
   const random = randomFor(seed, 'faults')
   const steps: Conditions[] = []
-  for (let now: Conditions = { alpha: 'well', beta: 'well' }; steps.length < count; ) {
+  for (let now: Conditions = { alpha: 'well', beta: 'well' }; steps.length < count;) {
     const node = pick(random, names)
     const other = now[node === 'alpha' ? 'beta' : 'alpha']
     if (now[node] === 'well' && other !== 'well' && chance(random, 0.6)) continue

@@ -124,7 +124,7 @@ export function shrink(schedule: Schedule, limit = 400): Schedule {
   const isNeeded = (one: Fault): boolean => isClone(one) || (one.words === 'start all' && schedule.faults.some(isClone))
   let faults = schedule.faults
   for (let size = Math.ceil(faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < faults.length; ) {
+    for (let at = 0; at < faults.length;) {
       const fewer = [...faults.slice(0, at), ...faults.slice(at + size)]
       if (!faults.slice(at, at + size).some(isNeeded) && breaks(fewer)) faults = fewer
       else at += size

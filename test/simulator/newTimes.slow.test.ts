@@ -32,7 +32,7 @@ function lossIn(round: number): string | undefined {
   let lostMs = 0
   function run(forMs: number): void {
     story.push(`run ${forMs / 1000}s`)
-    for (const endMs = world.nowMs + forMs; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + forMs; world.nowMs < endMs;) {
       world.run(world.nowMs + 10)
       if (address().untilMs <= world.nowMs) lostMs += 10
     }

@@ -91,7 +91,7 @@ function awaitAttempts(world: SimulatedWorld, quietWithinMs: number): void {
     world.members.flatMap(host => [...(clusterOf(host)?.groups.values() ?? [])].map(({ run }) => run))
   const attempts = (): number => runs().reduce((sum, { retry }) => sum + retry.attempts, 0)
   // An attempt that begins while the cluster settles gets its own time.
-  for (let settled = 0; world.nowMs < endMs && (isWaiting() || attempts() > settled); ) {
+  for (let settled = 0; world.nowMs < endMs && (isWaiting() || attempts() > settled);) {
     while (isWaiting()) world.run(world.nowMs + 1_000)
     settled = attempts()
     runUntilQuiet(world, quietWithinMs)

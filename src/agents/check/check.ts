@@ -119,7 +119,7 @@ export async function untilWorks(
   const limitMs = bound.timeouts.startMs
   const everyMs = monitorIntervalMs === 'off' ? 1_000 : monitorIntervalMs
   let askedAtMs = ownMs(clock)
-  for (let passes = 0; ; ) {
+  for (let passes = 0; ;) {
     const why = await tryCheck(check, bound.resource, host, unwanted)
     if (typeof why === 'object') return done // the server answers; the regular checks show the refusal
     passes = why === undefined ? passes + 1 : 0

@@ -186,7 +186,7 @@ async function waitUntilPromotable(
   const { connectWaitMs, syncWaitMs, arePeersAlive } = waits
   const { clock } = operation.host
   const beganMs = ownMs(clock)
-  for (let state = first; ; ) {
+  for (let state = first; ;) {
     if (state.role === 'Primary') return { state }
     const waitedMs = ownMs(clock) - beganMs
     const refused = await withKnownRefusals(operation, name, state)

@@ -90,7 +90,7 @@ export const describeMount = ({ source, fstype }: Mount): string =>
 export function hiderOf(mounts: readonly Mount[], mount: Mount): Mount | undefined {
   const byId = new Map(mounts.map(one => [one.id, one]))
   const seen = new Set<Mount>()
-  for (let step = mount; !seen.has(step); ) {
+  for (let step = mount; !seen.has(step);) {
     seen.add(step)
     const parent = byId.get(step.parent)
     if (!parent) return undefined

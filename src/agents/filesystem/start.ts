@@ -185,7 +185,7 @@ sysopen(my $device, $ARGV[0], ${constants.O_RDONLY | constants.O_EXCL}) ? print 
 `
 
 export async function openExclusively(host: Host, request: PerlRequest, device: string): Promise<DeviceAccess> {
-  for (const untilMs = ownMs(host.clock) + againWithinMs; ; ) {
+  for (const untilMs = ownMs(host.clock) + againWithinMs; ;) {
     const ran = await runPerl(host, { ...request, keeps: 'all limits' }, openProgram, [device])
     const access = readAccess({ ...ran, command: `opening ${device}` })
     if (access.is !== 'closed' || !access.again || ownMs(host.clock) >= untilMs) return access

@@ -46,7 +46,7 @@ export async function stoppedFirst(
     (await host.run({ ...request, file, args, timeoutMs: request.withinMs ?? 5_000 })).output
   const units = new Set(services.flatMap(service => service.units ?? []))
   let shown = ''
-  for (let fresh = [...units]; fresh.length > 0; ) {
+  for (let fresh = [...units]; fresh.length > 0;) {
     const output = await run('systemctl', ['show', '-p', properties.join(','), '--', ...fresh])
     shown += `${output}\n`
     fresh = [...new Set(valuesOf(output, ['Id', ...followers]))].filter(unit => !units.has(unit))

@@ -58,7 +58,7 @@ export async function findFamily(asker: Asker, name: string, more: readonly stri
   if (isUnknown(main)) return main
   const all = new Map([[main.id, main]])
   const asked = new Set([main.id, name, ownUnit])
-  for (let level: readonly Unit[] = [main]; level.length > 0; ) {
+  for (let level: readonly Unit[] = [main]; level.length > 0;) {
     const served = await connectionsOf(asker, level)
     if (isUnknown(served)) return served
     const names = [...new Set([...level.flatMap(belowOf), ...served])].filter(one => !asked.has(one))

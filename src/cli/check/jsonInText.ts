@@ -23,7 +23,7 @@ export function* objectsWith(prefix: string, copied: string): Generator<Found> {
   /** The length of `open` at which the prefix was seen; 0: not seen. */
   let prefixDepth = 0
   let end = 0
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     // Outside of objects, quotes mean nothing.
     const pattern = open.length === 0 ? objectStart : token
     pattern.lastIndex = at

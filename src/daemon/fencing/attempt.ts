@@ -94,7 +94,7 @@ export function startAttempt(options: AttemptOptions): FenceAttempt {
 
   /** Like `isOffBefore`, but a short turn has no time to lose: the last query is timed to end when the turn begins. */
   async function isOffBeforeShortTurn(): Promise<boolean> {
-    for (let isLast = false; !cancel.aborted; ) {
+    for (let isLast = false; !cancel.aborted;) {
       const askedAtMs = clock.nowMs()
       if (await isOff((Math.max(askedAtMs, orderAtMs) + endMs) / 2)) return true
       const spareMs = orderAtMs - clock.nowMs() - (clock.nowMs() - askedAtMs)

@@ -69,7 +69,7 @@ export async function readStatements(
         giveUp(place(''), text, 'make sure that this is a keepalived.conf, and shorten the line')
       }
       let isSecret = false
-      for (let rest = codeIn(line); rest !== ''; ) {
+      for (let rest = codeIn(line); rest !== '';) {
         const [, include, pattern = ''] = /^(include[rmwba]?)[ \t]+(.*)$/s.exec(rest) ?? []
         if (include !== undefined) {
           if (isSecret) findings.refusal('include', place(hiddenKeyword), ...includeAfterPassword)

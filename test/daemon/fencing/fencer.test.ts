@@ -145,7 +145,7 @@ async function newWorld(
       }),
   }
   async function pass(ms: number, act: () => void): Promise<void> {
-    for (const untilMs = clock.nowMs() + ms; clock.nowMs() < untilMs; ) {
+    for (const untilMs = clock.nowMs() + ms; clock.nowMs() < untilMs;) {
       act()
       for (const effect of core.effects.slice(done))
         if (effect.type === 'fence') fencer.fence(effect.node, effect.holdOffMs, effect.shortMs)

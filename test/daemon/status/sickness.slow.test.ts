@@ -76,7 +76,7 @@ function newPair({ line = ['IPaddr::10.0.0.9', 'healthy::proxy'], noData = false
     /** Lets the time pass. Returns the subjects of the messages, with the node that has to send each. */
     pass(ms: number) {
       const told: string[] = []
-      for (const endMs = core.nowMs() + ms; core.nowMs() < endMs; ) {
+      for (const endMs = core.nowMs() + ms; core.nowMs() < endMs;) {
         pair.hear()
         core.obey()
         pair.hear()

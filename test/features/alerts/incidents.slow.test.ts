@@ -95,7 +95,7 @@ function watch(): Watched {
 /** beta goes on sending heartbeats. */
 function pass(watched: Watched, ms: number, claims: Parameters<Core['hear']>[0] = {}): readonly string[] {
   const told: string[] = []
-  for (const endMs = watched.core.nowMs() + ms; watched.core.nowMs() < endMs; ) {
+  for (const endMs = watched.core.nowMs() + ms; watched.core.nowMs() < endMs;) {
     watched.core.hear(claims)
     watched.core.obey()
     watched.core.hear(claims)

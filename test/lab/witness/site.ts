@@ -160,7 +160,7 @@ export async function openSite(options: SiteOptions): Promise<Site> {
   }
 
   async function untilEnded(hasEnded: () => Promise<boolean>): Promise<void> {
-    for (const endMs = Date.now() + 5 * deadtimeMs; Date.now() < endMs && !(await hasEnded()); ) await sleep(100)
+    for (const endMs = Date.now() + 5 * deadtimeMs; Date.now() < endMs && !(await hasEnded());) await sleep(100)
   }
 
   const site: Site = {

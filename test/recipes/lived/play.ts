@@ -49,7 +49,7 @@ async function live(site: Site, server: Server) {
   // The application tries both addresses, until the service address works.
   const isUsed = (to: string) => isOn && (to === address || !confirmed.some(one => one.to === address))
   const writing = ['10.77.0.1', address].map(async (to, nth) => {
-    for (let id = (nth + 1) * 1e6; isUsed(to); ) {
+    for (let id = (nth + 1) * 1e6; isUsed(to);) {
       const sentMs = performance.now()
       const [file, ...words] = site.outside(product.write({ address: to, port, id: ++id, hasTls, key }))
       if (!(await execa(file!, words, { reject: false, timeout: 20_000 })).failed) confirmed.push({ id, to, sentMs })

@@ -41,7 +41,7 @@ export function checkLastNode(world: SimulatedWorld): void {
   }
   // During a new attempt, the status only says that the group is starting.
   const isTrying = (): boolean => last.manager?.cluster.groups.get(data.group.name)?.run.job !== undefined
-  for (const endMs = world.nowMs + waitMs; isTrying() && world.nowMs < endMs; ) world.run(world.nowMs + 1_000)
+  for (const endMs = world.nowMs + waitMs; isTrying() && world.nowMs < endMs;) world.run(world.nowMs + 1_000)
   if (serverOf(data) === last) return
   const order = namedOrder(last, data)
   if (order !== undefined) {

@@ -148,7 +148,7 @@ function played(
   const pair = nodes.filter(node => node !== witness)
   const faults: Fault[] = []
   const repairs: string[] = []
-  for (let atMs = fromMs; atMs < 105_000; ) {
+  for (let atMs = fromMs; atMs < 105_000;) {
     const when = { atMs: Math.round(atMs) }
     if (chance(random, repairs.length / 3))
       faults.push({ when, words: repairs.splice(whole(random, 0, repairs.length - 1), 1)[0]! })

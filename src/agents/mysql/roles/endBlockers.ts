@@ -22,7 +22,7 @@ const looksForNamed = 8
 export async function whileEndingBlockers<T>(pair: Pair, work: () => Promise<T>): Promise<T> {
   let isOver = false
   async function watch(): Promise<void> {
-    for (let looks = 0; ; ) {
+    for (let looks = 0; ;) {
       await pause(pair.host.clock, lookEveryMs)
       if (isOver) return
       // The promotion itself reports an error of the database.

@@ -137,7 +137,7 @@ function agent(hasNotices = false) {
   const bound = mysqlrole.bind(['main'], { ...context, directives: new Map() }) as Bound
   const guard = bound.tending!.guard!(host, () => world.stand)
   async function run(ms: number): Promise<void> {
-    for (const untilMs = world.nowMs + ms; world.nowMs < untilMs; ) {
+    for (const untilMs = world.nowMs + ms; world.nowMs < untilMs;) {
       const pauseMs = await guard.step()
       world.nowMs += pauseMs
     }
