@@ -57,8 +57,8 @@ describe('versions', () => {
   })
 
   // vitest accepts no older types. `npm run suite -- nodes 18` finds what the servers' Node.js lacks.
-  test('the types of Node are those of the oldest version that builds Tandem', () => {
-    const [, oldest] = /Node\.js (\d+)\.\d+ or newer/.exec(read('CONTRIBUTING.md')) ?? []
+  test('the types of Node are those of the oldest version that runs the tests', () => {
+    const [, oldest] = /The tests need Node\.js (\d+) or newer/.exec(read('CONTRIBUTING.md')) ?? []
     expect(about.devDependencies['@types/node'].split('.')[0]).toBe(oldest)
   })
 

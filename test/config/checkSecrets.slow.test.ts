@@ -1,5 +1,5 @@
 /** Generated lines with a password in a check: no output shows a part of it, and none is misread without a word. */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { withoutCheckSecrets } from '../../src/config/checkSecrets.ts'
 import { sayOperations } from '../../src/config/operations.ts'
@@ -49,7 +49,7 @@ const haResources = 'alpha 10.0.0.100/24/eth0 healthy::web\n'
 
 test('no output shows a password', () => {
   const key = fc.constantFrom('check = ', 'check=', 'CHECK = ', 'check: ', 'check ', 'chek = ', 'check_url = ')
-  fc.assert(
+  return fc.assert(
     fc.property(key, fc.oneof(url, command), fc.constantFrom('healthy::web', 'default'), (before, check, section) => {
       const texts = { haResources, agentsIni: `[${section}]\n${before}${check}\n` }
       const files = filesOf(texts)

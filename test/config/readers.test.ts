@@ -48,7 +48,7 @@ test.prop([someFile, someStyle], { numRuns: runs(200) })(
   },
 )
 
-test.prop([someFile, fc.infiniteStream(fc.constantFrom(...lineEnds))], { numRuns: runs(200) })(
+test.prop([someFile, fc.iterator(fc.constantFrom(...lineEnds), { minLength: Infinity })], { numRuns: runs(200) })(
   'mixed line ends give the same settings, or are named',
   (file, ends) => {
     const { settings, problems } = check({ [file]: clean[file].replace(/\n+/g, () => ends.next().value) })

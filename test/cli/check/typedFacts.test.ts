@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fc, test as property } from '@fast-check/vitest'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { type Facts, factsBySsh, factsFromFile, factsSchema } from '../../../src/cli/check/facts.ts'
 import { goodHaCf, goodKeys } from '../../config/reading.ts'
 import { installed } from '../../madeUpHost/host.ts'
@@ -17,8 +17,10 @@ let file = ''
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-facts-'))
   file = join(dir, 'facts.json')
+  // A property repeats this hook for each of its runs, so each removes the folder that it has made.
+  const own = dir
+  return () => rmSync(own, { recursive: true })
 })
-afterEach(() => rmSync(dir, { recursive: true }))
 
 const factsOf = (node: string, more: Partial<Facts> = {}): Facts => ({
   schema: factsSchema,

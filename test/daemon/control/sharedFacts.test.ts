@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { openFactsExchange } from '../../../src/daemon/control/sharedFacts.ts'
 import { runs } from '../../size.ts'
@@ -23,7 +23,7 @@ test('after any changes and losses, each node knows the lists of the others, and
   const name = fc.constantFrom(...names)
   const change = fc.record({ name, count: fc.integer({ min: 1, max: 60 }), value: fc.constantFrom('a', 'b') })
   const events = fc.array(fc.oneof(change, fc.record({ name, isLost: fc.boolean() })), { maxLength: 40 })
-  fc.assert(
+  return fc.assert(
     fc.property(events, some => {
       const { nodes, hear, longest } = open()
       const lists = new Map(names.map(one => [one, listOf(30, one)]))

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fc, test as property } from '@fast-check/vitest'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { readCredentials } from '../../../../src/agents/mysql/config/credentials.ts'
 import { keys } from '../../../../src/agents/mysql/config/settings.ts'
 import { operationsWith } from '../../../../src/config/operations.ts'
@@ -18,8 +18,10 @@ let file = ''
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'tandem-options-'))
   file = join(dir, 'tandem.cnf')
+  // A property repeats this hook for each of its runs, so each removes the folder that it has made.
+  const own = dir
+  return () => rmSync(own, { recursive: true })
 })
-afterEach(() => rmSync(dir, { recursive: true }))
 
 const { agentKeys, settingsProblem, doubtsAbout } = hostFacts('/nowhere', () => undefined, 'alpha')
 const host = {
