@@ -69,8 +69,6 @@ export function bundledFolders(metafile: Metafile): readonly string[] {
 
 /** Licences that allow distribution in our packages. Check the text of any other licence before you add it here. */
 const allowed = new Set(['MIT', 'ISC', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause', 'Unlicense'])
-/** These name their authors and the MIT licence in package.json, but have no file with the text. */
-const withoutText = new Set(['shell-escape', '@nodable/entities'])
 const holderIn = /^\s*(?:copyright\s*)?(?:\(c\)|©|copyright)\s*(.*\S)/i
 
 interface Licence {
@@ -85,9 +83,10 @@ interface Licence {
 export function licenceOf(folder: string): Licence {
   const about = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const { name, version, license = about.licenses?.[0]?.type } = about
-  if (withoutText.has(name) && license === 'MIT') {
-    const mit = licenceOf(join(folder.slice(0, -name.length), 'node-ssh')).text
-    return { name, version, license, text: mit.slice(mit.indexOf('Permission')), holders: [about.author].flat() }
+  // shell-escape names its authors and the MIT licence in package.json, but has no file with the text.
+  if (name === 'shell-escape' && license === 'MIT') {
+    const mit = licenceOf(join(folder, '../node-ssh')).text
+    return { name, version, license, text: mit.slice(mit.indexOf('Permission')), holders: about.author }
   }
   const file = readdirSync(folder).find(entry => /^licen[cs]e(\.(md|txt))?$/i.test(entry))
   if (!allowed.has(license))
