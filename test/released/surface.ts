@@ -8,13 +8,8 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { build } from 'esbuild'
-import {
-  isInterfaceDeclaration,
-  isObjectLiteralExpression,
-  isTypeAliasDeclaration,
-  type Node,
-} from 'typescript/unstable/ast'
-import { API, type Checker, type Type } from 'typescript/unstable/sync'
+import { isInterfaceDeclaration, isObjectLiteralExpression, isTypeAliasDeclaration, type Node } from 'typescript/ast'
+import { API, type Checker, type Type } from 'typescript/sync'
 
 export const listOf = (release: string): string => resolve('test/released/corpus', release, 'surface.txt')
 
@@ -103,7 +98,7 @@ function fromTypes(copy: string, sources: Sources): string[] {
   writeFileSync(config, JSON.stringify({ ...JSON.parse(readFileSync(config, 'utf8')), include: ['src'] }))
   const api = new API({ cwd: copy })
   try {
-    const { program, checker } = api.updateSnapshot({ openProjects: [config] }).getProject(config)!
+    const { program, checker } = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)!
     const lines: string[] = []
     const known = new Map<number, readonly string[]>()
     for (const [path, text] of sources) {
