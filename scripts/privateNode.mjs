@@ -15,8 +15,8 @@ import { dirname, join } from 'node:path'
 
 const advice = 'name bin/node of an unpacked archive from nodejs.org'
 
-/** What every Linux system has: the libraries of glibc and of gcc. */
-const everywhere = /^(lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)\.so|ld-linux|ld64\.so)/
+/** The libraries of glibc and of gcc. Every distribution has them, and the package depends on them. */
+const everywhere = /^(lib(c|m|dl|rt|pthread|gcc_s|atomic|stdc\+\+)\.so|ld-linux|ld64\.so)/
 
 const question = `JSON.stringify({
   version: process.versions.node,

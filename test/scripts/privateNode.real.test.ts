@@ -1,4 +1,5 @@
 /** What the builder may not name as a private Node.js. `npm run suite -- deb` builds and installs a package with one. */
+import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,5 +21,12 @@ describe('with readelf', needs('binutils'), () => {
     ['another program', '/bin/true', /is not a Node\.js/],
   ])('%s is refused', (_, path, why) => {
     expect(() => inspectNode(path)).toThrow(why)
+  })
+
+  test('libatomic, which the archives of Node.js 26 need, is no reason for a refusal', needs('gcc'), () => {
+    const program = join(folder, 'atomic')
+    const words = ['-x', 'c', '-', '-o', program, '-Wl,--no-as-needed', '-latomic']
+    execFileSync('gcc', words, { input: 'int main() {}' })
+    expect(() => inspectNode(program)).toThrow(/is not a Node\.js/)
   })
 })
