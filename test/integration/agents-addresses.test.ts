@@ -120,7 +120,7 @@ describe('a service address in the subnet of an address of the host', () => {
     const bounds = [vip('10.9.0.9/24/eth0')]
     expect(await job('start', bounds, 2_900)).toEqual({ ok: true })
     expect(host.addresses.remaining('10.9.0.9')).toBeLessThanOrEqual(2.9)
-    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
+    await expect.poll(() => addresses(), { timeout: patienceMs }).not.toContain('10.9.0.9')
     await expect.poll(reported).toEqual(['expired'])
     await host.addresses.renew(inMs(900)) // a lease shorter than a second is not granted
     expect(addresses()).not.toContain('10.9.0.9')
@@ -245,7 +245,7 @@ describe('a service address in the subnet of an address of the host', () => {
       await outlastKeeper(host, 500)
     }
     ip('link', 'set', 'eth0', 'up')
-    await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9')
+    await expect.poll(() => addresses(), { timeout: patienceMs }).toContain('10.9.0.9')
     await expect.poll(() => host.addresses.troubles(), { timeout: patienceMs }).toEqual([])
   })
 
@@ -338,7 +338,7 @@ describe('IPsrcaddr', needs('resource-agents'), () => {
     ip('link', 'set', 'eth0', 'down')
     await outlastKeeper(host, 500)
     ifup()
-    await expect.poll(addresses, { timeout: patienceMs }).toContain('10.9.0.9/')
+    await expect.poll(() => addresses(), { timeout: patienceMs }).toContain('10.9.0.9/')
     expect(await source.start({ ...host, run }, { holdUntilMs: undefined })).toEqual({ ok: true })
     expect(await source.stop({ ...host, run })).toEqual({ ok: true })
     expect(ip('route', 'get', '192.0.2.1')).toContain('src 10.9.0.1 ')
@@ -399,7 +399,7 @@ describe('a route that has a service address as its source', () => {
 
   test('comes back after the end of its lease', async () => {
     const before = await startWithRoutes(3_000)
-    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
+    await expect.poll(() => addresses(), { timeout: patienceMs }).not.toContain('10.9.0.9')
     await expect.poll(shown, { timeout: patienceMs }).toBe(before)
   })
 })
@@ -458,7 +458,7 @@ describe('a service address that was added before the address of the host', () =
     expect(reports).toContainEqual({ type: 'note', text: expect.stringContaining('promote_secondaries=1') })
     ip('addr', 'add', '10.9.0.1/24', 'dev', 'eth0')
     ip('route', 'add', 'default', 'via', '10.9.0.254')
-    await expect.poll(addresses, { timeout: patienceMs }).not.toContain('10.9.0.9')
+    await expect.poll(() => addresses(), { timeout: patienceMs }).not.toContain('10.9.0.9')
     expect(addresses()).toContain('10.9.0.1/24')
     expect(ip('route')).toContain('10.9.0.0/24 dev eth0')
     expect(ip('route')).toContain('default via 10.9.0.254')
