@@ -54,12 +54,12 @@ const answers = [
   [/^Password of the power switches/, passwords.board],
 ]
 
-const afterSetup = [
-  /ucast ens19 10\.77\.1\.1/,
-  /ucast eth1 10\.77\.1\.2 up/,
-  /all well/,
-  /if alpha dies now: web starts on beta/,
-]
+const afterSetup = [/ucast ens19 10\.77\.1\.1/, /all well/, /if alpha dies now: web starts on beta/]
+
+async function mustUseCable({ sh }) {
+  const output = await sh('alpha', 'tandem status -v')
+  mustShow({ code: 0, output }, 0, /ucast\s+eth1\s+10\.77\.1\.2\s+up/)
+}
 
 /**
  * Resolves when a client has got the page of nginx. Rejects after `limitS`.
@@ -125,6 +125,7 @@ export async function withoutFencing(guests, { check, commands: [install, setup]
   const page = pageOn(guests, sections.unfenced, [[/^Power switch/, ''], ...answers])
   await check(install, () => page.type(install))
   await check(`${setup}, without power switches`, () => page.type(setup, /Without fencing/, ...afterSetup))
+  await check('heartbeats cross the cable', () => mustUseCable(guests))
   await check('tandem drill', () => page.type('tandem drill', /drill passed/))
   await check('tandem status', () => page.until('alpha# tandem status').then(() => undefined))
   page.expectAllPlayed()
@@ -146,7 +147,9 @@ export async function firstHour(guests, { check, commands, buildS }) {
         ...(isSetup ? afterSetup : []),
         ...(command.includes(' drill') ? [/drill passed: the fail-over after a power loss took/] : []),
       )
-      if (isSetup) await page.until('alpha# tandem status')
+      if (!isSetup) return
+      await page.until('alpha# tandem status')
+      await mustUseCable(guests)
     })
   page.expectAllPlayed()
   const tookS = buildS + (performance.now() - startedMs) / 1000
