@@ -47,6 +47,7 @@ const harmless = new Set([
   'get-stream/source/array-buffer.js: .resize', // asks first whether it exists
   'mysql2/lib/tracing.js: process:getBuiltinModule', // the same
   'mysql2/lib/parsers/parser_cache.js: .resize', // of its own cache
+  'mysql2/lib/statement_cache.js: .resize', // the same
   'ssh2/lib/protocol/crypto/poly1305.js: .grow', // of WebAssembly.Memory
 ])
 
