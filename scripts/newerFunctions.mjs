@@ -48,6 +48,10 @@ const harmless = new Set([
   'mysql2/lib/tracing.js: process:getBuiltinModule', // the same
   'mysql2/lib/parsers/parser_cache.js: .resize', // of its own cache
   'mysql2/lib/statement_cache.js: .resize', // the same
+  'sql-escaper/lib/index.js: Temporal', // only in a string
+  'sql-escaper/lib/index.js: Temporal.PlainDateTime', // the same
+  'src/cli/frame/program.ts: .version', // of commander
+  'src/gearman/options.ts: .version', // the same
   'ssh2/lib/protocol/crypto/poly1305.js: .grow', // of WebAssembly.Memory
 ])
 
