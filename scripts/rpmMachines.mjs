@@ -53,7 +53,7 @@ const repositories = libraries => ({
 systemctl daemon-reload
 %install
 mkdir -p %{buildroot}/usr/lib/systemd/system
-printf '[Service]\\nExecStart=/bin/sleep infinity\\n[Install]\\nWantedBy=multi-user.target\\n' >%{buildroot}/usr/lib/systemd/system/httpd.service
+printf '[Service]\\nExecStart=/usr/bin/python3 -m http.server 80\\n[Install]\\nWantedBy=multi-user.target\\n' >%{buildroot}/usr/lib/systemd/system/httpd.service
 `,
   ]),
   newer: spec([standIn('nodejs', 'Epoch: 1', '22.16.0')]),
