@@ -68,6 +68,9 @@ describe('nginx without a disk', { ...needs(...forRecipes, 'systemd-container'),
     expect(await type('n1', `${setup} --yes --dry-run --copy-config no`)).toMatch(
       /differ on n2.*shop\.conf.*index\.html.* exit 0$/,
     )
+    expect(await type('n1', `${setup} --yes --check http://127.0.0.1:81/`)).toMatch(
+      /this step has failed.*127\.0\.0\.1:81.*All changes were undone\. exit 1$/,
+    )
     expect(await type('n1', `${setup} --yes`)).toMatch(/copy .*\/srv\/shop.* from n1.* exit 0$/)
     expect(await containers.sh('n2', 'cat /etc/shop/users /etc/ha.d/agents.ini')).toMatch(
       /^anna:x\n\[nginx\]\ncheck = http:\/\/127.0.0.1\/\n.*compare = \/etc\/shop\/users \/srv\/shop$/s,

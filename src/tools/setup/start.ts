@@ -113,8 +113,14 @@ export const statusOn = (remote: Remote): Promise<Status> => askJson<Status>(rem
 /** Undefined if tandemd does not answer. */
 export const askStatus = (remote: Remote): Promise<Status | undefined> => statusOn(remote).catch(orElse(undefined))
 
-const sayUnwell = ({ headline, groups, problems }: Status): string =>
-  [headline, ...groups.flatMap(({ why }) => why ?? []), ...problems.map(({ text }) => text)].join('\n')
+function sayUnwell({ headline, causes = [], groups, problems }: Status): string {
+  const lines = [
+    ...causes.map(({ text }) => text),
+    ...groups.flatMap(({ why }) => why ?? []),
+    ...problems.map(({ text }) => text),
+  ]
+  return [headline, ...new Set(lines)].join('\n')
+}
 
 /** Waits until the status is `done`. The time limit begins anew each time that something `goes on`. */
 export async function untilStatus(
