@@ -130,5 +130,5 @@ describe('the tiers', () => {
   test('all chance comes from the seed', () => expect(filesWith(/Math\.random\(\)/)).toEqual(['test/layers.test.ts']))
 
   test('a test is left out only by test/needs.ts', () =>
-    expect(filesWith(/\.(skipIf|runIf)\(|\b(test|describe)\.(skip|only|todo)\b|NOT TESTED/)).toEqual([]))
+    expect(filesWith(/\.(skipIf|runIf)\(|\b(test|describe|context)\.(skip|only|todo)\b|NOT TESTED/)).toEqual([]))
 })

@@ -5,7 +5,7 @@ import { pick, randomFor } from '../../../src/forecast/hosts/random.ts'
 import type { Status } from '../../../src/protocol/status.ts'
 import { wayBackByHand } from '../../../src/system/otherManagers.ts'
 import { until } from '../../hosts/shell.ts'
-import { needs } from '../../needs.ts'
+import { chosen, needs, needsNow } from '../../needs.ts'
 import { rounds } from '../../size.ts'
 import {
   type KeepalivedPair,
@@ -248,7 +248,7 @@ if [[ $order = *'"${step}"'* ]]; then rm "$0"; ${script}; else pass; fi
   }, 7_200_000)
 
   test('the way back by hand works without the other node', async context => {
-    if (!site.hasSystemd) context.skip('the advice is for systemd')
+    needsNow(context, chosen(site.hasSystemd)) // the advice is for systemd
     await before('keepalived', 'one instance')
     state = undefined
     await site.sh(0, 'systemctl -q disable --now tandemd')
