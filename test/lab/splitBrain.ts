@@ -40,6 +40,10 @@ export async function splitBrain(pair: Pair): Promise<{ readonly holder: GuestNa
   return { holder, victim: other(holder) }
 }
 
+/** The guests have shorter names than the hosts of the page, so this advice breaks at other words. */
+const withWholeFix = (text: string): string =>
+  text.replace(/fix: to keep the data.*?adjust\s+r0/s, fix => fix.replace(/\s+/g, ' '))
+
 /** Two split brains: first the waiting node loses its changes, then the active one. */
 export async function resolveByManual(pair: Pair): Promise<void> {
   const { lab, root } = pair
@@ -51,7 +55,7 @@ export async function resolveByManual(pair: Pair): Promise<void> {
       timeout: 120_000,
     })
     const named = stdout.replace(/\bn[12]\b/g, guest => (guest === alpha ? 'alpha' : 'beta'))
-    return { code, output: named.replaceAll(group, 'web').replaceAll(mountPoint, '/srv/data') }
+    return { code, output: withWholeFix(named.replaceAll(group, 'web').replaceAll(mountPoint, '/srv/data')) }
   }
 
   async function split(): Promise<void> {
@@ -67,23 +71,29 @@ export async function resolveByManual(pair: Pair): Promise<void> {
     ensure(files === `only-${winner}`, `${winner} should have won, but the disk has ${files}`)
   }
 
-  await playSection('Split brain of DRBD', typeOn, async page => {
-    const play = async (...starts: string[]): Promise<void> => {
-      for (const start of starts) await page.play(start)
-    }
-    await split()
-    await page.until('beta# tandem status', 6)
-    await page.until('beta# drbdadm role')
-    await play('beta# blockdev', 'beta# mount', 'beta# find', 'alpha# find', 'beta# tar', 'beta# umount')
-    await lab.sh(other(alpha), `tar -tf /var/tmp/r0.tar ./only-${other(alpha)}`)
-    for (const host of ['alpha', 'beta']) await page.play(`${host}# drbdadm disconnect`, (await hasNine(lab)) ? 0 : 10)
-    await play('beta# drbdadm connect', 'alpha# drbdadm adjust')
-    await ensureKept(alpha)
+  await playSection(
+    'Split brain of DRBD',
+    typeOn,
+    async page => {
+      const play = async (...starts: string[]): Promise<void> => {
+        for (const start of starts) await page.play(start)
+      }
+      await split()
+      await page.until('beta# tandem status', 6)
+      await page.until('beta# drbdadm role')
+      await play('beta# blockdev', 'beta# mount', 'beta# find', 'alpha# find', 'beta# tar', 'beta# umount')
+      await lab.sh(other(alpha), `tar -tf /var/tmp/r0.tar ./only-${other(alpha)}`)
+      for (const host of ['alpha', 'beta'])
+        await page.play(`${host}# drbdadm disconnect`, (await hasNine(lab)) ? 0 : 10)
+      await play('beta# drbdadm connect', 'alpha# drbdadm adjust')
+      await ensureKept(alpha)
 
-    await split()
-    await play('alpha# tandem stop', 'alpha# drbdadm connect', 'beta# drbdadm adjust')
-    await page.until('alpha# drbdadm dstate')
-    await play('alpha# tandem start')
-    await ensureKept(other(alpha))
-  })
+      await split()
+      await play('alpha# tandem stop', 'alpha# drbdadm connect', 'beta# drbdadm adjust')
+      await page.until('alpha# drbdadm dstate')
+      await play('alpha# tandem start')
+      await ensureKept(other(alpha))
+    },
+    { adapt: withWholeFix },
+  )
 }
