@@ -81,8 +81,8 @@ start_timeout = 1s
 const seen = new Map<string, string>()
 
 function expectNoSecret(): void {
-  // The fingerprint of a host key of this machine can have any letters.
-  const linesOf = (text: string) => text.replaceAll(/SHA256:[\w+/]{43}/g, '').split('\n')
+  // The fingerprint of a host key of this machine can have any letters, and so can the name of the temporary folder.
+  const linesOf = (text: string) => text.replaceAll(/SHA256:[\w+/]{43}|tandem-node-\w{1,6}/g, '').split('\n')
   const lines = [...seen].flatMap(([source, text]) => linesOf(text).map(line => `${source}: ${line}`))
   const leaks = lines.filter(line => trace.test(line.slice(line.indexOf(': '))) || line.includes(key.slice(-12)))
   seen.clear()
