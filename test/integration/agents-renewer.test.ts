@@ -40,11 +40,15 @@ const both = () => Promise.all([pings(v4.address), pings(v6.address)])
 /** Returns when the renewer has renewed the lifetime of the address once more. */
 async function renewed(address: string): Promise<void> {
   let before = 0
+  let latestEndMs = 0
   await expect
     .poll(async () => {
+      const askedMs = nowMs()
       const [was, seconds] = [before, Number(/valid_lft (\d+)sec/.exec(await shown(address))?.[1])]
       before = seconds
-      return was > 0 && seconds > was
+      latestEndMs ||= nowMs() + (seconds + 1) * 1000
+      // A lifetime that is renewed several times a second always shows the same number, but its end moves.
+      return (was > 0 && seconds > was) || askedMs + (seconds - 1) * 1000 > latestEndMs
     })
     .toBe(true)
 }
