@@ -11,6 +11,7 @@ import {
   outlast,
   patienceMs,
   powerLoss,
+  runIn,
   sleep,
   startNodes,
   until,
@@ -64,6 +65,8 @@ test.each([leased.replace(/initdead.*\n/, ''), 'keepalive 1\nwarntime 5\ndeadtim
   async times => {
     const logged = await pairBefore(withTimes(times), key('6'))
     await testbed.cut('alpha', 'eth1')
+    const asked = await runIn(alpha.host, ['sh', '-c', 'arping -c 1 -w 1 -I eth1 10.78.0.254; true'], patienceMs)
+    expect(asked, 'an answer to ARP would count like a ping for some seconds').toContain('Received 0 response')
     await untilStatus(alpha, 'a dead ping node', ({ pings }) => pings?.[0]?.state !== 'up')
     for (let nth = 0; nth < 3; nth++) expect(await reload()).toMatchObject({ answer: { code: 4 } })
     configure(alpha, { authkeys: `${key('5')}2 sha256 ${'6'.repeat(64)}\n` })

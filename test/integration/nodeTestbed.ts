@@ -80,8 +80,9 @@ export async function openNodes(names: readonly string[] = ['alpha', 'beta']): P
     for (const node of nodes.values()) await powerOn(node)
     const switchPort = (change: 'nomaster' | 'master') => async (name: string, device?: string) => {
       for (const one of device === undefined ? devices : [device]) {
-        const bridge = change === 'master' ? [`br${devices.indexOf(one)}`] : []
-        await run(inNetwork(lan, ['ip', 'link', 'set', port(name, one), change, ...bridge]))
+        // Outside its bridge, a port would answer ARP for the addresses of the switch.
+        const more = change === 'master' ? [`br${devices.indexOf(one)}`] : ['arp', 'off']
+        await run(inNetwork(lan, ['ip', 'link', 'set', port(name, one), change, ...more]))
       }
     }
     const node = (name: string): TestNode => nodes.get(name)!
