@@ -104,7 +104,7 @@ export function lookAtOwnAddresses({ groups, clock, startProbe, deviceOf, post, 
       probes.add(probe)
     })
 
-  async function lookAt(silent: readonly Group[]): Promise<void> {
+  async function lookAt(silent: readonly Group[], maintained: ReadonlySet<GroupName>): Promise<void> {
     nextAtMs = Number.POSITIVE_INFINITY
     const places = silent.map(group =>
       serviceAddresses(group).flatMap(one => {
@@ -121,7 +121,8 @@ export function lookAtOwnAddresses({ groups, clock, startProbe, deviceOf, post, 
         const addresses = places[at]!.filter(one => one.device === device).map(({ address }) => address)
         return addresses.length === 0 ? undefined : foundIn(outputs[nth]!, addresses)
       })
-      const found = worstFirst.find(one => each.includes(one))
+      // In maintenance an operator may have removed the address. It is added again at the end, which this look may outlast.
+      const found = maintained.has(name) ? undefined : worstFirst.find(one => each.includes(one))
       const before = looks.get(name)
       if (before === undefined) continue
       // A short fault, such as a reload of the firewall, must move nothing.
@@ -146,7 +147,7 @@ export function lookAtOwnAddresses({ groups, clock, startProbe, deviceOf, post, 
           if (!looks.has(name)) looks.set(name, { count: 0, last: undefined })
         }
       }
-      if (silent.length > 0 && clock.nowMs() >= nextAtMs) void lookAt(silent)
+      if (silent.length > 0 && clock.nowMs() >= nextAtMs) void lookAt(silent, c.standing.maintained)
     },
     close() {
       for (const probe of probes) probe.kill()

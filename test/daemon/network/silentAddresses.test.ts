@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import {
   type Case,
@@ -11,7 +12,8 @@ import {
   remembered,
   silenceOf,
 } from '../../../src/daemon/network/addressAnswers.ts'
-import { foundIn } from '../../../src/daemon/network/ownLook.ts'
+import { foundIn, lookAtOwnAddresses } from '../../../src/daemon/network/ownLook.ts'
+import { groups, web, wellCore } from '../cores.ts'
 
 describe('the asking node', () => {
   const all = { link: true, packet: true, host: true }
@@ -93,5 +95,32 @@ describe('the owner', () => {
 
   test('concludes nothing if the look was cut short, or has missed packets', () => {
     for (const end of ['', 'end 7\n']) expect(foundIn([...requests, end].join('\n'), ['10.0.0.9'])).toBeUndefined()
+  })
+
+  test('counts no look that began in maintenance, when an operator may have removed the address', async () => {
+    const core = wellCore()
+    core.hear({ web: { answered: true, unanswered: true } })
+    const usual = core.cluster()
+    const maintained = { ...usual, standing: { ...usual.standing, maintained: new Set([web]) } }
+    const address = { name: '10.0.0.9', agent: 'IPaddr2', args: ['10.0.0.9'], address: true }
+    const found = []
+    const ownLook = lookAtOwnAddresses({
+      groups: [{ ...groups[0], resources: groups[0].resources.with(0, address) }],
+      clock: { nowMs: () => 0 },
+      startProbe(_file, _args, { ended }) {
+        void setImmediate().then(() => ended([...requests, 'end 0'].join('\n')))
+        return { kill() {} }
+      },
+      deviceOf: () => 'eth0',
+      post: event => found.push(event.found),
+      announce() {},
+    })
+    const seen = []
+    for (const cluster of [maintained, maintained, usual, usual]) {
+      ownLook.look(cluster)
+      await setImmediate()
+      seen.push(found.splice(0))
+    }
+    expect(seen).toEqual([[], [], [], ['ignored']])
   })
 })
