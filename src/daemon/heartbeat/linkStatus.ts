@@ -4,6 +4,7 @@ import type { BeatStats, FromBeat } from '../../beat/lines.ts'
 import { advise } from '../../common/advice.ts'
 import type { LinkName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
+import type { PeerStats } from '../../membership/beatStats.ts'
 import type { LinkStatus, Status, StatusProblem } from '../../protocol/status.ts'
 
 /** The status of the heartbeat process. `stats` is undefined until it has sent its first statistics. */
@@ -39,10 +40,11 @@ export const watchdogProblems = (
 /** The state of each link towards this peer. */
 export function linkStatus(settings: Settings, stats: BeatStats | undefined, peer: NodeId): readonly LinkStatus[] {
   const paths = stats?.peers.find(({ node }) => node === peer)?.paths ?? []
-  return settings.links.flatMap(({ name, kind }): LinkStatus | [] => {
+  return settings.links.flatMap(({ name, kind, device }): LinkStatus | [] => {
     const path = paths.find(({ link }) => link === name)
     if (path === undefined || path.silentMs === null) {
-      if (kind === 'ucast' && leadsElsewhere(stats, name, peer)) return []
+      if (kind === 'ucast' && (leadsElsewhere(stats, name, peer) || leadsToUnheard(settings, stats, device, peer)))
+        return []
       return { name, state: 'unseen', received: 0, lost: 0, longestGapS: 0 }
     }
     const { up, received, lost, longestGapMs, recentGapMs, silentMs } = path
@@ -57,6 +59,16 @@ function leadsElsewhere(stats: BeatStats | undefined, name: LinkName, peer: Node
   const isOwn = stats?.links.some(({ link, own }) => link === name && own) ?? false
   const others = stats?.peers.filter(({ node }) => node !== peer) ?? []
   return isOwn || others.some(({ paths }) => paths.some(({ link, silentMs }) => link === name && silentMs !== null))
+}
+
+/** True if this peer is heard over another `ucast` link of that interface, and the rest may be meant for a host that was never heard. */
+function leadsToUnheard({ links }: Settings, stats: BeatStats | undefined, device: string, peer: NodeId): boolean {
+  const heardOver = ({ paths }: PeerStats): LinkName[] =>
+    paths.flatMap(({ link, silentMs }) => (silentMs === null ? [] : link))
+  const peers = stats?.peers ?? []
+  const heard = peers.filter(({ node }) => node === peer).flatMap(heardOver)
+  const hasOwnLink = links.some(one => one.kind === 'ucast' && one.device === device && heard.includes(one.name))
+  return hasOwnLink && peers.some(one => heardOver(one).length === 0)
 }
 
 export interface ClosedLink {
