@@ -73,7 +73,8 @@ export async function refusalOf(
   if (other) return changedKey(node, key, other)
   if (given.includes(fingerprint)) return undefined
   const shown = `Its fingerprint is ${fingerprint}\n${howToCompare(node, key)}`
-  if (given.length > 0) return `the host key of ${node} is not the one that --host-key names\n${shown}`
+  if (given.length > 0)
+    return `the host key of ${node} is not the one that --host-key names\n${shown}\nEach unknown host needs that option. If both are equal, keep the other fingerprints, and add: --host-key ${fingerprint}`
   if (terminal.question === undefined)
     return `the host key of ${node} is not in known_hosts\n${shown}\nIf both are equal, add the option: --host-key ${fingerprint}`
   terminal.err(`The host key of ${node} is not in known_hosts.\n${shown}\n`)

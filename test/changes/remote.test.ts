@@ -87,7 +87,9 @@ describe('a login over ssh', needs('root', 'openssh-server', 'sudo'), () => {
   test('accepts an unknown host key only with its fingerprint, or a typed yes', async () => {
     expect((await login({ yes: true })).remote).toContain(`--host-key ${fingerprint()}`)
     expect((await login({ yes: true, answers: [''] })).remote).toContain('was not accepted')
-    expect((await login({ hostKey: ['SHA256:other'] })).remote).toContain('not the one that --host-key names')
+    const { remote: beside } = await login({ hostKey: ['SHA256:other'] })
+    expect(beside).toContain('not the one that --host-key names')
+    expect(beside).toContain(`keep the other fingerprints, and add: --host-key ${fingerprint()}`)
     await expectRoot((await login({ hostKey: [fingerprint()] })).remote)
     await expectRoot((await login({ answers: ['yes'] })).remote)
   })
