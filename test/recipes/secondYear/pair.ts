@@ -19,7 +19,7 @@ const agreeing = (command: string): string =>
   command
     .replace(/\bapt (?=\w)/g, 'DEBIAN_FRONTEND=noninteractive apt -y -o Dpkg::Options::=--force-confold ')
     .replace(/^tandem (push|node replace).*/, '$& --yes')
-    .replace(/^ssh-keygen -R (\w+)$/, '$& && ssh-keyscan $1 >>/root/.ssh/known_hosts')
+    .replace(/\bssh (?=\w+ true$)/, 'ssh -o StrictHostKeyChecking=accept-new ')
 
 /** For "the same on the other node". */
 export const swapped = (text: string): string =>
