@@ -13,7 +13,7 @@ import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
 import { hasRecords } from './records.ts'
 import { reply, sendHeartbeat } from './sending.ts'
-import { candidateAfter, isSettled, judge } from './session.ts'
+import { candidateAfter, isSending, isSettled, judge } from './session.ts'
 import { witnessDatagram } from './witness.ts'
 
 export function receive(step: BeatStep, told: Datagram, link: LinkName): void {
@@ -52,8 +52,11 @@ function receiveFrom(step: BeatStep, index: number, peer: BeatPeer, datagram: Da
       }
       // A peer that has just started may still guess its generation. That is normal, and `tandem status` should not list it.
       count(step, !isSettled(datagram) ? 'hello' : verdict.reason === 'gen' ? 'gen' : 'sameName')
-      if (isRunning(step, peer, datagram, verdict.echo) && (verdict.reason === 'gen' || isSettled(datagram)))
-        reportConflict(step, verdict.reason, peer, datagram)
+      if (isRunning(step, peer, datagram, verdict.echo) && (verdict.reason === 'gen' || isSettled(datagram))) {
+        // A node that returns from a backup may repeat its generation too, but then the former process is silent.
+        const areTwo = isSending(peer.session!, step.config.timing.keepaliveMs, step.nowMs)
+        reportConflict(step, areTwo ? verdict.reason : 'gen', peer, datagram)
+      }
       reply(step, index, datagram, peer.session?.gen)
       break
     case 'hello':
@@ -289,6 +292,9 @@ function isRunning(
   return sentMs !== undefined && nowMs - sentMs < config.timing.deadtimeMs
 }
 
+const fromTo = (was: number | undefined, now: number): string =>
+  was === now ? `is ${now}, as at its last start` : `was ${was} and is now ${now}`
+
 function reportConflict(
   step: BeatStep,
   reason: 'gen' | 'same-name',
@@ -298,7 +304,7 @@ function reportConflict(
   const text =
     reason === 'same-name'
       ? `two machines have the node name ${name} (counts of starts: ${session?.gen} and ${gen}). The one that appeared later is ignored: shut that one down, or give it another name`
-      : `${name} is refused because its generation (count of starts) was ${session?.gen} and is now ${gen}: its state folder is an old copy, or another machine has the same name. If this message repeats, shut down the other machine`
+      : `${name} is refused because its generation (count of starts) ${fromTo(session?.gen, gen)}: its state folder is an old copy, or another machine has the same name. If this message repeats, shut down the other machine`
   complain(step, reason === 'same-name' ? 'same-name' : 'gen-refused', name, text)
 }
 
@@ -317,6 +323,6 @@ function learnGen(step: BeatStep, peer: NodeId, knownGen: number): void {
     sendHeartbeat(step)
     return
   }
-  const text = `${peer} refuses this node, because the generation (count of starts) of ${config.self} was ${knownGen} and is now ${state.gen}: the state folder is an old copy, or another machine has the same name. If this message repeats, shut down the other machine`
+  const text = `${peer} refuses this node, because the generation (count of starts) of ${config.self} ${fromTo(knownGen, state.gen)}: the state folder is an old copy, or another machine has the same name. If this message repeats, shut down the other machine`
   complain(step, 'gen-refused', peer, text)
 }

@@ -66,6 +66,9 @@ const hello: SessionVerdict = { type: 'hello' }
  */
 const silentKeepalives = 2.5
 
+export const isSending = ({ newestAtMs }: PeerSession, keepaliveMs: number, nowMs: number): boolean =>
+  nowMs - newestAtMs < silentKeepalives * keepaliveMs
+
 /** Classifies a heartbeat by the table at the top of this file. `boot` is the boot ID of this node. */
 export function judge(
   boot: string,
@@ -84,7 +87,7 @@ export function judge(
   }
   if (echo === undefined) return hello
   if (session === undefined) return { type: 'open', echo }
-  if (!sameBoot) return nowMs - session.newestAtMs < silentKeepalives * keepaliveMs ? hello : { type: 'open', echo } // rule: running-start-is-not-replaced
+  if (!sameBoot) return isSending(session, keepaliveMs, nowMs) ? hello : { type: 'open', echo } // rule: running-start-is-not-replaced
   return { type: datagram.seq > session.newest ? 'news' : 'copy', echo } // rule: only-newer-datagrams-count
 }
 

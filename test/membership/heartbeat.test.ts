@@ -265,6 +265,21 @@ describe('generations', () => {
     expect(world.lastHeard('bob')!.echoedSentAtMs).toBeUndefined()
   })
 
+  test('a node that returns quickly from a backup, with its last generation, is not taken for a second machine', () => {
+    const world = newWorld()
+    world.start('alice')
+    world.start('bob', { gen: 4 })
+    world.run(2010)
+    world.kill('bob')
+    world.run(3000) // its boot
+    world.start('bob', { gen: 4 })
+    world.run(timing.deadtimeMs + 3000)
+    const troubles = ['alice', 'bob'].flatMap(name => world.lines(name, 'trouble'))
+    expect(new Set(troubles.map(({ code }) => code))).toEqual(new Set(['gen-refused']))
+    for (const { text } of troubles) expect(text).toContain('is 4, as at its last start')
+    expect(world.lastHeard('alice')!.boot).toBe(world.machine('bob').state.boot)
+  })
+
   test('a lower generation is accepted after a deadtime, even if no heartbeat of the last start counted', () => {
     const world = newWorld()
     world.delayMs = 0.6 * timing.deadtimeMs

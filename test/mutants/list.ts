@@ -911,8 +911,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a copy of a node replaces the original',
     rule: 'running-start-is-not-replaced',
-    part: 'silentKeepalives',
-    becomes: '0',
+    part: 'isSending(session, keepaliveMs, nowMs)',
+    becomes: 'false',
   },
   { name: 'an old report blocks a group for ever', rule: 'removed-node-blocks-nothing', becomes: 'return true' },
   {
