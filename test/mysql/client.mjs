@@ -8,7 +8,13 @@ let connection
 for (let id = Number(first); ; id++) {
   try {
     if (connection === undefined) {
-      connection = await createConnection({ host, user: 'app', password: 'app-secret', connectTimeout: 300 })
+      connection = await createConnection({
+        host,
+        user: 'app',
+        password: 'app-secret',
+        connectTimeout: 300,
+        allowPublicKeyRetrieval: true,
+      })
       connection.on('error', () => undefined)
     }
     await connection.query({ sql: "INSERT INTO app.t VALUES (?, REPEAT('x', 50))", timeout: 3_000 }, [id])

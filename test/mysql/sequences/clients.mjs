@@ -15,7 +15,13 @@ let next = 0
 const awaited = { 1: new Set(), 2: new Set() }
 
 async function connect(host) {
-  const connection = await createConnection({ host, user: 'app', password: 'app-secret', connectTimeout: 1_000 })
+  const connection = await createConnection({
+    host,
+    user: 'app',
+    password: 'app-secret',
+    connectTimeout: 1_000,
+    allowPublicKeyRetrieval: true,
+  })
   connection.on('error', () => undefined)
   const [[{ server }]] = await connection.query('SELECT @@server_id AS server')
   return { connection, server }

@@ -178,6 +178,8 @@ const logIn: OpenDatabase = async (address, withinMs) => {
     user,
     ...(password === undefined ? {} : { password }),
     connectTimeout: 0, // none: that of `limited` leaves out delays of this process, and has a clearer message
+    // MySQL without TLS takes the first login only with its RSA key. Who must be sure of the server requires TLS, with `ca`.
+    allowPublicKeyRetrieval: true,
     dateStrings: true,
     supportBigNumbers: true,
     disableEval: true, // or the driver would compile code from the names of columns, which the server chooses
