@@ -211,7 +211,11 @@ export const stories: readonly Story[] = [
         )
         for (const report of told) {
           assert.equal(report.ifDies, undefined)
-          assert.match(problemsIn(report), /at localhost, with server_id 3.*rpl_semi_sync_\w+_enabled/)
+          // The third MySQL has an address of its own, which only some resolvers call localhost.
+          assert.match(
+            problemsIn(report),
+            /at (127\.0\.77\.3 or )?localhost, with server_id 3.*rpl_semi_sync_\w+_enabled/,
+          )
         }
         await primary.server.start()
         ensureOk(await primary.start(), 'the start of the former primary')
