@@ -115,7 +115,7 @@ async function type(flags: object = {}, at?: Break, meanwhile?: string) {
   })
   const code = await Promise.race([setup('beta', { ...usual, ...flags }, terminal), cut])
   await Promise.all(running)
-  expect(isArmed || isDue, `the step was not reached\n${said.out}${said.err}`).toBe(false)
+  expect(isArmed || isDue, `the step was not reached: ${said.err}\n${said.out}`).toBe(false)
   if (isOff) await alpha.boot()
   // A node that was out of reach may have been off.
   if (isLost) await beta.boot()
@@ -408,6 +408,24 @@ describe('tandem setup --disk', needs(...forStandIns), () => {
       expect(await traces()).toEqual(before)
     },
   )
+
+  // To beta, alpha is a container with a folder of the same name.
+  test('a process of a container that ends during the search for users undoes nothing', async () => {
+    await open()
+    let pid = ''
+    const way = async () => {
+      pid = await alpha.sh(
+        'sleep 60 </srv/shop/orders/old >/dev/null 2>&1 & until grep -qx sleep /proc/$!/comm; do :; done; echo $!',
+      )
+      const end = `kill ${pid}; while [ -e /proc/${pid}/root ]; do :; done`
+      await beta.sh(`printf '%s\\n' '#!/bin/sh' 'case $1 in /proc/${pid}/*) ${end} ;; esac' 'exec /bin/readlink "$@"' >/usr/local/sbin/readlink
+        chmod +x /usr/local/sbin/readlink`)
+    }
+    const { code, said } = await type({}, { way, step: 'beta: move the original' })
+    expect(code, said).toBe(0)
+    await expect(alpha.sh(`[ -e /proc/${pid}/root ]`), 'the search has met the process').rejects.toThrow()
+    await expectPair()
+  })
 
   test.for(['echo job >>orders/old', 'echo job >new', 'rm orders/old'])(
     'a job that has run "%s" after the last copy undoes all, and keeps its change',
