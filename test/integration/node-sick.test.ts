@@ -51,8 +51,13 @@ test('the waiting node is sick, then both are, then only the active one, and at 
     const { code, out } = await said(node)
     expect(code).toBe(6)
     expect(out).toContain('if alpha dies now: lb would start on beta, but might NOT work (beta is sick)')
-    expect(out).toMatch(node === beta ? /beta is sick: healthy::proxy.*no <b>backend/ : /healthy::proxy fails there/)
+    expect(out).toContain('beta is sick: healthy::proxy')
     expect(out).not.toContain('tandem clear')
+    expect(status.problems.find(({ code }) => code === 'SICK')?.text).toMatch(
+      node === beta ? /no <b>backend/ : /healthy::proxy fails there/,
+    )
+    // What the check has found reaches the other node a moment after the verdict.
+    await expect.poll(async () => (await said(node)).out).toMatch(/beta is sick: healthy::proxy.*no <b>backend/)
   }
   expect(await said(beta, '--plugin')).toMatchObject({
     code: 1,
