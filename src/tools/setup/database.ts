@@ -231,6 +231,7 @@ export async function inspectServer(
   const persisted = running.fixed.filter(({ line }) => !line.startsWith('-')).map(({ line }) => line.split('=')[0]!)
   const writers = await sayWriters(here)
   const warnings = [
+    ...running.survey.warnings,
     ...(writers === undefined ? [] : [writers]),
     ...(replicas.length === 0 || isInPair
       ? []
