@@ -84,7 +84,7 @@ export function hiderOf({ resources = [], others = [], commands = [], parameters
   const withSecrets = parameters.filter(word => shownValue(word) !== word)
   if (hidden.length + commands.length + withSecrets.length === 0) return hideNothing
   const open = [...resources, ...others].map(name => names.get(name) ?? name)
-  const stays = new Set([...known, ...open.flatMap(name => name.split(/::|\//))])
+  const stays = new Set([...known, ...open.flatMap(wordsOf)])
   const values = [
     ...hidden.flatMap(([name]) => valuesOf(name, secretParts(name))),
     ...withSecrets.flatMap(word => valuesOf(word, joined(sureParts(word)))),
@@ -106,6 +106,10 @@ export function hiderOf({ resources = [], others = [], commands = [], parameters
   ])
   return text => replace(text)
 }
+
+/** People see these words of a shown name anyway. To hide them elsewhere would garble a path such as /etc/postgresql. */
+const wordsOf = (name: string): readonly string[] =>
+  name.split(/::|\//).flatMap(word => [word, word.replace(/\.service$/, '')])
 
 /** The end of the command that runs a script. */
 const callOf = (name: string): string => name.split(/(?:::)+/).join(' ')
@@ -190,9 +194,13 @@ export function hiddenIn<T>(data: T, hide: Hide): T {
   return Object.fromEntries(Object.entries(data).map(([key, value]) => [hide(key), hiddenIn(value, hide)])) as T
 }
 
-/** The output of a program, without the secrets that it repeats from its arguments. */
-export function withoutArguments(output: string, args: readonly string[]): string {
+/**
+ * The output of a program, without the secrets that it repeats from its arguments.
+ * @param about the resource or group for which the program has run.
+ */
+export function withoutArguments(output: string, args: readonly string[], about = ''): string {
   const rest = secretsIn(args).reduce((said, secret) => said.replaceAll(secret, hiddenMark), output)
   const values = argumentsParts(args).flatMap((parts, at) => valuesOf(args[at]!, parts))
-  return replacing(values)(rest, true)
+  const stays = wordsOf(shownName(about))
+  return replacing(values.filter(({ text }) => !stays.includes(text)))(rest, true)
 }

@@ -76,10 +76,10 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       leavesNothing: true,
       user,
     })
-    if (!ran.ok) return { failure: whyFailed(target, ran) }
+    if (!ran.ok) return { failure: whyFailed(target, ran, resource) }
     const refusal = refusalLine.exec(ran.output)?.[1]
-    if (refusal !== undefined) return { failure: withoutSecrets(target, refusal), isRefusal: true }
-    const lines = [...withoutSecrets(target, ran.output).matchAll(/^tandem-(warning|error): (.+)$/gm)]
+    if (refusal !== undefined) return { failure: withoutArguments(refusal, target.args, resource), isRefusal: true }
+    const lines = [...withoutArguments(ran.output, target.args, resource).matchAll(/^tandem-(warning|error): (.+)$/gm)]
     return {
       remarks: lines.slice(0, mostRemarks).map(([, level, text = '']) => ({ level, text: withoutKeys(clean(text)) })),
     }
@@ -87,12 +87,9 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
   return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
 }
 
-const withoutSecrets = ({ args }: CheckCommand, output: string): string => withoutArguments(output, args)
-
-/** What a command of agents.ini has done, without its arguments and the passwords among them. */
-export function whyFailed(command: CheckCommand, ran: Ran): string {
-  const { program, shown } = command
-  const output = withoutSecrets(command, ran.output)
+/** What a command of agents.ini has done for a resource or group, without its arguments and the passwords among them. */
+export function whyFailed({ program, args, shown }: CheckCommand, ran: Ran, about: string): string {
+  const output = withoutArguments(ran.output, args, about)
   const why = explain({ ...ran, command: '', output }).slice(': '.length)
   return why.replaceAll(program, () => shown)
 }

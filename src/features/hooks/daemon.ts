@@ -57,7 +57,7 @@ export function hooksFeature({ dirs, say }: Daemon): Feature {
       calls.failures.delete(what)
       if (ran.ok) continue
       const text = withoutKeys(
-        clean(`${what} has failed for ${group.name}: ${command.shown}: ${whyFailed(command, ran)}`),
+        clean(`${what} has failed for ${group.name}: ${command.shown}: ${whyFailed(command, ran, group.name)}`),
       )
       const advice = advise(toType('correct the command; to end this warning before its next call', 'tandem reload'))
       calls.failures.set(what, { level: 'warning', code: 'HOOK', text, ...advice })

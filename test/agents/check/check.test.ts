@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { untilWorks } from '../../../src/agents/check/check.ts'
+import { tryCheck, untilWorks } from '../../../src/agents/check/check.ts'
 import { operationsWith } from '../../../src/config/operations.ts'
 import { fakeClock } from '../fakes.ts'
 
@@ -62,5 +62,34 @@ describe('a start', () => {
     await clock.advance(250)
     unwanted.abort()
     expect(await end()).toEqual({ ok: true, atMs: 250 })
+  })
+})
+
+describe('the output of a command', () => {
+  async function shown(resource, args, output, code = 0) {
+    const ran = { ok: code === 0, end: { by: 'exit', code }, command: '', output }
+    const host = { run: async () => ran } as never
+    const { check } = settings(`command /bin/check ${args}`)
+    let remarks: unknown
+    const found = await tryCheck(check!, resource, host, undefined, all => (remarks = all))
+    return JSON.stringify(found ?? remarks)
+  }
+  const ways = [
+    ['tandem-error: ', 0],
+    ['tandem-refused: ', 0],
+    ['', 1],
+  ] as const
+
+  // `tandem setup` passes the unit to its check.
+  test.for(['postgresql', 'systemd::postgresql', 'postgresql.service'])('keeps the name of %s', async resource => {
+    for (const [lead, code] of ways)
+      expect(await shown(resource, 'postgresql swordfish', `${lead}see /etc/postgresql for swordfish`, code)).toContain(
+        'see /etc/postgresql for ***',
+      )
+  })
+
+  test('hides an argument that the name of the resource hides too', async () => {
+    for (const [lead, code] of ways)
+      expect(await shown('db::admin::swordfish', 'swordfish', `${lead}bad swordfish`, code)).toContain('bad ***')
   })
 })
