@@ -191,10 +191,15 @@ const restart = "systemctl kill -s KILL 'postgresql@*' || :; stop; start"
 
 const refusalIn = (said: string): string => said.slice(said.lastIndexOf('\ntandem: ') + 1)
 
-/** A refusal names a link, or else the place to which it leads. MariaDB names its files from its datadir. */
+/** A refusal names a link, or else the place to which it leads. A database names its files from the folder of its data. */
 function namedIn(refusal: string, all: readonly Plant[]): Plant[] {
   // The folder that the account has moved away counts as a database.
-  const namesOf = (path: string) => [path, path.replace(/^\/var\/lib\/mysql\//, './'), `: ${basename(path)}.real`]
+  const namesOf = (path: string) => [
+    path,
+    path.replace(/^\/var\/lib\/mysql\//, './'),
+    path.replace(/^\/var\/lib\/postgresql\/\d+\/main\/(.+)/, '"$1"'),
+    `: ${basename(path)}.real`,
+  ]
   const named = all.filter(({ path }) => namesOf(path).some(name => refusal.includes(name)))
   return named.length > 0
     ? named
