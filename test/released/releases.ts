@@ -44,8 +44,7 @@ export function builtRelease(release: Release): string {
     chmodSync(draft, 0o755) // some programs run as another user
     const archive = execFileSync('git', ['archive', release], { cwd: root, maxBuffer: 1 << 28 })
     execFileSync('tar', ['-x', '-C', draft], { input: archive })
-    // The launchers of the first two releases hide a warning with an option that Node.js 24 and later refuse.
-    execFileSync('find', [join(draft, 'bin'), '-type', 'f', '-exec', 'sed', '-i', 's/ --no-expose-wasm//', '{}', '+'])
+    dropOldOption(join(draft, 'bin'))
     symlinkSync(join(root, 'node_modules'), join(draft, 'node_modules'))
     execFileSync(process.execPath, ['scripts/build.mjs'], { cwd: draft, env: { PATH: process.env['PATH'] } })
     rmSync(join(draft, 'node_modules'))
@@ -57,6 +56,12 @@ export function builtRelease(release: Release): string {
     rmSync(draft, { recursive: true, force: true })
   }
   return tree
+}
+
+/** The launchers of the first two releases hide a warning with an option that Node.js 24 and later refuse. */
+function dropOldOption(bin: string): void {
+  const files = readdirSync(bin, { recursive: true, withFileTypes: true }).filter(one => one.isFile())
+  execFileSync('sed', ['-i', 's/ --no-expose-wasm//', ...files.map(one => join(one.parentPath, one.name))])
 }
 
 /** The Debian package of the release, built by its own script. Later calls reuse it. */
