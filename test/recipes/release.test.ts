@@ -40,6 +40,9 @@ const typedIn = (page: string, section: string) =>
       command.replaceAll('https://packages.example.org', 'http://10.77.0.254').replace(/\bapt install/, '$& -y'),
     )
 
+/** npm needs those of this host to reach its registry. vitest.config.ts takes them from the other tests. */
+const certificates = '/etc/ssl/certs/ca-certificates.crt'
+
 const forRelease = ['systemd-container', 'apt-utils', 'gpg', 'gpg-agent', 'rpm', history(latestRelease)]
 
 describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * patienceMs }, () => {
@@ -47,7 +50,12 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
   let formerVersion: string
   const at = (...names: string[]) => join(dir, ...names)
   const sh = (script: string, reject = true) =>
-    execa('sh', ['-ec', script], { cwd: dir, env: { GNUPGHOME: at('keys') }, all: true, reject })
+    execa('sh', ['-ec', script], {
+      cwd: dir,
+      env: { GNUPGHOME: at('keys'), NODE_EXTRA_CA_CERTS: certificates },
+      all: true,
+      reject,
+    })
   const release = (words: string, reject = true) => sh(`npm --prefix source run release -- ${words}`, reject)
 
   beforeAll(async () => {
@@ -183,7 +191,7 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
     mkdirSync(at('builder'))
     await sh(`cp -a '${system}/.' builder; mkdir builder/source; git -C '${process.cwd()}' ls-files -zco --exclude-standard |
       tar -C '${process.cwd()}' --null -T - -c | tar -x -C builder/source
-      cp -L /etc/resolv.conf /etc/hosts builder/etc; cp /etc/ssl/certs/ca-certificates.crt builder/certificates`)
+      cp -L /etc/resolv.conf /etc/hosts builder/etc; cp ${certificates} builder/certificates`)
     const registry = (await execa('npm', ['config', 'get', 'registry'])).stdout
     const npm = `export npm_config_registry='${registry}' npm_config_cafile=/certificates HOME=/root; cd /source`
     expect(inTree(at('builder'), `${npm}; node -v; npm ci && npm run deb`)).toMatch(/^v18\./)
