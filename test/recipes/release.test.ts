@@ -40,7 +40,7 @@ const typedIn = (page: string, section: string) =>
       command.replaceAll('https://packages.example.org', 'http://10.77.0.254').replace(/\bapt install/, '$& -y'),
     )
 
-/** npm needs those of this host to reach its registry. vitest.config.ts takes them from the other tests. */
+/** npm needs the certificates of this host to reach its registry, and vitest.config.ts empties NODE_EXTRA_CA_CERTS. */
 const certificates = '/etc/ssl/certs/ca-certificates.crt'
 
 const forRelease = ['systemd-container', 'apt-utils', 'gpg', 'gpg-agent', 'rpm', history(latestRelease)]
