@@ -60,6 +60,6 @@ export function newGuardCheck(): NonNullable<HostFacts['isGuarded']> {
   let dump: string | undefined
   return (group, hasClusterQuorum) => {
     dump ??= drbdDump()
-    return isProtectedByDrbd(dump, group, hasClusterQuorum)
+    return dump === undefined ? undefined : (isProtectedByDrbd(dump, group, hasClusterQuorum) ?? 'unknown')
   }
 }

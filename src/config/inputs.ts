@@ -133,8 +133,8 @@ export interface HostFacts {
   fileAt?(path: string): readonly Owned[]
   /** What is known about a watchdog device; undefined if it does not exist. */
   watchdog?(device: string): WatchdogFacts | undefined
-  /** Whether the `guard` under the storage of the group keeps two nodes from writing; undefined: it does not tell. */
-  isGuarded?(group: Group, hasClusterQuorum: boolean): boolean | undefined
+  /** Whether the `guard` under the storage of the group keeps two nodes from writing; undefined: it is not installed. */
+  isGuarded?(group: Group, hasClusterQuorum: boolean): boolean | 'unknown' | undefined
   /** Why nftables cannot give addresses an exact lease here; undefined: it can. Without this method, none is used. */
   whyNoExactLease?(): string | undefined
   readonly interfaces?: readonly string[] | undefined

@@ -10,11 +10,15 @@ import { isUnfenced } from './settings.ts'
 export function withProtection(haCf: HaCf, groups: readonly Group[], host: HostFacts): readonly Group[] {
   if (!isUnfenced(haCf)) return groups
   const hasClusterQuorum = haCf.nodes.length > 2
-  // Where the guard cannot be asked, it is taken to have the usual protection: a handler that asks the quorum of the cluster.
+  function isGuarded(group: Group): boolean {
+    const answer = host.isGuarded?.(group, hasClusterQuorum)
+    if (typeof answer === 'boolean') return answer
+    if (answer === 'unknown' && group.homes.includes(haCf.self)) return false
+    // This host cannot start the storage, so it assumes the usual protection: a handler that asks the quorum of the cluster.
+    return hasClusterQuorum
+  }
   const isSafe = (one: Resource, group: Group): boolean =>
-    one.facts?.guard
-      ? (host.isGuarded?.(group, hasClusterQuorum) ?? hasClusterQuorum)
-      : isFencedByRecord(one, group, haCf)
+    one.facts?.guard ? isGuarded(group) : isFencedByRecord(one, group, haCf)
   const isOpen = (group: Group): boolean =>
     group.homes.length > 1 && !group.resources.filter(isStorage).every(one => isSafe(one, group))
   return groups.map(group => (isOpen(group) ? { ...group, unprotected: true } : group))
@@ -29,7 +33,7 @@ export function reportUnprotected(groups: readonly Group[], diagnostics: Diagnos
   const guard = groups
     .flatMap(({ unprotected, resources }) => (unprotected ? resources : []))
     .find(({ facts }) => facts?.guard)?.facts?.guard
-  const byGuard = guard ? `; or let ${guard} protect the data (to see how, type "tandem check --live")` : ''
+  const byGuard = guard ? `; or let ${guard} protect the data (to see how, type "tandem check --live"), and reload` : ''
   diagnostics.warning('HA163', wholeFile, {
     text: `no fencing protects the data of ${listed(names)}, so only an operator takes ${names.length === 1 ? 'that group' : 'these groups'} from a silent node`,
     why: 'a silent node may still run, and two nodes that write to the same data destroy them',

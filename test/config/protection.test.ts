@@ -32,6 +32,7 @@ describe('the groups that wait for an operator', () => {
     ['a disk quorum of DRBD', ping, { isGuarded: () => true }, ['disk', 'db']],
     ['a witness', witness, {}, ['disk']],
     ['a witness, but DRBD without its handler', witness, { isGuarded: () => false }, ['disk', 'mirror']],
+    ['a witness, and a drbdadm that does not tell', witness, { isGuarded: () => 'unknown' }, ['disk', 'mirror']],
     ['a witness and a hardware watchdog', watchdog, { watchdog: assumeWatchdog, isGuarded: () => false }, []],
     ['a witness and softdog', watchdog, { watchdog: () => ({ ...assumeWatchdog(), isHardware: false }) }, ['disk']],
     ['fence lines', fences, {}, []],
@@ -44,6 +45,14 @@ describe('the groups that wait for an operator', () => {
     const warnings = problems.filter(({ code }) => code === 'HA163').map(({ text }) => text)
     expect(warnings).toEqual(names.length > 0 ? [expect.stringMatching(`of ${names.join('.*')}, so`)] : [])
   })
+})
+
+test.each([
+  ['beta', ['disk', 'mirror', 'db']],
+  ['gamma', ['disk', 'db']],
+])('only a node that may run a group needs the answer of its DRBD: %s', (nodeName, names) => {
+  const { settings } = reading('node gamma\nspare beta\n', { nodeName, isGuarded: () => 'unknown' })
+  expect(unprotectedNames(settings!.groups)).toEqual(names)
 })
 
 test('the nodes compare a line that is written, but not what protects their storage', () => {

@@ -2,7 +2,7 @@
 
 import { type Group, typeOf } from '../../common/types.ts'
 import { readText } from '../../system/optionalFiles.ts'
-import { fixedEnvironment, outputNow } from '../../system/program.ts'
+import { findProgram, fixedEnvironment, outputNow } from '../../system/program.ts'
 import { readResources } from './config.ts'
 import { isDrbd } from './devices.ts'
 import { isProtected } from './readiness.ts'
@@ -10,9 +10,9 @@ import { isProtected } from './readiness.ts'
 /** Without -d, drbdadm prints nothing while this host lacks its address, as early in a boot. */
 export const dumpWords: readonly string[] = ['dump', '-d', 'all']
 
-/** The configuration of DRBD, as drbdadm reads it; empty if drbdadm is missing or fails. */
-export const drbdDump = (): string =>
-  outputNow('drbdadm', dumpWords, { env: fixedEnvironment(), timeout: 10_000 }) ?? ''
+/** The configuration of DRBD, as drbdadm reads it; empty if drbdadm fails, and undefined if it is missing. */
+export const drbdDump = (): string | undefined =>
+  findProgram('drbdadm') && (outputNow('drbdadm', dumpWords, { env: fixedEnvironment(), timeout: 10_000 }) ?? '')
 
 /** The DRBD resources that the line names. None: it may use any of them. */
 const namesIn = ({ resources }: Group): readonly string[] =>

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { drbdDump, isProtectedByDrbd } from '../../../src/agents/drbd/protection.ts'
+import { newGuardCheck } from '../../../src/agents/builtins.ts'
+import { isProtectedByDrbd } from '../../../src/agents/drbd/protection.ts'
 import { settingsOf } from '../../config/reading.ts'
 import { installed } from '../../madeUpHost/host.ts'
 
@@ -35,5 +36,4 @@ test.each([
   expect([false, true].map(quorum => isProtectedByDrbd(dump, groupOf(line), quorum))).toEqual(expected),
 )
 
-test('a host without drbdadm cannot tell', () =>
-  expect(isProtectedByDrbd(drbdDump(), groupOf('drbddisk'), true)).toBeUndefined())
+test('a host without drbdadm cannot tell', () => expect(newGuardCheck()(groupOf('drbddisk'), true)).toBeUndefined())
