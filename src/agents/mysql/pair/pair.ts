@@ -112,6 +112,7 @@ export function situationOf(pair: Pair, own: DatabaseState, seen: OthersSeen): S
     nowMs: host.clock.nowMs(),
     isAfterBoot: isAfterBoot(memory),
     isInRecord: isInRecord(cluster, resource),
+    isAloneInRecord: cluster?.recordOf?.(resource)?.standing() === 'self',
     isInvalid: copy?.isInvalid(),
     isPartnersInvalid: copy?.isPartnersInvalid(),
     mayConnect: copy?.mayConnect(),

@@ -46,6 +46,8 @@ export interface Situation extends OthersSeen {
   readonly isAfterBoot?: boolean
   /** The record of who has the data says that this node has every confirmed write. */
   readonly isInRecord?: boolean
+  /** And that its partner may lack some. */
+  readonly isAloneInRecord?: boolean
   /** See `OwnCopy`. Undefined outside a pair, and without the manager. */
   readonly isInvalid?: boolean | undefined
   readonly isPartnersInvalid?: boolean | undefined
@@ -208,7 +210,7 @@ function decideForFormerPrimary(situation: Situation): Promotion {
   if (behind !== undefined) return behind
   const mayBeNewer = (node: string): boolean => memory.role !== 'primary' || memory.successors?.includes(node) === true
   const silent = [...others].flatMap(([node, other]) => (other === undefined && mayBeNewer(node) ? [node] : []))
-  if (silent.length === 0) return { do: 'promote', applyFirst: 'nothing' }
+  if (silent.length === 0 || situation.isAloneInRecord) return { do: 'promote', applyFirst: 'nothing' }
   return refuse(
     'silent',
     `the database of ${silent.join(' and ')}, which may have newer data, does not answer: start that database`,

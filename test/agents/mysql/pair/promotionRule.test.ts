@@ -145,6 +145,12 @@ describe('a database that is not a replica', () => {
     )
   })
 
+  test('is named alone by the record, so the silent database has no newer data', () => {
+    const alone = { own: former(true), memory: { role: 'unknown' }, isAloneInRecord: true } as const
+    expect(decidePromotion(situation(alone))).toEqual({ do: 'promote', applyFirst: 'nothing' })
+    expect(refusal({ ...alone, others: alpha({ state: '0-2-50,0-1-51' }) })).toContain('behind')
+  })
+
   test('was the primary until it crashed, and the replica that could take over does not answer', () => {
     const memory = { role: 'primary', successors: ['alpha'] } as const
     expect(refusal({ own: former(true), memory })).toContain('silent: the database of alpha')
