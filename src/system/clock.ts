@@ -47,7 +47,7 @@ export const pause = (clock: Pick<Clock, 'after'>, ms: number): Promise<void> =>
 export const monotonicClock: Clock = {
   nowMs,
   after(delayMs, call) {
-    const timer = setTimeout(call, delayMs)
+    const timer = setTimeout(call, Math.max(0, delayMs))
     return () => clearTimeout(timer)
   },
 }
