@@ -1,7 +1,8 @@
-/** Whether a process still runs, and signals to its group. */
-
+/** Looks at the processes of this host, any of which may end at any time, and sends them signals. */
+import { readlinkSync, realpathSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
 import { unlessThrows } from '../common/unlessThrows.ts'
-import { readIfThere, readText } from './optionalFiles.ts'
+import { namesIn, readIfThere, readText } from './optionalFiles.ts'
 
 /** Fields of /proc/PID/stat, see proc(5). */
 export interface ProcessStat {
@@ -28,7 +29,10 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
 export const isAlive = (pid: number): boolean => !['Z', undefined].includes(readProcessStat(pid)?.state)
 
 /** Any account can give a process any name. The real user counts, because a setuid program has root only as the effective one. */
-export const isOfRoot = (pid: number): boolean => /^Uid:\s0\s/m.test(readText(`/proc/${pid}/status`))
+export const isOfUser = (pid: number, uid: number): boolean =>
+  readText(`/proc/${pid}/status`).includes(`\nUid:\t${uid}\t`)
+
+export const isOfRoot = (pid: number): boolean => isOfUser(pid, 0)
 
 /** The start time of a process; empty if there is no such process. */
 export const startTimeOf = (pid: number): string => readProcessStat(pid)?.startTime ?? ''
@@ -42,3 +46,34 @@ export function descendantsOf(pid: number): readonly number[] {
 /** Sends the signal to the process group `pid`. Returns false if no process is left in that process group. */
 export const signalGroup = (pid: number, signal: NodeJS.Signals | 0): boolean =>
   unlessThrows(() => process.kill(-pid, signal)) ?? false
+
+/** Files in /proc disappear when their process ends. */
+export const linkOf = (path: string): string => unlessThrows(() => readlinkSync(path)) ?? ''
+
+export const allPids = (): readonly number[] =>
+  namesIn('/proc')
+    .filter(name => /^\d+$/.test(name))
+    .map(Number)
+
+export const parentOf = (pid: number): number => Number(readText(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ')[1])
+
+export const openedBy = (pid: number): readonly string[] =>
+  namesIn(`/proc/${pid}/fd`).map(fd => linkOf(`/proc/${pid}/fd/${fd}`))
+
+/** Does nothing if the process has ended. */
+export function signal(pid: number, name: NodeJS.Signals): void {
+  if (pid > 1) unlessThrows(() => process.kill(pid, name))
+}
+
+/**
+ * The processes that listen on a Unix socket, also after its file was removed. Judge their owners: any account can add a row to that
+ * table, by a line break in the name of a socket.
+ */
+export function listenersOn(path: string): readonly number[] {
+  const folderOf = (one: string): string => unlessThrows(() => realpathSync(dirname(one))) ?? dirname(one)
+  const rows = [...readText('/proc/net/unix').matchAll(/^(?:\S+ +){3}00010000 +(?:\S+ +){2}(\d+) (\/.*)$/gm)]
+  const sockets = rows.flatMap(([, inode, bound = '']) =>
+    basename(bound) === basename(path) && folderOf(bound) === folderOf(path) ? `socket:[${inode}]` : [],
+  )
+  return sockets.length === 0 ? [] : allPids().filter(pid => openedBy(pid).some(one => sockets.includes(one)))
+}

@@ -3,8 +3,7 @@ import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readText } from '../../system/optionalFiles.ts'
 import { heartbeatPidFile } from '../../system/otherManagers.ts'
-import { isAlive } from '../../system/processes.ts'
-import { allPids, openedBy, parentOf, signal } from './processes.ts'
+import { allPids, isAlive, openedBy, parentOf, signal } from '../../system/processes.ts'
 import { within } from './within.ts'
 
 /** The scripts with which Heartbeat starts and stops resources. If one were killed, its resource would be left half started. */

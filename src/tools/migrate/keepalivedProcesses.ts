@@ -2,10 +2,9 @@
 import { existsSync, lstatSync, rmSync, statSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { filesIn, readText } from '../../system/optionalFiles.ts'
-import { isAlive, isOfRoot } from '../../system/processes.ts'
+import { allPids, isAlive, isOfRoot, linkOf, parentOf, signal } from '../../system/processes.ts'
 import { readBytes } from '../../system/readBytes.ts'
 import { type Dumped, readDump } from './keepalivedDump.ts'
-import { allPids, linkOf, parentOf, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export const usualFile = '/etc/keepalived/keepalived.conf'

@@ -10,10 +10,9 @@ import type { Status } from '../../protocol/status.ts'
 import { thisHost } from '../../remote/remote.ts'
 import { filesIn, readText } from '../../system/optionalFiles.ts'
 import { heartbeatPid, migrateSocketIn } from '../../system/otherManagers.ts'
-import { descendantsOf, isAlive, isOfRoot } from '../../system/processes.ts'
+import { descendantsOf, isAlive, isOfRoot, listenersOn, signal } from '../../system/processes.ts'
 import { fixedEnvironment, startProcess } from '../../system/program.ts'
 import { addDropIns, hasSystemd, must, removeDropIns, succeeds, systemctl } from './initSystem.ts'
-import { allPids, openedBy, signal } from './processes.ts'
 import { within } from './within.ts'
 
 export type Manager = 'Heartbeat' | 'keepalived' | 'Tandem' | 'none'
@@ -125,18 +124,9 @@ async function endRemains(): Promise<void> {
 const mainPid = async (unit: string): Promise<number> =>
   Number(await systemctl('show', '-p', 'MainPID', '--value', unit))
 
-/** The tandemd that listens on this socket. Any account can add a row to that table, by a line break in the name of a socket. */
-function daemonOn(path: string): number | undefined {
-  const rows = readText('/proc/net/unix')
-    .split('\n')
-    .map(line => line.split(/ +/))
-  const sockets = rows.flatMap(([, , , flags, , , inode, name]) =>
-    name === path && flags === '00010000' ? `socket:[${inode}]` : [],
-  )
-  return allPids()
-    .filter(pid => isOfRoot(pid) && readText(`/proc/${pid}/cmdline`).includes('tandemd'))
-    .find(pid => openedBy(pid).some(one => sockets.includes(one)))
-}
+/** The tandemd that listens on this socket. */
+const daemonOn = (path: string): number | undefined =>
+  listenersOn(path).find(pid => isOfRoot(pid) && readText(`/proc/${pid}/cmdline`).includes('tandemd'))
 
 export async function setTandemAtBoot(verb: 'enable' | 'disable'): Promise<void> {
   if (!hasSystemd()) return

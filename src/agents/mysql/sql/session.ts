@@ -1,12 +1,14 @@
 /** A connection to one database. Queries have a time limit, because a server that hangs may accept connections but not answer. */
 
-import { existsSync } from 'node:fs'
+import { constants, existsSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSeconds } from '../../../common/duration.ts'
+import { unlessThrows } from '../../../common/unlessThrows.ts'
 import { againAfterDelay, monotonicClock, ownTime } from '../../../system/clock.ts'
 import { lookUp } from '../../../system/hostNames.ts'
+import { isOfUser, listenersOn } from '../../../system/processes.ts'
 import { readBytes } from '../../../system/readBytes.ts'
 
 /** One row of a result: numbers, text, or null for unknown values, by the name of the column. */
@@ -148,8 +150,18 @@ export const openDatabase: OpenDatabase = async (address, withinMs) => {
   if (!(result instanceof Error)) return result
   const isGone = result instanceof DatabaseError && result.kind === 'not-running'
   const session = isGone ? await withoutSocketFile(address, withinMs) : undefined
-  if (session === undefined) throw result
-  return session
+  if (session !== undefined) return session
+  if (!isGone || address.socket === undefined || existsSync(address.socket) || !isListening(address.socket))
+    throw result
+  throw new DatabaseError('silent', `${address.socket} was removed, but its database server still runs`)
+}
+
+/** Only an account that may make the socket counts. Otherwise any account could keep a stop from succeeding. */
+function isListening(socket: string): boolean {
+  const folder = unlessThrows(() => statSync(dirname(socket)))
+  if (folder === undefined) return false
+  const isForAll = (folder.mode & constants.S_IWOTH) !== 0
+  return listenersOn(socket).some(pid => isForAll || isOfUser(pid, folder.uid))
 }
 
 /** A server runs on if its socket file is removed, as by a job that cleans /tmp. Only a login to that very server counts. */

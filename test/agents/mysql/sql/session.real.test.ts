@@ -1,6 +1,9 @@
 /** The real client of the database, in a process that stands still. */
 import { once } from 'node:events'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openDatabase } from '../../../../src/agents/mysql/sql/session.ts'
 
@@ -39,4 +42,17 @@ test('a server that hangs is silent', async () => {
     kind: 'silent',
     message: expect.stringContaining('0.2 s'),
   })
+})
+
+test('a server whose socket file is removed is silent until it ends', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'tandem-socket-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  symlinkSync('.', join(folder, 'link'))
+  const server = createServer().listen(join(folder, 'mysqld.sock'))
+  await once(server, 'listening')
+  rmSync(join(folder, 'mysqld.sock'))
+  const open = () => openDatabase({ socket: join(folder, 'link/mysqld.sock'), user: 'me' }, 1_000)
+  await expect(open()).rejects.toMatchObject({ kind: 'silent', message: expect.stringContaining('was removed') })
+  await once(server.close(), 'close')
+  await expect(open()).rejects.toMatchObject({ kind: 'not-running' })
 })
