@@ -60,7 +60,7 @@ export async function untilRepaired(site: Site, copy?: (order: Order) => Promise
     const said = statuses.map(seen => [group(seen, name).why, ...seen.problems.map(({ text, fix }) => [text, fix])])
     assert.ok(
       Date.now() < untilMs && orders.length < 2 && failures.length < 3,
-      `not all is well: ${JSON.stringify([orders, failures, said])}`,
+      `not all is well: ${JSON.stringify([orders, failures, said, site.errors])}`,
     )
     const serves = statuses.some(seen => /^(running|alone)$/.test(group(seen, name).state))
     const steps = statuses.length < 2 && !copy ? [] : named(statuses, serves ? harmless : acceptsLoss)

@@ -1,6 +1,6 @@
 /** Copies all databases of the primary into the server of this node, with the dump program and the client. */
 import type { ChildProcess } from 'node:child_process'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { failIf, failure } from '../../../common/failure.ts'
 import { printable } from '../../../common/untrustedText.ts'
@@ -26,6 +26,7 @@ import { type Side, settingOf } from './fileLimits.ts'
 import { isNearlyFull, noRoomLeft } from './newFiles.ts'
 import { preparedXa } from './preparedXa.ts'
 import { openSpool } from './spool.ts'
+import { keepingTables, tablesToKeep } from './systemTables.ts'
 import type { Copying, OldCopy, WayOrWhyNot } from './way.ts'
 import { executeOnReplica } from './writable.ts'
 
@@ -70,7 +71,7 @@ export async function planDump(copying: Copying, options: DumpOptions): Promise<
     const [size] = await sides.source.select('SELECT SUM(DATA_LENGTH) AS name FROM information_schema.TABLES')
     await untilUnblocked(pair, copy, Number.POSITIVE_INFINITY, doing => tell({ doing }))
     const before = await withoutTimeLimit(pair, copy, checksums)
-    const dump = startDump(copy)
+    const dump = startDump(copy, await tablesToKeep(sides))
     let done = 0
     dump.output.on('data', (chunk: Buffer) => {
       done += chunk.length
@@ -101,10 +102,7 @@ export async function planDump(copying: Copying, options: DumpOptions): Promise<
       await old.empty()
       await whileLoading(pair, session, own, () => {
         const kept = spool.read(done => tell({ doing: 'loading the dump', bytes: { done, about: bytes } }))
-        const ended = finished(kept).then(
-          () => undefined,
-          (error: Error) => `the kept dump: ${error.message}`,
-        )
+        const ended = failureOf(kept).then(why => why && `the kept dump: ${why}`)
         return loadFrom(copy, { output: kept, ended, stop: () => void kept.destroy() })
       })
       return bytes
@@ -322,11 +320,27 @@ interface Source {
   stop(): void
 }
 
+const failureOf = (stream: Readable): Promise<string | undefined> =>
+  finished(stream).then(
+    () => undefined,
+    (error: Error) => error.message,
+  )
+
 /** Has no time limit, because a large database takes hours. */
-function startDump({ dump, env }: Copy): Source {
+function startDump({ dump, env }: Copy, kept: ReadonlySet<string>): Source {
   const child = startProcess(dump.file, dump.args, { env, cwd: '/', stdio: ['ignore', 'pipe', 'pipe'] })
-  const ended = endOf(child).then(error => error && `${dump.file}: ${error}`)
-  return { output: child.stdout!, ended, stop: () => void (child.kill() && child.stdout?.destroy()) }
+  const output = Readable.from(keepingTables(child.stdout!, kept), { objectMode: false })
+  // The program ends before the last part of its output has passed.
+  const ended = Promise.all([endOf(child), failureOf(output)]).then(([error, cut]) => {
+    const why = error ?? cut
+    return why && `${dump.file}: ${why}`
+  })
+  function stop(): void {
+    child.kill()
+    child.stdout?.destroy()
+    output.destroy()
+  }
+  return { output, ended, stop }
 }
 
 function whyFailed(...errors: readonly (string | undefined)[]): string | undefined {
