@@ -283,7 +283,7 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
       `commits on ${source} have not waited for ${node} since Tandem was stopped on ${node}, so they may be missing there; the group starts by itself when ${source} is back`,
     )
   if (sighting === undefined || sighting.source !== source)
-    return refuse('not-in-sync', `${node} has not seen the database of ${source} since ${node} was last booted`)
+    return refuse('not-in-sync', `${node} has not seen the database of ${source} since its last boot or new copy`)
   if (!sighting.receiving)
     return refuse(
       'broken',
