@@ -1,5 +1,5 @@
 /** The word `data=none` of a haresources line: the operator declares that no node can have newer data of the group. */
-import { isStorage } from '../resources/safetyClass.ts'
+import { isSurelyStorage } from '../resources/safetyClass.ts'
 import type { PlacedResource } from './conflicts.ts'
 import type { Word } from './lines.ts'
 import { type Diagnostics, rangeOf } from './problem.ts'
@@ -43,7 +43,7 @@ function isRight(parts: readonly Word[], diagnostics: Diagnostics): boolean {
 
 /** Reports the first resource that contradicts the word. */
 export function checkNoData(declared: Word, placed: readonly PlacedResource[], diagnostics: Diagnostics): void {
-  const found = placed.find(({ resource }) => isStorage(resource) || resource.agent === 'keep')
+  const found = placed.find(({ resource }) => isSurelyStorage(resource) || resource.agent === 'keep')
   if (found === undefined) return
   const name = found.resource.agent === 'ocf' ? `the OCF agent ${found.resource.args[0]}` : found.agent.text
   diagnostics.error('HA230', declared, {

@@ -20,7 +20,7 @@ export function withProtection(haCf: HaCf, groups: readonly Group[], host: HostF
   const isSafe = (one: Resource, group: Group): boolean =>
     one.facts?.guard ? isGuarded(group) : isFencedByRecord(one, group, haCf)
   const isOpen = (group: Group): boolean =>
-    group.homes.length > 1 && !group.resources.filter(isStorage).every(one => isSafe(one, group))
+    group.homes.length > 1 && !group.noData && !group.resources.filter(isStorage).every(one => isSafe(one, group))
   return groups.map(group => (isOpen(group) ? { ...group, unprotected: true } : group))
 }
 

@@ -3,7 +3,7 @@ import { sayDuration as say } from '../common/duration.ts'
 import { hasShortLease } from '../common/lease.ts'
 import { type Group, holdsNothing, type Timing } from '../common/types.ts'
 import { listed } from '../common/words.ts'
-import { bearsShortTimes, isFreeOfData, isStorage, type Protection } from '../resources/safetyClass.ts'
+import { bearsShortTimes, isFreeOfData, needsCopy, type Protection } from '../resources/safetyClass.ts'
 import { noDataWord } from './noData.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'
 
@@ -12,7 +12,7 @@ type Cluster = Protection & { readonly timing: Timing }
 /** A needless take-over harms no data that the record protects, but it still costs all connections. */
 const leastMs = (group: Group, cluster: Cluster): number => (bearsShortTimes(group, cluster) ? 3_000 : 5_000)
 
-const holdsData = ({ resources }: Group): boolean => resources.some(one => isStorage(one) || one.agent === 'keep')
+const holdsData = (group: Group): boolean => !group.noData && needsCopy(group)
 
 /**
  * Tandem cannot know whether a service has data. So a service counts only if the times seem to be chosen for groups without: they

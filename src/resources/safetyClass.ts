@@ -25,6 +25,9 @@ const storage: readonly string[] = [
   ...['LVM', 'LVM-activate', 'ZFS', 'Raid1', 'LinuxSCSI', 'ICP', 'ServeRAID'],
 ]
 
+/** These give a disk to the host or its clients. They may also be a tmpfs or read-only, so `data=none` may stand beside them. */
+const likelyStorage = /^(mdraid|iSCSILogicalUnit|nvmet-namespace|rbd|VirtualDomain|Xen|.+\.(auto)?mount)$/
+
 /** Does the group contain a disk, a file system, DRBD or a replicated database? Scripts do not count, whatever they write. */
 export const hasData = ({ resources }: Pick<Group, 'resources'>): boolean => resources.some(isStorage)
 
@@ -33,6 +36,10 @@ export const needsCopy = (group: Pick<Group, 'resources'>): boolean =>
   hasData(group) || group.resources.some(({ agent }) => agent === 'keep')
 
 export const isStorage = (resource: Resource): boolean =>
+  isSurelyStorage(resource) ||
+  likelyStorage.test(resource.agent === 'systemd' ? `${resource.args[0]}` : typeOf(resource))
+
+export const isSurelyStorage = (resource: Resource): boolean =>
   resource.facts?.holdsData === true || storage.includes(typeOf(resource))
 
 /**

@@ -71,3 +71,16 @@ test.each([
 ])('tandem check names the choice %j', (line, text) =>
   expect(describeSettings(reading(ping + line).settings!)).toContain(text),
 )
+
+test.each([
+  ['systemd::srv.mount', ['db']],
+  ['srv.automount', ['db']],
+  ['ocf::heartbeat:mdraid::md_dev=/dev/md0', ['db']],
+  ['iSCSILogicalUnit', ['db']],
+  ['ocf::heartbeat:VirtualDomain::config=/etc/a.xml', ['db']],
+  ['data=none systemd::srv.mount', []],
+  ['systemd::mount.service', []],
+])('with %s, these groups wait: %j', (line, names) => {
+  const { settings } = read({ haCf: goodHaCf, haResources: `alpha name=db ${line}\n` }, agentFacts)
+  expect(unprotectedNames(settings!.groups)).toEqual(names)
+})
