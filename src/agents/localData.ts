@@ -31,8 +31,8 @@ export interface Keeper extends Pick<DataService, 'isEssential'> {
 const realName = (unit: string): string =>
   unitFolders.map(folder => unlessThrows(() => basename(realpathSync(`${folder}/${unit}`)))).find(Boolean) ?? unit
 
-export const bringsFolder = (resource: Resource): boolean =>
-  resource.agent === 'keep' || (isStorage(resource) && !resource.facts?.isDatabase)
+/** The settings of a service may lie on such storage too, so a waiting node cannot tell where the data are. */
+export const bringsFolder = (resource: Resource): boolean => isStorage(resource) && !resource.facts?.isDatabase
 
 /** The services of the group that may have local data, by haresources alone. */
 export function keepersIn(group: Group, boundAt: (at: number) => Pick<Bound, 'kind' | 'from'> | undefined): Keeper[] {
@@ -54,7 +54,7 @@ export function keepersIn(group: Group, boundAt: (at: number) => Pick<Bound, 'ki
 
 /**
  * The folder with the local data of the service; `undefined` if it has none. Data that cannot be looked at count as local.
- * @param groups all: another one may mount the folder.
+ * @param groups all: another one may mount or keep the folder.
  */
 export async function localFolderOf(
   { resource, unit, kind }: Keeper,
@@ -64,9 +64,13 @@ export async function localFolderOf(
   const args = ['-c', shell('look-at-local-data'), 'sh', kind, unit, ...resource.args.slice(1)]
   const ran = await host.run({ resource: resource.name, action: 'data', file: 'sh', args, timeoutMs: 20_000 })
   if (!ran.ok) return 'a folder that Tandem cannot look at'
-  const mounts = groups.flatMap(({ resources }) => resources.flatMap(one => mountOf(one)?.directory ?? []))
+  const mounts = groups.flatMap(({ resources }) =>
+    resources.flatMap(one => (one.agent === 'keep' ? one.args[0] : mountOf(one)?.directory) ?? []),
+  )
+  // The script prints real paths.
+  const brought = mounts.map(folder => unlessThrows(() => realpathSync(folder)) ?? folder).concat(mounts)
   const folders = [...ran.output.matchAll(/^local (.+)$/gm)].map(([, folder]) => printable(folder!))
-  return folders.find(folder => !mounts.some(mount => isWithin(folder, mount)))
+  return folders.find(folder => !brought.some(one => isWithin(folder, one)))
 }
 
 const Stored = v.object({

@@ -95,6 +95,8 @@ export interface DataService {
   readonly kind?: string
   /** A node without the data must not serve. A monitor without its acknowledgements is still better than none. */
   readonly isEssential?: true
+  /** `keep` would copy its files while they are written, and tear them. */
+  readonly isDatabase?: true
   /** `tandem setup --database` gives it a replica. */
   readonly getsReplica?: true
   /** Without `.service`, and without the instance behind an `@`. */
@@ -107,6 +109,7 @@ const dataServices: readonly DataService[] = [
   {
     kind: 'mariadb',
     isEssential: true,
+    isDatabase: true,
     getsReplica: true,
     names: /^(mariadbd?|mysqld?)$/,
     programs: /^(mariadbd|mysqld)([-_]safe)?$/,
@@ -114,6 +117,7 @@ const dataServices: readonly DataService[] = [
   {
     kind: 'postgresql',
     isEssential: true,
+    isDatabase: true,
     names: /^(postgresql(-[\d.]+)?|pgsql)$/,
     programs: /^(postgres|postmaster|pg_ctl(cluster)?)$/,
   },

@@ -95,7 +95,7 @@ export async function collectAnswers(pair: Pair, flags: AnswerFlags, terminal: T
     read: text => readServices(hasDisk ? wordsOnDisk(text, pair[0].installer) : text, pair, installed),
   })
   const keepers = await findKeepers(pair[0], services)
-  if (!hasDisk && !namesFolder(services) && !/^n/i.test(flags.data ?? ''))
+  if (!hasDisk && !namesFolder(services, keepers) && !/^n/i.test(flags.data ?? ''))
     failIf(whyTwice(services, flags) ?? whyUnplaced(keepers, pair[1].name, flags.database === true))
   const isWeb = !wantsData(flags) && services.units.some(unit => unitsOf.web.test(unit))
   const group = flags.name ?? (isWeb ? 'web' : 'main')

@@ -32,9 +32,10 @@ export async function findKeepers(here: Machine, { words, units }: Services): Pr
 }
 
 /** Such as `Filesystem::DEVICE::FOLDER`, with which the administrator has said where the data are. */
-export const namesFolder = ({ words }: Services): boolean =>
+export const namesFolder = ({ words }: Services, keepers: readonly Keeper[]): boolean =>
   words.some(name => {
     const [agent = '', ...args] = name.split('::')
+    if (agent === 'keep') return !keepers.some(({ service }) => service.isDatabase)
     return bringsFolder({ name, agent, args, address: false })
   })
 

@@ -23,7 +23,7 @@ function manager(
   const boundAt = (_, at: number) => {
     const { agent, args } = groups[0].resources[at]
     const unit = agent === 'systemd' ? args[0] : agent
-    return /^(mount-san|mysqlrole|Filesystem)$/.test(agent) ? { kind: 'other' } : { kind: 'systemd', from: unit }
+    return /^(mount-san|mysqlrole|Filesystem|keep)$/.test(agent) ? { kind: 'other' } : { kind: 'systemd', from: unit }
   }
   const watch = watchLocalData({ groups, resources: { host, boundAt }, clock, state: core.cluster, post: core.post })
   onTestFinished(watch.end)
@@ -76,6 +76,12 @@ test.each(['mysql', 'systemd::mariadb.service', 'postgresql@17-main', 'nfs-kerne
   line => expect(manager(`${ofDb} ${line}`).lacksData()).toBe(true),
 )
 
+test('a kept folder spares only the data that lie in it', async () => {
+  const { pass, lacksData } = manager(`${ofDb} keep::/var/www mariadb`)
+  await pass()
+  expect(lacksData()).toBe(true)
+})
+
 test('data that cannot be looked at count as local', async () => {
   const { pass, lacksData } = manager(`${ofDb} mariadb`, { output: 'hangs' })
   await pass()
@@ -94,6 +100,7 @@ describe('spared are', () => {
     ['Filesystem::/dev/sdb::/var/lib/mysql::ext4 mariadb'],
     ['systemd::var-lib-mysql.mount mariadb'],
     ['mount-san mariadb'],
+    ['keep::/var/lib mariadb'],
     ['nginx'],
     ['mariadb', { output: '' }],
   ])('%s %j', async (line, options) => {

@@ -88,6 +88,7 @@ describe('a service that keeps data', () => {
     const fence = ['alpha=fence_ipmilan ip=10.1.0.1', 'beta=fence_ipmilan ip=10.1.0.2']
     expect(await plan({ service, fence })).toMatchObject({ code: exit.done, err: '' })
     expect(await plan({ service: ['keep::/var/lib/nagios4', 'nagios'] })).toMatchObject({ code: exit.done, err: '' })
+    expect((await plan({ service: ['keep::/var/www', 'mariadb'] })).err).toContain('mariadb keeps data')
     // Such a pair would never be all well.
     expect(await plan({ service, ping: '10.0.0.254' })).toMatchObject({
       code: exit.refused,
