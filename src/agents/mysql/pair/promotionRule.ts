@@ -81,6 +81,8 @@ export type PromotionRefusal =
   | 'not-in-sync'
   /** Another database has more transactions. */
   | 'behind'
+  /** Each of two databases has transactions that the other lacks. */
+  | 'diverged'
   /** A database that may have more transactions does not answer. */
   | 'silent'
   /** A setting, or a replica that Tandem does not know, may have kept rows from the database. */
@@ -218,12 +220,26 @@ function decideForFormerPrimary(situation: Situation): Promotion {
 }
 
 /** Refuses if another database has transactions that this one has neither applied nor received. */
-export function refuseIfBehind({ own, others, isPartnersInvalid }: Situation): Promotion | undefined {
+export function refuseIfBehind({
+  node: self,
+  own,
+  others,
+  isPartnersInvalid,
+  isInvalid,
+  memory,
+}: Situation): Promotion | undefined {
   const received = own.replica?.usesGtid ? parseGtids(own.flavour, own.replica.received) : new Map()
   const all = union(own.gtids, received)
   for (const [node, other] of others) {
     const more = other && subtract(other.gtids, all)
     if (more === undefined || more.size === 0) continue
+    // The GTIDs of a restored database prove nothing.
+    const less = isPartnersInvalid || isInvalid || memory.isRestored ? new Map() : subtract(all, other!.gtids)
+    if (less.size > 0)
+      return refuse(
+        'diverged',
+        `only the database of ${node} has the transactions ${formatGtids(own.flavour, more)}, and only that of ${self} has ${formatGtids(own.flavour, less)}, so Tandem cannot know which one should go on`,
+      )
     const why = `the database of ${node} has additional transactions (${formatGtids(own.flavour, more)})`
     return refuse('behind', isPartnersInvalid ? `${why}, although it is invalid` : `${why}: start the group on ${node}`)
   }

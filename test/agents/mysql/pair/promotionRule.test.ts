@@ -166,6 +166,12 @@ describe('a database that is not a replica', () => {
     ).toContain('behind: the database of alpha has additional transactions (0-1-51): start the group on alpha')
   })
 
+  test('each database has transactions that the other lacks', () => {
+    expect(refusal({ own: former(true), others: alpha({ state: '0-2-49,0-1-51' }) })).toContain(
+      'diverged: only the database of alpha has the transactions 0-1-51, and only that of beta has 0-2-50',
+    )
+  })
+
   test('another database has no more transactions', () => {
     const others = alpha({ state: '0-2-49' })
     expect(decidePromotion(situation({ own: former(true), others }))).toEqual({ do: 'promote', applyFirst: 'nothing' })
