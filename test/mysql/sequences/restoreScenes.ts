@@ -1,7 +1,9 @@
 /** A host or a database gets its backup. Afterwards no confirmed row may be missing, unless the scene has given it up. */
 import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { log, untilStatus } from '../../integration/nodeTestbed.ts'
+import { log, powerOn, untilStatus } from '../../integration/nodeTestbed.ts'
 import { until } from '../course.ts'
 import { startServer } from '../member.ts'
 import { typeOn } from '../wholePair.ts'
@@ -155,6 +157,23 @@ export const restoreScenes: Readonly<Record<string, Scene>> = {
     giveUp()
     await untilConfirms(site, 1, lost)
     return undefined
+  },
+
+  async 'after a blackout, the primary gets a datadir without databases, and no order chooses it'({ site }) {
+    const [db1] = site.machines
+    const boots = await Promise.all(['db1', 'db2'].map(name => switchOff(site, name)))
+    restoreDatabase(db1!)
+    rmSync(join(db1!.server.dir, 'data/tandem-count'))
+    await powerOn(db1!.node)
+    await startServer(db1!)
+    await db1!.server.force('SET sql_log_bin = 0', 'DROP DATABASE app')
+    await switchOff(site, 'db1').then(boot => boot())
+    await boots[0]!()
+    await untilStatus(db1!.node, 'the empty copy', seen => /not complete/.test(JSON.stringify(seen.groups)), 90_000)
+    const { code, out } = await typeOn(site, 'db1', 'tandem takeover all --accept-lost-nodes --reason test')
+    assert.equal(code, 4, out)
+    await boots[1]!()
+    return true
   },
 
   async 'after a blackout, only the datadir of the primary is put back'({ site }) {

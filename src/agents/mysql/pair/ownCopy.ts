@@ -26,12 +26,14 @@ export async function tellCopy(pair: Pair, session: Session, own: DatabaseState)
   const { host, memory } = pair
   const copy = copyOf(pair)
   if (copy === undefined) return
-  const isBlank = copy.isInvalid() && own.gtids.size === 0 && (await listDatabases(session)).length === 0
-  const isCopied = host.sinceBoot.read(fileOf(pair)) !== undefined
   const { isHalfMade, isRestored, lacks } = memory.memory()
-  const isNew = (isCopied || isBlank) && !isRestored
+  const mayBeBare = isRestored === true || (copy.isInvalid() && own.gtids.size === 0)
+  const isBare = mayBeBare && (await listDatabases(session)).length === 0
+  const isCopied = host.sinceBoot.read(fileOf(pair)) !== undefined
+  const isNew = (isCopied || isBare) && !isRestored
   const isFed = !own.readOnly || (own.replica?.receiver === 'running' && !hasApplierFailed(own.replica))
-  const isPartial = lacks !== undefined && own.gtids.size === 0 && own.replica === undefined && own.readOnly
+  const isUnfilled = lacks !== undefined && own.gtids.size === 0 && own.replica === undefined
+  const isPartial = (isUnfilled || isBare) && own.readOnly
   copy.found(isHalfMade ? 'empty' : isNew ? 'copied' : isPartial ? 'partial' : 'whole', isFed)
   // Until the partner is heard, it may still show that this node has lost its state.
   if (isCopied && (copy.mayConnect() || !own.readOnly)) host.sinceBoot.remove(fileOf(pair))
