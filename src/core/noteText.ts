@@ -261,7 +261,7 @@ export function differsText(
     case 'files':
       return `haresources on ${node} differs from the file here, or agents.ini differs in retries, failover_limit or forget_after: make the files equal, then type on both nodes: tandem reload`
     case 'settings':
-      return `ha.cf or agents.ini on ${node} differs from this node in keepalive, deadtime, auto_failback, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
+      return `ha.cf or agents.ini on ${node} differs from this node in keepalive, deadtime, auto_failback, unfenced_takeover, retries or a similar setting: make the files equal if necessary, then type on both nodes: tandem reload`
   }
 }
 

@@ -33,8 +33,8 @@ import {
 import { inScope, onOtherNodes, whyNoOrders } from './rightNode.ts'
 import { sharersOf, whyNotAlone, withSharers } from './sharedDevices.ts'
 import { neverAnsweredOn, withoutSilence } from './silentAddresses.ts'
-import { accepting, whyNotTaken } from './starting.ts'
-import { type Cluster, keyOnBoot, nextCounter, ownerOf, withGroup } from './state.ts'
+import { accepting, mayConfirmAlone, whyNotTaken } from './starting.ts'
+import { acceptanceOf, type Cluster, keyOnBoot, nextCounter, ownerOf, withGroup } from './state.ts'
 import { maintainedText } from './suspensionOrders.ts'
 import { partners } from './votes.ts'
 
@@ -161,7 +161,10 @@ function takeover(c: Cluster, scope: Scope, accept: Risk | undefined, skipped: r
     moved.push(group.name)
   }
   const chosen = accept === 'stale-disk' ? wanted.filter(group => !runsHere(c, group)) : []
-  return [chooseCopies(next, chosen), { ok: true, groups: moved, ...warningFor(c, wanted, chosen) }]
+  return [
+    chooseCopies(next, chosen),
+    { ok: true, groups: moved, ...warningFor({ ...c, accepted: next.accepted }, wanted, chosen) },
+  ]
 }
 
 const runsHere = ({ groups }: Cluster, { name, resources }: Group): boolean =>
@@ -216,9 +219,22 @@ const servedText = (c: Cluster, group: Group): string =>
 
 /** @param chosen those of the groups for which the order accepts a loss. */
 function warningFor(c: Cluster, groups: readonly Group[], chosen: readonly Group[]): { readonly warning?: string } {
-  const warning = [...givenUpLines(c, chosen), unsavedText(c, groups) ?? []].flat().join('\n')
+  const warning = [...givenUpLines(c, chosen), ...unheardLines(c, groups), unsavedText(c, groups) ?? []]
+    .flat()
+    .join('\n')
   return warning === '' ? {} : { warning }
 }
+
+/** An order for lost nodes has a sentence of its own. */
+const unheardLines = (c: Cluster, groups: readonly Group[]): readonly string[] =>
+  groups.flatMap(group =>
+    [...c.members.peers.values()]
+      .filter(peer => !c.lost.has(peer.node) && c.accepted.has(acceptanceOf('two-holders', group.name, peer)))
+      .filter(peer => mayConfirmAlone(c, group) && group.homes.includes(peer.node))
+      .map(
+        ({ node }) => `this gives up the writes of ${group.name} that ${node} may have confirmed since it fell silent`,
+      ),
+  )
 
 const givenUpLines = (c: Cluster, chosen: readonly Group[]): readonly string[] =>
   chosen
@@ -346,7 +362,15 @@ export function move(c: Cluster, order: Extract<Order, { verb: 'move' }>): Rulin
   const sticks = assignment.owner === to && assignment.by === 'operator' // rule: move-to-owner-is-remembered
   const given = sticks ? informed : give(informed, group, to, 'moved')
   if (given === undefined) return [c, refuse(noEpoch)]
-  if (!isThere) return [given, { ok: true, groups: [group.name], ...warningFor(c, comes ? [group] : [], chosen) }]
+  if (!isThere)
+    return [
+      given,
+      {
+        ok: true,
+        groups: [group.name],
+        ...warningFor({ ...c, accepted: given.accepted }, comes ? [group] : [], chosen),
+      },
+    ]
   const text = `${group.name} is on ${to} already; it stays there until ${to} dies or an operator moves it`
   return [given, { ok: true, groups: [], text }]
 }

@@ -10,7 +10,14 @@ import type { Claim, Group, NodeId } from '../common/types.ts'
 import { isOfFormerGroup } from '../membership/claims.ts'
 import { deadtimeOf, markFenced, type Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
-import { hasData, isFencedByRecord, isStorage, needsCopy, recordedResource } from '../resources/safetyClass.ts'
+import {
+  copiedResources,
+  hasData,
+  isFencedByRecord,
+  isStorage,
+  needsCopy,
+  recordedResource,
+} from '../resources/safetyClass.ts'
 import { hasOtherFiles, isOnUnlistedNode, mayUnlistedStop, otherFilesText } from './changedFiles.ts'
 import { claimOf } from './claims.ts'
 import { isAnyInvalid, isInvalid, isPartial } from './copies.ts'
@@ -442,10 +449,25 @@ function isSafeFromTakeover({ c, peer, supportedMs }: Case): boolean {
   return untilMs > c.members.beatAtMs + keepaliveMs
 }
 
-const seen: Readonly<Record<Risk, (node: NodeId) => string>> = {
-  'two-holders': node => `${node} is off, or has stopped the group`,
-  'stale-disk': node => `${node} has no newer data`,
-  outage: node => `${node} can run it`,
+/**
+ * What the operator must know of the silent node before an order takes these groups from it. To stop storage there is no way out: an
+ * order to stop reaches this node later, and the group would go down.
+ */
+function notHolding(c: Cluster, node: NodeId, groups: readonly Group[]): string {
+  if (!groups.some(hasData))
+    return `${node} is off, or has stopped ${groups.length > 1 ? 'all its groups' : 'the group'}`
+  const isLoss = groups.some(group => mayConfirmAlone(c, group))
+  return `${node} is off${isLoss ? ', and can do without the writes that it may have confirmed since it fell silent' : ''}`
+}
+
+/** Without a record, a primary that is cut off goes on without its replica, and nothing tells that node of it. */
+export const mayConfirmAlone = (c: Cluster, group: Group): boolean =>
+  copiedResources(group).length > 0 && recordOf(c, group) === undefined
+
+const seen: Readonly<Record<Risk, (c: Cluster, node: NodeId, groups: readonly Group[]) => string>> = {
+  'two-holders': notHolding,
+  'stale-disk': (_, node) => `${node} has no newer data`,
+  outage: (_, node) => `${node} can run it`,
 }
 
 /** Says why the group cannot start, and which command overrides that. `words`: that command without `tandem` and `--accept-...`. */
@@ -462,7 +484,8 @@ export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words
     return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
   if (obstacle.code === 'invalid-copy')
     return `${text}; to give up ${lossText(group, c.config.self)}, type: tandem ${words} --accept-${override} --reason WHY`
-  return `${text}; once you have checked that ${seen[override](node)}, type: tandem ${words} --accept-${override} --reason WHY`
+  const taken = words === 'takeover all' ? c.config.groups : [group]
+  return `${text}; once you have checked that ${seen[override](c, node, taken)}, type: tandem ${words} --accept-${override} --reason WHY`
 }
 
 /**
@@ -511,7 +534,7 @@ export function whyOnlyByOrder(c: Cluster, group: Group, owner: NodeId): string 
     isPair(c.config) && isGone(c, c.members.peers.get(owner)!)
       ? `it could not save that it has the newest data, and ${owner} has not confirmed that it would wait after a reboot`
       : 'it takes over by itself only when all other nodes of the group are confirmed to be off'
-  return `this node cannot write its state folder: ${cause}; repair the folder, or, once you have checked that ${seen['two-holders'](owner)}, type: tandem takeover all --accept-two-holders --reason WHY`
+  return `this node cannot write its state folder: ${cause}; repair the folder, or, once you have checked that ${notHolding(c, owner, c.config.groups)}, type: tandem takeover all --accept-two-holders --reason WHY`
 }
 
 /** Records that an operator accepts a risk (`--accept-...`). It covers the peers that are silent now, until they return. */

@@ -70,10 +70,13 @@ interface Refusal {
   readonly isUnsure?: true
 }
 
-const unprotectedText = ({ c, group, from, to }: Case): string => {
+const unprotectedText = (x: Case): string => {
+  const { c, group, from, to } = x
+  const text = 'no fencing protects its storage, so only an operator takes it from a silent node'
+  if (hasOtherSettings(x)) return text // a remark follows
   const node = [c.config.self, to, from].find(one => isUnprotectedOn(c, group, one))
   const where = node === c.config.self ? '' : ` on ${node}`
-  return `no fencing protects its storage, so only an operator takes it from a silent node; to see your choices, type${where}: tandem check`
+  return `${text}; to see your choices, type${where}: tandem check`
 }
 
 const seeThere = ({ c, to }: Case): string =>

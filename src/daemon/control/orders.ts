@@ -8,6 +8,7 @@ import { successors } from '../../core/hosting.ts'
 import type { Note } from '../../core/note.ts'
 import { textOf } from '../../core/noteText.ts'
 import { isStoppedByOperator } from '../../core/operatorStops.ts'
+import { obstacles, obstacleText } from '../../core/starting.ts'
 import { type Cluster, groupOf, ownerOf } from '../../core/state.ts'
 import { isSuspensionOrder } from '../../core/suspensionOrders.ts'
 import { holds } from '../../resources/run.ts'
@@ -238,6 +239,8 @@ function targetOf(c: Cluster, order: Order): NodeId | undefined {
   return order.verb === 'takeover' ? c.config.self : undefined
 }
 
+const isDead = (c: Cluster, node: NodeId): boolean => c.members.peers.get(node)?.health === 'dead'
+
 function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefined {
   const { assignment, run } = c.groups.get(name)!
   if (run.blocked !== undefined)
@@ -255,6 +258,9 @@ function troubleOf(c: Cluster, name: GroupName, order: Order): string | undefine
   const theirs = c.members.peers.get(node)?.report?.claims.get(name)
   if (theirs?.failed === true && order.verb !== 'clear' && order.verb !== 'stop')
     return `${name} failed to start on ${node}; to see why, type there: tandem history; after the repair, type there: tandem clear ${shellWord(name)}`
+  const isDue = order.verb === 'start' && assignment.owner === c.config.self && run.live === 0
+  const obstacle = isDue ? obstacles(c, groupOf(c, name)).find(one => !one.passes && isDead(c, one.node)) : undefined
+  if (obstacle !== undefined) return `${name} cannot start yet: ${obstacleText(c, groupOf(c, name), obstacle)}`
   return to !== undefined && assignment.owner !== to
     ? `${name} was moved to ${assignment.owner} meanwhile; to see why, type: tandem explain ${shellWord(name)}`
     : undefined

@@ -4,7 +4,7 @@ import type { Order } from '../../../src/core/events.ts'
 import { type OrderResult, Orders } from '../../../src/daemon/control/orders.ts'
 import { planOf } from '../../../src/daemon/control/submitOrder.ts'
 import { eventually } from '../../eventually.ts'
-import { alpha, beta, type Core, db, web, wellCore } from '../cores.ts'
+import { alpha, beta, type Core, db, groups, newCore, web, wellCore } from '../cores.ts'
 
 interface Given {
   readonly notes: string[]
@@ -350,4 +350,29 @@ test('a reload ends all waiting orders, and says which ones the core never got',
   orders.abandon('reloaded')
   expect(await accepted.result).toEqual({ code: 5, text: 'reloaded', moved: [] })
   expect(await early.result).toMatchObject({ code: 4, text: expect.stringMatching(/^the order was not carried out/) })
+})
+
+test('start says at once why a group must wait for a person', async () => {
+  const core = wellCore()
+  core.order({ verb: 'stop', group: web, reason: 'work' })
+  core.obey()
+  core.hear({ web: { state: 'blocked' } })
+  core.silence(60_000)
+  const given = give(core, { verb: 'start', group: web })
+  await given.look()
+  expect(given.result()).toMatchObject({
+    code: 1,
+    text: expect.stringMatching(/^web cannot start yet: a stop failed on beta/),
+  })
+})
+
+test('a take-over from a silent node says which writes of a replicated disk it gives up', async () => {
+  const disk = { name: 'drbddisk::r0', agent: 'drbddisk', args: ['r0'], address: false, facts: { replicates: true } }
+  const core = newCore([], { groups: [{ ...groups[1], resources: [disk], unprotected: true }] })
+  core.obey()
+  core.hear({ db: { state: 'running' } })
+  core.silence(60_000)
+  const given = give(core, { verb: 'takeover', scope: 'all', accept: 'two-holders', reason: 'off' }, false)
+  await given.look()
+  expect(given.result()?.text).toContain('gives up the writes of db that beta may have confirmed since it fell silent')
 })

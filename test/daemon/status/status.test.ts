@@ -184,7 +184,7 @@ describe('what a group waits for', () => {
     expect(status).toMatchObject({ state: 'down', headline: 'DOWN: web runs only in part on alpha' })
     expect(group(status, web)).toMatchObject({
       state: 'starting',
-      why: 'beta is silent, and "split_policy wait" forbids an automatic take-over; once you have checked that beta is off, or has stopped the group, type: tandem takeover all --accept-two-holders --reason WHY',
+      why: 'beta is silent, and "split_policy wait" forbids an automatic take-over; once you have checked that beta is off, or has stopped all its groups, type: tandem takeover all --accept-two-holders --reason WHY',
     })
   })
 
