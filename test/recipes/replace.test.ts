@@ -129,9 +129,12 @@ async function cutSurvivor(): Promise<readonly string[]> {
   return [...writer.confirmed]
 }
 
+/** On these machines, tandem-beat can need a deadtime for its restart. The active node would then switch the waiting one off. */
 async function upgrade(): Promise<void> {
+  await type('tandem disarm --for 30m --reason upgrade && tandem maintenance on --for 30m --reason upgrade')
   const steps = `dpkg --install /lab/host${inject('deb')} && systemctl restart tandemd && systemctl restart tandem-beat && sync`
   for (const guest of ['n2', 'n1'] as const) await lab.sh(guest, steps, patienceMs)
+  await type('tandem maintenance off && tandem arm')
   expect(await untilWell(lab)).toBe('n1')
 }
 
