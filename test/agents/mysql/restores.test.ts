@@ -33,7 +33,7 @@ describe('a replica beside a source that has gone back', () => {
 
 test('a primary starts again beside a copy that an order has given up, whatever that one has', () => {
   const former = { own: mariadb({ id: 2, state: '0-2-30' }), others: alpha('0-1-60'), memory: { role: 'primary' } }
-  expect(decision(former)).toMatchObject({ refused: 'behind' })
+  expect(decision(former)).toMatchObject({ refused: 'diverged' })
   expect(decision({ ...former, isPartnersInvalid: true })).toMatchObject({ do: 'promote' })
 })
 

@@ -233,8 +233,9 @@ export function refuseIfBehind({
   for (const [node, other] of others) {
     const more = other && subtract(other.gtids, all)
     if (more === undefined || more.size === 0) continue
-    // The GTIDs of a restored database prove nothing.
-    const less = isPartnersInvalid || isInvalid || memory.isRestored ? new Map() : subtract(all, other!.gtids)
+    // The GTIDs of a restored database prove nothing, and a third database may have all.
+    const areRivals = others.size === 1 && !isPartnersInvalid && !isInvalid && !memory.isRestored
+    const less = areRivals ? subtract(all, other!.gtids) : new Map()
     if (less.size > 0)
       return refuse(
         'diverged',
