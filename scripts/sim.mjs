@@ -49,7 +49,9 @@ async function main() {
   const startedMs = Date.now()
   const sum = await onAllCores(sim, { bundle, mixed: values.mixed }, first, seeds, workers, values.json)
   const minutes = (Date.now() - startedMs) / 60_000
-  const missingKinds = (values.mixed ? sim.kindsOfMixedRun(seeds) : sim.everyKind).filter(kind => !sum.kinds[kind])
+  // Only the first family has each kind of fault.
+  const kinds = values.mixed ? sim.kindsOfMixedRun(seeds) : first < 1_000_000 ? sim.everyKind : []
+  const missingKinds = kinds.filter(kind => !sum.kinds[kind])
   const report = {
     seeds: sum.seeds,
     first,
