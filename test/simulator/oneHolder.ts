@@ -128,6 +128,7 @@ class ColdStartRules extends StopOrderRules {
     if (hosts.every(one => one.groupOf(name).noData)) return
     if (group.resources.some(({ facts }) => facts?.replicates || facts?.waitsForReplica)) return // D1 knows which copy really has the writes
     const other = hosts.find(one => one !== host)!
+    if (other.manager?.cluster.groups.get(name)?.lacksData) return // only a story sets that
     const [mine, theirs] = [this.recordOf(host), this.recordOf(other)]
     const { members, groups } = host.manager!.cluster
     const peer = members.peers.get(other.node)!
