@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { log, powerOn, untilStatus } from '../../integration/nodeTestbed.ts'
 import { until } from '../course.ts'
-import { startServer } from '../member.ts'
+import { startServer, writeHosts } from '../member.ts'
 import { typeOn } from '../wholePair.ts'
 import { backUpAll, restoreDatabase, restoreHost, switchOff } from './backups.ts'
 import { killDatabase, shutDown } from './faults.ts'
@@ -165,6 +165,8 @@ export const restoreScenes: Readonly<Record<string, Scene>> = {
     restoreDatabase(db1!)
     rmSync(join(db1!.server.dir, 'data/tandem-count'))
     await powerOn(db1!.node)
+    await writeHosts(site.testbed, db1!.node)
+    await site.testbed.heal('db1')
     await startServer(db1!)
     await db1!.server.force('SET sql_log_bin = 0', 'DROP DATABASE app')
     await switchOff(site, 'db1').then(boot => boot())
