@@ -88,7 +88,7 @@ export function nodeAt(from: Reader, nodes: readonly NodeId[], index: number): N
  * A placeholder name for a node or group that a peer reports, but that the configuration files of this node do not list. No real
  * name starts with `#`, because `#` starts a comment in these files.
  */
-const unlisted = <Name extends string>(hash: number): Name => `#${hash.toString(16).padStart(8, '0')}` as Name
+export const unlisted = <Name extends string>(hash: number): Name => `#${hash.toString(16).padStart(8, '0')}` as Name
 
 export const nodeOf = (book: Codebook, hash: number): NodeId => book.nodeOfHash.get(hash) ?? unlisted(hash)
 export const groupAt = (book: Codebook, hash: number): GroupName => book.groupOfHash.get(hash) ?? unlisted(hash)

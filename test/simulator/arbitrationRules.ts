@@ -1,5 +1,6 @@
 /** Checks when a node may take over from silent nodes, based on what the nodes actually received. */
 
+import { fnv1a } from '../../src/common/digest.ts'
 import { leaseSeconds } from '../../src/common/lease.ts'
 import { maintainedAt } from '../../src/common/suspension.ts'
 import type { GroupName, NodeId } from '../../src/common/types.ts'
@@ -11,6 +12,7 @@ import { quorumOf } from '../../src/core/votes.ts'
 import { instancesOf, isLive } from '../../src/forecast/hosts/machine.ts'
 import type { Files } from '../../src/forecast/hosts/setting.ts'
 import type { SimHost } from '../../src/forecast/hosts/types.ts'
+import { unlisted } from '../../src/membership/codebook.ts'
 import { compareEpochs } from '../../src/resources/epoch.ts'
 import { safetyClass } from '../../src/resources/safetyClass.ts'
 import { HeartbeatRules } from './heartbeatRules.ts'
@@ -142,7 +144,8 @@ export class ArbitrationRules extends HeartbeatRules {
       const kept = suspension === undefined ? other.disk.saved?.suspension : undefined
       const endMs = suspension === undefined ? (kept?.disarmedEndMs ?? 0) : suspension.disarmedEndMs + zeroMs
       const maintained = suspension === undefined ? maintainedAt(kept, nowMs) : maintainedAt(suspension, nowMs - zeroMs)
-      const has = endMs > nowMs || maintained.includes(name)
+      // A witness knows no groups, only the hashes of their names.
+      const has = endMs > nowMs || maintained.includes(name) || maintained.includes(unlisted(fnv1a(name)))
       const owes = (suspension === undefined ? (kept?.boundEndMs ?? 0) : suspension.boundEndMs + zeroMs) > nowMs
       return other === host || has || owes || this.hasPledged(other, name, host)
     })

@@ -67,7 +67,8 @@ export function plan(world: SimulatedWorld, faults: readonly Fault[], acted: (wo
     const nth = (seen.get(code) ?? 0) + 1
     seen.set(code, nth)
     for (const fault of waiting.get(`${code} ${nth}`) ?? []) {
-      if (!('atMs' in fault.when)) world.after(fault.when.afterMs, () => apply(fault))
+      // `endAllFaults` also ends the faults that are about to begin.
+      if (!('atMs' in fault.when)) world.after(fault.when.afterMs, () => world.onNote !== undefined && apply(fault))
     }
   }
 }

@@ -258,6 +258,9 @@ export class Restores {
       const fork = this.forkOf(data)
       Object.assign(fork, { chosen: copy, order, rival: fork.chosen === copy ? fork.rival : fork.chosen })
       if (fork.rival !== undefined) fork.hasTwoOrders = true
+      // What a restore has left on neither copy is given up, even if the order turns out void.
+      const [own, theirs] = [copy, data.other(copy)].map(({ history }) => lastInCommon(history, data.ledger.owed))
+      data.ledger.owed = contains(own, theirs) ? own : theirs
     }
   }
 
