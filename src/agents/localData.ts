@@ -67,10 +67,8 @@ export async function localFolderOf(
   const mounts = groups.flatMap(({ resources }) =>
     resources.flatMap(one => (one.agent === 'keep' ? one.args[0] : mountOf(one)?.directory) ?? []),
   )
-  // The script prints real paths.
-  const brought = mounts.map(folder => unlessThrows(() => realpathSync(folder)) ?? folder).concat(mounts)
   const folders = [...ran.output.matchAll(/^local (.+)$/gm)].map(([, folder]) => printable(folder!))
-  return folders.find(folder => !brought.some(one => isWithin(folder, one)))
+  return folders.find(folder => !mounts.some(mount => isWithin(folder, mount)))
 }
 
 const Stored = v.object({

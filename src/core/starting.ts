@@ -450,8 +450,8 @@ function isSafeFromTakeover({ c, peer, supportedMs }: Case): boolean {
 }
 
 /**
- * What the operator must know of the silent node before an order takes these groups from it. To stop storage there is no way out: an
- * order to stop reaches this node later, and the group would go down.
+ * What the operator must know of the silent node before an order takes these groups from it. For storage the node must be off: an
+ * order to stop the group there would reach this node later, and stop it here too.
  */
 function notHolding(c: Cluster, node: NodeId, groups: readonly Group[]): string {
   if (!groups.some(hasData))

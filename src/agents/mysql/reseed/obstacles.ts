@@ -55,10 +55,9 @@ async function whyNoPlugin(source: Side, own: Side): Promise<string | undefined>
   const plugin = (await lackingPlugins(source, own)).find(({ library, isListed, isForFiles }) =>
     isListed ? !comes(library) : !isForFiles,
   )
-  return (
-    plugin &&
-    `only ${source.node} loads the plugin ${plugin.name}, which its tables need: install ${plugin.library} on ${own.node}, and load it there too`
-  )
+  if (plugin === undefined) return undefined
+  const { name, library } = plugin
+  return `only ${source.node} loads the plugin ${name}, which its tables need: install ${library} on ${own.node}, and load it there too`
 }
 
 const isOpenTo = (owner: number | undefined, { uid, mode }: Stats): boolean => uid === owner || (mode & 0o022) !== 0
