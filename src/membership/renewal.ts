@@ -2,8 +2,8 @@
  * The heartbeat process renews the lease of the addresses, so that they answer as long as its heartbeats count. It uses the rules of
  * the core (`holdUntil`, `holdWhileSupported`), but only where they leave nothing to decide. All else needs the manager.
  *
- * A restart of this process gets a *bridge*: it announces a longer deadtime, and prolongs the lease once the peers have acknowledged
- * that. The next process announces a deadtime that covers what is left of the lease, until it has cut the lease.
+ * A restart of this process gets a *bridge*: it announces a longer deadtime, and prolongs the lease, if any, once the peers have
+ * acknowledged that. The next process announces a deadtime that covers what is left of the lease, until it has cut the lease.
  */
 
 import { never } from '../common/duration.ts'
@@ -169,16 +169,22 @@ export function renewalAfter(before: Renewal, was: Timing | undefined, leftMs: n
 /** systemd waits 5 s for the end of this process. */
 const longestBridgeWaitMs = 3_000
 
+/** Whether the peers would miss this node: they may switch it off, or take its services. */
+const isAtWork = ({ state, nowMs }: BeatStep): boolean =>
+  state.report?.left === false && nowMs - state.managerSeenAtMs < agreedGraceMs(reportsOf(state))
+
 /** Begins a bridge. False: this process has no use for one. */
 export function beginBridge(step: BeatStep): boolean {
   const { state, config, nowMs } = step
   const { keepaliveMs, deadtimeMs } = config.timing
-  if (!state.renewal.isKept || deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
+  if (deadtimeMs >= bridgeDeadtimeMs(config.timing)) return false
   // This process may have begun so recently that no peer has answered yet. The former bridge leaves time to wait for that.
   const isNew = nowMs - state.renewal.sinceMs < listeningMs(config.timing)
   const mayPing = state.renewal.terms?.needsPing === true && state.peers.some(peer => isAway(step, peer))
   const mayAnswer = isNew || mayPing || allowedUntilMs(step) > nowMs
-  const waitMs = Math.max(mayAnswer ? deadtimeMs / 2 + keepaliveMs : 0, longLeaseMs(step) / 4)
+  const answerMs = deadtimeMs / 2 + keepaliveMs
+  const forLeaseMs = Math.max(mayAnswer ? answerMs : 0, longLeaseMs(step) / 4)
+  const waitMs = state.renewal.isKept ? forLeaseMs : isAtWork(step) ? answerMs : 0 // rule: bridge-without-lease
   if (waitMs === 0) return false
   const limitMs = nowMs + Math.min(waitMs, longestBridgeWaitMs)
   change(step, { bridge: state.renewal.bridge ?? { firstSeq: state.sent.seq + 1, limitMs } })
@@ -191,7 +197,9 @@ export function finishBridge(step: BeatStep): boolean {
   const { bridge } = state.renewal
   if (bridge === undefined) return false
   const knows = (peer: BeatPeer): boolean => peer.countedSeq >= bridge.firstSeq || isAway(step, peer) // rule: bridge-needs-acknowledgement
-  const allowedMs = state.peers.every(knows) ? allowedUntilMs(step) : never
+  const isKnown = state.peers.every(knows)
+  if (isKnown && !state.renewal.isKept) return true
+  const allowedMs = isKnown ? allowedUntilMs(step) : never
   if (allowedMs > nowMs) {
     // A peer that is away has acknowledged nothing. If it starts now, it waits for initdead.
     const waitsMs = state.peers.some(peer => isAway(step, peer)) ? config.timing.initdeadMs : Number.POSITIVE_INFINITY // rule: bridge-ends-before-initdead

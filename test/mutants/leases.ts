@@ -101,6 +101,12 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: '>= 0',
   },
   {
+    name: 'a node without a lease gets no bridge',
+    rule: 'bridge-without-lease',
+    part: 'isAtWork(step)',
+    becomes: 'false',
+  },
+  {
     name: 'a bridge outlasts the initdead of a peer that is away',
     rule: 'bridge-ends-before-initdead',
     part: 'config.timing.initdeadMs',
