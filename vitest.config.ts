@@ -107,7 +107,6 @@ const projects = [
   suite('rpm', 'install'),
   suite('arm', 'arm', { globalSetup: 'test/recipes/package.ts' }),
   suite('firsthour', 'install'),
-  suite('bundles', 'nodes'),
   suite('debians', 'install'),
 ]
 

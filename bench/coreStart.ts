@@ -41,7 +41,7 @@ export async function coreStart(root: string, nodes: readonly number[], runs: nu
   const outfile = `${root}/dist/bench/coreReplay.cjs`
   await build({ entryPoints: [`${root}/bench/coreReplay.ts`], outfile, bundle: true, platform: 'node' })
   const launch = readFileSync(`${root}/bin/tandemd`, 'utf8').split('exec "$node"').at(-1)!
-  const options = [...launch.match(/--[\w=-]+/g)!, '--no-maglev']
+  const options = launch.match(/--[\w=-]+/g)!
   const replay = (input: Buffer): number =>
     Number(execFileSync(process.execPath, [...options, outfile], { input, encoding: 'utf8' }))
   const rows = nodes.map(count => {

@@ -39,7 +39,7 @@ async function shOn(containers: Containers, host: 'n1' | 'n2', script: string): 
 
 /** A pair that `tandem setup` has made. Each datadir is a folder on a real disk, because the containers are in memory. */
 async function makePair(containers: Containers, { root, older }: CopyPlan, server: ServerName): Promise<void> {
-  const deb = readdirSync(join(root, 'dist/deb')).find(name => name.startsWith('tandem_'))!
+  const deb = readdirSync(join(root, 'dist/deb')).find(name => /^tandem_.*\.deb$/.test(name))!
   copyFileSync(join(root, 'dist/deb', deb), join(containers.share, deb))
   if (older !== undefined) await execa('cp', ['-a', older, join(containers.share, 'older')])
   const product = server === 'mysql' ? getProduct('mysql-8.4') : undefined

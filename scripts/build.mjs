@@ -10,9 +10,9 @@ import { buildPage } from './buildPage.mjs'
 import { bundling, temporaryFolder } from './bundling.mjs'
 import { lazyParts } from './lazyParts.mjs'
 import { nextVersion } from './nextVersion.mjs'
-import { root } from './steps.mjs'
-// The build runs some of the source, and npm builds with the Node.js of the server when it installs from a git URL.
-import './polyfills.mjs'
+import { refuseOldNode, root } from './steps.mjs'
+
+refuseOldNode()
 
 /** For tests of an upgrade: another version number than in package.json, and the changes of scripts/nextVersion.mjs. */
 const { TANDEM_VERSION: version, TANDEM_NEXT: isNext } = process.env
@@ -33,11 +33,9 @@ const options = {
   outExtension: { '.js': '.cjs' },
   bundle: true,
   platform: 'node',
-  target: 'node18.19',
-  inject: ['scripts/polyfills.mjs'],
-  // Otherwise esbuild leaves a regular expression that Node.js 18 cannot read to fail when it is first used.
-  logOverride: { 'unsupported-regexp': 'error' },
-  supported: { 'regexp-unicode-property-escapes': true },
+  target: 'node26',
+  // esbuild would turn these into calls of RegExp, as if Node.js lacked them.
+  supported: { 'regexp-unicode-property-escapes': true, 'regexp-set-notation': true },
   format: 'cjs',
   sourcemap: true,
   metafile: true,

@@ -35,7 +35,7 @@ export async function buildPage() {
     minify: true,
     charset: 'utf8',
     format: 'iife',
-    target: 'es2023',
+    target: 'es2025',
     tsconfig: 'tsconfig.browser.json',
     metafile: true,
     plugins: [readLessons],

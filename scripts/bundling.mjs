@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
 
 /** The esbuild options with which scripts bundle a TypeScript file to run it. */
 export const bundling = (root, entry, logLevel = 'warning') => ({
@@ -6,7 +7,7 @@ export const bundling = (root, entry, logLevel = 'warning') => ({
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   logLevel,
   // From there, `ownProgram` finds the folder bin.
   define: { __dirname: JSON.stringify(root) },
@@ -26,4 +27,14 @@ export function temporaryFolder(root) {
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
   return folder
+}
+
+/** ipaddr.js does not say that it has no side effects, so it would be in each bundle, also where nothing calls it. */
+export const onlyIfCalled = {
+  name: 'only-if-called',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^ipaddr\.js$/ }, () => ({
+      path: createRequire(import.meta.url).resolve('ipaddr.js'),
+      sideEffects: false,
+    })),
 }

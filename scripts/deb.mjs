@@ -1,8 +1,9 @@
 /**
  * `npm run deb`: builds the Debian packages in dist/deb. It bundles the programs, copies only the needed files, and runs
  * dpkg-buildpackage in that copy. The same checkout always gives identical packages.
- *   --node PROGRAM    build the package `tandem` with this self-contained Node.js in it, for systems whose own is too old
+ *   --node PROGRAM    pack this Node.js in place of the one that runs the build; it may be for another processor
  *   --node-license FILE   the LICENSE of that Node.js, if it is not where the archives of nodejs.org have it
+ *   --without-node    build the package for all processors, which needs the package nodejs
  *   --out DIR         write the packages to another folder
  *   --version X       use another version than that of package.json, for tests of an upgrade
  *   --next            use higher versions of protocol and files on disk (scripts/nextVersion.mjs), for tests of an upgrade
@@ -21,15 +22,14 @@ import {
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { copyNode, inspectNode } from './privateNode.mjs'
+import { chosenNode, copyNode, copyrightOf, nodeOptions } from './privateNode.mjs'
 import { root } from './steps.mjs'
 import { provideTools, runTool } from './tools.mjs'
 
 const { values } = parseArgs({
   options: {
     out: { type: 'string', default: join(root, 'dist/deb') },
-    node: { type: 'string' },
-    'node-license': { type: 'string' },
+    ...nodeOptions,
     version: { type: 'string' },
     next: { type: 'boolean' },
   },
@@ -51,7 +51,7 @@ function addNode(tree, node) {
   copyNode(node, join(tree, 'node'))
   appendFileSync(debian('tandem.install'), 'node usr/lib/tandem\n')
   edit(debian('control'), /^Architecture: all/m, 'Architecture: any')
-  edit(debian('control'), /nodejs \(.*?\)/, `$\{shlibs:Depends}`)
+  edit(debian('control'), /nodejs \(.*?\)/, node.depends.join(', '))
   edit(
     debian('control'),
     /^ It is idle until/m,
@@ -59,12 +59,15 @@ function addNode(tree, node) {
   )
   // With the version of Node.js in its own, a package with a security fix of Node.js is an upgrade.
   edit(debian('changelog'), /\((.*?)\)/, `($1+node${node.version})`)
-  const stanza = `Files: node/*
-Copyright: Node.js contributors, and others
-License: Node.js
- The licences of Node.js and its parts are in /usr/lib/tandem/node/LICENSE.
-Comment: Node.js ${node.version}, SHA-256 ${node.sha256}`
-  appendFileSync(join(tree, 'dist/pages/copyright'), `\n${stanza}\n`)
+  appendFileSync(join(tree, 'dist/pages/copyright'), copyrightOf(node))
+  const tags = [
+    'embedded-library',
+    'unstripped-binary-or-object',
+    'hardening-no-fortify-functions',
+    'spelling-error-in-binary',
+  ]
+  const overrides = tags.map(tag => `tandem: ${tag} *[usr/lib/tandem/node/node]\n`).join('')
+  appendFileSync(debian('tandem.lintian-overrides'), `# Node.js is packed as its makers have built it.\n${overrides}`)
 }
 
 function pack(folder, out, node) {
@@ -81,19 +84,18 @@ function pack(folder, out, node) {
   if (node !== undefined) addNode(tree, node)
   // Fixed umask, language and time zone, so that the packages do not depend on the build machine.
   const env = { PATH: process.env.PATH, HOME: folder, LC_ALL: 'C.UTF-8', TZ: 'UTC', DEB_BUILD_OPTIONS: 'nocheck' }
-  // -B: only the package with Node.js. The highest compression would take minutes for it.
-  const build = `dpkg-buildpackage ${node === undefined ? '-b' : '-B'} -us -uc --no-check-builddeps`
-  const level = node === undefined ? {} : { DPKG_DEB_COMPRESSOR_LEVEL: '1' }
+  const build = `dpkg-buildpackage -b -us -uc --no-check-builddeps ${node ? `--host-arch ${node.processor.deb}` : ''}`
+  // The highest compression would take minutes for Node.js.
+  const compression = node && { DPKG_DEB_COMPRESSOR_LEVEL: '1' }
   runTool('sh', ['-c', `umask 022; chmod -R u+rwX,go+rX,go-w .; exec ${build}`], {
     cwd: tree,
-    env: { ...env, ...level },
+    env: { ...env, ...compression },
   })
   mkdirSync(out, { recursive: true })
-  // The packages of the other kind stay.
-  const isOurs = name =>
-    /^tandem.*\.(deb|changes|buildinfo)$/.test(name) && name.includes('+node') === (node !== undefined)
-  for (const name of readdirSync(out).filter(isOurs)) rmSync(join(out, name))
-  const made = readdirSync(folder).filter(isOurs)
+  const made = readdirSync(folder).filter(name => /^tandem.*\.(deb|changes|buildinfo)$/.test(name))
+  // Older packages of the same kind go, so that tandem_*_amd64.deb names one version.
+  const kindOf = name => name.replace(/_.*_/, '_')
+  for (const name of readdirSync(out)) if (made.map(kindOf).includes(kindOf(name))) rmSync(join(out, name))
   for (const name of made) cpSync(join(folder, name), join(out, name))
   return made.filter(name => name.endsWith('.deb')).map(name => join(out, name))
 }
@@ -102,9 +104,7 @@ const folder = mkdtempSync(join(tmpdir(), 'tandem-deb-'))
 try {
   provideTools(['dpkg-dev', 'debhelper'])
   if (!existsSync(join(root, 'node_modules/esbuild'))) throw new Error('esbuild is missing; type: npm ci')
-  if (values.node === undefined && values['node-license'] !== undefined)
-    throw new Error('--node-license needs --node PROGRAM')
-  const node = values.node === undefined ? undefined : inspectNode(values.node, values['node-license'])
+  const node = chosenNode(values)
   const env = {
     ...process.env,
     ...(values.version && { TANDEM_VERSION: values.version }),

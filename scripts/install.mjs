@@ -19,7 +19,7 @@ export const forChange = {
   installed: [
     ...forDaemons,
     ...words(`nftables haproxy nginx resource-agents fence-agents mariadb-server mariadb-backup mariadb-plugin-provider-lz4 sqlite3 shellcheck libcrypt-rijndael-perl curl openssl jq rpm
-      user-mode-linux drbd-utils kmod e2fsprogs systemd systemd-sysv dbus xfsprogs btrfs-progs nagios4-core rsync
+      user-mode-linux drbd-utils kmod e2fsprogs systemd systemd-sysv dbus xfsprogs btrfs-progs nagios4-core rsync openssh-server sudo
       mmdebstrap lintian dpkg-dev debhelper chromium fonts-inter fonts-dejavu-core spin gcc libc6-dev`),
   ],
   unpacked: [
@@ -34,7 +34,7 @@ const forPcs = words('dacite dateutil lxml openssl pkg-resources pycurl pyparsin
 export const forAll = {
   installed: [
     ...forChange.installed,
-    ...words(`rpmlint apt-utils gpg gpg-agent gearman-job-server gearman-tools mon openssh-server sudo
+    ...words(`rpmlint apt-utils gpg gpg-agent gearman-job-server gearman-tools mon
       dbus-daemon dnsmasq-base postgresql ansible-core systemd-container apache2 bsd-mailx iptables binutils
       keepalived corosync pacemaker pacemaker-cli-utils nfs-kernel-server nfs-common qemu-system-arm cpio`),
   ],

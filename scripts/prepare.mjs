@@ -12,8 +12,7 @@ const { _PACOTE_NO_PREPARE_: isSecondNpm, npm_config_global_prefix: prefix = '',
 
 function fetchTools() {
   const here = ['--global=false', '--location=project', '--prefix=.']
-  // Some tools ask for a newer Node.js than a server may have. The build does not use those.
-  const words = [npm, 'ci', ...here, '--include=dev', '--ignore-scripts', '--engine-strict=false']
+  const words = [npm, 'ci', ...here, '--include=dev', '--ignore-scripts']
   execFileSync(process.execPath, words, { stdio: ['ignore', 2, 2] })
 }
 

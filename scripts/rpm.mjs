@@ -2,24 +2,31 @@
  * `npm run rpm`: builds the packages for the RHEL family in dist/rpm, from the lists, units and scripts in debian/. It needs rpmbuild,
  * on Debian or RHEL. The same checkout and tools always give identical packages.
  *   --out DIR             write the packages to another folder
- *   --node BINARY         build the package with this Node.js inside, for systems whose own is too old
- *   --node-license FILE   the licence of that Node.js, if it is not beside the binary
+ *   --node PROGRAM, --node-license FILE, --without-node   as for scripts/deb.mjs
  *   --sign KEY            sign the packages with this key of GnuPG; each signature is another one
  *   --version X           use another version than that of package.json, for tests of an upgrade
  */
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { copyNode, inspectNode } from './privateNode.mjs'
+import { chosenNode, copyNode, copyrightOf, nodeOptions } from './privateNode.mjs'
 import { filesSection, layOut, setModes } from './rpmFiles.mjs'
 import { root } from './steps.mjs'
 import { runTool } from './tools.mjs'
 
 const names = ['tandem', 'tandem-heartbeat-commands']
-/** The name that RPM has for each architecture of Node.js. */
-const architectures = { x64: 'x86_64', arm64: 'aarch64', ppc64: 'ppc64le', s390x: 's390x' }
 
 const read = path => readFileSync(join(root, path), 'utf8')
 const escaped = text => text.replaceAll('%', '%%')
@@ -63,7 +70,10 @@ function licences(node) {
 function writeSources(sources, node) {
   for (const name of names) layOut(name, join(sources, name))
   cpSync(join(root, 'rpm/firewalld.xml'), join(sources, 'tandem/usr/lib/firewalld/services/tandem.xml'))
-  if (node) copyNode(node, join(sources, 'tandem/usr/lib/tandem/node'))
+  if (node) {
+    copyNode(node, join(sources, 'tandem/usr/lib/tandem/node'))
+    appendFileSync(join(sources, 'tandem/usr/share/licenses/tandem/copyright'), copyrightOf(node))
+  }
   for (const name of names) {
     setModes(join(sources, name))
     writeFileSync(join(sources, `${name}.files`), filesSection(join(sources, name)))
@@ -93,7 +103,7 @@ function pack(folder, debian, version, node) {
     _binary_payload: 'w9.gzdio',
   }
   const defines = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`])
-  const target = ['--target', node ? architectures[node.arch] : 'noarch']
+  const target = ['--target', node ? node.processor.rpm : 'noarch']
   const env = { PATH: process.env.PATH, HOME: folder, LC_ALL: 'C.UTF-8', TZ: 'UTC' }
   const seconds = `${debian.date.getTime() / 1000}`
   // Files that are older than SOURCE_DATE_EPOCH would keep their own time.
@@ -113,16 +123,12 @@ function sign(folder, files, key) {
 const folder = mkdtempSync(join(tmpdir(), 'tandem-rpm-'))
 try {
   const text = { type: 'string' }
-  const { values } = parseArgs({ options: { out: text, version: text, sign: text, node: text, 'node-license': text } })
+  const { values } = parseArgs({ options: { out: text, version: text, sign: text, ...nodeOptions } })
   const debian = readDebian()
   const version = values.version ?? JSON.parse(read('package.json')).version
   if (!/^\d[\w.+~^]*$/.test(version))
     throw new Error(`"${version}" is no version for an RPM; write digits, letters and . + ~, as in 1.2.3~rc1`)
-  if (values.node === undefined && values['node-license'] !== undefined)
-    throw new Error('--node-license is the licence of a private Node.js; add --node BINARY')
-  const node = values.node === undefined ? undefined : inspectNode(values.node, values['node-license'])
-  if (node && !(node.arch in architectures))
-    throw new Error(`${values.node} is for ${node.arch}; RHEL runs on ${Object.keys(architectures).join(', ')}`)
+  const node = chosenNode(values)
   if (!existsSync(join(root, 'node_modules/esbuild'))) throw new Error('esbuild is missing; type: npm ci')
   installTools()
   runTool(process.execPath, ['scripts/build.mjs'], {
@@ -130,16 +136,13 @@ try {
   })
   writeSources(join(folder, 'SOURCES'), node)
   pack(folder, debian, version, node)
-  // The package with the commands fits both kinds of tandem.
-  const built = readdirSync(join(folder, 'RPMS'))
-    .filter(name => !node || !name.endsWith('.noarch.rpm'))
-    .sort()
+  const built = readdirSync(join(folder, 'RPMS')).sort()
   if (values.sign !== undefined) sign(join(folder, 'RPMS'), built, values.sign)
   const out = resolve(values.out ?? join(root, 'dist/rpm'))
   mkdirSync(out, { recursive: true })
-  // Older packages of the same kind go, so that tandem-*.noarch.rpm names one version.
-  for (const name of readdirSync(out))
-    if (/^tandem.*\.rpm$/.test(name) && name.includes('+node') === (node !== undefined)) rmSync(join(out, name))
+  // Older packages of the same kind go, so that tandem-*.x86_64.rpm names one version.
+  const kindOf = name => name.replace(/-\d.*-\d+\./, '.')
+  for (const name of readdirSync(out)) if (built.map(kindOf).includes(kindOf(name))) rmSync(join(out, name))
   for (const name of built) {
     cpSync(join(folder, 'RPMS', name), join(out, name))
     console.log(join(out, name))

@@ -8,9 +8,9 @@ import { debianTree, run } from './debSystem.mjs'
 
 export const debianWithDnf = () =>
   debianTree(
-    'tandem-dnf-bookworm',
+    'tandem-dnf-bookworm-2',
     'bookworm',
-    `apt-get install -y -q --no-install-recommends dnf rpm createrepo-c firewalld iptables nodejs openssh-server e2fsprogs iputils-ping
+    `apt-get install -y -q --no-install-recommends dnf rpm createrepo-c firewalld iptables libatomic1 openssh-server e2fsprogs iputils-ping
     mkdir -p /var/log/journal /etc/rpm /etc/yum.repos.d
     echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
     systemctl disable firewalld
@@ -41,7 +41,7 @@ const standIn = (name, more = '', version = '1') =>
 const spec = packages =>
   `Name: stand-ins\nVersion: 1\nRelease: 1\nSummary: -\nLicense: MIT\nBuildArch: noarch\n%description\n${packages.join('')}`
 
-/** The repository `base` has Node.js 16, as RHEL 9 has. `newer` stands for the module with Node.js 22. */
+/** The repository `base` has Node.js 16, as RHEL 9 has. `newer` has Node.js 26. */
 const repositories = libraries => ({
   base: spec([
     standIn('bash', `Provides: /bin/sh ${libraries.join(' ')}`),
@@ -56,12 +56,12 @@ mkdir -p %{buildroot}/usr/lib/systemd/system
 printf '[Service]\\nExecStart=/usr/bin/python3 -m http.server 80\\n[Install]\\nWantedBy=multi-user.target\\n' >%{buildroot}/usr/lib/systemd/system/httpd.service
 `,
   ]),
-  newer: spec([standIn('nodejs', 'Epoch: 1', '22.16.0')]),
+  newer: spec([standIn('nodejs', 'Epoch: 1', '26.0.0')]),
 })
 
 /** Gives the machines their repositories, the os-release, and a login of root from alpha to beta. */
 export async function makeLikeRhel({ sh }, share, rpm) {
-  // Those of a private Node.js.
+  // Those of the Node.js in the package.
   const libraries = run('rpm', ['-qpR', rpm]).match(/^(\S+\.so\S*|rtld\S*)$/gm) ?? []
   for (const [name, text] of Object.entries(repositories(libraries))) {
     writeFileSync(join(share, `${name}.spec`), text)
@@ -77,6 +77,7 @@ export async function makeLikeRhel({ sh }, share, rpm) {
       `set -e; rm /etc/os-release
       printf 'ID="rocky"\\nID_LIKE="rhel centos fedora"\\nVERSION_ID="9.${minor}"\\n' >/etc/os-release
       printf '${repository('base', 1)}' >/etc/yum.repos.d/base.repo; printf '${repository('newer', 0)}' >/etc/yum.repos.d/newer.repo
+      ${libraries.length > 0 ? '' : `cp /lab/host${process.execPath} /usr/bin/node`}
       rpm -i /lab/share/base/noarch/{bash,systemd,iproute}-1-1.noarch.rpm
       printf '127.0.0.1 localhost\\n10.77.0.1 alpha\\n10.77.0.2 beta\\n' >/etc/hosts; mkdir -pm 700 /root/.ssh`,
     )

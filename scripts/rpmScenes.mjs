@@ -2,7 +2,7 @@
 
 const setup = 'tandem setup beta --yes --address 10.77.0.100 --service httpd --ping none --fence none'
 
-/** `guests` comes from openGuests. A package with a private Node.js must not need the module with the newer one. */
+/** `guests` comes from openGuests. The usual package must not need the repository with Node.js 26. */
 export async function onMachines(guests, check, hasOwnNode) {
   const { sh, pid, until, bothUp, runsOn, must } = guests
   const slow = (node, command) => sh(node, command, { timeout: 900_000 })
@@ -23,7 +23,7 @@ export async function onMachines(guests, check, hasOwnNode) {
   await check('dnf installs the package, but not with Node.js 16; nothing is started', async () => {
     const install = 'dnf install -y /lab/share/tandem.rpm'
     if (!hasOwnNode) {
-      shows(await ended('alpha', install), /nothing provides nodejs >= 1:18/, /exit 1$/)
+      shows(await ended('alpha', install), /nothing provides nodejs >= 1:26/, /exit 1$/)
       await enableNewer('alpha')
     }
     shows(await slow('alpha', install), /idle until \/etc\/ha\.d has/)
@@ -38,7 +38,7 @@ export async function onMachines(guests, check, hasOwnNode) {
   if (!hasOwnNode)
     await check('setup says how to get a newer Node.js, and changes nothing', async () => {
       const before = await traces()
-      shows(await ended('alpha', setup), /dnf module enable nodejs:22/, /exit 4$/)
+      shows(await ended('alpha', setup), /Install Node.js 26 on beta/, /exit 4$/)
       must((await traces()) === before, await traces())
       await enableNewer('beta')
     })

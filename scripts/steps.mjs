@@ -14,12 +14,10 @@ export const biome = (...args) => node('node_modules/@biomejs/biome/bin/biome', 
 export const tsc = (...args) => node('node_modules/typescript/bin/tsc', ...args)
 export const knip = (...args) => node('node_modules/knip/bin/knip.js', ...args)
 
-/** The build also works with Node.js 18, so npm lets it install the tools of the tests, which do not. */
+/** npm only warns of an older Node.js. */
 export function refuseOldNode() {
   if (Number.parseInt(process.versions.node, 10) >= 26) return
-  console.error(
-    `The tests need Node.js 26 or newer, and this is ${process.versions.node}. "npm run deb" works with it.`,
-  )
+  console.error(`Tandem needs Node.js 26 or newer, and this is ${process.versions.node}.`)
   process.exit(1)
 }
 

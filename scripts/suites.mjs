@@ -1,7 +1,6 @@
 /** The suites of `npm run suite` and their options. vitest.config.ts has their files; the tests get the options from test/suite.ts. */
 import { parseArgs } from 'node:util'
 import { fromConda } from './conda.mjs'
-import { stepsOnVersions } from './nodeVersions.mjs'
 import { biome, knip, leftOut, node, testStep, tsc } from './steps.mjs'
 
 const form = {
@@ -229,8 +228,6 @@ export const suites = {
     skipsBuild: true,
     options: {
       '--suite NAME': 'the Debian release (trixie)',
-      '--node FILE': 'a package of Node.js (that of the release)',
-      '--private-node PROGRAM': 'the Node.js for the package that includes one (the one that runs this test)',
       '--only PATTERN': 'on the machines, only the stages with a matching name and those that they need',
       ...noMachines,
       ...keep,
@@ -240,22 +237,16 @@ export const suites = {
     about: 'the RPMs, as far as Debian allows',
     skipsBuild: true,
     options: {
-      '--node PROGRAM': 'test the package with this private Node.js',
-      '--node-license FILE': 'as for npm run rpm',
+      '--without-node': 'test the package without Node.js',
       ...noMachines,
       ...keep,
     },
   },
-  arm: { about: 'the Debian package on arm64 and armhf, in an emulator', skipsBuild: true },
+  arm: { about: 'the Debian package on arm64, in an emulator; TANDEM_NODE_ARM64 names its Node.js', skipsBuild: true },
   firsthour: {
     about: 'docs/getting-started/new-pair.md on fresh virtual machines',
     skipsBuild: true,
     options: { '--only readme|unfenced|mistakes': 'only this part', ...keep },
-  },
-  nodes: {
-    about: 'each supported version of Node.js; in place of FILE, name versions: 18 20 22 24 newest',
-    options: { '--launchers': 'only the launchers and a pair', '--unit': 'only the unit tests' },
-    steps: stepsOnVersions,
   },
 }
 

@@ -19,7 +19,7 @@ export const change = [
     width: 2,
     lines: [
       ['slow', '--short'],
-      ['deb', '--no-machines', '--title', '^(?!.*(second build|private Node))'],
+      ['deb', '--no-machines', '--title', '^(?!.*(second build|apt refuses))'],
       ['checks'],
       ['changes', '--short', 'setup-disk', 'replace-disk'],
     ],
@@ -39,6 +39,7 @@ export const change = [
     lines: [
       ['programs', '--short'],
       ['page', '--short', 'page/live'],
+      ['changes', 'login', '--title', 'this host.*node-ssh, where'],
       ['lab', '--only', 'fencing by board: the active node loses its power'],
     ],
   },
@@ -78,7 +79,6 @@ export const everything = {
     long: ['--servers', 'all', '--times', '10', '--sequences', '20', '--only', databaseParts],
     short: ['--servers', 'mariadb,mysql-8.4', '--times', '1', '--sequences', '6', '--only', databaseParts],
   },
-  nodes: { short: ['18', 'newest'] },
   mutants: { short: ['--sample', '15'] },
   systemd: { short },
   recipes: { short },

@@ -97,7 +97,7 @@ function check(file: string, words: readonly string[], input: string) {
   const { status, stdout, stderr } = spawnSync(file, words, { input, env, encoding: 'utf8' })
   return { passed: status === 0, said: stdout + stderr }
 }
-const shellcheck = (text: string) => check('shellcheck', ['--norc', '--format=gcc', '-'], text)
+const shellcheck = (text: string) => check('shellcheck', ['--norc', '--external-sources', '--format=gcc', '-'], text)
 const perlCheck = (text: string) => check('perl', ['-I', 'bin/modules', '-wc', '-'], text)
 
 describe('the search', () => {

@@ -10,15 +10,47 @@ permissions:
   contents: read
 
 jobs:
+  pin:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      version: ${{ steps.read.outputs.version }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - id: read
+        run: echo "version=$(cat .node-version)" >>"$GITHUB_OUTPUT"
+
+  # That image has the archive of nodejs.org, checked against its signed checksums.
+  arm64:
+    needs: pin
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 5
+    container: node:${{ needs.pin.outputs.version }}-bookworm
+    steps:
+      - uses: actions/upload-artifact@v7
+        with:
+          name: node-arm64
+          path: |
+            /usr/local/bin/node
+            /usr/local/LICENSE
+          if-no-files-found: error
+
   build:
+    needs: [pin, arm64]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
-    container: node:26-bookworm
+    container: node:${{ needs.pin.outputs.version }}-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/download-artifact@v8
+        with:
+          name: node-arm64
+          path: node-arm64
       - name: npm run release
         env:
           RELEASE_KEY: ${{ secrets.RELEASE_KEY }}
@@ -29,8 +61,8 @@ jobs:
           printf '%s\n' "$RELEASE_KEY" | gpg --batch --import
           unset RELEASE_KEY
           key=$(gpg --with-colons --list-secret-keys | awk -F: '$1 == "fpr" { print $10; exit }')
-          npm run release -- "$GITHUB_REF_NAME" --key "$key"
-      - uses: actions/upload-artifact@v4
+          npm run release -- "$GITHUB_REF_NAME" --key "$key" --node /usr/local/bin/node --node node-arm64/bin/node
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release
@@ -44,7 +76,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: release

@@ -21,7 +21,7 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=6g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the releases are built from the history
           persist-credentials: false
@@ -34,7 +34,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: npm audit --package-lock-only --audit-level=none
@@ -47,7 +47,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -66,12 +66,12 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=6g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2 # for MySQL, other versions of Node.js, and actionlint
+      - uses: mamba-org/setup-micromamba@v3 # for MySQL and actionlint
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none

@@ -20,7 +20,7 @@ export async function startPeers(root: string, testbed: Testbed, options: PeersO
     outfile: program,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     packages: 'external',
     define: { __dirname: JSON.stringify(dirname(program)) }, // the source finds the programs of bin/ by it

@@ -6,7 +6,7 @@ tandem:
     beta:
       tandem_addresses: [10.0.0.2, 192.168.77.2]
   vars:
-    tandem_package_file: tandem_0.6.0_all.deb
+    tandem_package_file: tandem_0.6.0+node26.15.1_amd64.deb
     # The router of the clients.
     tandem_ping: [10.0.0.254]
     # The first word is a node, as `uname -n` prints it.

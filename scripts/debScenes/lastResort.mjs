@@ -10,7 +10,7 @@ export async function lastResort(guests, scene) {
   await check(
     'if both daemons cannot be started again, all resources are released before the peer takes over',
     async () => {
-      await sh('alpha', 'mv /usr/bin/node /usr/bin/node.away')
+      await sh('alpha', 'mv /usr/lib/tandem/node/node /usr/lib/tandem/node/node.away')
       const begunS = Number(await sh('alpha', 'date +%s.%N'))
       await sh('alpha', `kill -9 ${await pid('alpha', 'tandemd')} ${await pid('alpha', 'tandem-beat')}`)
       const log = 'journalctl -u tandem-last-resort --no-pager -o short-unix'
@@ -24,9 +24,10 @@ export async function lastResort(guests, scene) {
         'kill -9 of both daemons without Node.js: released after',
         `${(released - begunS).toFixed(1)} s, taken over after ${(taken - begunS).toFixed(1)} s`,
       )
+      // systemd still tries, and "start" would wait for an attempt that has found only the Node.js of Debian.
       await sh(
         'alpha',
-        'mv /usr/bin/node.away /usr/bin/node; systemctl reset-failed tandemd tandem-beat; systemctl start tandemd',
+        'mv /usr/lib/tandem/node/node.away /usr/lib/tandem/node/node; systemctl reset-failed tandemd tandem-beat; systemctl restart tandemd',
       )
       await until('both nodes up', bothUp('beta'), 90)
     },

@@ -1,4 +1,4 @@
-/** The other ways to a running node: an upgrade from the last release, the package with a private Node.js, and npm. */
+/** The other ways to a running node: an upgrade from the last release, and npm. */
 import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { packageOf, latestRelease as release } from '../../test/released/releases.ts'
@@ -10,7 +10,7 @@ const restart = 'systemctl restart tandemd && systemctl restart tandem-beat'
 /** `guests` comes from openGuests, `scene` from test/install/deb.suite.mjs. */
 export async function otherWays(guests, scene) {
   const { sh, pid, until, bothUp, runsOn, events, uninterrupted, run, program, control, must } = guests
-  const { check, former, work, withNode } = scene
+  const { check, former, work } = scene
   const share = join(process.env.LAB_DIR, 'share')
   const shared = file => {
     cpSync(file, join(share, basename(file)))
@@ -63,8 +63,7 @@ export async function otherWays(guests, scene) {
     await failOver('alpha', 'beta')
   })
 
-  if (withNode === undefined) return
-  await check('installed with npm, and with a private Node.js: each takes over from the other', async () => {
+  await check('installed with npm, and as a package: each takes over from the other', async () => {
     run('npm', ['pack', '--silent', '--pack-destination', work])
     const tarball = readdirSync(work).find(name => name.endsWith('.tgz'))
     // The machines cannot reach the registry.
@@ -72,9 +71,10 @@ export async function otherWays(guests, scene) {
     run('npm', ['install', '-g', '--prefix', prefix, '--prefer-offline', join(work, tarball)])
     run('tar', ['-C', prefix, '-cf', join(share, 'npm.tar'), '.'])
     rmSync(prefix, { recursive: true })
+    await sh('alpha', 'cp /usr/lib/tandem/node/node /usr/local/bin', slowly)
     await formWith({
       alpha: 'tar -C /usr/local --keep-directory-symlink -xf /lab/share/npm.tar && tandem-systemd install',
-      beta: `dpkg -i ${shared(withNode)}`,
+      beta: `dpkg -i ${former}`,
     })
     for (const node of nodes) await servesPage(node)
     for (const unit of ['tandemd', 'tandem-beat', 'tandem-page'])

@@ -69,6 +69,8 @@ export function bundledFolders(metafile: Metafile): readonly string[] {
 
 /** Licences that allow distribution in our packages. Check the text of any other licence before you add it here. */
 const allowed = new Set(['MIT', 'ISC', 'Apache-2.0', 'BSD-2-Clause', 'BSD-3-Clause', 'Unlicense'])
+/** These name their authors and the MIT licence in package.json, but have no file with its text. */
+const lackFile = new Set(['shell-escape', '@nodable/entities'])
 const holderIn = /^\s*(?:copyright\s*)?(?:\(c\)|©|copyright)\s*(.*\S)/i
 
 interface Licence {
@@ -83,10 +85,9 @@ interface Licence {
 export function licenceOf(folder: string): Licence {
   const about = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const { name, version, license = about.licenses?.[0]?.type } = about
-  // shell-escape names its authors and the MIT licence in package.json, but has no file with the text.
-  if (name === 'shell-escape' && license === 'MIT') {
-    const mit = licenceOf(join(folder, '../node-ssh')).text
-    return { name, version, license, text: mit.slice(mit.indexOf('Permission')), holders: about.author }
+  if (lackFile.has(name) && license === 'MIT') {
+    const mit = licenceOf(join(folder, name.startsWith('@') ? '../..' : '..', 'node-ssh')).text
+    return { name, version, license, text: mit.slice(mit.indexOf('Permission')), holders: [about.author].flat() }
   }
   const file = readdirSync(folder).find(entry => /^licen[cs]e(\.(md|txt))?$/i.test(entry))
   if (!allowed.has(license))

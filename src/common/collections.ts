@@ -9,16 +9,6 @@ export const sameList = <T>(
 export const sameEntries = <K, V>(a: ReadonlyMap<K, V>, b: ReadonlyMap<K, V>): boolean =>
   a.size === b.size && (a.size === 0 || [...a].every(([key, value]) => b.get(key) === value))
 
-/** As `Map.groupBy`, which the oldest supported Node.js lacks. */
-export function groupBy<T, K>(all: readonly T[], keyOf: (one: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>()
-  for (const one of all) {
-    const key = keyOf(one)
-    if (!groups.get(key)?.push(one)) groups.set(key, [one])
-  }
-  return groups
-}
-
 /** For a name that comes from outside: `constructor` and the like are not found. */
 export const entryOf = <T>(table: Readonly<Record<string, T>>, name: string): T | undefined =>
   Object.hasOwn(table, name) ? table[name] : undefined

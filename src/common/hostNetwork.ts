@@ -5,7 +5,6 @@
  * The rules work on a snapshot. It comes from the output of `ip`, on this or another machine, or from `os.networkInterfaces()`.
  */
 import { canonicalIpv6, ipv4Number, ipv4Text, ipv6Words } from './addresses.ts'
-import { groupBy } from './collections.ts'
 import { unlessThrows } from './unlessThrows.ts'
 
 /** One address on one interface. */
@@ -193,7 +192,7 @@ const indexes = new WeakMap<readonly ShownAddress[], AddressIndex>()
 function indexOf({ addresses }: Interface): AddressIndex {
   const known = indexes.get(addresses)
   if (known) return known
-  const byAddress = groupBy(addresses, one => one.address)
+  const byAddress = Map.groupBy(addresses, one => one.address)
   const index = { byAddress, withSubnet: addresses.filter(one => one.prefix < fullPrefix(one.address)) }
   indexes.set(addresses, index)
   return index
@@ -232,7 +231,7 @@ interface ActiveAddress {
 export function fromActiveInterfaces(
   active: Readonly<Record<string, readonly ActiveAddress[] | undefined>>,
 ): readonly Interface[] {
-  const byDevice = groupBy(Object.entries(active), ([label]) => label.split(':')[0]!)
+  const byDevice = Map.groupBy(Object.entries(active), ([label]) => label.split(':')[0]!)
   return [...byDevice].map(([device, labels]) => {
     const all = labels.flatMap(([, addresses = []]) => addresses)
     const mac = all.find(one => one.mac !== '00:00:00:00:00:00')?.mac

@@ -3,7 +3,6 @@
  * that reaches none of them knows that its own network connection has failed.
  */
 import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
-import { groupBy } from '../common/collections.ts'
 import { sayDuration as say } from '../common/duration.ts'
 import type { NodeId } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
@@ -67,7 +66,7 @@ function readEntry(entry: Entry, { nodes }: ClusterHosts, diagnostics: Diagnosti
 const isName = ({ text }: Word): boolean => /^[a-z_][\w.-]{0,62}$/i.test(text)
 
 const unique = (addresses: readonly string[]): string[] =>
-  [...groupBy(addresses, comparable).values()].map(([first]) => first!)
+  [...Map.groupBy(addresses, comparable).values()].map(([first]) => first!)
 
 function reportDuplicate(at: Word, first: Word, diagnostics: Diagnostics): void {
   const where = first.line === at.line ? 'on this line' : `in line ${first.line}`

@@ -1,6 +1,5 @@
 /** Finds groups that mount one device. A file system that two nodes mount is destroyed; that holds for btrfs subvolumes too. */
 
-import { groupBy } from '../common/collections.ts'
 import type { GroupName, Resource } from '../common/types.ts'
 import type { GroupLine } from './conflicts.ts'
 import type { Word } from './lines.ts'
@@ -23,7 +22,7 @@ const isNameOfHost = (device: string): boolean =>
 /** Reports such groups. It is no error, because the release d90248b0 runs them. */
 export function checkSharedDevices(rows: readonly GroupLine[], diagnostics: Diagnostics): Sharers {
   const sets = new Map<GroupLine, readonly GroupLine[]>()
-  for (const mounts of groupBy(rows.flatMap(mountsOf), mount => mount.device).values()) {
+  for (const mounts of Map.groupBy(rows.flatMap(mountsOf), mount => mount.device).values()) {
     if (!mounts.some(({ writes }) => writes)) continue
     for (const [at, mount] of mounts.entries()) {
       const earlier = mounts.slice(0, at)

@@ -72,8 +72,7 @@ export function openQueue(host: string, port: number, resultQueue: string, handl
 
   function connect(): void {
     let [received, why] = [Buffer.alloc(0), 'it closed the connection']
-    // Node.js 18 would try only the first address of a name, such as ::1 for localhost.
-    socket = createConnection({ host, port, noDelay: true, autoSelectFamily: true })
+    socket = createConnection({ host, port, noDelay: true })
     socket.on('data', (bytes: Buffer) => {
       received = Buffer.concat([received, bytes])
       for (let length = take(received); length > 0; length = take(received)) received = received.subarray(length)

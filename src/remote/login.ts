@@ -109,7 +109,7 @@ export async function logIn(attempt: Attempt): Promise<Login> {
 }
 
 function open({ settings: { host, port, proxy, account }, terminal }: Attempt): Duplex {
-  if (proxy === undefined) return createConnection({ host, port, noDelay: true, autoSelectFamily: true })
+  if (proxy === undefined) return createConnection({ host, port, noDelay: true })
   // A detached proxy cannot ask questions on /dev/tty, where nobody would answer.
   const detached = terminal.question === undefined
   const child = startProcess('/bin/sh', ['-c', `exec ${proxy}`], {

@@ -132,7 +132,9 @@ async function untilEnd(
   if (isCheck && !keepsNice) resetNice(pid)
   void child.catch(() => {})
   const exited = new Promise<End>(resolve => {
-    child.once('exit', (code, signal) => resolve(signal ? { by: 'signal', signal } : { by: 'exit', code: code ?? -1 }))
+    child.nodeChildProcess.once('exit', (code, signal) =>
+      resolve(signal ? { by: 'signal', signal } : { by: 'exit', code: code ?? -1 }),
+    )
   })
   const ended = began(pid)
   const stopWatching = log.keepShort(clock, pollMs)

@@ -1,5 +1,5 @@
 /** The terminal that a command prints to, and functions that wrap text and colour it. */
-import { createColors } from 'picocolors'
+import { styleText } from 'node:util'
 import type { ExitCode } from '../common/exitCodes.ts'
 import { clean, printable } from '../common/untrustedText.ts'
 
@@ -96,6 +96,15 @@ export interface Toned {
   readonly text: string
   readonly tone: Tone
 }
+
+const styleNames = ['bold', 'dim', 'red', 'green', 'yellow'] as const
+export type Colors = Readonly<Record<(typeof styleNames)[number], (text: string) => string>>
+
+/** @param isOn the caller has judged the terminal and the options. */
+export const createColors = (isOn: boolean): Colors =>
+  Object.fromEntries(
+    styleNames.map(name => [name, (text: string) => (isOn ? styleText(name, text, { validateStream: false }) : text)]),
+  ) as Colors
 
 export function painter(color: boolean): (piece: Toned) => string {
   const c = createColors(color)

@@ -4,14 +4,13 @@ import { join } from 'node:path'
 import { execa } from 'execa'
 import { cached, once, run } from '../../scripts/debSystem.mjs'
 
-/** The processor and the 16 KiB pages of a Raspberry Pi 5, and a processor with 32 bits. */
+/** The processor and the 16 KiB pages of a Raspberry Pi 5. */
 export const architectures = {
   arm64: { qemu: 'qemu-system-aarch64', cpu: 'cortex-a76', kernel: 'linux-image-arm64-16k' },
-  armhf: { qemu: 'qemu-system-arm', cpu: 'cortex-a15', kernel: 'linux-image-armmp-lpae' },
 }
 
 const packages =
-  '?essential,mount,kmod,busybox-static,systemd,systemd-sysv,systemd-container,dbus,nodejs,iproute2,nftables,iputils-ping'
+  '?essential,mount,kmod,busybox-static,systemd,systemd-sysv,systemd-container,dbus,libatomic1,libstdc++6,iproute2,nftables,iputils-ping'
 
 /** It does what the scripts of the packages would do, and takes out what the kernel needs to find its disk. */
 const makeDisk = `release=$1
@@ -29,7 +28,7 @@ mkfs.ext4 -q -d tree disk 2G`
 
 /** A folder with the kernel, the disk and the files of the initrd. It is made once and reused. */
 const debianFor = architecture =>
-  once(cached(`tandem-trixie-${architecture}`), folder => {
+  once(cached(`tandem-trixie-${architecture}-2`), folder => {
     const tree = join(folder, 'tree')
     mkdirSync(folder)
     const include = [packages, architectures[architecture].kernel].flatMap(list => list.split(','))

@@ -34,7 +34,6 @@ describe('without dist/', () => {
 
 describe('the choice of Node.js', () => {
   const launchers = ['tandem', 'tandemd', 'tandem-gearman', 'tandem-beat', 'tandem-page']
-  const checking = launchers.slice(0, 3)
   const folder = checkout('choice', true)
   for (const name of launchers) writeFileSync(join(folder, 'dist', `${name}.cjs`), '')
 
@@ -48,27 +47,27 @@ describe('the choice of Node.js', () => {
   const startWith = (version: string, path: string) =>
     spawnSync(path, { encoding: 'utf8', env: { PATH: `${standIn(join(root, version), version)}:/usr/bin:/bin` } })
 
-  test.each(checking)('%s names a version that is too old', name => {
-    for (const version of ['v8.17.0', 'v12.22.9', 'v16.20.2', 'v18.2.0', 'v18.18.2']) {
+  test.each(launchers)('%s names a version that is too old', name => {
+    for (const version of ['v3.1.0', 'v8.17.0', 'v18.20.4', 'v20.19.2', 'v25.9.0']) {
       const { status, stderr } = startWith(version, join(folder, 'bin', name))
       expect(status).toBe(1)
-      expect(stderr).toContain(`is Node.js ${version}; install 18.19 or newer`)
+      expect(stderr).toContain(`is Node.js ${version}; install Node.js 26 or newer`)
     }
   })
 
-  test.each(launchers)('%s starts a version that is new enough, with options that it knows', name => {
-    for (const version of ['v18.19.1', 'v18.20.4', 'v20.0.0', 'v100.1.0']) {
+  test.each(launchers)('%s starts a version that is new enough', name => {
+    for (const version of ['v26.0.0', 'v30.2.1', 'v100.1.0']) {
       const { stdout } = startWith(version, join(folder, 'bin', name))
       expect(stdout).toMatch(new RegExp(`^${version} .*${name}\\.cjs`))
-      expect(stdout.includes('--no-maglev')).toBe(stdout.includes('--no-opt') && !version.startsWith('v18'))
+      expect(stdout.includes('--no-maglev')).toBe(stdout.includes('--no-opt'))
     }
   })
 
   test.each(launchers)('%s prefers the private one', name => {
     const own = checkout(`private ${name}`, true)
     writeFileSync(join(own, 'dist', `${name}.cjs`), '')
-    standIn(join(own, 'node'), 'v22.1.0')
-    expect(startWith('v12.22.9', join(own, 'bin', name)).stdout).toMatch(/^v22\.1\.0 /)
+    standIn(join(own, 'node'), 'v26.1.0')
+    expect(startWith('v12.22.9', join(own, 'bin', name)).stdout).toMatch(/^v26\.1\.0 /)
   })
 })
 

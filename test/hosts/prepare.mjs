@@ -59,7 +59,7 @@ export async function prepare(entry, folder = 'bench') {
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     packages: 'external',
     logLevel: 'warning',

@@ -19,10 +19,9 @@ import { page } from '../../scripts/debScenes/page.mjs'
 import { protection } from '../../scripts/debScenes/protection.mjs'
 import { upgrading } from '../../scripts/debScenes/upgrading.mjs'
 import { diskFolder, inTree, must, run, seconds, unpackDebian } from '../../scripts/debSystem.mjs'
-import { inspectNode } from '../../scripts/privateNode.mjs'
 import { deadLinksBelow } from '../docs/links.ts'
 import { forMachines } from '../machines/forMachines.ts'
-import { chosen, has, needs, needsNow, ofHost } from '../needs.ts'
+import { chosen, has, needs } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
@@ -35,13 +34,6 @@ const debsIn = folder =>
   readdirSync(folder)
     .filter(name => name.endsWith('.deb'))
     .sort()
-
-/** The Node.js package that apt installs. */
-function nodeFor(tree) {
-  if (options.node === undefined) return 'nodejs'
-  cpSync(options.node, join(tree, 'root/nodejs.deb'))
-  return '/root/nodejs.deb'
-}
 
 /** Removes and purges the package in the minimal Debian. Only used without virtual machines. */
 function removePackage(tree) {
@@ -59,41 +51,10 @@ function removePackage(tree) {
   must(left.trim() === '', `files remain: ${left}`)
 }
 
-/** Undefined if that Node.js cannot be packed. */
-function privateNode() {
-  try {
-    return inspectNode(options['private-node'] ?? process.execPath)
-  } catch (error) {
-    console.log(`${error.message}, with --private-node PROGRAM`)
-    return undefined
-  }
-}
-
-/** Builds the package with this Node.js, tries it in the minimal Debian, which has no other yet, and returns its path. */
-function tryPrivateNode({ program, version, sha256 }, tree, out) {
-  const deb = run('npm', ['run', '-s', 'deb', '--', '--out', out, '--node', program], { quiet: false })
-    .stdout.trim()
-    .split('\n')
-    .at(-1)
-  cpSync(deb, join(tree, 'root/private.deb'))
-  inTree(tree, 'apt-get install -y -q --no-install-recommends /root/private.deb; rm /root/private.deb')
-  const said = inTree(
-    tree,
-    `command -v node && exit 1
-    for name in tandem tandemd tandem-gearman; do $name --version; done
-    cd /usr/lib/tandem/node; cat ORIGIN; sha256sum --quiet -c ORIGIN; head -n 1 LICENSE`,
-  )
-  for (const part of ['tandem 0.', 'tandemd 0.', 'tandem-gearman 0.', version, sha256, 'Node.js is licensed'])
-    must(said.includes(part), `"${part}" is missing in:\n${said}`)
-  inTree(tree, 'apt-get purge -y -q tandem; test ! -e /usr/lib/tandem')
-  figures.set('size of the package with Node.js', `${(statSync(deb).size / 1e6).toFixed(0)} MB`)
-  return deb
-}
-
 const withMachines = [chosen(!options['no-machines']), ...forMachines]
 
 describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'), () => {
-  let work, disks, out, tree, debs, deb, withNode, guests
+  let work, disks, out, tree, debs, deb, guests
   beforeAll(() => {
     work = mkdtempSync(join(tmpdir(), 'tandem-test-deb-'))
     disks = mkdtempSync(join(diskFolder(), 'tandem-test-deb-disks-'))
@@ -124,7 +85,7 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
   test('lintian finds no problem', () => {
     const said = run('lintian', ['--pedantic', '-I', '--fail-on', 'error,warning,info,pedantic', ...debs])
     must(!/^[EWIP]: /m.test(said), said)
-    figures.set('size of the package', `${(statSync(deb).size / 1000).toFixed(0)} kB`)
+    figures.set('size of the package', `${(statSync(deb).size / 1e6).toFixed(0)} MB`)
   })
 
   test(`a minimal Debian is unpacked (${suite})`, () => {
@@ -132,25 +93,36 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
     for (const file of debs) cpSync(file, join(tree, 'root', basename(file)))
   })
 
-  test('the package with a private Node.js runs without another one, and is purged', context => {
-    const node = privateNode()
-    needsNow(context, ofHost(node, 'self-contained Node.js'))
-    withNode = tryPrivateNode(node, tree, join(work, 'private'))
+  test('apt refuses the package without Node.js, because that of Debian is too old', () => {
+    const said = run('npm', ['run', '-s', 'deb', '--', '--out', join(work, 'plain'), '--without-node'])
+    cpSync(/^\/.*\/tandem_.*_all\.deb$/m.exec(said)[0], join(tree, 'root/plain.deb'))
+    const refusal = inTree(tree, '! apt-get install -y -q /root/plain.deb 2>&1 && rm /root/plain.deb')
+    must(/Depends: nodejs \(>= 26/.test(refusal), refusal)
   })
 
-  test('apt installs the package, with a Node.js that is new enough', () => {
-    const node = nodeFor(tree)
+  test('apt installs the package on a system without Node.js', () => {
     // As in a normal Debian installation: fsck.ext4, and a journal that is kept at a reboot.
-    inTree(tree, `apt-get install -y -q --no-install-recommends e2fsprogs ${node}; mkdir -p /var/log/journal`)
+    inTree(tree, 'apt-get install -y -q --no-install-recommends e2fsprogs; mkdir -p /var/log/journal')
     const startedMs = performance.now()
     const said = inTree(tree, `apt-get install -y -q --no-install-recommends /root/${basename(deb)}`)
     figures.set('installation', seconds(startedMs).trim())
     must(/idle until \/etc\/ha\.d has/.test(said), `the output does not say what to do next:\n${said}`)
-    must(/tandem 0\.\d/.test(inTree(tree, 'tandem --version')), 'tandem --version')
-    figures.set(
-      `Node.js of ${node === 'nodejs' ? 'the release' : 'another package'}`,
-      inTree(tree, 'node --version').trim(),
+    const found = inTree(
+      tree,
+      `command -v node && exit 1
+      for name in tandem tandemd tandem-gearman; do $name --version; done
+      cd /usr/lib/tandem/node; cat ORIGIN; sha256sum --quiet -c ORIGIN`,
     )
+    for (const part of [
+      'tandem 0.',
+      'tandemd 0.',
+      'tandem-gearman 0.',
+      process.version.slice(1),
+      digest(process.execPath),
+    ])
+      must(found.includes(part), `"${part}" is missing in:\n${found}`)
+    const copyright = readFileSync(join(tree, 'usr/share/doc/tandem/copyright'), 'utf8')
+    must(copyright.includes('Node.js has the MIT licence'), 'the copyright file does not name the licence of Node.js')
   })
 
   test('an upgrade names the groups that lose their fail-over, until ha.cf has a choice', () => {
@@ -215,6 +187,7 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
   describe('on two virtual machines', needs(...withMachines), () => {
     let scene
     test('the next version is built, and the machines start', async () => {
+      inTree(tree, 'apt-get install -y -q --no-install-recommends nodejs') // for the last release
       const upgrade = join(work, 'next')
       run('npm', ['run', '-s', 'deb', '--', '--out', upgrade, '--version', next, '--next'])
       for (const name of debsIn(upgrade)) cpSync(join(upgrade, name), join(tree, 'root', name))
@@ -225,7 +198,7 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
         former: `/root/${basename(deb)}`,
       }
       const check = (name, work) => (new RegExp(only).test(name) ? stage(name, work) : undefined)
-      scene = { check, always: stage, figures, next, work, withNode, ...packages }
+      scene = { check, always: stage, figures, next, work, ...packages }
       guests = await openGuests({ disks, keep: options.keep, tree })
     })
 

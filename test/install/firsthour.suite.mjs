@@ -4,7 +4,7 @@
  * without fencing, and on two more it makes the mistakes of a beginner. TANDEM_SHOW=1 prints all that the terminal shows.
  */
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, test } from 'vitest'
 import { openGuests } from '../../scripts/debGuests.mjs'
@@ -55,7 +55,7 @@ async function onFreshMachines(deb, hasCable, work) {
 
 describe('the first hour', needs(...forMachines, 'mmdebstrap'), () => {
   const [build, ...commands] = commandsOfPage()
-  const deb = join(root, commands[0].split(' ').at(-1))
+  const deb = () => globSync(join(root, commands[0].split(' ').at(-1)))[0]
   let buildS
   beforeAll(() => {
     const startedMs = performance.now()
@@ -65,6 +65,6 @@ describe('the first hour', needs(...forMachines, 'mmdebstrap'), () => {
 
   for (const [name, { play, hasCable }] of Object.entries(parts))
     test(name, needs(chosen((options.only ?? name) === name)), () =>
-      onFreshMachines(deb, hasCable, guests => play(guests, { check: stage, commands, buildS })),
+      onFreshMachines(deb(), hasCable, guests => play(guests, { check: stage, commands, buildS })),
     )
 })

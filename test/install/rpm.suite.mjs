@@ -29,7 +29,8 @@ import { forMachines } from '../machines/forMachines.ts'
 import { chosen, needs } from '../needs.ts'
 import { endAtFirstFailure, options, stage } from '../suite.ts'
 
-const ownNode = ['node', 'node-license'].flatMap(name => (options[name] ? [`--${name}`, options[name]] : []))
+const isWithoutNode = options['without-node'] === true
+const ownNode = isWithoutNode ? ['--without-node'] : []
 
 const digest = bytes => createHash('sha256').update(bytes).digest('hex')
 const filesIn = (folder, ending) =>
@@ -72,7 +73,7 @@ const listing = tree =>
 
 function compareWithDebs(work, rpms) {
   run('node', ['scripts/deb.mjs', '--out', join(work, 'deb'), ...ownNode])
-  const debs = filesIn(join(work, 'deb'), '.deb').filter(file => !options.node || !file.endsWith('_all.deb'))
+  const debs = filesIn(join(work, 'deb'), '.deb')
   const unpacked = (name, files, command) => {
     mkdirSync(join(work, name))
     for (const file of files) run('sh', ['-ec', command, 'sh', file], { cwd: join(work, name) })
@@ -128,7 +129,7 @@ function runScripts(tree, rpm) {
   ])
   const upgraded = rpmThere('-U', '--replacepkgs', rpm)
   must(!/idle/.test(upgraded) && links().length === 3, `enabled after an upgrade: ${links()}`)
-  // This system has no Node.js, so the script cannot look for groups that lose their fail-over.
+  // The files are not complete, so the script cannot look for groups that lose their fail-over.
   must(/whether a group has no fail-over/.test(upgraded), upgraded)
   const said = rpmThere('-e', 'tandem')
   must(/not deleted.*: \/etc\/ha\.d \/var\/lib\/tandem$/m.test(said), said)
@@ -149,7 +150,7 @@ describe('rpm', needs('root', 'rpm', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap'
 
   test('the packages are built', () => {
     rpms = build(join(work, 'rpm'))
-    must(rpms.length === (options.node ? 1 : 2), `built: ${rpms}`)
+    must(rpms.length === 2, `built: ${rpms}`)
   })
 
   test('a second build with other settings gives identical packages', () => {
@@ -187,6 +188,6 @@ describe('rpm', needs('root', 'rpm', 'rpmlint', 'gpg', 'gpg-agent', 'mmdebstrap'
       await makeLikeRhel(guests, join(disks, 'share'), rpms[0])
     })
 
-    test('installation, setup, upgrade and removal', () => onMachines(guests, stage, options.node !== undefined))
+    test('installation, setup, upgrade and removal', () => onMachines(guests, stage, !isWithoutNode))
   })
 })

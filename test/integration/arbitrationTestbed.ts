@@ -103,7 +103,7 @@ export async function openArbitrationTestbed(): Promise<ArbitrationTestbed> {
       define: { __dirname: JSON.stringify(process.cwd()) }, // for bin/probe
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       format: 'cjs',
       logLevel: 'error',
     })

@@ -1,7 +1,4 @@
-/**
- * The real launchers in bin/ with the programs of `npm run build`, on the Node.js that runs this test. `npm run suite -- nodes` repeats
- * it with each supported version, which it names in TANDEM_TEST_NODE: vitest itself does not run on the oldest one.
- */
+/** The real launchers in bin/ with the programs of `npm run build`, on the Node.js that runs this test. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -25,7 +22,7 @@ import {
 import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 const bin = resolve('bin')
-const nodeJs = process.env['TANDEM_TEST_NODE'] ?? process.execPath
+const nodeJs = process.execPath
 const PATH = `${dirname(nodeJs)}:${process.env['PATH']}`
 
 useNodes()

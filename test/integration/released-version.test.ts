@@ -20,7 +20,7 @@ test('each manual page has it', () => {
   for (const name of pages) expect(readFileSync(`dist/pages/${name}`, 'utf8')).toContain(`"Tandem ${version}"`)
 })
 
-// A package with a private Node.js has the version of that after its own.
+// A package with Node.js has the version of that after its own.
 const withNode = (): string[] => [released(), `${released()}+node24.0.0`]
 
 test('apt sees an upgrade', needs(history(latestRelease), installed('dpkg')), () => {

@@ -1,8 +1,10 @@
 /** The short way of `tandem status`: it loads little, and does what the long way through commander does. */
+
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { expect, test } from 'vitest'
+import { onlyIfCalled } from '../../scripts/bundling.mjs'
 import { tandem } from '../../src/programs/commands.ts'
 import { readPlainStatus } from '../../src/programs/plainCalls.ts'
 import { run } from '../../src/programs/run.ts'
@@ -62,15 +64,13 @@ test('the file that every call loads has no agents, no reader of the files, few 
     platform: 'node',
     write: false,
     metafile: true,
-    plugins: [lazyParts(root, 'more.cjs').plugin],
+    plugins: [lazyParts(root, 'more.cjs').plugin, onlyIfCalled],
   })
   const { inputs, imports, bytes } = Object.values(metafile.outputs)[0]!
   const paths = Object.keys(inputs)
   expect(paths).toContain('src/cli/status/renderStatus.ts')
   expect(paths.filter(path => /^src\/(agents|daemon|files|forecast|remote|tools)\//.test(path))).toEqual([])
-  expect(new Set(paths.flatMap(path => /(?<=node_modules\/)[^/]+/.exec(path) ?? []))).toEqual(
-    new Set(['picocolors', 'valibot']),
-  )
+  expect(new Set(paths.flatMap(path => /(?<=node_modules\/)[^/]+/.exec(path) ?? []))).toEqual(new Set(['valibot']))
   expect(imports.filter(({ path }) => /child_process|crypto|http|fs\/promises/.test(path))).toEqual([])
   expect(bytes).toBeLessThan(160_000)
 })

@@ -21,7 +21,7 @@ beforeAll(async () => {
     outfile: program,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'cjs',
     logLevel: 'error',
   })

@@ -289,7 +289,7 @@ ssh_args = -F none -o ControlMaster=auto -o ControlPersist=15 -o UserKnownHostsF
     await execa('sh', ['-c', 'dpkg-scanpackages . >Packages'], { cwd: repository })
     Object.assign(settings, {
       tandem_package_file: '',
-      tandem_package: 'tandem=99.0.0',
+      tandem_package: `tandem=99.0.0+node${process.versions.node}`,
       tandem_repository: 'Types: deb\nURIs: file:/share/repository\nSuites: ./\nTrusted: yes',
     })
     const before = await service()

@@ -8,7 +8,7 @@ export const suite: string = process.env['TANDEM_SUITE'] ?? 'trixie'
 export const forRecipes = [...forMachines, 'mmdebstrap']
 
 /** What an ordinary server has, and what apt would install with Tandem. */
-const usualPackages = ['e2fsprogs', 'iputils-arping', 'iputils-ping', 'nftables', 'openssh-server']
+const usualPackages = ['e2fsprogs', 'iputils-arping', 'iputils-ping', 'libatomic1', 'nftables', 'openssh-server']
 
 /** Each power loss is followed by a boot, and these units would take half of its time. */
 const slowUnits =
@@ -23,7 +23,7 @@ cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
 echo "n1,n2 $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >/root/.ssh/known_hosts`
 
 /**
- * The guests cannot reach the archive, so the packages are installed before they boot. The `cached` ones are only downloaded. The
+ * Debian's Node.js runs the last release and some services. The guests cannot reach the archive, so the packages are installed before they boot. The `cached` ones are only downloaded. The
  * folder is made once and reused.
  */
 export const debianWith = (packages: readonly string[], cached: readonly string[] = []): string =>

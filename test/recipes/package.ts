@@ -17,6 +17,6 @@ export default function buildPackage(project: TestProject): (() => void) | undef
   if (!has(...forRecipes)) return undefined
   const folder = mkdtempSync(join(tmpdir(), 'tandem-recipes-deb-'))
   run(process.execPath, ['scripts/deb.mjs', '--out', folder])
-  project.provide('deb', join(folder, readdirSync(folder).find(name => name.startsWith('tandem_'))!))
+  project.provide('deb', join(folder, readdirSync(folder).find(name => /^tandem_.*\.deb$/.test(name))!))
   return () => rmSync(folder, { recursive: true })
 }

@@ -1,11 +1,10 @@
 /** `npm run release` for tags in a clone, and containers that get Tandem by apt from that folder, as docs/tasks/install.md says. */
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import packageJson from '../../package.json' with { type: 'json' }
-import { debianTree, inTree } from '../../scripts/debSystem.mjs'
 import { commandsIn } from '../docs/page.ts'
 import { endInput, inNetwork, startReady } from '../hosts/place.ts'
 import { run, until } from '../hosts/shell.ts'
@@ -17,7 +16,8 @@ import { openServers } from './servers.ts'
 import { patienceMs, report } from './site.ts'
 
 const { version } = packageJson
-const deb = `tandem_${version}_all.deb`
+const usual = `${version}+node${process.versions.node}`
+const deb = `tandem_${usual}_amd64.deb`
 const setup = 'tandem setup beta --address 10.77.0.100 --ping 10.77.0.254 --service nginx --data none --yes'
 
 const webServer = `require('http').createServer((request, answer) =>
@@ -56,18 +56,33 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
       all: true,
       reject,
     })
-  const release = (words: string, reject = true) => sh(`npm --prefix source run release -- ${words}`, reject)
+  const release = (words: string, reject = true, nodes = '--node x64/bin/node --node arm64/bin/node') =>
+    sh(`npm --prefix source run release -- ${words} ${nodes}`, reject)
+
+  /** The Node.js of this test, as an archive of nodejs.org has it. Under another processor or version it can be packed, but may not run. */
+  function unpackNode(name: string, { machine = 62, as = process.versions.node } = {}): void {
+    const bytes = readFileSync(process.execPath)
+    bytes.writeUInt16LE(machine, 18)
+    bytes.write(`/node-v${as}.tar.gz`, bytes.indexOf(`/node-${process.version}.tar.gz\0`))
+    mkdirSync(at(name, 'bin'), { recursive: true })
+    writeFileSync(at(name, 'bin/node'), bytes, { mode: 0o755 })
+    writeFileSync(at(name, 'LICENSE'), 'Node.js is licensed for use as follows')
+  }
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'tandem-release-test-'))
     formerVersion = JSON.parse((await execa('git', ['show', `${latestRelease}:package.json`])).stdout).version
     // With the changes that are not committed yet.
     await sh(`git clone -q '${process.cwd()}' source; cd source
-      git --work-tree='${process.cwd()}' add --all; git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m now
+      git --work-tree='${process.cwd()}' add --all; git checkout -q .
+      echo ${process.versions.node} >.node-version; git -c user.name=test -c user.email=test@example.org commit -qa --allow-empty -m now
       git reset -q --hard; git tag v${version}; git tag v9.9.9; git tag v${formerVersion} ${latestRelease}
       mkdir -m 700 ../keys
       for name in ours other; do gpg -q --batch --passphrase '' --quick-generate-key $name@example.org ed25519 sign never; done`)
-    await release(`v${formerVersion} --key ours@example.org --out former`)
+    unpackNode('x64')
+    unpackNode('arm64', { machine: 183 })
+    await sh(`git -C source worktree add -q ../released v${formerVersion}; cd released
+      npm run release -- v${formerVersion} --key ours@example.org --out ../former`)
     cpSync(at('former'), at('both'), { recursive: true })
     writeFileSync(at('both/planted_1_all.deb'), readFileSync(at(`former/tandem_${formerVersion}_all.deb`)))
     writeFileSync(at('source/bin/tandem'), 'not in the tag')
@@ -108,7 +123,14 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
       ['tandem', 'tandem-heartbeat-commands']
         .flatMap(name => [`${name}_${one}_all.deb`, `${name}-${one}-1.noarch.rpm`])
         .concat(`tandem-${one}.tgz`)
-    expect(stdout.match(/^\S+(?=: OK)/gm)!.sort()).toEqual([formerVersion, version].flatMap(namesOf).sort())
+    const withNode = [
+      deb,
+      `tandem_${usual}_arm64.deb`,
+      ...['x86_64', 'aarch64'].map(one => `tandem-${usual}-1.${one}.rpm`),
+    ]
+    expect(stdout.match(/^\S+(?=: OK)/gm)!.sort()).toEqual(
+      [...[formerVersion, version].flatMap(namesOf), ...withNode].sort(),
+    )
     expect(readFileSync(at('both/Packages'), 'utf8')).not.toContain('planted')
     await sh(`rpmkeys --dbpath "$PWD/rpmdb" --import both/tandem.asc
       rpmkeys --dbpath "$PWD/rpmdb" -K both/tandem-${version}-1.noarch.rpm | grep 'signatures OK'
@@ -118,6 +140,19 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
   test('two builds of one commit give the same bytes', async () => {
     await release(`v${version} --key other@example.org --out other`)
     expect(readFileSync(at('other', deb)).equals(readFileSync(at('both', deb)))).toBe(true)
+  })
+
+  test('a security fix of Node.js adds a later package to the same tag, and a Node.js without its licence is refused', async () => {
+    const as = process.versions.node.replace(/\d$/, '9')
+    unpackNode('fixed', { as })
+    cpSync(at('both'), at('with-fix'), { recursive: true })
+    const again = () =>
+      release(`v${version} --key ours@example.org --out with-fix --node-version ${as}`, false, '--node fixed/bin/node')
+    expect(await again()).toMatchObject({ exitCode: 0, all: expect.stringContaining('no --node is for arm64') })
+    const versions = readFileSync(at('with-fix/Packages'), 'utf8').match(/(?<=^Version: ).*/gm)
+    expect(versions).toEqual(expect.arrayContaining([usual, `${version}+node${as}`]))
+    rmSync(at('fixed/LICENSE'))
+    expect(await again()).toMatchObject({ exitCode: 1, all: expect.stringContaining('has no LICENSE') })
   })
 
   test('mistakes are named, and the folder stays as it was', async () => {
@@ -135,6 +170,8 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
       [`v${version} --key example.org --out both`, '2 secret keys'],
       [`v${version} --key other@example.org --out both`, 'is not signed with the key'],
       [`v${version} --key ours@example.org --out changed`, 'has changed since it was signed'],
+      [`v${version} --key ours@example.org --out both --node x64/bin/node`, 'are for the same processor'],
+      [`v${version} --key ours@example.org --out both --node-version 26.999.0`, 'but the release has 26.999.0'],
       [`v${version} --key ours@example.org --out both`, 'is released already, with other contents'],
     ])
       expect(await release(words!, false)).toMatchObject({ exitCode: 1, all: expect.stringContaining(text!) })
@@ -155,6 +192,17 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
     await must(containers, 'n1', 'tandem node add gamma --witness --yes')
     expect(await containers.sh('n3', 'tandem --version')).toContain(version)
     await must(containers, 'n2', installing())
+  })
+
+  test('a host with another processor gets its package from the repository, or the command says what to build', async () => {
+    const containers = await openWith('both')
+    await must(containers, 'n1', installing())
+    const asArm = `printf '#!/bin/sh\\n[ "$1" != --print-architecture ] || exec echo arm64\\nexec /usr/bin/dpkg "$@"\\n'`
+    await containers.sh('n2', `${asArm} | install /dev/stdin /usr/local/bin/dpkg`)
+    // Its apt is still for amd64, and so tells which package it was given.
+    expect(await type(containers, 'n1', `${setup} --dry-run`)).toMatch(/apt cannot install tandem .*tandem:arm64/)
+    await must(containers, 'n1', 'rm /etc/apt/sources.list.d/tandem.list; apt update')
+    expect(await type(containers, 'n1', `${setup} --dry-run`)).toMatch(/npm run deb -- --node .*_arm64.deb exit 4$/)
   })
 
   test('an upgrade by apt from the last release loses no request', async () => {
@@ -182,30 +230,17 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
     expect(await type(containers, 'n1', 'tandem drill --yes')).toContain('drill passed')
   })
 
-  test('Debian 12 builds the package with its own Node.js, and a pair with that package fails over', async () => {
-    const system = debianTree(
-      'tandem-builder-bookworm',
-      'bookworm',
-      'apt-get install -y -q --no-install-recommends npm dpkg-dev debhelper',
-    )
-    mkdirSync(at('builder'))
-    await sh(`cp -a '${system}/.' builder; mkdir builder/source; git -C '${process.cwd()}' ls-files -zco --exclude-standard |
-      tar -C '${process.cwd()}' --null -T - -c | tar -x -C builder/source
-      cp -L /etc/resolv.conf /etc/hosts builder/etc; cp ${certificates} builder/certificates`)
-    const registry = (await execa('npm', ['config', 'get', 'registry'])).stdout
-    const npm = `export npm_config_registry='${registry}' npm_config_cafile=/certificates HOME=/root; cd /source`
-    expect(inTree(at('builder'), `${npm}; node -v; npm ci && npm run deb`)).toMatch(/^v18\./)
-    expect(inTree(at('builder'), `${npm}; npm test || :`)).toContain('The tests need Node.js 26 or newer')
-
-    const containers = await openContainers(debianOf('bookworm', ['nginx']))
+  test.each(['bookworm', 'trixie'])('a pair of %s without Node.js installs the package, and fails over', async name => {
+    const containers = await openContainers(debianOf(name, ['nginx']))
     onTestFinished(() => containers.close())
-    expect(readdirSync(at('builder/source/dist/deb'))).toContain(deb)
-    copyFileSync(at('builder/source/dist/deb', deb), join(containers.share, deb))
+    for (const host of ['n1', 'n2'] as const)
+      await must(containers, host, "apt-get purge -qy nodejs 'libnode*' && ! command -v node")
     await must(
       containers,
       'n1',
       `echo 10.77.0.2 n2 >>/etc/hosts; apt install -y /share/${deb} && ${setup.replace('beta', 'n2')}`,
     )
+    expect(await type(containers, 'n1', 'tandem drill --yes')).toContain('drill passed')
     await containers.crash('n1')
     const page = inNetwork(containers.lan, ['curl', '-sf', '--noproxy', '*', '--max-time', '1', 'http://10.77.0.100/'])
     await until('the page from n2', patienceMs, () => run(page).then(Boolean, () => false), 200)

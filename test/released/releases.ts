@@ -1,16 +1,6 @@
 /** The released commits, built from the history of this repository, so that tests can run them beside the present code. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  chmodSync,
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs'
+import { chmodSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Need, ofHost } from '../needs.ts'
@@ -44,10 +34,9 @@ export function builtRelease(release: Release): string {
     chmodSync(draft, 0o755) // some programs run as another user
     const archive = execFileSync('git', ['archive', release], { cwd: root, maxBuffer: 1 << 28 })
     execFileSync('tar', ['-x', '-C', draft], { input: archive })
-    dropOldOption(join(draft, 'bin'))
-    symlinkSync(join(root, 'node_modules'), join(draft, 'node_modules'))
+    getLibraries(draft)
     execFileSync(process.execPath, ['scripts/build.mjs'], { cwd: draft, env: { PATH: process.env['PATH'] } })
-    rmSync(join(draft, 'node_modules'))
+    rmSync(join(draft, 'node_modules'), { recursive: true })
     renameSync(draft, tree)
   } catch (error) {
     // Another test may have finished the same build first.
@@ -58,10 +47,10 @@ export function builtRelease(release: Release): string {
   return tree
 }
 
-/** The launchers of the first two releases hide a warning with an option that Node.js 24 and later refuse. */
-function dropOldOption(bin: string): void {
-  const files = readdirSync(bin, { recursive: true, withFileTypes: true }).filter(one => one.isFile())
-  execFileSync('sed', ['-i', 's/ --no-expose-wasm//', ...files.map(one => join(one.parentPath, one.name))])
+/** Those of its own lock file. vitest.config.ts empties the variable with the certificates that npm may need for its registry. */
+function getLibraries(tree: string): void {
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: '/etc/ssl/certs/ca-certificates.crt' }
+  execFileSync('npm', ['ci', '--include=dev', '--ignore-scripts', '--prefer-offline'], { cwd: tree, env })
 }
 
 /** The Debian package of the release, built by its own script. Later calls reuse it. */
@@ -71,14 +60,14 @@ export function packageOf(release: Release): string {
     const draft = mkdtempSync(`${folder}-`)
     try {
       execFileSync('sh', ['-ec', 'git archive "$1" | tar -x -C "$2"', 'sh', release, draft], { cwd: root })
-      symlinkSync(join(root, 'node_modules'), join(draft, 'node_modules'))
+      getLibraries(draft)
       execFileSync(process.execPath, ['scripts/deb.mjs'], { cwd: draft, maxBuffer: 1 << 28 })
       renameSync(join(draft, 'dist/deb'), folder)
     } finally {
       rmSync(draft, { recursive: true, force: true })
     }
   }
-  return join(folder, readdirSync(folder).find(name => name.startsWith('tandem_'))!)
+  return join(folder, readdirSync(folder).find(name => /^tandem_.*\.deb$/.test(name))!)
 }
 
 /** The same testbed with the programs of a release: `startDaemon(withRelease(testbed, 'd90248b0'), node)`. */

@@ -110,8 +110,7 @@ describe('the tiers', () => {
   test('and every project of vitest', () => {
     const patterns = Object.keys(everything).flatMap(name => suites[name].projects ?? [name])
     const isRun = name => patterns.some(one => new RegExp(`^${one.replace('*', '.*')}$`).test(name))
-    // The suite `nodes` makes its own steps, and one of them has the project `bundles`.
-    expect(projects.map(({ name }) => name).filter(name => !isRun(name))).toEqual(['bundles'])
+    expect(projects.map(({ name }) => name).filter(name => !isRun(name))).toEqual([])
   })
 
   test('and every long form of a test with real daemons', () => {

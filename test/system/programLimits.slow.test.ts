@@ -1,6 +1,6 @@
 /** The limit of open files that a started program gets. Node.js raises its own. */
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { buildSync } from 'esbuild'
 import { afterAll, expect, test } from 'vitest'
@@ -22,6 +22,7 @@ test.each([
   ['tandem', 256],
 ])('what %s starts has the limit %i of its caller', (name, limit) => {
   copyFileSync(`bin/${name}`, `${dir}/bin/${name}`)
+  cpSync('bin/modules', `${dir}/bin/modules`, { recursive: true })
   const stdin = { contents, resolveDir: process.cwd() }
   buildSync({ stdin, outfile: `${dir}/dist/${name}.cjs`, bundle: true, platform: 'node', logLevel: 'error' })
   const command = `ulimit -S -n ${limit}; ulimit -H -n 4000; exec sh ${dir}/bin/${name}`

@@ -1,6 +1,5 @@
-import { createColors } from 'picocolors'
 import { expect, test } from 'vitest'
-import { safeForTerminal } from '../../src/system/terminal.ts'
+import { createColors, safeForTerminal } from '../../src/system/terminal.ts'
 
 const { bold, dim, red, green, yellow } = createColors(true)
 

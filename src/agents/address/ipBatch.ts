@@ -3,7 +3,6 @@
  * So every batch ends with a query, and its output shows whether the changes took effect.
  */
 import { edgesOf } from '../../common/addresses.ts'
-import { groupBy } from '../../common/collections.ts'
 import {
   type Interface,
   interfaceNamed,
@@ -87,7 +86,7 @@ interface RouteQuestions {
  * in it: every route to such an address either covers the whole network or lies within it.
  */
 export function routeQuestions(addresses: readonly string[]): RouteQuestions {
-  const asked = [...groupBy(addresses, blockOf)].map(([block, within]) => {
+  const asked = [...Map.groupBy(addresses, blockOf)].map(([block, within]) => {
     const lines =
       within.length === 1
         ? [routesLine('match', within[0]!)]

@@ -33,9 +33,6 @@ export type AskWeb = (request: WebRequest) => Promise<WebAnswer>
 
 export const webClient: Tool<AskWeb> = () => askWeb
 
-/** `localhost` has two addresses, and a server may listen on one. Node.js 18 would try only the first. */
-const connecting = { autoSelectFamily: true, lookup: lookUp }
-
 /** A server logs a client that leaves early as an error. So the rest of a page gets this long, although it is not needed. */
 const restMs = 100
 
@@ -86,7 +83,7 @@ const exchange = (request: WebRequest, atEnd: AtEnd, decided: (answer: WebAnswer
 
 function open({ url, name = url.host, certificate }: WebRequest): Socket {
   const isSecure = url.protocol === 'https:'
-  const place = { ...connecting, host: withoutBrackets(url.hostname), port: Number(url.port || (isSecure ? 443 : 80)) }
+  const place = { lookup: lookUp, host: withoutBrackets(url.hostname), port: Number(url.port || (isSecure ? 443 : 80)) }
   if (!isSecure) return connect(place)
   // Loaded at its first use, because most nodes never need it.
   const secure: typeof tls = createRequire(process.execPath)('node:tls')
@@ -112,7 +109,7 @@ function requestText({ url, name = url.host }: WebRequest): string {
 export function askPort(host: string, port: number, asking: Asking): Promise<object | CheckFailure> {
   const ask = (atEnd: AtEnd): Promise<object> =>
     new Promise(resolve => {
-      const socket = connect({ host, port, ...connecting }, () => resolve({}))
+      const socket = connect({ host, port, lookup: lookUp }, () => resolve({}))
       socket.on('error', error => resolve({ failure: explainError(error) }))
       atEnd(() => socket.destroy())
     })

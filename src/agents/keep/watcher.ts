@@ -8,7 +8,7 @@ export interface FolderWatcher {
   cover(folders: Scan['folders']): boolean
 }
 
-/** The option `recursive` of Node.js 20 is not used: on Linux it watches each file, and loses files that are replaced by a rename. */
+/** The option `recursive` of Node.js is not used: on Linux it watches each file, and loses files that are replaced by a rename. */
 export function newWatcher(changed: () => void): FolderWatcher {
   const watched = new Map<string, { readonly inode: number; readonly watcher: FSWatcher }>()
   return {

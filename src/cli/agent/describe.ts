@@ -1,6 +1,5 @@
 /** `tandem agent describe`: what an agent does, its usage in haresources, and its keys for agents.ini. */
 import { existsSync } from 'node:fs'
-import { createColors } from 'picocolors'
 import { type Bound, type Kind, scriptTimeouts, type Timeouts } from '../../agents/base/agent.ts'
 import { builtin } from '../../agents/builtins.ts'
 import { ocfMetaData } from '../../agents/ocf/metaData.ts'
@@ -17,7 +16,7 @@ import { closestWord } from '../../config/problem.ts'
 import { type SafetyClass, safetyClass } from '../../resources/safetyClass.ts'
 import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
-import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
+import { type Colors, createColors, failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { type AgentOptions, type AgentSource, catalog } from './list.ts'
 import { readTyped } from './typedResource.ts'
 
@@ -219,11 +218,7 @@ function renderDescription(agent: Description, { width, color }: Layout): string
   return `${lines.join('\n')}\n`
 }
 
-function parameterLines(
-  { parameters, usage }: Description,
-  width: number,
-  c: ReturnType<typeof createColors>,
-): string[] {
+function parameterLines({ parameters, usage }: Description, width: number, c: Colors): string[] {
   if (parameters.length === 0) return []
   const how = usage.startsWith('ocf::')
     ? 'parameters, written as NAME=VALUE'
@@ -236,8 +231,7 @@ function parameterLines(
   return ['', ...dimly(`${how}; * marks required ones; defaults are in parentheses`, width, c), ...rows]
 }
 
-const dimly = (text: string, width: number, c: ReturnType<typeof createColors>): string[] =>
-  wrap(text, width).map(line => c.dim(line))
+const dimly = (text: string, width: number, c: Colors): string[] => wrap(text, width).map(line => c.dim(line))
 
 function keyLines(keys: Description['keys'], width: number): string[] {
   const widest = Math.max(...keys.map(({ name }) => name.length))

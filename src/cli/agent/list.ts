@@ -1,5 +1,5 @@
 /** `tandem agent list`: the agents that haresources can use on this host, and where they come from. */
-import { createColors } from 'picocolors'
+
 import type { Kind } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
 import { builtins } from '../../agents/builtins.ts'
@@ -10,7 +10,7 @@ import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { namesIn } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
-import { type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
+import { type Colors, createColors, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 
 /** The options that all `tandem agent` commands have. */
 export interface AgentOptions {
@@ -75,7 +75,7 @@ function renderSources(sources: readonly AgentSource[], filtered: boolean, { wid
   return `${[...blocks, last].map(lines => lines.join('\n')).join('\n\n')}\n`
 }
 
-function renderOurs({ names }: AgentSource, width: number, c: ReturnType<typeof createColors>): string[] {
+function renderOurs({ names }: AgentSource, width: number, c: Colors): string[] {
   const lines = builtins
     .filter(({ meta }) => [meta.name, ...(meta.aliases ?? [])].some(name => names.includes(name)))
     .flatMap(({ meta }) => {

@@ -1,6 +1,5 @@
 /** `tandem agent test`: starts and stops one resource for real, and reports where its agent breaks the rules for agents. */
 import { join } from 'node:path'
-import { createColors } from 'picocolors'
 import {
   type Breach,
   type ContractResult,
@@ -22,7 +21,7 @@ import { fileName, logName } from '../../system/logs.ts'
 import { programFault, sayFault } from '../../system/programFault.ts'
 import { lastLine } from '../../system/ran.ts'
 import { runner } from '../../system/runner.ts'
-import { failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
+import { createColors, failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { readStatus } from '../status/statusCommand.ts'
 import { kindText } from './describe.ts'
 import type { AgentOptions } from './list.ts'

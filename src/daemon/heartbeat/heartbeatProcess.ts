@@ -145,8 +145,7 @@ function launch(
 ): ChildProcess {
   const realtime = wantsRealtime && realtimeAllowed()
   const limits = ['--max-old-space-size=32', '--max-semi-space-size=1', '--heap-growing-percent=20']
-  const noMaglev = process.version.startsWith('v18.') ? [] : ['--no-maglev'] // Node.js 18 refuses this option
-  const noOptimizer = ['--no-opt', ...noMaglev, '--regexp-interpret-all', '--optimize-for-size']
+  const noOptimizer = ['--no-opt', '--no-maglev', '--regexp-interpret-all', '--optimize-for-size']
   const memory = [...limits, '--v8-pool-size=1', '--single-threaded-gc', ...noOptimizer, '--expose-gc']
   const words = [process.execPath, ...memory, program, '--run-dir', runDir, ...(realtime ? ['--realtime'] : [])]
   const [file, ...args] = realtime ? ['chrt', '-R', '-r', '20', ...words] : words

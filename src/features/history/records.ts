@@ -1,5 +1,5 @@
 /** Reads the records of decisions and actions, from the daemon or from its files, and prints them as `tandem history`. */
-import { createColors } from 'picocolors'
+
 import { ask } from '../../cli/frame/client.ts'
 import { fineSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
@@ -9,7 +9,7 @@ import { hiddenIn } from '../../config/hider.ts'
 import { type FoundInFiles, readRecords, recordPaths } from '../../files/recordFiles.ts'
 import { withoutFormerSecrets } from '../../files/recordNames.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
-import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
+import { createColors, failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
 
 /** The options that explain, history and timeline share. */

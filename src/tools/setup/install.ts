@@ -5,7 +5,7 @@ import type { Installer } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
-import type { OwnPackage } from './ownPackage.ts'
+import { nameWithVersion, type OwnPackage } from './ownPackage.ts'
 import { hasState } from './record.ts'
 import { shell } from './shell.ts'
 import { printedLines, type Step, undoneBy, withArgs } from './steps.ts'
@@ -73,20 +73,21 @@ export async function installSteps({ remote, installer }: Machine, wanted: Wante
 function withPackages(
   remote: Remote,
   { own, others }: Wanted,
-  ending: string,
+  installer: Installer,
   text: string,
   options: readonly string[],
 ): Promise<string[]> {
-  const file = `"$dir/tandem.${ending}"`
+  const file = `"$dir/tandem.${installer === 'apt' ? 'deb' : 'rpm'}"`
   const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
-  return printedLines(remote, `${own ? receive : ''}\n${text}`, [...options, ...others], {
-    ...(own && { input: own.content }),
+  const byName = own && !own.content ? [nameWithVersion(installer, own.version)] : []
+  return printedLines(remote, `${own?.content ? receive : ''}\n${text}`, [...options, ...others, ...byName], {
+    ...(own?.content && { input: own.content }),
     timeoutMs: installMs,
   })
 }
 
-const privateNode = (kind: string): string =>
-  `give --package a package with a private Node.js; "npm run ${kind} -- --node BINARY" builds one.`
+const lacksNode = (node: string, kind: string): string =>
+  `Install Node.js 26 on ${node}, or give --package the usual package, which includes it; "npm run ${kind}" builds one.`
 
 /** The table of dnf has a row for each package. A long name has a line to itself. */
 const namesBy = (pattern: RegExp) => (lines: string[]) => lines.flatMap(line => pattern.exec(line)?.[1] ?? [])
@@ -96,8 +97,8 @@ const tools: Readonly<Record<Installer, Tool>> = {
     check: (remote, wanted, isDryRun) =>
       apt(remote, wanted, ['--simulate'], !isDryRun).then(namesBy(/^Inst ([^\s:]+)/)),
     advise: (why, node) =>
-      /Depends: nodejs \(>=(?!.*not installable)/.test(why)
-        ? `The Node.js of ${node} is too old. Install a newer one there, or ${privateNode('deb')}`
+      /Depends: nodejs/.test(why)
+        ? lacksNode(node, 'deb')
         : `Check its package sources; type on ${node}: apt-get update`,
     async remember(remote) {
       const before = await packageStates(remote)
@@ -109,8 +110,7 @@ const tools: Readonly<Record<Installer, Tool>> = {
   dnf: {
     check: (remote, wanted) => dnf(remote, wanted, '--assumeno').then(namesBy(/^ (\w\S*)(?: +\w+ +\d\S*-\S+ |$)/)),
     advise(why, node) {
-      if (/nodejs >=/.test(why))
-        return `The Node.js of ${node} is too old. On RHEL 9, type there: dnf module enable nodejs:22\nOr ${privateNode('rpm')}`
+      if (/nodejs >=/.test(why)) return lacksNode(node, 'rpm')
       const where = 'Some fence programs are in the repository HighAvailability, and Nagios is in EPEL.'
       return `${/fence_|nagios/.test(why) ? `${where}\n` : ''}Check its repositories; type on ${node}: dnf repolist --all`
     },
@@ -131,7 +131,7 @@ function apt(remote: Remote, wanted: Wanted, options: readonly string[], mayUpda
   const first = mayUpdate ? `${install} 2>/dev/null && exit; apt_get update >/dev/null 2>&1 || true` : ''
   // apt prints the unmet dependencies on stdout.
   const last = `said=$(${install} 2>&1) || { echo "$said" | grep -E '^E: |Depends: |^dpkg: ' | head -5 >&2; exit 1; }; printf '%s\\n' "$said"`
-  return withPackages(remote, wanted, 'deb', `${shell('lib-apt')}${first}\n${last}`, options)
+  return withPackages(remote, wanted, 'apt', `${shell('lib-apt')}${first}\n${last}`, options)
 }
 
 /** The packages that dpkg knows, each with its state, such as `installed` or `config-files`. */
@@ -157,7 +157,7 @@ function dnf(remote: Remote, wanted: Wanted, answer: '--assumeno' | '--assumeyes
 case "$1 $said" in '--assumeno '*'Operation aborted'*) printf '%s\\n' "$said"; exit 0 ;; esac
 why=$(printf '%s\\n' "$said" | grep -E '^(Error: .|No match|Failed|Package .* not signed)|^ +(- |file |installing )' | head -5)
 printf '%s\\n' "\${why:-$said}" >&2; exit 1`
-  return withPackages(remote, wanted, 'rpm', text, [answer])
+  return withPackages(remote, wanted, 'dnf', text, [answer])
 }
 
 /** As NAME.ARCHITECTURE. The keys of repositories have no architecture, and are left out. */

@@ -23,6 +23,12 @@ export const standIn = `cd /usr/local/sbin
 for name in drbdadm drbdsetup; do install /stand-in/drbd.pl $name; done
 printf '#!/bin/sh\\necho 8.4.11\\n' >modinfo; printf '#!/bin/sh\\n' >modprobe; chmod +x modinfo modprobe
 echo 'version: 8.4.11 (api:1/proto:86-101)' >/etc/proc-drbd; cp /stand-in/proc.cjs /etc/proc-drbd.cjs
+cat >preload-drbd <<'END'
+file=/usr/lib/tandem/bin/modules/find-node.sh
+[ ! -e $file ] || grep -q proc-drbd $file || echo 'export NODE_OPTIONS=--require=/etc/proc-drbd.cjs' >>$file
+END
+sh preload-drbd; echo 'post-invoke=sh /usr/local/sbin/preload-drbd' >/etc/dpkg/dpkg.cfg.d/preload-drbd
+# The last release runs on the Node.js of Debian.
 if [ ! -e /usr/lib/node ]; then
   mv /usr/bin/node /usr/lib/node; printf '#!/bin/sh\\nexec /usr/lib/node --require /etc/proc-drbd.cjs "$@"\\n' >/usr/bin/node; chmod +x /usr/bin/node
 fi`

@@ -22,7 +22,7 @@ const longestMoveMs = 3_000
 
 const leaseIsNew = `[ $(stat -c %Z /usr/lib/tandem/bin/lease) -le $(date +%s -d "$(systemctl show --value -p InactiveExitTimestamp tandem-lease)") ]`
 
-const files = { perl: '/usr/bin/perl', node: '/usr/bin/node', libc: '$(readlink -f /lib/*/libc.so.6)' }
+const files = { perl: '/usr/bin/perl', node: '/usr/lib/tandem/node/node', libc: '$(readlink -f /lib/*/libc.so.6)' }
 
 async function perform(site: Site, action: Action, active: GuestName): Promise<Accepted> {
   const host: Host = { active, waiting: other(active), witness: 'n3' as const }[action.on]

@@ -68,7 +68,7 @@ describe('with the real rpm', needs('root', 'rpm'), () => {
     expect(await findPackage(file, rhel(), rhel({ architecture: 'aarch64' }))).toMatchObject({ version: '1.2-3' })
     await expect(findPackage(file, rhel(), rhel())).rejects.toThrow('a Node.js for aarch64, but beta is x86_64')
     await expect(findPackage(join(folder, 'spec'), rhel(), rhel())).rejects.toThrow(
-      /is not the package of Tandem.*\n.*noarch\.rpm/,
+      /is not the package of Tandem.*\n.*x86_64\.rpm/,
     )
     await expect(findPackage(join(folder, 'none'), rhel(), rhel())).rejects.toThrow('no such file')
   })

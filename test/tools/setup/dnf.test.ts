@@ -81,8 +81,8 @@ describe('the answer of dnf --assumeno', () => {
 
   test.each([
     [
-      'Error: \\n Problem: conflicting requests\\n  - nothing provides nodejs >= 1:18.19 needed by tandem-0.1.0-1.noarch\\n',
-      /nothing provides nodejs.*\n.*dnf module enable nodejs:22/,
+      'Error: \\n Problem: conflicting requests\\n  - nothing provides nodejs >= 1:26 needed by tandem-0.1.0-1.noarch\\n',
+      /nothing provides nodejs.*\n.*Install Node.js 26 on beta/,
     ],
     [
       'No match for argument: /usr/sbin/fence_apc\\nError: Unable to find a match: /usr/sbin/fence_apc\\n',

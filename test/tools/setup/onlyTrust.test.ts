@@ -77,7 +77,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'diskSteps.ts': inWork,
   'hosts.ts': [/>\/etc\/hosts/, 'a file of the system'],
   'install.ts': [/mktemp -d|usualFolders\.stateDir/, 'a folder from mktemp, and the state folder'],
-  'ownPackage.ts': [/mktemp -d|DEBIAN|dpkg-query -L/, 'a folder from mktemp'],
+  'ownPackage.ts': [/mktemp -d|DEBIAN|dpkg-query -L|^mv tandem_\*\.deb tandem\.deb/, 'a folder from mktemp'],
   'recipes.ts': [
     /"\$1\/(lost\+found|\.nfs-clients)"/,
     'on the new disk, while only root can reach it and it follows no link',

@@ -5,13 +5,10 @@ tandem_group: tandem
 
 # A .deb or .rpm file on the control machine. Empty: tandem_package is installed from the repositories of the node.
 tandem_package_file: ""
-# With a version, such as tandem=0.6.0 (apt) or tandem-0.6.0 (dnf), the role also upgrades.
+# With a version, such as tandem=0.6.0+node26.15.1 (apt) or tandem-0.6.0+node26.15.1 (dnf), the role also upgrades.
 tandem_package: tandem
 # A repository to add: the text of a .sources file (apt) or of a .repo file (dnf).
 tandem_repository: ""
-# Only on release 9 of the RHEL family: the module to enable if the host has neither a recent Node.js nor an enabled module of it.
-# Empty: none, as for a package with a private Node.js.
-tandem_nodejs_module: nodejs:22
 
 # --- ha.cf
 

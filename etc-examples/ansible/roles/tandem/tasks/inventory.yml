@@ -21,7 +21,7 @@
 
 - name: Ask for the name, the release and the package manager
   ansible.builtin.setup:
-    gather_subset: ["!all", "!min", platform, distribution, pkg_mgr]
+    gather_subset: ["!all", "!min", platform, pkg_mgr]
 
 - name: List the addresses
   ansible.builtin.command: ip -j address

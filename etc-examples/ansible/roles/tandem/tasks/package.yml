@@ -15,12 +15,9 @@
   when: tandem_package_file != ''
   register: _tandem_file
 
-- name: Prepare Node.js
-  ansible.builtin.import_tasks: nodejs.yml
-
 - name: Install the package
-  # A dry run has not made the repository or the file, nor enabled the module.
-  when: not (ansible_check_mode and (_tandem_repository is changed or _tandem_file is changed or _tandem_module is changed))
+  # A dry run has not made the repository or the file.
+  when: not (ansible_check_mode and (_tandem_repository is changed or _tandem_file is changed))
   block:
     - name: Fetch the package lists of apt
       ansible.builtin.apt:
@@ -65,9 +62,19 @@
   failed_when: _tandem_version.rc == 0 and _tandem_before.rc not in [0, 3, 6]
   check_mode: false
 
+# A package that only renews Node.js has the same version of Tandem.
+- name: Ask which Node.js the daemon runs on
+  ansible.builtin.shell: readlink "/proc/$(systemctl show --value --property MainPID tandemd)/exe"
+  register: _tandem_node
+  changed_when: false
+  failed_when: false
+  check_mode: false
+
 # The resources keep running.
 - name: Restart the daemons after an upgrade, on one node at a time
   ansible.builtin.shell: systemctl restart tandemd && systemctl restart tandem-beat
   throttle: 1
   changed_when: true
-  when: _tandem_runs and (_tandem_before.stdout | from_json).version not in _tandem_version.stdout.split()
+  when: >-
+    _tandem_runs and ((_tandem_before.stdout | from_json).version not in _tandem_version.stdout.split()
+                      or _tandem_node.stdout.endswith('/tandem/node/node (deleted)'))

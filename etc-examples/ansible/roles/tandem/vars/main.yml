@@ -12,8 +12,6 @@ _tandem_has_groups: >-
 _tandem_new: /etc/ha.d.ansible-new
 _tandem_old: /etc/ha.d.ansible-old
 
-_tandem_oldest_node: "18.19"
-
 # The tools are what the package recommends. A host may be set to leave those out, and apt does for a file.
 _tandem_systems:
   apt:
