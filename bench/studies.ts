@@ -1,5 +1,5 @@
 /** Cases that build their own testbed and decide themselves what is a failure. They run only if `--cases` names them. */
-import { builtRelease, type Release, releases } from '../test/released/releases.ts'
+import { builtRelease, latestRelease } from '../test/released/releases.ts'
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
@@ -30,7 +30,6 @@ export const studyOptions = {
   pairs: { type: 'string' },
   loops: { type: 'string', default: '12' },
   minutes: { type: 'string' },
-  release: { type: 'string', default: releases.at(-1)! },
   nodes: { type: 'string', default: '2,4,8,16' },
   groups: { type: 'string', default: '1,10,100' },
   seconds: { type: 'string' },
@@ -57,7 +56,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
     busyReloads: reloads of correct and broken files beside --loops 12 busy loops; --minutes 20
     busy: these two at the same time, beside the same loops
   measurements, run only if named:
-    againstRelease: this tree against --release ${releases.at(-1)}; --pairs 2 of each, idle for --seconds 120
+    againstRelease: this tree against the latest release; --pairs 2 of each, idle for --seconds 120
            with each of three timings; --losses 4 (0 for none)
     peers, or --peers: crashes with keepalived, Pacemaker and Tandem in turns; --runs 20
     faults: each common fault with Tandem and keepalived, a move with Pacemaker; --runs 20
@@ -70,7 +69,7 @@ export const usageOfStudies = `  repeated cases, run only if named:
     data: from a fault to the next confirmed write; --runs 10 --deadtime 3|6|10
            --pairs ${dataPairs.join()} --faults ${dataFaults.join()}
            --protections ${Object.keys(protections).join()} --fence-turn SECONDS|proved; beside --older COMMIT and --pacemaker defaults,token1000
-    idleCost: processor time, memory and syncs of an idle pair, beside keepalived and --release; --minutes 20
+    idleCost: processor time, memory and syncs of an idle pair, beside keepalived and the latest release; --minutes 20
     status: the processor time of tandem status against that of node -e 0; --count 20
     setupCopy: time and memory of the copy in tandem setup --disk, 1 000 MB against 100; --runs 3
     databaseCopy: tandem mysql reseed beside the bare tool and --older COMMIT; --pairs ${copiedServers.join()} --runs 3 --gigabytes 10
@@ -92,7 +91,7 @@ export const studies: Readonly<Record<string, (root: string, values: Values) => 
   addresses1000,
   againstRelease,
   idleCost: async (root, values) =>
-    idleCost({ root, release: await builtRelease(releaseIn(values)), minutes: minutesIn(values), say }),
+    idleCost({ root, release: await builtRelease(latestRelease), minutes: minutesIn(values), say }),
   peers,
   faults: allFaults,
   harm,
@@ -179,14 +178,8 @@ function busyStudy(wanted: readonly ('losses' | 'reloads')[]) {
 
 const minutesIn = (values: Values): number => positive({ minutes: '20', ...values }, 'minutes', 1440)
 
-function releaseIn(values: Values): Release {
-  const release = releases.find(one => one === values['release'])
-  if (release === undefined) throw new Error(`--release ${values['release']}: write ${releases.join(' or ')}`)
-  return release
-}
-
 async function againstRelease(root: string, values: Values): Promise<Study> {
-  const release = releaseIn(values)
+  const release = latestRelease
   const given = { pairs: '2', losses: '4', seconds: '120', ...values }
   const rows = await compare({
     root,

@@ -58,6 +58,11 @@ Conflicts:      heartbeat
 mkdir -p %{buildroot}
 cp -a %{_sourcedir}/tandem/. %{_sourcedir}/tandem-heartbeat-commands/. %{buildroot}
 
+%pre
+[ "$1" -gt 1 ] || exit 0
+set -- upgrade "$(rpm --query --queryformat '%%{VERSION}' tandem 2>/dev/null)"
+%include %{_sourcedir}/preinst
+
 # No script reloads firewalld: that drops the rules that are not permanent, and the heartbeats may depend on one.
 %post
 first=$(($1 == 1))

@@ -15,8 +15,20 @@ const changes = [
     file: 'src/membership/datagram.ts',
     replacements: [
       [
-        `wire: Wire = { oldest: 1, newest: ${wireFormat.now} }`,
-        `wire: Wire = { oldest: ${wireFormat.now}, newest: ${wireFormat.next} }`,
+        `wire = { oldest: oldestVersion, newest: ${wireFormat.now} }`,
+        `wire = { oldest: ${wireFormat.now}, newest: ${wireFormat.next}, written: ${wireFormat.now} }`,
+      ],
+    ],
+  },
+  // It is made for a pair, and writes the newest version that the other node reads.
+  { file: 'src/membership/sending.ts', replacements: [['version: wire.newest', 'version: wire.written']] },
+  {
+    file: 'src/membership/reception.ts',
+    replacements: [
+      ['type Echo }', 'type Echo, wire }'],
+      [
+        '  const peer = step.state.peers[index]\n',
+        '  const peer = step.state.peers[index]\n  if (peer) wire.written = Math.min(told.reads, wire.newest)\n',
       ],
     ],
   },
@@ -37,7 +49,7 @@ const changes = [
     file: 'src/daemon/state/stateFile.ts',
     replacements: [
       [
-        `const format = { version: ${stateFormat.now}, readableBy: 1 }`,
+        `const format = { version: ${stateFormat.now}, readableBy: 5 }`,
         `const format = { version: ${stateFormat.next}, readableBy: ${stateFormat.next} }`,
       ],
     ],

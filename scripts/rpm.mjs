@@ -78,7 +78,7 @@ function writeSources(sources, node) {
     setModes(join(sources, name))
     writeFileSync(join(sources, `${name}.files`), filesSection(join(sources, name)))
   }
-  for (const name of ['postinst', 'prerm']) writeFileSync(join(sources, name), scriptlet(name))
+  for (const name of ['preinst', 'postinst', 'prerm']) writeFileSync(join(sources, name), scriptlet(name))
 }
 
 function pack(folder, debian, version, node) {

@@ -23,6 +23,7 @@ const layers: readonly Layer[] = [
   { name: 'core', pure: true },
   { name: 'system', only: ['config'] },
   { name: 'protocol', only: ['core', 'system'] },
+  { name: 'earlier', only: ['config', 'core', 'protocol'] },
   { name: 'views', only: ['membership', 'resources', 'core', 'protocol'] },
   { name: 'forecast', pure: true, only: ['membership', 'resources', 'config', 'core', 'views'] },
   { name: 'agents', only: ['resources', 'config', 'system', 'protocol'] },

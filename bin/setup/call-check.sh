@@ -3,5 +3,5 @@ if cd /usr/lib/tandem/bin/setup 2>/dev/null && [ -f "${check:?}.sh" ]; then
   # shellcheck disable=SC1090
   . "./$check.sh"
 else
-  echo "tandem-error: the service is not checked, because /usr/lib/tandem/bin/setup/$check.sh is missing; install Tandem 0.4.0 or newer"
+  echo "tandem-error: the service is not checked, because /usr/lib/tandem/bin/setup/$check.sh is missing; install Tandem again"
 fi

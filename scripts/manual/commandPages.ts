@@ -197,7 +197,7 @@ export function tandemdPage(version: string): string {
         'stops all resources of this node if tandemd has ended and does not come back in time, so that another node can start them safely. systemd starts this service when it is needed. To see what it did, type: journalctl -u tandem-last-resort',
       ),
       paragraph(
-        'If tandemd crashes, systemd starts it again, and all resources keep running. The same happens if tandemd hangs for 3 s less than its grace: usually 11 s, longer if deadtime (see ha.cf(5)) is above 14 s, and as little as 5 s until all nodes are known to run a release after 0.2.0.',
+        'If tandemd crashes, systemd starts it again, and all resources keep running. The same happens if tandemd hangs for 3 s less than its grace: usually 11 s, and longer if deadtime (see ha.cf(5)) is above 14 s.',
       ),
       paragraph(
         'When tandemd starts again, systemd may log "Found left-over process". Ignore this warning: these processes belong to the running resources.',

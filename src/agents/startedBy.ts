@@ -57,7 +57,7 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
   function find(): Bound | NoAgent {
     if (always !== undefined) return always
     const agents = [...agentsFor(resource, context, host)].flatMap(agent => (isProblem(agent) ? [] : agent))
-    const by = record.read() ?? earlierStarter(agents)
+    const by = record.read() ?? ''
     if (by === '') {
       const agent = resolve(resource, context, host)
       return isProblem(agent) ? { why: agent.problem, mayRun: false } : same(agent)
@@ -74,15 +74,6 @@ export function bindHere(resource: Resource, context: BindContext, host: Host, i
     const advice = adviseIn`${remedy}, or stop ${resource.name} by hand and remove the record of its start: ${forget}`
     const why = `${by}, which started ${resource.name} on this node, is ${what}`
     return { why, ...advice, mayRun: true }
-  }
-
-  /**
-   * Returns the path of the init script if the resource has a start without a record; otherwise ''. Such a start is from before an
-   * upgrade, and is that of the init script, even if a systemd unit has the same name.
-   */
-  function earlierStarter([counts, ...others]: readonly Bound[]): string {
-    const script = counts?.kind === 'systemd' ? others.find(({ kind }) => kind === 'lsb') : undefined
-    return script !== undefined && record.startedEarlier() ? nameOf(script) : ''
   }
 
   const hasNoRecord = (): boolean => (record.read() ?? (record.startedEarlier() ? 'started' : '')) === ''

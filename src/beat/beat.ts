@@ -5,8 +5,9 @@
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../common/digest.ts'
 import { isWitnessKey, keyNumberOf, witnessKeyId } from '../common/keyIds.ts'
+import { inEachHello } from '../common/release05.ts'
 import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
-import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat, reportsOf } from '../membership/beatState.ts'
+import { type BeatConfig, type BeatEffect, type BeatEvent, newBeat } from '../membership/beatState.ts'
 import { beatStats, type Hearing, hearing } from '../membership/beatStats.ts'
 import { type Codebook, codebook } from '../membership/codebook.ts'
 import type { Datagram } from '../membership/datagram.ts'
@@ -158,7 +159,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     if (ending || !watchdog.isOpen() || !active || !state.report || !holdLimit) return
     const { timing } = active.settings
     const sentMs = state.nextSendMs - timing.keepaliveMs
-    const graceMs = ownGraceMs(timing, reportsOf(state))
+    const graceMs = ownGraceMs(timing)
     watchdog.tell(sentMs + takenInMs({ ...state, ...holdLimit, graceMs }, timing, sentMs) - nowMs(), timing)
   }
 
@@ -244,9 +245,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
       hasSettings: active !== undefined,
       ...started,
       realtime,
-      renews: true,
-      bridgesStops: true,
-      knowsWitness: true,
+      ...inEachHello,
       watchdog: watchdog.isOpen(),
     })
     post({ type: 'attach' })

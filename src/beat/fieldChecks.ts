@@ -4,6 +4,7 @@
  */
 
 import { isToldRelease } from '../common/release.ts'
+import { laterFlags } from '../common/release05.ts'
 import {
   type Assignment,
   type Claim,
@@ -76,12 +77,10 @@ export const isMissingOr =
   value =>
     value === undefined || check(value)
 
-/** Every release sends the first `required` flags. After an upgrade, the other process of this node may lack the later ones. */
-const areFlags = <Name extends string>(names: readonly Name[], required: number): Readonly<Record<Name, FieldCheck>> =>
-  Object.fromEntries(names.map((name, at) => [name, at < required ? isBoolean : isMissingOr(isBoolean)])) as Record<
-    Name,
-    FieldCheck
-  >
+const areFlags = <Name extends string>(names: readonly Name[]): Readonly<Record<Name, FieldCheck>> =>
+  Object.fromEntries(
+    names.map(name => [name, laterFlags.includes(name) ? isMissingOr(isBoolean) : isBoolean]),
+  ) as Record<Name, FieldCheck>
 
 /**
  * Checks the signing keys: secrets in hexadecimal by key number, and the number of the key that signs the heartbeats of this
@@ -114,7 +113,7 @@ const isAssignment = hasFields<Assignment>({
 const isClaim = hasFields<Claim>({
   assignment: isAssignment,
   state: isOneOf(claimStates),
-  ...areFlags(claimFlags, 5),
+  ...areFlags(claimFlags),
   failing: isMissingOr(isWhole(2 ** mostNamedChecks - 1)),
   stopOrders: isCounter,
   contents: isMissingOr(isDigest),
@@ -170,7 +169,7 @@ const isCopy = hasFields<ToldCopy>({
 })
 
 export const reportChecks: FieldChecks<WireReport> = {
-  ...areFlags(nodeFlags, 12),
+  ...areFlags(nodeFlags),
   peerRequest: isMissingOr(isPeerRequest),
   fenceTurnMs: isMissingOr(isFenceTurn),
   release: isMissingOr(isToldRelease),

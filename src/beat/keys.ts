@@ -101,7 +101,7 @@ const emptyReport: Report = {
 
 /** A heartbeat without content, to encode for `selfTest`. */
 export const selfTestDatagram = ({ self }: BeatSettings) => ({
-  version: wire.oldest,
+  version: wire.newest,
   reads: wire.newest,
   from: self,
   gen: 0,

@@ -55,8 +55,6 @@ export interface BeatSettings {
 }
 
 export type FromBeat =
-  /** Only from release 0.2.0: that process got SIGTERM, and ends within 4 s. */
-  | { readonly type: 'ending' }
   /** The first line of each connection. `gen` and `boot` are missing until there are settings. */
   | {
       readonly type: 'hello'
@@ -69,12 +67,6 @@ export type FromBeat =
        */
       readonly keys?: BeatSettings['keys']
       readonly realtime: boolean
-      /** It renews the lease. Release 0.2.0 does not. */
-      readonly renews?: boolean
-      /** Its bridge leaves time to stop services after a slow restart. That of release 0.3.0 does not. */
-      readonly bridgesStops?: boolean
-      /** It can use the keys of a witness. That of release 0.4.0 cannot. */
-      readonly knowsWitness?: boolean
       /** The watchdog device of this host is open. */
       readonly watchdog?: boolean
     }

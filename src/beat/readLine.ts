@@ -177,7 +177,7 @@ const isPathStats = hasFields<PathStats>({
   copies: isCounter,
   lost: isCounter,
   longestGapMs: isNumber,
-  recentGapMs: isMissingOr(isNumber),
+  recentGapMs: isNumber,
   silentMs: isNullOr(isNumber),
 })
 
@@ -232,9 +232,6 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
     boot: isMissingOr(isBoot),
     keys: isMissingOr(isKeys),
     realtime: isBoolean,
-    renews: isMissingOr(isBoolean),
-    bridgesStops: isMissingOr(isBoolean),
-    knowsWitness: isMissingOr(isBoolean),
     watchdog: isMissingOr(isBoolean),
   },
   gen: { gen: isCounter },
@@ -244,7 +241,6 @@ const fromBeatChecks: { readonly [Type in FromBeat['type']]: FieldChecks<LineOf<
   unproven: { peer: isText, atMs: isInstant, nodes: isList(isText, mostNodes) },
   unreadable: { peer: isText, gen: isCounter, atMs: isInstant },
   twin: { atMs: isInstant },
-  ending: {},
   trouble: {
     code: isText, // a newer heartbeat process may send codes that this version does not know
     text: isMessage,

@@ -7,7 +7,7 @@ import type { Trouble } from './lines.ts'
 type Reason = RefusedPacket | Unverified
 type Mistake = Extract<Trouble, 'wrong-key' | 'wrong-cluster' | 'unknown-node' | 'version'>
 
-const readVersions = wire.oldest === wire.newest ? wire.newest : `${wire.oldest} to ${wire.newest}`
+const readVersions = `${wire.oldest} to ${wire.newest}`
 const reportEveryMs = 60_000
 /**
  * How many source addresses of refused datagrams are remembered. An attacker can forge any number of them. Datagrams from further

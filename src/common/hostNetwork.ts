@@ -304,7 +304,7 @@ function interfacesIn(entries: readonly RawLink[]): readonly Interface[] {
       const addresses = found.map(one => {
         const { family, address, prefix, validSeconds } = one
         const shown = { device, index, mac, up, carrier, family, address, prefix, validSeconds, own: isOwn(one, found) }
-        return isTagged(one) ? { ...shown, tagged: true as const } : shown
+        return one.deprecated ? { ...shown, tagged: true as const } : shown
       })
       // A VRF is a master too, but has no broadcasts.
       const master = link.master ? entries.find(one => one.ifname === link.master) : undefined
@@ -368,13 +368,6 @@ function readAddress(raw: RawAddress): readonly AddressTraits[] {
   return [{ address, family, prefix, validSeconds, scope, label, secondary, deprecated }]
 }
 
-/** After an upgrade, a leased IPv4 address is not tagged as deprecated until its next renewal. Such a lease has at most 8 s. */
-const untaggedLeaseSeconds = 8
-
-/** Tandem tags its addresses as deprecated, whatever their lease. */
-const isTagged = ({ deprecated, validSeconds }: AddressTraits): boolean =>
-  deprecated || (validSeconds !== undefined && validSeconds <= untaggedLeaseSeconds)
-
 /**
  * Whether an address belongs to the host itself. The kernel does not record which program has configured an address, so this
  * function looks for the settings that are typical of cluster managers.
@@ -383,7 +376,7 @@ const isTagged = ({ deprecated, validSeconds }: AddressTraits): boolean =>
  */
 function isOwn(one: AddressTraits, all: readonly AddressTraits[]): boolean {
   const { family, validSeconds, label, secondary } = one
-  if (isTagged(one)) return false
+  if (one.deprecated) return false // the tag of Tandem
   if (validSeconds !== undefined) return true // from DHCP or a router advertisement
   // Heartbeat added its service addresses with a label such as `eth0:0`, or as secondary addresses of a subnet.
   if (secondary || label?.includes(':')) return false

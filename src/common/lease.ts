@@ -67,7 +67,7 @@ export function shorterTimes(timing: Timing, former: FormerTimes): Timing {
 }
 
 export interface FormerTimes extends Pick<Timing, 'warntimeMs' | 'deadtimeMs'> {
-  /** Releases up to 0.3.0 neither save nor tell it. */
+  /** Missing in a state of version 3 or earlier. */
   readonly keepaliveMs?: number | undefined
 }
 

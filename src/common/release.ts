@@ -3,7 +3,7 @@
  * (`core/releases.ts`), and gets no flag of its own.
  */
 
-/** A host that tells no number has this release, or an earlier one. */
+/** A host that tells no number has this release. */
 export const release05 = 5
 export const release06 = 6
 

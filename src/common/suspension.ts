@@ -29,7 +29,7 @@ export const disarmOf = (suspension: Suspension): SuspendingOrder | undefined =>
 export const lastOf = (orders: readonly SuspendingOrder[]): SuspendingOrder | undefined =>
   orders.filter(order => !isDisarm(order)).toSorted((a, b) => b.endMs - a.endMs)[0]
 
-/** What an earlier release gets to know of these orders. It has one end for all groups, so it gets the latest. */
+/** These orders with one end for all groups: the latest. */
 export function summaryOf(orders: readonly SuspendingOrder[]): Omit<Suspension, 'epoch'> {
   const [disarm, last] = [orders.find(isDisarm), lastOf(orders)]
   return {
@@ -55,10 +55,10 @@ export function withEnds<Some extends Suspension>(suspension: Some, convert: (en
 }
 
 /** The part that is sent to the other nodes. */
-export function sharedPart(suspension: Suspension, hasDetails = true): Suspension {
+export function sharedPart(suspension: Suspension): Suspension {
   const { epoch, disarmedEndMs, maintainedEndMs, groups, details, isGuess } = suspension
   const summary = { epoch, disarmedEndMs, maintainedEndMs, groups }
-  if (details === undefined || !hasDetails) return summary
+  if (details === undefined) return summary
   const orders = details.orders.map(({ why: _, ...order }) => order)
   return { ...summary, details: { orders, seen: details.seen }, ...(isGuess && { isGuess }) }
 }

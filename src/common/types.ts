@@ -229,9 +229,9 @@ export const claimFlags = [
   /** The group runs here, but its disk is frozen, so its programs hang. */
   'frozen',
   ...addressFlags,
-  /** The group has data, and the manager has not yet checked whether it could start here. Earlier releases never say so. */
+  /** The group has data, and the manager has not yet checked whether it could start here. */
   'lacksReadinessCheck',
-  /** The group is `unprotected` on this node, so the node does not take it from a silent one. Releases up to 0.5.0 never say so. */
+  /** The group is `unprotected` on this node, so the node does not take it from a silent one. 0.5.0 never says so. */
   'unprotected',
   /** The service keeps its data on the own disk of another node; see `core/localData.ts`. */
   'lacksData',
@@ -259,8 +259,8 @@ export interface Claim extends ClaimFlags {
   /** A hash of the resources of the group. Reported only while the configuration files of the nodes differ. */
   readonly contents?: number | undefined
   /**
-   * Which `healthy::` checks fail there: one bit each, in the order of the line. Missing if none fails, if the group has only one
-   * check or more than `mostNamedChecks`, and from earlier releases.
+   * Which `healthy::` checks fail there: one bit each, in the order of the line. Missing if none fails, or if the group has only one
+   * check or more than `mostNamedChecks`.
    */
   readonly failing?: number | undefined
 }
@@ -281,7 +281,7 @@ export interface Suspension {
   /** The latest end of a maintenance. Without `details`, it is the end for all `groups`. */
   readonly maintainedEndMs: number
   readonly groups: readonly GroupName[]
-  /** Missing from releases up to 0.3.0, and in version 1 of the heartbeats. */
+  /** May be missing; see `release05.ts`. */
   readonly details?: SuspensionDetails | undefined
   /** The ends may be far off: the node has booted and reckoned them by its wall clock, or has them from a heartbeat of unknown age. */
   readonly isGuess?: boolean | undefined
@@ -444,27 +444,27 @@ export const nodeFlags = [
   'takesOnlyAddresses',
   /** In its rehearsal, the living peer did not answer. So the node would take the groups if only the heartbeats failed. */
   'missesPeer',
-  /** The node can read a report with a `peerRequest`. */
+  /** Always set; see `release05.ts`. */
   'readsPeerRequests',
   /** The node has heard that its peer states the same `fenceTurnMs`. */
   'sharesTurn',
-  /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`, for earlier releases. */
+  /** The ping nodes answer the node too seldom for its times. It also has the flag `noTakeover`. */
   'poorPings',
-  /** Beside `unwritable`, which earlier releases send alone: the node asks for dirty flags, to take over as the last one; see `core/dirtyFlags.ts`. */
+  /** Beside `unwritable`: the node asks for dirty flags, to take over as the last one; see `core/dirtyFlags.ts`. */
   'asksDirtyFlag',
-  /** The node waits the long grace for the manager of a peer; see `membership/grace.ts`. */
+  /** Always set; see `release05.ts`. */
   'longGrace',
   /** The node has a pledge not to call a peer dead that `pledgedTo` does not list: it is not saved yet, or is being withdrawn. */
   'hiddenPledge',
-  /** The node has a witness or is one, and its release keeps records of who has the data; see `core/records.ts`. */
+  /** The node has a witness or is one, and so keeps records of who has the data; see `core/records.ts`. */
   'keepsRecords',
   /** It has lost its records, or never had any, and has not yet learned them from both other hosts. */
   'lacksRecords',
   /** The node has saved, or is about to save, that a peer will not call it dead. Until it has removed that, the pledge must hold. */
   'reliesOnPledge',
-  /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. Not set beside an earlier release. */
+  /** The node belongs to a pair, and its heartbeats have `counters`, or will in a moment. */
   'hasCounters',
-  /** The node ranks the nodes for a take-over by `core/fitness.ts`. */
+  /** Always set; see `release05.ts`. */
   'ranksByTable',
 ] as const
 export type NodeFlag = (typeof nodeFlags)[number]
@@ -487,7 +487,7 @@ export interface Report extends NodeFlags {
   readonly groupsDigest: number
   /** The short turn that ha.cf of the sender states; see `core/fenceTurn.ts`. */
   readonly fenceTurnMs?: number | undefined
-  /** The release of the sender; see `release.ts`. Missing up to 0.5.0. */
+  /** The release of the sender; see `release.ts`. Missing from 0.5.0. */
   readonly release?: number | undefined
   /** Peers that the sender calls dead. Peers that were shut down are among them. */
   readonly dead: ReadonlySet<NodeId>
@@ -500,9 +500,9 @@ export interface Report extends NodeFlags {
    * confirmation that it obeys the order. Missing if there never was such an order.
    */
   readonly suspension?: Suspension | undefined
-  /** Only with a witness, and only in version 2 of the heartbeats: the records that the sender has saved. */
+  /** Only with a witness: the records that the sender has saved. */
   readonly records?: readonly ToldRecord[] | undefined
-  /** Only in a pair, and only from version 3 of the heartbeats on: the counters that the sender has saved, and its copies. */
+  /** Only in a pair: the counters that the sender has saved, and its copies. */
   readonly counters?: readonly Counter[] | undefined
   readonly copies?: readonly ToldCopy[] | undefined
   /** How many ping nodes the sender reaches. */
@@ -510,7 +510,7 @@ export interface Report extends NodeFlags {
   readonly claims: ReadonlyMap<GroupName, Claim>
   /**
    * A short text in printable ASCII for the other managers, with a question or answers (`holderQuestions.ts`). The
-   * core does not act on it. Send it only if all nodes have the flag `readsPeerRequests`. It is left out if the heartbeat has no room for it.
+   * core does not act on it. It is left out if the heartbeat has no room for it.
    */
   readonly peerRequest?: string | undefined
 }

@@ -232,8 +232,8 @@ export function reportHealthChecks(
 }
 
 /**
- * Reports these checks or hooks at their places in haresources. One that `isMeant` denies is only a doubt: for earlier releases it
- * is a script, which only another node may have.
+ * Reports these checks or hooks at their places in haresources. One that `isMeant` denies is only a doubt: it may
+ * be a script, which only another node may have.
  */
 export function reportResources(
   haResources: string,
@@ -249,7 +249,7 @@ export function reportResources(
   }
 }
 
-/** `healthy` without a check and `notify` without a command mean a script, as they do for earlier releases. */
+/** `healthy` without a check and `notify` without a command mean a script, as they do for Heartbeat. */
 export const withoutIdleChecks = (group: Group, operations: ReadonlyMap<string, Operations>): Group => ({
   ...group,
   resources: group.resources.map(resource =>

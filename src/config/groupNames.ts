@@ -13,7 +13,7 @@ export function groupsMeant<G extends Named>(word: string, groups: readonly G[])
   const shown = word.includes(hiddenMark) ? shownNames(groups.flatMap(lineOf)) : undefined
   const named = groups.filter(({ name }) => shown?.get(name) === word)
   if (named.length > 0) return named
-  // A status has only the names for people, and an earlier release hid less in them. But a mistyped secret means no other group.
+  // A status has only the names for people. But a mistyped secret means no other group.
   const bare = withoutNumber(word) === word ? shownName(word) : undefined
   const isAlike = (name: string): boolean =>
     (shown !== undefined || name.includes(hiddenMark)) && shownName(withoutNumber(name)) === bare

@@ -14,7 +14,6 @@ import { type HaResourcesContext, readHaResources } from './haResources.ts'
 import { reportHooks } from './hookUse.ts'
 import type { ConfigFiles, HostFacts, SourceFile } from './inputs.ts'
 import { peersOf } from './links.ts'
-import { doubtsAboutReturns, hasLoneReturns, mustKeep, withReturnsAsBlanks } from './loneReturns.ts'
 import { noDataWord } from './noData.ts'
 import { hasUsualLimits, limitsToCompare, usualOperations } from './operations.ts'
 import { checkWriters } from './permissions.ts'
@@ -57,15 +56,6 @@ export const readSettings = (files: ConfigFiles, host: HostFacts, given?: Keys):
 export const checkSettings = (files: ConfigFiles, host: HostFacts): Reading => readFiles(files, host, true)
 
 function readFiles(files: ConfigFiles, host: HostFacts, isStrict: boolean, given?: Keys): Reading {
-  const reading = readLines(files, host, isStrict, given)
-  if (!hasLoneReturns(files) || (isStrict && reading.settings === undefined)) return reading
-  const { settings } = readLines(withReturnsAsBlanks(files), host, false, given)
-  if (settings === undefined || !mustKeep(settings, reading.settings, files)) return reading
-  const problems = [...doubtsAboutReturns(files, isStrict), ...reading.problems.filter(isWarning)]
-  return { settings: isStrict ? undefined : settings, problems, notes: reading.notes }
-}
-
-function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given?: Keys): Reading {
   const hide = hiderOfFiles(files)
   const diagnostics = {
     haCf: newDiagnostics(files.haCf.name, isStrict, hide),
@@ -93,7 +83,7 @@ function readLines(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
     ) ?? []
   const keys = given ?? check('authKeys', of => readKeys(files.authKeys, haCf, of))
   const agentsIni = isWitness ? undefined : files.agentsIni
-  if (agentsIni?.unreadable) reportUnreadable(agentsIni.unreadable, diagnostics.agentsIni)
+  if (agentsIni?.unreadable) reportUnreadable(agentsIni, diagnostics.agentsIni)
   if (agentsIni?.deadLink) diagnostics.agentsIni.doubt('HA009', wholeFile, deadLink(agentsIni))
   const homesOf = new Map(groups.flatMap(({ resources, homes }) => resources.map(one => [one, homes] as const)))
   const forOperations: AgentsIniContext = {
@@ -243,7 +233,7 @@ function groupsDigest({ witness }: HaCf, groups: readonly Group[], operations: O
 
 function isThere(file: SourceFile, fix: string, diagnostics: Diagnostics): file is SourceFile & { text: string } {
   if (file.text !== undefined) return checkLineLengths(file.text, diagnostics)
-  if (file.unreadable) reportUnreadable(file.unreadable, diagnostics)
+  if (file.unreadable) reportUnreadable(file, diagnostics)
   else if (file.deadLink) diagnostics.error('HA009', wholeFile, deadLink(file))
   else
     diagnostics.error('HA001', wholeFile, {
@@ -260,11 +250,11 @@ const deadLink = ({ name, deadLink }: SourceFile): ProblemText => ({
   fix: `restore the target of the link, or remove the link: rm ${shellWord(name)}`,
 })
 
-const reportUnreadable = (why: string, diagnostics: Diagnostics): void =>
+const reportUnreadable = ({ unreadable: why = '', fix }: SourceFile, diagnostics: Diagnostics): void =>
   diagnostics.error('HA002', wholeFile, {
-    text: 'the file cannot be read',
+    text: fix ? 'the encoding of the file cannot be read' : 'the file cannot be read',
     why,
-    fix: why === 'permission denied' ? 'run the command as root' : 'replace it by a correct file',
+    fix: fix ?? (why === 'permission denied' ? 'run the command as root' : 'replace it by a correct file'),
   })
 
 const newHaCf = 'copy the example /usr/share/doc/tandem/examples/ha.cf, and adapt it'

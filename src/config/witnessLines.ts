@@ -19,19 +19,17 @@ function directiveOf([first]: readonly Word[]): Directive | undefined {
   return isDirective(name) ? name : renamed.get(name)
 }
 
-function wordsForWitness(words: readonly Word[], keepsFences: boolean): readonly string[] {
+function wordsForWitness(words: readonly Word[]): readonly string[] {
   const [directive, texts] = [directiveOf(words), words.map(({ text }) => text)]
   // It sends alerts when both nodes are gone. The arguments of a program may be secret.
   if (directive === 'alert') return texts[1]?.toLowerCase() === 'mail' || texts.length === 3 ? texts : []
   if (directive === 'respawn') return isIpfail(words[2]) ? texts.slice(0, 3) : []
-  if (directive === 'fence' || directive === 'failed_stop') return keepsFences ? texts.map(withoutKeys) : []
   return directive !== undefined && needed.includes(directive) ? texts : []
 }
 
-/** @param keepsFences releases up to 0.4.0 report an error unless the witness has the `fence` lines. It gets them without passwords. */
-export const linesForWitness = (haCf: string, keepsFences = false): string =>
+export const linesForWitness = (haCf: string): string =>
   wordsByLine(haCf)
-    .map(words => wordsForWitness(words, keepsFences))
+    .map(wordsForWitness)
     .flatMap(words => (words.length > 0 ? `${words.join(' ')}\n` : []))
     .join('')
 
@@ -46,21 +44,12 @@ export const alertProgramsIn = (haCf: string): readonly string[] =>
 /** A value that is covered already is none. */
 const hasSecret = (word: string): boolean => sureParts(word).some(({ from, to }) => /[^*]/.test(word.slice(from, to)))
 
-/** The parameters of `fence` lines that look secret, but that releases up to 0.4.0 have in their hash of ha.cf. */
-export const comparedSecretsIn = (haCf: string): readonly string[] => [
-  ...new Set(
-    linesWith(linesForWitness(haCf, true), 'fence').flatMap(words =>
-      words.flatMap(({ text }) => (hasSecret(text) ? text.split('=')[0]! : [])),
-    ),
-  ),
-]
-
 /** The directives of the lines that a witness does not need and that may have a secret; `#` stands for comments. */
 export function secretLinesIn(haCf: string): readonly string[] {
   const lines = haCf.split('\n')
   const found = wordsByLine(haCf).flatMap((words, at) => {
     const [directive, line] = [directiveOf(words), lines[at] ?? '']
-    const isKept = wordsForWitness(words, false).length > 0
+    const isKept = wordsForWitness(words).length > 0
     if (withoutKeys(line) !== line || line.split(/\s+/).some(hasSecret)) return isKept ? '#' : (directive ?? '#')
     const hasArguments = directive === 'env' || (['alert', 'respawn'].includes(directive ?? '') && words.length > 3)
     return hasArguments && !isKept ? directive! : []

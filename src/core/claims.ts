@@ -1,5 +1,6 @@
 /** What each node reports of itself and of its groups. The state of this node is available in the same form. */
 
+import { alwaysSet } from '../common/release05.ts'
 import {
   type Claim,
   type Group,
@@ -27,8 +28,7 @@ export const flagsHere = (c: Cluster): NodeFlags => ({
   left: c.leaving?.leftAtMs !== undefined && ![...c.groups.values()].some(group => holds(group.run)),
   unwritable: !c.disk.writable, // rule: no-takeover-without-state-folder
   asksDirtyFlag: !c.disk.writable,
-  longGrace: true,
-  ranksByTable: true,
+  ...alwaysSet,
   hiddenPledge: hasHiddenPledge(c),
   reliesOnPledge: reliesOnPledge(c),
   keepsRecords: c.records !== undefined,

@@ -6,10 +6,11 @@
  * This file answers the questions; `copyKeeping.ts` makes the changes, and `copyAges.ts` says which copy is the newer one.
  */
 import { fnv1a } from '../common/digest.ts'
+import { owesCounters } from '../common/release05.ts'
 import type { CopyState, Group, GroupName, Invalidity, NodeId, Resource, ToldCopy } from '../common/types.ts'
 import type { Peer } from '../membership/membership.ts'
 import { copiedResources } from '../resources/safetyClass.ts'
-import { knowsBetter, lagsBehind, owesCounters } from './counters.ts'
+import { knowsBetter, lagsBehind } from './counters.ts'
 import type { Cluster } from './state.ts'
 import { partners } from './votes.ts'
 
@@ -56,7 +57,7 @@ export const isPartnersInvalid = (c: Cluster, id: number): boolean =>
 
 /** True until the counters show that neither this host nor that peer has gone back in time unnoticed. */
 export const isUncompared = (c: Cluster, peer: Peer): boolean =>
-  owesCounters(peer) || knowsBetter(c, peer) || lagsBehind(c, peer)
+  owesCounters(peer.report) || knowsBetter(c, peer) || lagsBehind(c, peer)
 
 /**
  * May the replication of that copy be connected to the partner? Only when the two have compared their counters, and both copies are
@@ -69,6 +70,6 @@ export function mayConnect(c: Cluster, id: number): boolean {
   const isHeard = partner.report !== undefined && partner.health !== 'dead' && partner.health !== 'unseen'
   if (!isHeard || isUncompared(c, partner)) return false // rule: no-connect-before-counters
   const isNew = members.readMarkAtMs - members.bornAtMs < config.timing.deadtimeMs
-  if (isNew && witness && (witness.health === 'unseen' || owesCounters(witness))) return false // rule: connect-waits-for-witness
+  if (isNew && witness && (witness.health === 'unseen' || owesCounters(witness.report))) return false // rule: connect-waits-for-witness
   return copyOn(c, id, config.self)?.invalid === undefined && !isPartnersInvalid(c, id) // rule: invalid-copy-stays-apart
 }

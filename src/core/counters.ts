@@ -70,9 +70,6 @@ export const knowsBetter = (c: Cluster, peer: Peer): boolean =>
 /** Has that peer gone back, and not yet saved that it knows it? */
 export const lagsBehind = (c: Cluster, peer: Peer): boolean => isTwoAhead(countWith(c, peer.node), toldCount(c, peer))
 
-/** The first heartbeats of a peer have an older version, which cannot carry its counters. */
-export const owesCounters = ({ report }: Peer): boolean => report?.hasCounters === true && !report.counters
-
 export const awaitsUntilMs = ({ members }: Cluster): number => members.bornAtMs + members.timing.warntimeMs
 
 function awaitsPartnerAt(c: Cluster, nowMs: number): boolean {

@@ -217,7 +217,7 @@ function save(c: Cluster, nowMs: number, effects: Effect[]): Cluster {
   const { known } = c
   const pledgedTo = pledgesToSave(c)
   const noData = noDataToSave(c)
-  const dirty = dirtyFlagsToSave(c, [...leftOutGroups(c), ...invalidGroups(c)]) // rule: record-bars-in-earlier-release
+  const dirty = dirtyFlagsToSave(c, [...leftOutGroups(c), ...invalidGroups(c)]) // rule: record-is-saved-as-dirty-flag
   const lost = lostToSave(c)
   const bans = bansToSave(c)
   const releases = releasesToSave(c)

@@ -45,7 +45,7 @@ export type Risk = (typeof damages)[number]
 
 export type Order = PlainOrder & Typed
 
-/** Who has typed an order, by the word of the command. Missing: Tandem has given it, or the command of an earlier release. */
+/** Who has typed an order, by the word of the command. Missing: Tandem has given it. */
 export interface Typed {
   readonly user?: string
 }

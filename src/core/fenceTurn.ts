@@ -51,6 +51,6 @@ export function turnInForce(c: Cluster): TurnInForce {
 function whyNotShort(c: Cluster, { node, report }: Peer): string {
   if (report === undefined || sharesTurn(c)) return `${node} has not confirmed it yet`
   return report.fenceTurnMs === undefined
-    ? `${node} has no fence_turn in its ha.cf, or runs an older Tandem`
+    ? `${node} has no fence_turn in its ha.cf`
     : `${node} has a fence_turn of ${sayDuration(report.fenceTurnMs)}`
 }

@@ -1,7 +1,7 @@
 /** Which nodes can run a group, the best first, and why the others cannot. All answers come from the table in `fitness.ts`. */
 
 import { shellWord } from '../common/shellWord.ts'
-import { type Group, mostNamedChecks, type NodeFlag, type NodeFlags, type NodeId } from '../common/types.ts'
+import { type Group, mostNamedChecks, type NodeFlags, type NodeId } from '../common/types.ts'
 import { warntimeOf } from '../membership/membership.ts'
 import { holds } from '../resources/run.ts'
 import { claimOf, flagsHere, holders } from './claims.ts'
@@ -135,24 +135,16 @@ export function candidates(c: Cluster, group: Group, except?: NodeId): readonly 
 }
 
 /**
- * All nodes must rank alike, or each might leave the group to another one (test/stories/outdated-beside-older-release.txt). So only
- * what all of these nodes know counts. One reason outweighs all of lower ranks together, and then the fewest failing checks win.
+ * All nodes must rank alike, or each might leave the group to another one. So only what all of these nodes know counts.
+ * One reason outweighs all of lower ranks together, and then the fewest failing checks win.
  */
 function ranking(all: readonly Candidate[]): (x: Candidate) => number {
   const areNamed = all.every(({ claim }) => !claim?.sick || claim.failing !== undefined) // rule: checks-count-only-if-all-name-them
   const failing = ({ claim }: Candidate): number => (areNamed ? bitCount(claim?.failing ?? 0) : 0) // rule: less-sick-node-takes-over
-  const allHave = (flag: NodeFlag): boolean => all.every(({ flags }) => flags?.[flag])
   const known = ranked.filter(({ rankNeeds = 0 }) => all.every(({ c, node }) => releaseOf(c, node) >= rankNeeds))
-  const byTable = (x: Candidate): number =>
+  const rankOf = (x: Candidate): number =>
     known.reduce((bits, row) => (row.when(x) ? bits | (1 << row.rank!) : bits), 0)
-  const rankOf = allHave('ranksByTable') ? byTable : rankOfRelease04 // rule: all-nodes-rank-alike
   return x => rankOf(x) * (mostNamedChecks + 1) + failing(x)
-}
-
-function rankOfRelease04(x: Candidate): number {
-  const has = (...rows: readonly Unfitness[]): boolean => rows.some(row => row.when(x))
-  const start = has(unfit.unready) ? 4 : has(unfit.noCarrier, unfit.unableToServe) ? 2 : 0
-  return (has(unfit.sick) ? 16 : has(unfit.noVerdict) ? 1 : 0) + (has(unfit.lowDisk, unfit.lowMemory) ? 8 : 0) + start
 }
 
 /** The reason for which `candidates` puts that node after the other one; undefined: none does. */

@@ -19,7 +19,7 @@ export function updateDirtyFlags(c: Cluster): Cluster {
   const { dirtyFlags, disk } = c
   const there = ({ name }: Group) => peer.report?.claims.get(name)
   const isDirty = (group: Group): boolean => {
-    if (isInvalid(c, group, c.config.self)) return false // it is barred anyway, and saved as dirty only for an earlier release
+    if (isInvalid(c, group, c.config.self)) return false // it is barred anyway
     if (!isInContact(peer)) return dirtyFlags.dirty.has(group.name)
     if (peer.report?.asksDirtyFlag) return true // rule: partner-saves-dirty-flag
     return dirtyFlags.dirty.has(group.name) && !there(group)?.recalls && !hasStarted(c, group) // rule: dirty-flag-outlives-repair

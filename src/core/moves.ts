@@ -108,12 +108,8 @@ const isHeldBySharer = (c: Cluster, group: Group): boolean =>
       (ownerOf(c, group) === c.config.self && !leaderOf(c, group) && startsHereFirst(c, one)),
   )
 
-function byWhom({ groups, config }: Cluster, { name }: Group, because: Reason): Assignment['by'] {
-  if (because === 'adopted' && config.onTrial?.get(name)?.isOrdered) return 'operator'
-  // With auto_failback, a node of an earlier release would send the follower home without its leader, and this node would fetch it
-  // back, without end. That node leaves the move of an operator alone.
-  return because === 'same-device' && groups.get(name)!.assignment.because === 'failback' ? 'operator' : 'policy'
-}
+const byWhom = ({ config }: Cluster, { name }: Group, because: Reason): Assignment['by'] =>
+  because === 'adopted' && config.onTrial?.get(name)?.isOrdered ? 'operator' : 'policy'
 
 const withoutReturn = (run: Run): Run =>
   run.retry.returnTo === undefined ? run : { ...run, retry: { ...run.retry, returnTo: undefined } }
@@ -228,7 +224,7 @@ function takenFrom(isSo: (owner: Peer) => boolean): To {
   }
 }
 
-/** A follower goes to the owner of its leader. Both nodes make that move, because one of them may run an earlier release. */
+/** A follower goes to the owner of its leader. Either of the two nodes makes that move. */
 function ownerOfLeader(c: Cluster, group: Group): NodeId | undefined {
   const leader = leaderOf(c, group)!
   const [from, to] = [ownerOf(c, group), ownerOf(c, leader)]

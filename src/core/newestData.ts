@@ -155,7 +155,7 @@ export function newestToSave(c: Cluster): readonly GroupName[] {
   const peers = partners(c)
   const mayBeHere = !peers.some(isInContact) && (saved.length > 0 || peers.every(({ health }) => health === 'dead'))
   const mayBeSaved = groupsWith(c, 'newest').length > 0 || mayBeHere
-  // An earlier release knows no records, so it must find what they say in this list.
+  // If the witness is removed, the records go. What they say must then be found in this list.
   const isSaved = (group: Group): boolean =>
     recordOf(c, group) === undefined
       ? mayBeSaved && (groupState(c, group.name).newest || isNewestHere(c, group)) // rule: newest-data-claim-is-saved-per-group

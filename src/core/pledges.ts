@@ -97,7 +97,7 @@ function writesAlone({ config, pledges }: Cluster, { node, health, isReportOld, 
   return health === 'up' && !isReportOld && [...report.dead].some(one => one !== config.self)
 }
 
-/** That node has written alone, and no record here says so: there was none, or this host has dropped it for an earlier release. */
+/** That node has written alone, and no record here says so: there was none, or this host has dropped it (`forgotten`). */
 function hasUnrecordedWrites({ records }: Cluster, { node, report }: Peer): boolean {
   const list = records?.list ?? []
   if (report?.unreplicated && !list.some(({ only }) => only === node)) return true
@@ -145,14 +145,14 @@ export const owesPledge = ({ disk, pledges }: Cluster): boolean =>
 /**
  * The other side: remembers which peers have given the pledge to this node. New daemons cannot hear it again from a witness
  * that is off (test/stories/witness-pledge-remembered.txt). Only a very recent heartbeat counts, so that the giver hears `reliesOnPledge`
- * before its pledge can end. An earlier release would not wait for that flag, so its pledge is not remembered.
+ * before its pledge can end.
  */
 export function updatePledgedBy(c: Cluster, nowMs: number): Cluster {
   const { config, members } = c
   if (config.witness === undefined) return c
   const stands = ({ node, report }: Peer): boolean => {
     const { saidAtMs, countedAtMs } = members.traces.get(node)!
-    const isListed = report?.pledgedTo?.includes(config.self) === true && report.keepsRecords
+    const isListed = report?.pledgedTo?.includes(config.self) === true
     if (!c.pledgedBy?.includes(node)) return isListed && nowMs - saidAtMs < voteAgeMs(config.timing) / 2
     // After a restart, the first heartbeat of the peer may not acknowledge one of this node yet.
     return report === undefined || isListed || (report.hiddenPledge && countedAtMs < members.bornAtMs)

@@ -18,7 +18,6 @@ import {
   isHeard,
   isLeftOut,
   leftOutGroups,
-  loneNodes,
   mayWriteAlone,
   recordIdOf,
   recordOf,
@@ -60,8 +59,8 @@ export function learnSyncReport(c: Cluster, { group, is, atMs }: Extract<Event, 
 export function updateRecords(before: Cluster, nowMs: number, effects: Effect[]): Cluster {
   if (before.records === undefined) return before
   const peers = [...before.members.peers.values()]
-  // An earlier release moves groups without changing their records. After its upgrade, those records would name the wrong node.
-  if (peers.some(({ report }) => report !== undefined && !report.keepsRecords)) return forgotten(before, false) // rule: earlier-release-voids-records
+  // A host whose ha.cf has no witness moves groups without changing their records. Later, those records would name the wrong node.
+  if (peers.some(({ report }) => report !== undefined && !report.keepsRecords)) return forgotten(before, false) // rule: host-without-records-voids-them
   let c = withoutUnused(copied(learnedAnew(before, peers)))
   for (const group of c.config.groups)
     if (recordIdOf(group) !== undefined) c = propose(overruled(c, group), group, nowMs)
@@ -125,6 +124,7 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
   const { config, dirtyFlags, records } = c
   if (records!.list.length === 0 && records!.isWhole === isWhole) return c
   const dirty = new Set([...dirtyFlags.dirty, ...leftOutGroups(c)])
+  const lone = records!.list.flatMap(({ only }) => only ?? [])
   const onlyHere = config.groups.filter(group => recordOf(c, group)?.only === config.self).map(({ name }) => name)
   return {
     ...withFactOnlyFor(c, 'newest', [...groupsWith(c, 'newest'), ...onlyHere]),
@@ -133,7 +133,7 @@ function forgotten(c: Cluster, isWhole: boolean): Cluster {
     doubtedSinceMs: undefined,
     dirtyFlags: { ...dirtyFlags, dirty },
     ...(onlyHere.length > 0 && { ranLast: true }),
-    pledges: config.self === config.witness ? new Map([...c.pledges, ...givenTo(loneNodes(c))]) : c.pledges,
+    pledges: config.self === config.witness ? new Map([...c.pledges, ...givenTo(lone)]) : c.pledges,
   }
 }
 

@@ -11,7 +11,7 @@ import type { Peer } from '../membership/membership.ts'
 import { sameEpoch } from '../resources/epoch.ts'
 import { recordedResource } from '../resources/safetyClass.ts'
 import { isInvalid } from './copies.ts'
-import type { KeptRecord, Saved } from './events.ts'
+import type { KeptRecord } from './events.ts'
 import { type Cluster, groupState } from './state.ts'
 import { partners } from './votes.ts'
 
@@ -133,10 +133,6 @@ export function recordsToReport(c: Cluster): Report['records'] {
   }))
 }
 
-/** An earlier release knows no records. For a downgrade, these are also saved as dirty flags, and on the witness as pledges. */
+/** These are also saved as dirty flags, which outlast the records if the witness is removed. */
 export const leftOutGroups = (c: Cluster): readonly GroupName[] =>
   c.config.groups.filter(group => isLeftOut(c, group, c.config.self)).map(({ name }) => name)
-
-export const loneNodes = ({ records }: Pick<Saved, 'records'>): readonly NodeId[] => [
-  ...new Set(records?.list.flatMap(({ only }) => only ?? [])),
-]

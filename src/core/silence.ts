@@ -10,7 +10,6 @@ import { hasOnlyLeases, leaseMs, silentAfterMs } from '../common/lease.ts'
 import { confirmAdvice, silentAlive } from '../common/reasons.ts'
 import { type Group, type NodeId, type Report, type SplitPolicy, splitPolicies, type Timing } from '../common/types.ts'
 import { deadtimeOf, type Heard, hasOtherVersion, type Peer, warntimeOf } from '../membership/membership.ts'
-import { witnessReport } from '../membership/witness.ts'
 import { hasData, isFencedByRecord, isStorage, safetyClass } from '../resources/safetyClass.ts'
 import { holdingTimes } from './changedFiles.ts'
 import type { Risk } from './events.ts'
@@ -62,7 +61,7 @@ function hasLeftStorage({ config }: Cluster, group: Group, { report }: Peer): bo
 export const waitsByChoice = ({ config }: Cluster, group: Group): boolean =>
   config.unfencedTakeover === false && !config.fencing && hasData(group)
 
-/** Each node judges that by its own files and its own watchdog, and tells the others. An earlier release takes over all the same. */
+/** Each node judges that by its own files and its own watchdog, and tells the others. 0.5.0 takes over all the same. */
 export const isUnprotectedOn = ({ config, members }: Cluster, group: Group, node: NodeId): boolean =>
   (node === config.self ? group : members.peers.get(node)?.report?.claims.get(group.name))?.unprotected === true
 
@@ -172,15 +171,14 @@ export const isOtherList = ({ config }: Cluster, nodes: readonly NodeId[]): bool
   nodes.length !== config.nodes.length || nodes.some((node, at) => node !== config.nodes[at])
 
 /**
- * What counts of the report of a peer. `tandem-beat` has dropped what a witness may not say, unless it is of an earlier release.
+ * What counts of the report of a peer. `tandem-beat` has dropped what a witness may not say.
  * The witness has neither haresources nor `fence` lines, so the hashes that differ for that reason are set to ours.
  */
-export function admitted({ config, lastReport }: Cluster, { from, report }: Heard): Report {
+export function admitted({ config }: Cluster, { from, report }: Heard): Report {
   const { self, witness, groupsDigest } = config
   if (from !== witness && self !== witness) return report
   const isAlike = from === witness ? report.configDigest === config.witnessDigest : report.fences
-  const told = from === witness ? witnessReport(report, witness, lastReport) : report
-  return { ...told, groupsDigest, configDigest: isAlike ? config.configDigest : told.configDigest }
+  return { ...report, groupsDigest, configDigest: isAlike ? config.configDigest : report.configDigest }
 }
 
 /**

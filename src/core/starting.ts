@@ -386,7 +386,7 @@ function isAgreed(c: Cluster, { name }: Group, claim: Claim | undefined): boolea
 /**
  * This node begins no start that a verdict of the checks may undo at once: it waits for its own first verdict, and if it is sick, for
  * all verdicts on both, beside a peer that has just come up.
- * The second wait is limited, because a node of an older release reports no verdict.
+ * The second wait is limited, because a check of the peer may hang.
  */
 function awaitsVerdict(c: Cluster, group: Group, peer: Peer): boolean {
   const { self, timing } = c.config

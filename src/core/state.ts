@@ -531,8 +531,5 @@ export const isUnmoved = (c: Cluster, group: Group): boolean =>
   compareEpochs(c.groups.get(group.name)!.assignment.epoch, initialAssignment(group).epoch) === 0
 
 export const noEffects: readonly Effect[] = []
-/** The last report of each peer. */
-export const peerReports = ({ members }: Cluster): readonly (Report | undefined)[] =>
-  [...members.peers.values()].map(({ report }) => report)
 
 export const note = (note: Note): Effect => ({ type: 'note', note })

@@ -3,9 +3,10 @@
  * at most one order. A node that hears a suspension with a higher epoch merges it with its own, subject by subject. If the result
  * says more or less than what it has heard, it gives the result a new epoch, so that the others learn it.
  *
- * `seen` tells an order that a node has ended from one that it has not heard of yet. An earlier release sends no such details, and
- * has one end for all groups.
+ * `seen` tells an order that a node has ended from one that it has not heard of yet. A peer may send no such details
+ * (`hasDetails`), and one end for all groups.
  */
+import { hasDetails } from '../common/release05.ts'
 import { isDisarm, ordersOf, summaryOf, withEnds } from '../common/suspension.ts'
 import type { Epoch, GroupName, SuspendingOrder, Suspension } from '../common/types.ts'
 import type { Heard } from '../membership/membership.ts'
@@ -86,8 +87,8 @@ const repeated = (c: Cluster, nowMs: number): Cluster =>
   isWitness(c) ? c : { ...c, suspension: following(c, nextEpoch(c), subjectsOf(c.suspension, nowMs)) }
 
 /**
- * An earlier release has one end for all groups: the latest. When the maintenance of one group ends sooner, such a peer would still rely
- * on it. So that end gets a new epoch, like an order, and the peer keeps its groups until it confirms that epoch.
+ * A peer without details has told one end for all groups: the latest. When the maintenance of one group ends sooner, it might still
+ * rely on that end. So that end gets a new epoch, like an order, and the peer keeps its groups until it confirms that epoch.
  */
 export function announceEnds(c: Cluster): Cluster {
   const { suspension, members } = c
@@ -126,8 +127,8 @@ export function learnSuspension(c: Cluster, { report, echoedSentAtMs: sentMs, at
 }
 
 function mayBeNews(own: Suspension, reported: Suspension): boolean {
-  // An earlier release does not merge. If both nodes give an order at once, with the same number, this node must merge them.
-  if (reported.details === undefined) return reported.epoch.counter >= own.epoch.counter // rule: order-of-earlier-release-is-merged
+  // Without details, the same number may hide an order that the peer gave at the same time as this node.
+  if (!hasDetails(reported)) return reported.epoch.counter >= own.epoch.counter // rule: order-without-details-is-merged
   return compareEpochs(reported.epoch, own.epoch) > (own.isGuess ? -1 : 0)
 }
 
@@ -147,8 +148,8 @@ function compareClocks(c: Cluster, own: OwnSuspension, told: Told): Cluster {
   const kinds = ['disarmedEndMs', 'maintainedEndMs'] as const
   const hasLater = kinds.some(kind => isLater(c, told, own[kind], theirs[kind]))
   const differs = hasLater || kinds.some(kind => isEarlier(c, told, own[kind], theirs[kind]))
-  // An earlier release corrects its ends only for a new epoch.
-  if (!own.isGuess) return differs ? repeated(c, atMs) : c // rule: wrong-clock-of-earlier-release-is-corrected
+  // Without details, the peer cannot say that its ends are a guess. A new epoch corrects them.
+  if (!own.isGuess) return differs ? repeated(c, atMs) : c // rule: wrong-clock-without-details-is-corrected
   if (theirs.isGuess && !hasLater) return c
   const { isGuess: _, ...sure } = own
   if (!differs) return { ...c, suspension: sure }
@@ -163,7 +164,7 @@ function compareClocks(c: Cluster, own: OwnSuspension, told: Told): Cluster {
 /** The reported suspension in place of the own one. A reason is not sent, so it is kept for an order that this node has too. */
 function adopted(c: Cluster, theirs: Suspension, nowMs: number): OwnSuspension {
   const own = c.suspension
-  if (theirs.details === undefined) return { ...theirs, ...pledgesOf(own) }
+  if (!hasDetails(theirs)) return { ...theirs, ...pledgesOf(own) }
   const ours = own === undefined ? [] : ordersOf(own)
   const orders = theirs.details.orders.map(order => {
     const same = ours.find(one => sameEpoch(one.epoch, order.epoch) && isDisarm(one) === isDisarm(order))
@@ -187,7 +188,7 @@ function merge(c: Cluster, told: Told): OwnSuspension {
     isNews ||= told.has(subject) && order !== their && !(order && their && isSame(c, told, order, their))
   }
   if (isNews) return following(c, nextEpoch(c, theirs), merged, theirs) // rule: merged-orders-get-new-epoch
-  return theirs.details === undefined ? adopted(c, theirs, atMs) : following(c, theirs.epoch, merged, theirs)
+  return hasDetails(theirs) ? following(c, theirs.epoch, merged, theirs) : adopted(c, theirs, atMs)
 }
 
 const isSame = (c: Cluster, told: Told, our: SuspendingOrder, their: SuspendingOrder): boolean =>
@@ -212,7 +213,7 @@ function winner(
   if (isSame(c, told, our, their)) return our
   if (sameEpoch(our.epoch, their.epoch)) return theirs.isGuess && !own.isGuess ? our : their
   if (isEndedHere && !isKnownThere) return our
-  const isReplaced = isKnownThere && (theirs.details !== undefined || own.isGuess || isMeant(own, theirs, their))
+  const isReplaced = isKnownThere && (hasDetails(theirs) || own.isGuess || isMeant(own, theirs, their))
   return !isReplaced && isLater(c, told, our.endMs, their.endMs) ? our : their // rule: longer-order-wins
 }
 
@@ -220,8 +221,8 @@ const isListed = (own: Suspension, { epoch }: SuspendingOrder): boolean =>
   ordersOf(own).some(order => sameEpoch(order.epoch, epoch))
 
 /**
- * On an earlier release, an order for one group sets the end of all groups in maintenance. So a shorter end counts only if the report
+ * Without details, an order for one group sets the end of all groups in maintenance. So a shorter end counts only if the report
  * has one group, and is the very next order (test/stories/maintenance-beside-older.txt).
  */
 const isMeant = (own: Suspension, theirs: Suspension, order: SuspendingOrder): boolean =>
-  isDisarm(order) || (order.groups.length === 1 && theirs.epoch.counter === own.epoch.counter + 1) // rule: earlier-release-shortens-no-other-group
+  isDisarm(order) || (order.groups.length === 1 && theirs.epoch.counter === own.epoch.counter + 1) // rule: summary-shortens-no-other-group

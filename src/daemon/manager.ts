@@ -84,7 +84,7 @@ export async function openManager(
   })
   const groupHistory = newGroupHistory()
   service.watch(() => present.node?.poke())
-  const showAlive = (): void => present.node && service.alive(hangLimitMs(present.node.state()))
+  const showAlive = (): void => present.node && service.alive(hangLimitMs(present.node.state().config.timing))
   const tellMemory = memoryTeller(journal.say)
   let lostLease: StatusProblem | undefined
   let copying: Promise<void> | undefined

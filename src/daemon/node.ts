@@ -89,7 +89,7 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     heartbeat.allowBatching(mayBatch(c))
     heartbeat.allow(leaseTerms(c))
     options.onRound()
-    tellHeldGroups(c, heartbeat.pid(), heartbeat.isOlder())
+    tellHeldGroups(c, heartbeat.pid())
     if (leaving && !exiting) exit() // only now, after the remaining effects, such as the last report to the peers
   }
 

@@ -33,7 +33,7 @@ import { ownInstaller } from '../system/installAdvice.ts'
 /**
  * Has `file PATH` with a hash, `package NAME` with a version, `key` with a hash of the key, `choice PATH` with `choiceIn`, and
  * `account FOLDER` with the owner of each topmost folder that is not root's. The same items for the groups without data begin with
- * `service `: a node of an earlier release has none of them, and overlooks them.
+ * `service `.
  */
 export type Inventory = ReadonlyMap<string, string>
 

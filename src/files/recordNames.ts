@@ -1,20 +1,7 @@
-/** The history has the names of resources for people. Earlier releases wrote them as in haresources, with their secrets. */
+/** The history has the names of resources for people. */
 import type { Group } from '../common/types.ts'
-import { hiddenIn, hiderOf, lineOf, shownNames } from '../config/hider.ts'
-import { hiddenMark } from '../config/secretParts.ts'
+import { lineOf, shownNames } from '../config/hider.ts'
 import type { HistoryRecord } from '../protocol/record.ts'
-
-const namesIn = ({ group, groups = [], job }: HistoryRecord): readonly string[] => [
-  ...(group === undefined ? [] : [group]),
-  ...groups,
-  ...(job?.resources ?? []),
-]
-
-/** Hides the secrets of resources that the files no longer have. A former password may still open something else. */
-export function withoutFormerSecrets(records: readonly HistoryRecord[]): readonly HistoryRecord[] {
-  const others = [...new Set(records.flatMap(namesIn))].filter(name => !name.includes(hiddenMark))
-  return hiddenIn(records, hiderOf({ others }))
-}
 
 /** For the parts of Tandem that learn from the history, and know groups and resources by their written names. */
 export function withWrittenNames(

@@ -1,7 +1,7 @@
 /** The state of the heartbeat process, its events and its effects. The rules are in `heartbeat.ts` and `reception.ts`. */
 import type { FormerTimes } from '../common/lease.ts'
 import type { LinkName, NodeId, Report, Timing } from '../common/types.ts'
-import type { Datagram, Echo, Wire } from './datagram.ts'
+import type { Datagram, Echo } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { nothingSent, type Path, type RoundTrip, type Sent } from './path.ts'
 import type { HeartbeatAnswers, PeerSession, SessionCandidate } from './session.ts'
@@ -23,8 +23,6 @@ export interface BeatConfig {
   readonly realtime: boolean
   /** The most that the lease of an earlier heartbeat process can have left. It counts until the renewer has told the truth. */
   readonly leaseLeftMs?: number | undefined
-  /** Replaces the protocol versions of this build, for tests of an upgrade. */
-  readonly wire?: Wire
 }
 
 export type BeatEvent =
@@ -126,8 +124,6 @@ export interface BeatPeer {
   readonly session: PeerSession | undefined
   readonly former: FormerStart | undefined
   readonly candidate: SessionCandidate | undefined
-  /** The newest protocol version that the peer is known to read; undefined: it has not been heard. */
-  readonly reads: number | undefined
   readonly trip: RoundTrip
   /** The newest heartbeat of this node that the peer has counted as a sign of life, and when it was sent. */
   readonly countedSeq: number
@@ -213,8 +209,6 @@ export interface BeatState {
   readonly raised: boolean
   /** A peer has accepted the heartbeats of this process, so its generation (`gen`) must not be corrected any more. */
   readonly trusted: boolean
-  /** A peer has said that it has records, so it hears no earlier release. */
-  readonly hasHeardKeeper: boolean
   readonly report: Report | undefined
   readonly managerSeenAtMs: number
   /** When the next regular heartbeat is due. */
@@ -244,7 +238,6 @@ export const newBeat: BeatState = {
   gen: 0,
   raised: false,
   trusted: false,
-  hasHeardKeeper: false,
   report: undefined,
   managerSeenAtMs: 0,
   nextSendMs: Number.POSITIVE_INFINITY,
@@ -287,12 +280,6 @@ export interface BeatStep {
   readonly effects: BeatEffect[]
   readonly nowMs: number
 }
-
-/** The last report of each node, this one included. */
-export const reportsOf = ({ report, peers }: BeatState): readonly (Report | undefined)[] => [
-  report,
-  ...peers.map(({ lastHeard }) => lastHeard?.report),
-]
 
 export function tell(step: BeatStep, line: BeatLine): void {
   step.effects.push({ type: 'tell', line })

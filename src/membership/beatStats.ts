@@ -10,8 +10,8 @@ import { bootTag, type Datagram } from './datagram.ts'
 import type { Path } from './path.ts'
 
 export interface PathStats extends Pick<Path, 'link' | 'up' | 'received' | 'copies' | 'lost' | 'longestGapMs'> {
-  /** The longest gap of the last ten seconds or so. A heartbeat process of an earlier version does not send it. */
-  readonly recentGapMs?: number
+  /** The longest gap of the last ten seconds or so. */
+  readonly recentGapMs: number
   /** The time since the last datagram. Null: there was none. */
   readonly silentMs: number | null
 }
@@ -23,7 +23,7 @@ export interface PeerStats {
   /** The peer counts the heartbeats of this node as signs of life. */
   readonly countsMe: boolean
   readonly paths: readonly PathStats[]
-  /** The addresses from which its heartbeats come. A heartbeat process of an earlier version does not send them. */
+  /** The addresses from which its heartbeats come. `beat.ts` adds them. */
   readonly sources?: readonly string[]
 }
 

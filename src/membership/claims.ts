@@ -28,7 +28,7 @@ const flags = [
   'contents',
   ...claimFlags.slice(5),
 ] as const
-/** `failing` is written above 21 bits for flags, in the same number. Earlier releases ignore it there, as unknown flags. */
+/** `failing` is written above 21 bits for flags, in the same number. */
 const failingScale = 2 ** 21
 /** Further flags follow above `failing`. */
 const laterScale = failingScale * 2 ** mostNamedChecks

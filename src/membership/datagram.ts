@@ -1,4 +1,5 @@
 /** The content of a heartbeat, and its protocol version. `packet.ts` encodes it, and the simulator uses it without encoding. */
+import { oldestVersion } from '../common/release05.ts'
 import type { NodeId, Report } from '../common/types.ts'
 
 /** An acknowledgement inside a heartbeat: it tells a peer which of its heartbeats arrived last. */
@@ -57,41 +58,10 @@ export const managerAgeMs = (seenAtMs: number, nowMs: number): number =>
   Math.min(longestManagerAgeMs, ageMs(seenAtMs, nowMs))
 
 /**
- * The protocol versions that a build reads and writes, from 1 to 15.
- *
- * A cluster can contain two consecutive versions while its nodes are upgraded one by one. Each heartbeat contains the newest
- * version that its sender reads, and is written in the newest version that all nodes read. A node that has not been heard yet is
- * assumed to read only the oldest one, unless the sender and another host have records or counters. Its own are not enough: the node
- * may have gone back while the sender was off, and would stop its groups at the first heartbeat that it cannot read.
+ * The protocol versions that this release reads, from 1 to 15. It writes the newest one. Each heartbeat also says which version its
+ * sender reads at most, so that the next release can write this one until all nodes are upgraded (scripts/nextVersion.mjs).
  */
-export interface Wire {
-  readonly oldest: number
-  readonly newest: number
-}
-
-/** When you change the format of heartbeats, increase `newest` by one. `oldest` may then rise to the version before it. */
-export const wire: Wire = { oldest: 1, newest: 3 }
-
-/** The first version with the records of who has the data. */
-export const versionWithRecords = 2
-/** The first version in which each group has its own end of maintenance. */
-export const versionWithOrders = 2
-/** The first version with the counters that show a restored host. */
-export const versionWithCounters = 3
-
-/**
- * The protocol version for the next heartbeat: the newest one that all peers read, but not older than `oldest`.
- * @param unheardReads what a peer that has not been heard is assumed to read.
- */
-export function versionToSend(
-  { oldest, newest }: Wire,
-  peers: readonly { readonly reads: number | undefined }[],
-  unheardReads = oldest,
-): number {
-  let version = newest
-  for (const { reads = unheardReads } of peers) if (reads < version) version = reads
-  return Math.max(oldest, version)
-}
+export const wire = { oldest: oldestVersion, newest: 3 } as const
 
 export const versionByte = (reads: number, written: number): number => 16 * reads + written
 

@@ -191,7 +191,6 @@ function configure(before: BeatState, config: BeatConfig, boot: string, nowMs: n
 function newPeer(name: NodeId): BeatPeer {
   return {
     name,
-    reads: undefined,
     session: undefined,
     former: undefined,
     candidate: undefined,

@@ -174,7 +174,7 @@ export function hear(m: Membership, heard: Heard): readonly [Membership, readonl
   const peer = m.peers.get(heard.from)
   const trace = m.traces.get(heard.from)
   if (peer === undefined || trace === undefined || !isNews(peer, trace, heard)) return [m, []]
-  const managerLives = heard.managerAgeMs < managerGraceMs(m.timing, heard.report) // rule: alive-only-with-manager
+  const managerLives = heard.managerAgeMs < managerGraceMs(m.timing) // rule: alive-only-with-manager
   const sameStart = peer.boot === heard.boot
   const next: Trace = {
     ...trace,

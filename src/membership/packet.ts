@@ -31,7 +31,7 @@
  *             if flagged in split_policy, from version 2 on: its details, see `suspension.ts`
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;
  *             if flagged: number of stop and start orders, varint; hash of the resources
- *     request a peer request; rarely, and only if no living node lacks the flag `readsPeerRequests`: its length, 2 bytes, and its text
+ *     request a peer request, rarely: its length, 2 bytes, and its text
  */
 
 import { mostNodes, type NodeId } from '../common/types.ts'
@@ -53,7 +53,7 @@ import {
 } from './bytes.ts'
 import { type Codebook, known, nodeAt, nodeOf } from './codebook.ts'
 import { longestCountersBytes } from './counters.ts'
-import { type Datagram, type Echo, versionByte, versionsOf, type Wire, wire } from './datagram.ts'
+import { type Datagram, type Echo, versionByte, versionsOf, wire } from './datagram.ts'
 import { longestRecordsBytes } from './records.ts'
 import { type ReportCache, readReport, writeReport } from './report.ts'
 import { longestDetailsBytes } from './suspension.ts'
@@ -64,7 +64,7 @@ const headerBytes = 46
 /**
  * The shortest and the longest datagram, with its signature. An Ethernet frame has room for 1452 bytes over IPv6. A heartbeat
  * with a hundred groups may need two frames if operators have stopped all groups, or while the configuration files of the nodes
- * differ. Only records, counters and the details of a suspension can make it longer than a reader of version 1 accepts.
+ * differ. Records, counters and the details of a suspension get more room.
  */
 export const shortestBytes = headerBytes + 2 + 5 + 1 + 16 + tagBytes
 export const longestPlainBytes = 2400
@@ -150,20 +150,18 @@ function writeEcho(to: Writer, book: Codebook, echo: Echo): void {
  * Decodes a heartbeat, without the signature at its end. If it is refused, returns the reason. Never throws.
  *
  * @param reportCache avoids decoding the same report twice. Use it only with one `book`.
- * @param known the protocol versions to accept.
  */
 export function decode(
   book: Codebook,
   bytes: Uint8Array,
   reportCache?: ReportCache,
-  known: Wire = wire,
 ): Datagram | { readonly refused: RefusedPacket } {
   if (keyIdOf(bytes) === undefined) return { refused: bytes.length > keyIdAt ? 'not-tandem' : 'truncated' }
   const from = reader(bytes)
   from.at = magic.length
   const { reads, version } = versionsOf(readByte(from))
-  if (version === known.newest + 1) return { refused: 'next-version' }
-  if (version < known.oldest || version > known.newest) return { refused: 'version' }
+  if (version === wire.newest + 1) return { refused: 'next-version' }
+  if (version < wire.oldest || version > wire.newest) return { refused: 'version' }
   if (readUint(from, 4) !== book.clusterId) return { refused: 'wrong-cluster' }
   readByte(from)
   const sender = book.nodeOfHash.get(readUint(from, 4))

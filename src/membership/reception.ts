@@ -7,11 +7,10 @@
 import type { LinkName, NodeId } from '../common/types.ts'
 import { type BeatPeer, type BeatStep, complain, count, type FormerStart, setPeer, tell } from './beatState.ts'
 import { echoesAfter } from './beatStats.ts'
-import { bootTag, type Datagram, type Echo, versionWithCounters } from './datagram.ts'
+import { bootTag, type Datagram, type Echo } from './datagram.ts'
 import type { Heard } from './membership.ts'
 import { highestGen } from './packet.ts'
 import { delayOf, forgetSeqs, noRoundTrip, type Path, pass, provedAtMs, sentAtMs } from './path.ts'
-import { hasRecords } from './records.ts'
 import { reply, sendHeartbeat } from './sending.ts'
 import { candidateAfter, isSending, isSettled, judge } from './session.ts'
 import { witnessDatagram } from './witness.ts'
@@ -21,22 +20,9 @@ export function receive(step: BeatStep, told: Datagram, link: LinkName): void {
   const datagram = told.from === witness ? witnessDatagram(told, timing, step.state.report) : told
   const index = step.state.peers.findIndex(peer => peer.name === datagram.from)
   const peer = step.state.peers[index]
-  if (peer !== undefined && hasRecords(datagram.report)) step.state.hasHeardKeeper = true
-  if (peer !== undefined) receiveFrom(step, index, withOlderVersion(step, index, peer, datagram.reads), datagram, link)
+  if (peer !== undefined) receiveFrom(step, index, peer, datagram, link)
   else if (datagram.from === step.config.self) receiveOwn(step, datagram)
   else count(step, 'unknownNode')
-}
-
-/**
- * Lowers the protocol version for a peer that says it reads only an older one. This trusts even a heartbeat that might be a replay,
- * which is harmless: all nodes read the older version. Raising the version needs a heartbeat that is certainly new, because
- * otherwise this node might send a version that the peer cannot read.
- */
-function withOlderVersion(step: BeatStep, index: number, peer: BeatPeer, reads: number): BeatPeer {
-  if (reads >= (peer.reads ?? versionWithCounters)) return peer
-  const lowered = { ...peer, reads }
-  setPeer(step, index, lowered)
-  return lowered
 }
 
 function receiveFrom(step: BeatStep, index: number, peer: BeatPeer, datagram: Datagram, link: LinkName): void {
@@ -170,14 +156,14 @@ function receiveNews(
   echo: Echo,
 ): void {
   const { state, config, nowMs } = step
-  const { boot, gen, seq, reads } = datagram
+  const { boot, gen, seq } = datagram
   const { trip, mayBePause } = delayOf(peer.trip, echo, state.sent, config.timing, nowMs)
   const stale = isStale(step, trip.receivedSeq)
   const counted = trip.lateSinceMs === undefined && !stale
   const session = { boot, gen, newest: seq, newestAtMs: nowMs, counted }
   if (!counted) {
     count(step, 'stale')
-    setPeer(step, index, { ...peer, reads, session, trip })
+    setPeer(step, index, { ...peer, session, trip })
     if (mayBePause && !stale) tellUnproven(step, datagram)
   } else {
     const sentMs = echo.counted && echo.seq > peer.countedSeq ? provedAtMs(state.sent, echo.seq) : undefined // rule: lease-needs-echo-of-manager
@@ -186,7 +172,6 @@ function receiveNews(
     const heard = heardOf(datagram, link, nowMs, trip.delayMs, countedSentAtMs)
     setPeer(step, index, {
       ...peer,
-      reads,
       session,
       trip,
       countedSeq,

@@ -23,8 +23,8 @@ import {
   supportOf,
 } from '../common/lease.ts'
 import type { Claim, Timing } from '../common/types.ts'
-import { type BeatEvent, type BeatPeer, type BeatStep, type LeaseTerms, type Renewal, reportsOf } from './beatState.ts'
-import { agreedGraceMs, graceMs } from './grace.ts'
+import type { BeatEvent, BeatPeer, BeatStep, LeaseTerms, Renewal } from './beatState.ts'
+import { graceMs, usualGraceMs } from './grace.ts'
 
 function change({ state }: BeatStep, changes: Partial<Renewal>): void {
   state.renewal = { ...state.renewal, ...changes }
@@ -81,12 +81,11 @@ function allowedUntilMs(step: BeatStep): number {
   const { state, config, nowMs } = step
   const { terms } = state.renewal
   if (terms === undefined || state.report === undefined || state.report.left) return never
-  const reports = reportsOf(state)
-  if (nowMs - state.managerSeenAtMs >= agreedGraceMs(reports)) return never // rule: renewal-ends-with-grace
+  if (nowMs - state.managerSeenAtMs >= usualGraceMs) return never // rule: renewal-ends-with-grace
   if (state.peers.some(peer => isRival(step, peer))) return never // rule: rival-needs-the-manager
   const timing = shorterTimes(config.timing, terms) // rule: renewal-uses-known-times
   // If the address still answered the first probe of the peer, the take-over would come later than after a crash.
-  const lastMs = state.managerSeenAtMs + graceMs(timing, reports) + silentAfterMs(timing) - timing.keepaliveMs // rule: lease-ends-before-probes
+  const lastMs = state.managerSeenAtMs + graceMs(timing) + silentAfterMs(timing) - timing.keepaliveMs // rule: lease-ends-before-probes
   return Math.min(byContact(step, terms, timing), lastMs)
 }
 
@@ -108,7 +107,7 @@ function unguardedDeadtimeMs({ state, config: { timing }, nowMs }: BeatStep): nu
   const goneMs = Math.max(managerSeenAtMs, renewal.heardAtMs, pause?.wokeAtMs ?? never) + renewerSilentMs
   if (!timing.exactLease || !renewal.isKept || nowMs < goneMs) return 0 // rule: silent-renewer-prolongs-deadtime
   const seconds = lifetimeSeconds(timing)
-  const lastCountedMs = Math.min(nowMs, managerSeenAtMs + graceMs(timing, reportsOf(state))) // rule: lifetime-counts-from-end-of-grace
+  const lastCountedMs = Math.min(nowMs, managerSeenAtMs + graceMs(timing)) // rule: lifetime-counts-from-end-of-grace
   return 1_000 * Math.ceil((goneMs + 1_000 * seconds + leaseMarginMs(seconds) - lastCountedMs) / 1_000)
 }
 
@@ -171,7 +170,7 @@ const longestBridgeWaitMs = 3_000
 
 /** Whether the peers would miss this node: they may switch it off, or take its services. */
 const isAtWork = ({ state, nowMs }: BeatStep): boolean =>
-  state.report?.left === false && nowMs - state.managerSeenAtMs < agreedGraceMs(reportsOf(state))
+  state.report?.left === false && nowMs - state.managerSeenAtMs < usualGraceMs
 
 /** Begins a bridge. False: this process has no use for one. */
 export function beginBridge(step: BeatStep): boolean {

@@ -22,21 +22,21 @@ import { readRecords, sameRecord, writeRecords } from './records.ts'
 import { readSuspension, sameSuspension, writeSuspension } from './suspension.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
-/** `fenceTurnMs` is written above the 32 bits for flags, in the same number. Older versions ignore it there, as unknown flags. */
+/** `fenceTurnMs` is written above the 32 bits for flags, in the same number. */
 const turnScale = 2 ** 32
 const turnValues = 2 ** 15
-/** The release is written above that, and is ignored in the same way. */
+/** The release is written above that, where 0.5.0 ignores it. */
 const releaseScale = turnScale * turnValues
 /**
  * A bit in the byte that holds split_policy. If it is set, the report also lists the nodes that the sender has pledged not to
  * declare dead.
  */
 const pledgeFlag = 16
-/** Another one: the report has records of who has the data. A reader of version 1 refuses that. */
+/** Another one: the report has records of who has the data. */
 const recordsFlag = 32
-/** And one that it refuses too: the suspension has details. */
+/** The suspension has details. */
 const detailsFlag = 64
-/** The last one, from version 3 on: the report has counters. */
+/** The report has counters. */
 const countersFlag = 128
 
 /** A node sends the same report in many heartbeats, so it is encoded only once. */
@@ -77,7 +77,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
   if (suspension !== undefined && suspendedBy !== undefined) writeSuspension(to, book, suspension, suspendedBy)
   const maintained = new Set(suspendedBy === undefined ? [] : suspension?.groups)
   writeClaims(to, book, report.claims, maintained)
-  if (report.readsPeerRequests && report.peerRequest) writePeerRequest(to, report.peerRequest)
+  if (report.peerRequest) writePeerRequest(to, report.peerRequest)
 }
 
 export const isFenceTurn = (value: unknown): boolean =>
@@ -150,8 +150,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const suspension = suspended === undefined ? {} : { suspension: suspended(maintained) }
   const rules = { nodes, splitPolicy: splitPolicy ?? 'wait', configDigest, groupsDigest }
   const turn = isFenceTurn(fenceTurnMs) ? { fenceTurnMs } : {}
-  const peerRequest =
-    states.readsPeerRequests && from.at < from.bytes.length ? { peerRequest: readPeerRequest(from) } : {}
+  const peerRequest = from.at < from.bytes.length ? { peerRequest: readPeerRequest(from) } : {}
   return {
     ...states,
     ...rules,

@@ -2,19 +2,8 @@
 import { hasShortTimes, shorterTimes } from '../common/lease.ts'
 import { sharedPart, withEnds } from '../common/suspension.ts'
 import type { Report } from '../common/types.ts'
-import { type BeatPeer, type BeatStep, type News, reportsOf } from './beatState.ts'
-import {
-  ageMs,
-  bootTag,
-  type Datagram,
-  type Echo,
-  managerAgeMs,
-  versionToSend,
-  versionWithCounters,
-  versionWithOrders,
-  versionWithRecords,
-  wire,
-} from './datagram.ts'
+import type { BeatPeer, BeatStep, News } from './beatState.ts'
+import { ageMs, bootTag, type Datagram, type Echo, managerAgeMs, wire } from './datagram.ts'
 import { ownGraceMs } from './grace.ts'
 import { send } from './path.ts'
 import { announcedDeadtimeMs } from './renewal.ts'
@@ -26,18 +15,12 @@ export function sendHeartbeat(step: BeatStep, answerTo?: NodeAnswer): void {
   const { state, config, nowMs } = step
   if (state.report === undefined) return
   if (state.news.dueMs !== Number.POSITIVE_INFINITY) state.news = { ...state.news, dueMs: Number.POSITIVE_INFINITY }
-  const proves = nowMs - state.managerSeenAtMs < ownGraceMs(config.timing, reportsOf(state))
+  const proves = nowMs - state.managerSeenAtMs < ownGraceMs(config.timing)
   if (!proves && hasShortTimes(config.timing) && !state.report.left) return // rule: silent-without-manager
   state.sent = send(state.sent, nowMs, proves)
-  const known = config.wire ?? wire
-  const version = versionToSend(known, state.peers, unheardReads(step, state.report))
-  const whole = inVersion(step, state.report, version)
-  // A peer that has just started may have gone back to a release that cannot read peer requests.
-  const mayNotRead = answerTo !== undefined && version < versionWithRecords
-  const report = mayNotRead && whole.peerRequest !== undefined ? { ...whole, peerRequest: undefined } : whole
   const datagram: Datagram = {
-    version,
-    reads: known.newest,
+    version: wire.newest,
+    reads: wire.newest,
     from: config.self,
     gen: state.gen,
     boot: state.boot,
@@ -47,26 +30,9 @@ export function sendHeartbeat(step: BeatStep, answerTo?: NodeAnswer): void {
     deadtimeMs: announcedDeadtimeMs(step),
     keepaliveMs: ownKeepaliveMs(step),
     echoes: [...echoes(state.peers, nowMs, answerTo), ...twinEcho(step)],
-    report: withRemainingTimes(report, version, nowMs),
+    report: withRemainingTimes(state.report, nowMs),
   }
   step.effects.push({ type: 'send', datagram })
-}
-
-function unheardReads({ state }: BeatStep, { records, counters }: Report): number | undefined {
-  const readsCounters = ({ reads = 0 }: BeatPeer): boolean => reads >= versionWithCounters
-  if (counters !== undefined && state.peers.some(readsCounters)) return versionWithCounters
-  return records !== undefined && state.hasHeardKeeper ? versionWithRecords : undefined
-}
-
-/** The report without the parts that this version cannot carry. A receiver waits for counters, unless they will not come. */
-function inVersion({ state, config }: BeatStep, report: Report, version: number): Report {
-  const { records, counters, copies: _, ...rest } = report
-  const hasTooNew = (counters && version < versionWithCounters) || (records && version < versionWithRecords)
-  if (!hasTooNew) return report
-  const { newest } = config.wire ?? wire
-  const areComing = state.peers.every(({ reads = newest }) => Math.min(reads, newest) >= versionWithCounters)
-  const hasCounters = report.hasCounters && areComing
-  return { ...rest, hasCounters, records: version < versionWithRecords ? undefined : records }
 }
 
 /** While the lease follows the former times, so do the heartbeats that renew it. */
@@ -84,11 +50,11 @@ export function paceMs(step: BeatStep): number {
 }
 
 /** Replaces the end times of `tandem disarm` and `tandem maintenance` by remaining times, because hosts have different clocks. */
-function withRemainingTimes(report: Report, version: number, nowMs: number): Report {
+function withRemainingTimes(report: Report, nowMs: number): Report {
   const { suspension } = report
   if (suspension === undefined) return report
   const left = (endMs: number): number => Math.max(0, Math.floor(endMs - nowMs))
-  return { ...report, suspension: withEnds(sharedPart(suspension, version >= versionWithOrders), left) }
+  return { ...report, suspension: withEnds(sharedPart(suspension), left) }
 }
 
 /** For an answer to one peer: the echo (acknowledgement) to send to that peer in place of the usual one. */

@@ -4,8 +4,9 @@
  *
  * Both functions name each field, so a new one does not compile until it is decided whether a witness may say it.
  */
+import { alwaysSet } from '../common/release05.ts'
 import type { Counter, NodeId, Report, Timing, ToldRecord } from '../common/types.ts'
-import { type Datagram, type Echo, versionWithCounters } from './datagram.ts'
+import type { Datagram, Echo } from './datagram.ts'
 
 /** No honest number gets this high. Above it, a witness could use up the numbers that a heartbeat can hold. */
 const highestNews = 2 ** 46
@@ -59,7 +60,6 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     fences: false,
     unreplicated: false,
     reversed: false,
-    ranksByTable: false,
     rehearsing: false,
     noTakeover: false,
     takesOnlyAddresses: false,
@@ -68,10 +68,9 @@ export function witnessReport(told: Report, witness: NodeId, own: Report | undef
     poorPings: false,
     asksDirtyFlag: false,
     reliesOnPledge: false,
-    // Without these, the nodes would hold back starts and peer requests, and shorten their grace.
+    // Without this, the nodes would hold back starts.
     unlistedSettled: true, // rule: witness-holds-back-no-start
-    readsPeerRequests: true,
-    longGrace: true,
+    ...alwaysSet,
   } satisfies Record<keyof Report, unknown>
 }
 
@@ -98,9 +97,8 @@ export function witnessDatagram(told: Datagram, timing: Timing, own: Report | un
   } satisfies Record<keyof Datagram, unknown>
 }
 
-/** No earlier release can have a key of its own. So such a witness cannot make the nodes do without records and counters. */
+/** A witness with a key of its own cannot make the nodes do without records. */
 export const withOwnKey = (told: Datagram): Datagram => ({
   ...told,
-  reads: Math.max(told.reads, versionWithCounters),
   report: { ...told.report, keepsRecords: true },
 })

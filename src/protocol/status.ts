@@ -20,7 +20,7 @@ const step = object({
 
 const commands = list(
   step,
-  'The steps of fix, or of the advice in text, in order. Absent in earlier releases, and may be if there is no command.',
+  'The steps of fix, or of the advice in text, in order. May be absent if there is no command.',
 )
 
 const problem = object({
@@ -283,10 +283,7 @@ export const StatusSchema = v.object({
   headline: text('The first line of "tandem status".'),
   problems: list(problem),
   causes: optional(
-    list(
-      CauseSchema,
-      'What is wrong on this node and on those that it hears: each cause once, the worst first. Absent in earlier releases.',
-    ),
+    list(CauseSchema, 'What is wrong on this node and on those that it hears: each cause once, the worst first.'),
   ),
   timing: object({ keepaliveS: number(), warntimeS: number(), deadtimeS: number(), initdeadS: number() }),
   autoFailback: flag(),
@@ -345,7 +342,7 @@ export const StatusSchema = v.object({
     {
       pid: optional(number()),
       state: oneOf(['up', 'down']),
-      earlier: optional(onlyTrue('It is still of a release up to 0.4, and needs a restart.')),
+      earlier: optional(onlyTrue('Only from tandemd 0.5.0: it is of an earlier release, and needs a restart.')),
       realtime: flag(),
       lateMaxMs: number('Its longest delay in the last hour.'),
       pauses: number(),
@@ -368,7 +365,7 @@ export const StatusSchema = v.object({
           object({ seconds: number(), time: time('When it began.') }, 'The longest of them in the last hour.'),
         ),
       },
-      'The tandemd of this node. Absent in earlier releases.',
+      'The tandemd of this node.',
     ),
   ),
   lease: object(
@@ -377,7 +374,7 @@ export const StatusSchema = v.object({
       kind: optional(
         oneOf(
           ['lifetime', 'exact', 'none'],
-          'lifetime: the kernel removes the address. exact: before that, nftables silences it. Absent in earlier releases.',
+          'lifetime: the kernel removes the address. exact: before that, nftables silences it.',
         ),
       ),
       exactMs: optional(number('The length of an exact lease.')),

@@ -35,8 +35,7 @@ export interface TimingReport {
   readonly present: { readonly keepaliveS: number; readonly warntimeS: number; readonly deadtimeS: number }
   readonly peers: readonly PeerTiming[]
   readonly needs: readonly Need[]
-  /** Missing in earlier releases. */
-  readonly manager?: {
+  readonly manager: {
     /** How long tandemd may be away before this node gives up its groups. Missing: there is no limit. */
     readonly graceS?: number
     /** The longest time in which tandemd did not run, and its day. */

@@ -81,7 +81,7 @@ const provisionalMark = '-'
 
 /**
  * The stamp of a node that starts without a copy, and does not know whether another node has one. It may be the first node of a new
- * cluster, or a reinstalled one. So the stamp is older than any other, also for earlier releases, and its folder replaces no copy.
+ * cluster, or a reinstalled one. So the stamp is older than any other, and its folder replaces no copy.
  */
 export const provisionalStamp = (writer: NodeId, madeAtMs: number): Stamp => ({
   epoch: { counter: 0, minter: `${provisionalMark}${writer}` as NodeId },

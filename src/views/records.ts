@@ -1,10 +1,11 @@
-/** What `tandem status` says if the records of who has the data, or the counters, cannot protect a pair. Pure. */
+/** What `tandem status` says of an unfinished upgrade, and if the records of who has the data hold writes back. Pure. */
+
+import { ownRelease } from '../common/release.ts'
 import type { Group, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
-import { hasCopies } from '../core/copies.ts'
 import { lostAdvice, silentNodes } from '../core/lostNodes.ts'
 import { isHeard, isLeftOut, whyNoRecordFor } from '../core/records.ts'
-import { isOtherList } from '../core/silence.ts'
+import { releaseOf } from '../core/releases.ts'
 import { type Cluster, groupState } from '../core/state.ts'
 import { partners } from '../core/votes.ts'
 import type { StatusProblem } from '../protocol/status.ts'
@@ -12,27 +13,18 @@ import type { StatusProblem } from '../protocol/status.ts'
 export function recordProblems(c: Cluster): readonly StatusProblem[] {
   const { groups } = c.config
   const peers = [...c.members.peers.values()]
-  const without = (flag: 'keepsRecords' | 'hasCounters'): readonly NodeId[] =>
-    peers.flatMap(({ node, report }) => (report && !report[flag] && !isOtherList(c, report.nodes) ? node : []))
-  const earlier = c.records === undefined ? [] : without('keepsRecords')
-  if (earlier.length > 0) {
-    const result = 'no host records who has the data, and two faults in a row can lose confirmed writes'
-    return [unfinished(`an earlier release runs on ${listed(earlier)}, so ${result}`, 'there')]
-  }
-  // Beside an earlier release no host sends its counters, so the reports do not show where it runs.
-  const isUncounted = groups.some(group => hasCopies(c, group)) && without('hasCounters').length > 0
-  const uncounted = 'a host runs an earlier release, so a restore from a backup would not be noticed'
+  const earlier = peers.flatMap(({ node, report }) => (report && releaseOf(c, node) < ownRelease ? node : []))
   return [
-    ...(isUncounted ? [unfinished(uncounted, 'on all hosts')] : []),
+    ...(earlier.length > 0 ? [unfinished(earlier)] : []),
     ...(c.records === undefined ? [] : groups.flatMap(group => writesWait(c, group, peers.every(isHeard)) ?? [])),
   ]
 }
 
-const unfinished = (why: string, where: string): StatusProblem => ({
+const unfinished = (hosts: readonly NodeId[]): StatusProblem => ({
   level: 'warning',
   code: 'UPGRADE',
-  text: `the upgrade is not finished: ${why}`,
-  fix: `upgrade Tandem ${where}, and on a witness for many clusters restart its service`,
+  text: `the upgrade is not finished: an earlier release runs on ${listed(hosts)}`,
+  fix: 'upgrade Tandem there, and restart tandemd and tandem-beat on each host that you have upgraded',
 })
 
 function writesWait(c: Cluster, group: Group, hearsAll: boolean): StatusProblem | undefined {

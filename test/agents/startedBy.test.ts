@@ -216,7 +216,7 @@ describe('a name of both a unit and an init script', () => {
    * @param unit ActiveState of the unit
    * @param script exit code of the script's status
    */
-  function fakeHost(unit: string, script: number, startedEarlier: boolean) {
+  function fakeHost(unit: string, script: number) {
     const pages = new Map<string, string>()
     const stopped: string[] = []
     const here = {
@@ -229,10 +229,7 @@ describe('a name of both a unit and an init script', () => {
       note() {},
       lasting: { read: () => 'has said running', write: async () => undefined },
       isExecutable: (path: string) => path === '/etc/init.d/nginx',
-      exists: (path: string) =>
-        path === '/run/systemd/system' ||
-        path === '/lib/systemd/system/nginx.service' ||
-        (startedEarlier && path === '/run/tandem/agents/nginx.start.log'),
+      exists: (path: string) => path === '/run/systemd/system' || path === '/lib/systemd/system/nginx.service',
       async run({ file, args }: RunRequest) {
         if (args.includes('stop')) stopped.push(file)
         const output = `LoadState=loaded\nActiveState=${unit}\n`
@@ -247,22 +244,14 @@ describe('a name of both a unit and an init script', () => {
   }
 
   test('means the unit', async () => {
-    const { bind, stopped } = fakeHost('active', 3, false)
+    const { bind, stopped } = fakeHost('active', 3)
     expect(await statusOf(bind())).toBe('running')
     await stop(bind())
     expect(stopped).toEqual(['systemctl'])
   })
 
-  test('means the script if an earlier version of Tandem has started it, until it is stopped', async () => {
-    const { bind, stopped } = fakeHost('inactive', 0, true)
-    expect([await statusOf(bind()), await statusOf(bind())]).toEqual(['running', 'running'])
-    expect(await stop(bind())).toEqual({ ok: true })
-    expect(stopped).toEqual(['/etc/init.d/nginx'])
-    expect(await statusOf(bind())).toBe('stopped')
-  })
-
   test('means the unit after a reboot', async () => {
-    expect(await statusOf(fakeHost('inactive', 0, false).bind())).toBe('stopped')
+    expect(await statusOf(fakeHost('inactive', 0).bind())).toBe('stopped')
   })
 })
 

@@ -113,7 +113,16 @@ describe('lines from the manager', () => {
 })
 
 test('lines from the heartbeat process are read if they are valid', () => {
-  const path = { link: 'bcast eth0', up: true, received: 1, copies: 0, lost: 0, longestGapMs: 0, silentMs: null }
+  const path = {
+    link: 'bcast eth0',
+    up: true,
+    received: 1,
+    copies: 0,
+    lost: 0,
+    longestGapMs: 0,
+    recentGapMs: 1,
+    silentMs: null,
+  }
   const link = { link: 'bcast eth0', open: false, own: false, where: '', sent: 0, sendErrors: 0, error: 'no carrier' }
   const lines = [
     { type: 'hello', pid: 9, hasSettings: false, realtime: false },

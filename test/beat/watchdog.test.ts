@@ -10,8 +10,8 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
     ['all is well', timing, { managerAgeS: 0 }, 10],
     ['tandemd is restarted', timing, { managerAgeS: 4 }, 10],
     ['tandemd starts slowly after a crash', timing, { managerAgeS: 9 }, 10],
-    ['tandemd does not come back: other nodes wait for the grace time and deadtime', timing, { managerAgeS: 15 }, 4],
-    ['long after that', timing, { managerAgeS: 25 }, -6],
+    ['tandemd does not come back: other nodes wait for the grace time and deadtime', timing, { managerAgeS: 15 }, 8],
+    ['long after that', timing, { managerAgeS: 25 }, -2],
     [
       'tandemd does not come back, but its addresses do not expire: no node takes over',
       shortest,
@@ -24,11 +24,7 @@ describe('how long this node may hold its groups, counted from a heartbeat', () 
     const nowMs = 1_000_000
     const takenAtMs = 'takenInS' in more ? nowMs + more.takenInS * 1_000 : undefined
     expect(
-      takenInMs(
-        { managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs, graceMs: ownGraceMs(times, [undefined]) },
-        times,
-        nowMs,
-      ),
+      takenInMs({ managerSeenAtMs: nowMs - managerAgeS * 1_000, takenAtMs, graceMs: ownGraceMs(times) }, times, nowMs),
     ).toBe(seconds * 1_000)
   })
 })
@@ -44,15 +40,4 @@ test.each([
   const peers = agesS.map(ageS => ({ lastHeard: { echoedSentAtMs: ageS && nowMs - ageS * 1_000 } }))
   const signs = { managerSeenAtMs: nowMs - 7_000, takenAtMs: nowMs + 2_000, supportMs: 10_000, graceMs: 10_000, peers }
   expect(takenInMs(signs, timing, nowMs)).toBe(seconds * 1_000)
-})
-
-test('the deadline follows the long grace, but only if every node knows it', () => {
-  const leftS = (...longGraces: boolean[]) => {
-    const graceMs = ownGraceMs(
-      timing,
-      longGraces.map(longGrace => ({ longGrace })),
-    )
-    return takenInMs({ managerSeenAtMs: 0, graceMs }, timing, 15_000) / 1_000
-  }
-  expect([leftS(true, true, true), leftS(true, true, false)]).toEqual([8, 4])
 })

@@ -2,6 +2,7 @@
  * The names in the lines on beat.sock never change. `golden/` has a line of each type with every field and flag, as released
  * programs write it. Add new fields there, but change no name.
  */
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -11,6 +12,7 @@ import { type FromBeat, fromWire, toWire, type WireReport } from '../../src/beat
 import { listen } from '../../src/beat/managerSocket.ts'
 import { readFromBeat, readLine } from '../../src/beat/readLine.ts'
 import { formatLine, parseLine } from '../../src/beat/wireNames.ts'
+import { inEachHello } from '../../src/common/release05.ts'
 import { claimFlags, nodeFlags } from '../../src/common/types.ts'
 import { keepHeartbeatProcess } from '../../src/daemon/heartbeat/heartbeatProcess.ts'
 import { eventually } from '../eventually.ts'
@@ -32,7 +34,12 @@ function spoiled(value: unknown, path = ''): [string, unknown][] {
 
 describe.each([
   ['the manager', toBeat, readLine, ['/settings/timing/initdeadMs']],
-  ['the heartbeat process', fromBeat, (text: string) => readFromBeat(parseLine(text)), []],
+  [
+    'the heartbeat process',
+    fromBeat,
+    (text: string) => readFromBeat(parseLine(text)),
+    Object.keys(inEachHello).map(name => `/${name}`),
+  ],
 ] as const)('the lines of %s', (_, text, read, unused) => {
   test('are read, and written again as they were', () => {
     expect(linesOf(text).map(read).map(formatLine).join('')).toBe(text)
@@ -62,14 +69,14 @@ test('each flag keeps its name at its place, and so its bit in a heartbeat', () 
   expect(sent(claimFlags).slice(0, ofClaim.length)).toEqual(ofClaim)
 })
 
-test('only the flags of the first release are required', () => {
+test('only the flags of 0.5.0 are required', () => {
   const line = readLine(reportLine) as { report: WireReport }
   const isRefused = (change: object) =>
     'problem' in readLine(formatLine({ ...line, report: { ...line.report, ...change } }))
   const [group, claim] = line.report.claims![0]!
-  expect(nodeFlags.filter(flag => isRefused({ [flag]: undefined }))).toEqual(nodeFlags.slice(0, 12))
+  expect(nodeFlags.filter(flag => isRefused({ [flag]: undefined }))).toEqual(nodeFlags)
   expect(claimFlags.filter(flag => isRefused({ claims: [[group, { ...claim, [flag]: undefined }]] }))).toEqual(
-    claimFlags.slice(0, 5),
+    claimFlags.slice(0, claimFlags.indexOf('unprotected')),
   )
 })
 

@@ -22,8 +22,6 @@ async function type(name: string, command: string, code = 0): Promise<string> {
   return typed.output
 }
 
-const wayBack = "ssh gamma 'cat >/etc/ha.d/authkeys && tandem reload' </etc/ha.d/authkeys"
-
 const keyOfNodes = (): string => /sha256 (\w+)/.exec(cluster.read('alpha', 'authkeys'))![1]!
 
 /** The files of the witness that have one of these texts, also inside a stored change. */
@@ -124,22 +122,17 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     expect(await filesWith('MARK')).toBe('')
   })
 
-  test('that has secrets from an earlier release is named by a push, until they are gone', async () => {
-    await cluster.reset(withWitness, all)
+  test('that has secrets of the nodes is named by a push, until they are gone', async () => {
+    await cluster.reset(withWitness)
     await on('gamma', 'rm /etc/ha.d/haresources /etc/ha.d/resource.d/*; tandem reload')
     await writeSecrets('alpha')
     await type('alpha', 'tandem push --yes agents.ini db.key')
-    expect(await filesWith('MARK3')).toContain('agents.ini')
-    for (const name of ['gamma', 'beta']) {
-      await rebootWith(name, 'present')
-      await cluster.untilWell(...all)
-    }
-    // alpha still compares the fence lines.
+    for (const name of ['ha.cf', 'agents.ini', 'db.key'])
+      await put(node('gamma'), `/etc/ha.d/${name}`, cluster.read('alpha', name), '600')
     const said = await type('beta', 'tandem push --yes')
     expect(said).toContain(
       'the witness gamma has what only the nodes need: agents.ini, db.key and the "fence" lines, "alert" lines and comments of ha.cf. Change the passwords',
     )
-    expect(said).toMatch(/keeps one key.*first upgrade Tandem on alpha/)
     await on('gamma', /type on gamma: (.*)/.exec(said)![1]!)
     expect(await type('beta', 'tandem push --yes')).not.toContain('warning')
     await cluster.untilWell(...all)
@@ -156,9 +149,6 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     }
     expect(await type('alpha', 'tandem push --yes')).toMatch(/^(?!.*one key).*Nothing to do/s)
 
-    // As the changelog says.
-    await type('alpha', wayBack)
-    await expectUndisturbed()
     for (const name of ['gamma', 'beta']) {
       await rebootWith(name, 'earlier')
       await expectUndisturbed()
@@ -175,13 +165,16 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     await expectVote()
   })
 
-  test.for(['gamma', 'beta'])('keeps one key while %s has the last release, and no answer is lost', async name => {
-    await cluster.reset(withWitness, [name])
-    expect(await type('alpha', 'tandem key rotate --yes')).toMatch(RegExp(`keeps one key.*upgrade Tandem on ${name}`))
-    expect(cluster.read('gamma', 'authkeys')).toBe(cluster.read('alpha', 'authkeys'))
-    await expectUndisturbed()
-    await expectVote()
-  })
+  test.for(['gamma', 'beta'])(
+    'gets a key of its own while %s has the last release, and no answer is lost',
+    async name => {
+      await cluster.reset(withWitness, [name])
+      expect(await type('alpha', 'tandem key rotate --yes')).toContain('gamma has a key of its own')
+      expect(await filesWith(keyOfNodes())).toBe('')
+      await expectUndisturbed()
+      await expectVote()
+    },
+  )
 
   test('that is lost during a rotation is heard when it returns, and the command goes on', async () => {
     await cluster.reset(withWitness)
@@ -250,19 +243,6 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     expect(await type('alpha', 'tandem push --yes')).toMatch(/gamma sends no alert.*without arguments/)
   })
 
-  test('beside the last release gets a secret of a fence line only with a warning', async () => {
-    await cluster.reset(withWitness, ['beta'])
-    await writeSecrets('alpha')
-    cluster.edit('alpha', 'ha.cf', text => text.replaceAll('password=MARK1', 'password=MARK1 access_key=Zq5access'))
-    const said = await type('alpha', 'tandem push --yes db.key')
-    expect(said).toMatch(/warning: the witness gamma gets access_key .* change/)
-    await cluster.untilWell(...all)
-    cluster.edit('alpha', 'ha.cf', text => text.replaceAll('Zq5access', '@/etc/ha.d/db.key'))
-    expect(await type('alpha', 'tandem push --yes')).toMatch(/^(?!.*gets access_key).*"fence" lines of ha.cf/s)
-    expect([await filesWith('Zq5access'), await filesWith('MARK')]).toEqual(['', ''])
-    await cluster.untilWell(...all)
-  })
-
   describe('that answers falsely over ssh', () => {
     const expectPlain = (said: string) => expect(said).not.toMatch(/\u001b|\u0007|^type: FORGED/m)
     let deadtime = 4
@@ -271,11 +251,10 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
 
     beforeAll(() => cluster.reset(withWitness), 120_000)
 
-    test('puts no file on a node, although it says that its release is an earlier one', async () => {
+    test('puts no file on a node', async () => {
       const marker = join(node('alpha').stateDir, 'marker')
       writeFileSync(marker, 'untouched')
       await answerWith(`if (verb === 'read') {
-        answer.version = answer.status.version = '0.4.0'
         answer.files['../marker'] = file('changed')
       }`)
       editFiles()
@@ -306,7 +285,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     test('does not get the key of the nodes by saying that its release is an earlier one', async () => {
       await answerWith(`if (verb === 'read') answer.version = answer.status.version = '0.4.0'`)
       for (const command of ['push', 'key rotate'])
-        expect(await type('alpha', `tandem ${command} --yes`, 4)).toContain('but it does not have that key')
+        expect(await type('alpha', `tandem ${command} --yes`, 4)).toContain('upgrade Tandem there')
       expect(await filesWith(keyOfNodes())).toBe('')
     })
 

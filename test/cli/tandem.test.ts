@@ -111,7 +111,7 @@ describe('status', () => {
     ['stop-failed', 6],
   ])('%s: exit code %i', (name, code) =>
     withDaemon(daemon(name), async ({ runDir }) => {
-      const shown = await type(['tandem', 'status', '--run-dir', runDir], { isTty: true, env: { NO_COLOR: '1' } })
+      const shown = await type(['tandem', 'status', '-v', '--run-dir', runDir], { isTty: true, env: { NO_COLOR: '1' } })
       expect(shown.code).toBe(code)
       expect(shown.out).toBe(readFileSync(new URL(`./status/stories/${name}.txt`, import.meta.url), 'utf8'))
     }),

@@ -1,4 +1,4 @@
-/** Files with which the release d90248b0 runs, although they do not mean what their author meant. */
+/** Files with which tandemd runs, although they do not mean what their author meant. */
 import { goodHaCf, haCfWith, type Texts } from './reading.ts'
 
 const fences = (words: string): string =>
@@ -28,12 +28,6 @@ export const doubtful: Readonly<Record<string, { readonly texts: Texts; readonly
   'a backslash after a group': {
     texts: { haResources: 'alpha 10.0.0.9 web \\\nbeta 10.0.0.10 db\n' },
     says: /backslash at the end of line 1 joins two groups/,
-  },
-  'a CR after a comment': { texts: { haCf: `${goodHaCf}# wait\rinitdead 99\n` }, says: /line end/ },
-  'a CR between two groups': { texts: { haResources: 'alpha web\nalpha app\rbeta db\n' }, says: /line end/ },
-  'a CR after a comment in authkeys': {
-    texts: { authKeys: 'auth 1\n1 sha1 0123456789abcdef\r2 sha1 fedcba9876543210\n' },
-    says: /line end/,
   },
   'a line separator in a comment': { texts: { haCf: `${goodHaCf}# wait\u2028initdead 99\n` }, says: /line end/ },
   'a very long line': { texts: { haCf: `${goodHaCf}#${'x'.repeat(900_000)}\n` }, says: /line is too long/ },

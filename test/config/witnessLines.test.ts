@@ -41,7 +41,7 @@ const digestOn = (name: string, haCf: string) => read(name, haCf).settings!.conf
 test('a witness gets no comment, no fence line and no arguments of programs', () => {
   expect(linesForWitness(plain + secrets)).toBe(`${plain}cluster web\n`)
   expect(secretLinesIn(plain + secrets)).toEqual(['#', 'fence', 'alert', 'respawn', 'env'])
-  expect(secretLinesIn(linesForWitness(plain + secrets, true))).toEqual([])
+  expect(secretLinesIn(linesForWitness(plain + secrets))).toEqual([])
 })
 
 test('a fence line is named for each secret that messages hide', () => {
@@ -61,12 +61,6 @@ test('the nodes know the digest of the lines that the witness gets', () => {
   expect(digestOn('gamma', linesForWitness(plain + secrets))).toBe(
     read('alpha', plain + secrets).settings!.witnessDigest,
   )
-})
-
-test('beside an earlier release it gets the fence lines without passwords, so that all digests are equal', () => {
-  const lines = linesForWitness(plain + secrets, true)
-  expect(lines).not.toContain('MARK')
-  expect(digestOn('gamma', lines)).toBe(digestOn('alpha', plain + secrets))
 })
 
 test('the key of a witness is an error on a node', () => {

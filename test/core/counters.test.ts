@@ -45,18 +45,14 @@ test('with replicated data it changes at most twice in a round', () => {
   }
 })
 
-test.each(['alpha', 'beta', 'gamma'])(
-  '%s goes back to a release without counters and returns; no copy is invalid',
-  node => {
-    const { play, copies } = played(withWitness('drbddisk::r0'), `downgrade ${node}`, `start ${node}`, 30)
-    play(`crash ${node}`, `older ${node} no`, 5)
-    // The earlier release has written the file anew.
-    play(`downgrade ${node}`, `older ${node} no`, `start ${node}`, 30)
-    expect(copies()).toEqual([])
-  },
-)
+test.each(['alpha', 'beta', 'gamma'])('%s keeps no counters for a while; no copy is invalid', node => {
+  const { play, copies } = played(withWitness('drbddisk::r0'), `forget-records ${node}`, `start ${node}`, 30)
+  play(`crash ${node}`, `no-records ${node} no`, 5)
+  play(`forget-records ${node}`, `no-records ${node} no`, `start ${node}`, 30)
+  expect(copies()).toEqual([])
+})
 
-test('the state file keeps counters and an invalid copy, and bars that copy in the terms of version 4', async () => {
+test('the state file keeps counters and an invalid copy, and also a dirty flag for that copy', async () => {
   const { world } = played(withWitness('drbddisk::r0'), 'backup all', 15, 'restore alpha blackout', 'start alpha')
   act(world, 'start gamma')
   world.run(world.nowMs + 5_000)
@@ -72,5 +68,5 @@ test('the state file keeps counters and an invalid copy, and bars that copy in t
     copies: [{ invalid: 'restored', surplus: 'perhaps' }],
   })
   const stored = JSON.parse(readFileSync(file, 'utf8'))
-  expect(stored).toMatchObject({ version: 6, readableBy: 1, marked: ['web'], newestData: [] })
+  expect(stored).toMatchObject({ version: 6, readableBy: 5, marked: ['web'], newestData: [] })
 })

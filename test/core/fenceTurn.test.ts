@@ -74,7 +74,7 @@ test('the report states the length, and confirms it only while the peer states t
 test.each([
   [undefined, confirmed, { ms: 30_000 }],
   [8_000, confirmed, { ms: 8_000, statedMs: 8_000 }],
-  [8_000, {}, { ms: 30_000, statedMs: 8_000, why: expect.stringContaining('older') }],
+  [8_000, {}, { ms: 30_000, statedMs: 8_000, why: expect.stringContaining('has no fence_turn') }],
   [8_000, { fenceTurnMs: 9_000 }, { ms: 30_000, statedMs: 8_000, why: 'beta has a fence_turn of 9 s' }],
 ])('the turn in force with %s here and %j there', (here, there, found) => {
   expect(turnInForce(pairWith('alpha', here, there).cluster())).toEqual(found)

@@ -206,17 +206,4 @@ describe('all nodes must rank alike, or each may leave a group to the other', ()
     onTestFinished(() => void Object.assign(unfit.outdated, { rankNeeds: undefined }))
     expect([takerWith(release06), takerWith(undefined)]).toEqual([[gamma], [beta]])
   })
-
-  test('so beside release 0.4.0 its ranks count', () => {
-    const penalties = { sick: 8, noVerdict: 0.5, lowDisk: 4 }
-    const penalty = (has: readonly string[]) =>
-      Object.entries(penalties).reduce((sum, [fault, weight]) => sum + (has.includes(fault) ? weight : 0), 0) +
-      (has.includes('unready') ? 2 : has.includes('noCarrier') || has.includes('unableToServe') ? 1 : 0)
-    const found = complaints((trio, has) => {
-      const mixed: Trio = { ...trio, onWire: report => ({ ...report, ranksByTable: false }) }
-      const takers = takeOvers(mixed).map(({ now }) => now.owner)
-      return takers.join() !== (penalty(has.gamma!) < penalty(has.beta!) ? gamma : beta) && `goes to ${takers}`
-    })
-    expect(found).toEqual([])
-  })
 })

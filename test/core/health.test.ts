@@ -60,7 +60,7 @@ describe('a sick node', () => {
     ])
   })
 
-  test('waits one deadtime for the verdict of a new peer, which an older release never gives', () => {
+  test('waits one deadtime for the verdict of a new peer, which may never come', () => {
     const core = met({}, 'down')
     expect(state(core).run.up).toBe(0)
     for (let second = 0; second < 10; second++) core.hear()

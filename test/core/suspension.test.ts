@@ -57,7 +57,9 @@ function node(saved: { suspension?: OwnSuspension } = {}, config: Partial<Cluste
     },
     /** What beta would report in its next heartbeat if it had the suspension of this node. */
     confirmation: (hasDetails = true): Suspension =>
-      withEnds(sharedPart(cluster.suspension!, hasDetails), endMs => Math.max(0, endMs - nowMs - 1_000)),
+      withEnds(sharedPart(hasDetails ? cluster.suspension! : { ...cluster.suspension!, details: undefined }), endMs =>
+        Math.max(0, endMs - nowMs - 1_000),
+      ),
     /** The minutes that are left of the maintenance of each group. */
     minutes: () =>
       Object.fromEntries(

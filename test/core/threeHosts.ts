@@ -1,10 +1,12 @@
 /** The cores of a pair and its witness. The test delivers each heartbeat, and can hold back the writes to a state folder. */
+
 import type { Group, GroupName, Job, LinkName, NodeId, Report, Resource } from '../../src/common/types.ts'
 import type { Event, Saved } from '../../src/core/events.ts'
 import { recordOf } from '../../src/core/records.ts'
 import { nothingSaved } from '../../src/core/state.ts'
 import { boot, step } from '../../src/core/step.ts'
 import { copiesInCluster } from '../../src/daemon/resources/clusterView.ts'
+import { witnessReport } from '../../src/membership/witness.ts'
 import { alpha, beta, pair } from './config.ts'
 
 export const gamma = 'gamma' as NodeId
@@ -42,7 +44,8 @@ function newHost(self: NodeId, group: Group, clock: { nowMs: number }, gen: numb
       const atMs = ++clock.nowMs
       const times = { atMs, saidAtMs: atMs, echoedSentAtMs: atMs, managerAgeMs: 0, deadtimeMs: 0, keepaliveMs: 1_000 }
       const sender = { from: from.self, gen: from.gen, boot: `boot ${from.gen}`, seq: ++seq, realtime: true }
-      const report = { ...from.c.lastReport!, ...more }
+      const told = { ...from.c.lastReport!, ...more }
+      const report = from.self === gamma ? witnessReport(told, gamma, host.c.lastReport) : told // as tandem-beat does
       host.post({ type: 'heard', heard: { ...sender, ...times, link: 'eth0' as LinkName, report } })
       host.post({ type: 'readMark', atMs, lateMs: 0 })
     },

@@ -1,4 +1,4 @@
-/** In an upgrade from 0.2.0, tandem-beat is restarted while the new manager still counts with the deadtime that the former one announced. */
+/** In an upgrade, tandem-beat is restarted while the new manager still counts with the deadtime that the former one announced. */
 import { expect, test } from 'vitest'
 import { step } from '../../src/core/step.ts'
 import { newCore } from '../daemon/cores.ts'

@@ -1,5 +1,6 @@
 /** A core with two nodes, alpha being ours, led into the states that the daemon tells of. */
 
+import { ownRelease } from '../../src/common/release.ts'
 import type { Claim, ClaimState, Group, GroupName, Job, LinkName, Outcome, Report } from '../../src/common/types.ts'
 import type { ClusterConfig, Effect, Event, Order, Saved } from '../../src/core/events.ts'
 import { type Cluster, initialAssignment, nothingSaved } from '../../src/core/state.ts'
@@ -84,6 +85,7 @@ export function newCore(
       seq++
       const said: Report = {
         ...quiet,
+        release: ownRelease,
         claims: new Map(groups.map(group => [group.name, { ...claimOf(group), ...claims[group.name] }])),
         ...report,
       }

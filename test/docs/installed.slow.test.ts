@@ -16,7 +16,7 @@ test('each link leads to a file, and to its heading', () => expect(deadLinksBelo
 
 test('README.md is the index, and the files are where messages name them', () => {
   expect(title(join(folder, 'README.md'))).toBe(title('docs/README.md'))
-  const named = ['CHANGES.md', 'install.md', 'runbook/TandemDown.md', 'examples/ha.cf', 'project/README.md']
+  const named = ['CHANGES.md', 'tasks/install.md', 'runbook/TandemDown.md', 'examples/ha.cf', 'project/README.md']
   expect(named.filter(path => !existsSync(join(folder, path)))).toEqual([])
 })
 

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type } from '../cli/fake.ts'
 import { agents, units } from '../recipes/agents.ts'
-import { releases } from '../released/releases.ts'
 import { commandsIn, matches } from './page.ts'
 
 const read = (path: string): string => readFileSync(path, 'utf8')
@@ -12,11 +11,6 @@ const filesIn = (...folders: string[]): string[] =>
     .flatMap(folder => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(name => `${folder}/${name}`))
     .filter(path => statSync(path).isFile())
 const pages = ['README.md', 'CHANGELOG.md', ...filesIn('docs', 'etc-examples').filter(path => path.endsWith('.md'))]
-
-test('beside the index, the top of the manual has just the pages that released programs name', () => {
-  const named = ['data.md', 'fencing.md', 'install.md', 'keep.md', 'operate.md', 'page.md']
-  expect(readdirSync('docs').filter(name => name.endsWith('.md'))).toEqual(['README.md', ...named])
-})
 
 test('each page that a program, unit or example names is there', () => {
   const texts = filesIn('src', 'bin', 'debian', 'etc-examples').map(read)
@@ -58,11 +52,6 @@ test('the manual lists the agents and units that the tests try', () => {
   expect([listed('OCF agents'), listed('Units')]).toEqual(
     [agents, units].map(rows => rows.map(({ name }) => name).sort()),
   )
-})
-
-test('only one page names the commits of the releases', () => {
-  const naming = pages.filter(path => releases.some(commit => read(path).includes(commit)))
-  expect(naming).toEqual(['docs/reference/compatibility.md'])
 })
 
 test.each(['VIP', 'STONITH', 'quorum', 'split brain'])('the glossary leads from %s to a page', word => {

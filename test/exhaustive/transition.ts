@@ -202,7 +202,7 @@ export class Transition {
     const side = this.side(at)
     if (heard.atMs < this.nowMs) return // repeated for a new manager
     side.heardAtMs = heard.atMs
-    if (heard.managerAgeMs < managerGraceMs(this.setting.timing, heard.report)) side.provedAtMs = heard.atMs
+    if (heard.managerAgeMs < managerGraceMs(this.setting.timing)) side.provedAtMs = heard.atMs
     side.knowsBlocked = heard.report?.claims.get(groupName)?.state === 'blocked'
   }
 

@@ -105,7 +105,7 @@ test('a setting that chooses the data is in the inventory as it is, and no other
   ])
 })
 
-test('the settings of a service without data are compared too, but not with a node of an earlier release', async () => {
+test('the settings of a service without data are compared too, but not with a node that names none', async () => {
   const options = { line: '10.0.0.100 postgresql' }
   expect(await after(() => write('pg_hba.conf', 'other\n'), options)).toEqual([expect.stringContaining('differs')])
   expect(differencesOf(await take('alpha', options), { node: 'beta', inventory: new Map() })).toEqual([])

@@ -229,22 +229,18 @@ test('a new manager continues a running lease, and removes an address whose leas
   await expect.poll(() => onServer('nft list ruleset')).toBe('')
 })
 
-test.for([12, 4])(
-  'an address that 0.2.0 has left with %i s and no tables gets the exact lease',
-  withNft,
-  async left => {
-    await crash()
-    await onServer(`ip addr add ${v4.address}/32 dev eth0 valid_lft ${left} preferred_lft 0`)
-    // The peers wait that much longer than any lifetime, because the kernel ends it late.
-    const endMs = nowMs() + 1_000 * left + leaseMarginMs(0) - lateEndMs(timing)
-    expect(await newManager([v4])).toEqual(['running'])
-    expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(endMs)
-    keepRenewing()
-    await expect.poll(() => onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
-    await outlastKeeper(testbed.host, 4_500)
-    expect([await pings(v4.address), changes()]).toEqual([true, []])
-  },
-)
+test.for([12, 4])('an address that was left with %i s and no tables gets the exact lease', withNft, async left => {
+  await crash()
+  await onServer(`ip addr add ${v4.address}/32 dev eth0 valid_lft ${left} preferred_lft 0`)
+  // The peers wait that much longer than any lifetime, because the kernel ends it late.
+  const endMs = nowMs() + 1_000 * left + leaseMarginMs(0) - lateEndMs(timing)
+  expect(await newManager([v4])).toEqual(['running'])
+  expect((await lookAtRenewer()).untilMs).toBeLessThanOrEqual(endMs)
+  keepRenewing()
+  await expect.poll(() => onServer('nft list ruleset')).toContain(`${v4.address} : goto leased`)
+  await outlastKeeper(testbed.host, 4_500)
+  expect([await pings(v4.address), changes()]).toEqual([true, []])
+})
 
 test('tables that take no frames of this release are replaced, and their lease goes on', withNft, async () => {
   await testbed.host.addresses.add([v4], whole())

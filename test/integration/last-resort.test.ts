@@ -473,37 +473,15 @@ describe('the last-resort stop', () => {
     expect(existsSync(join(folder, 'hung'))).toBe(false)
   })
 
-  /** Gives the file `held` the times as release 0.2.0 writes them. */
-  function asReleased(times: string): void {
-    const path = join(folder, 'held')
-    writeFileSync(path, readFileSync(path, 'utf8').replace(/^timing .*/, `timing ${times}`))
-  }
-
   test.each<[string, () => unknown]>([
     ['the daemon has hung for the whole grace', () => hungFor(5_000)],
     ['it is unknown for how long the daemon has hung', () => rmSync(join(folder, 'alive'))],
-    [
-      'the watchdog has waited longer for a slow daemon of 0.2.0',
-      () => {
-        for (const file of ['hung', 'slow']) writeFileSync(join(folder, file), '')
-        asReleased('200 5000 5000')
-      },
-    ],
   ])('removes the address within a deadtime if %s', async (_, prepare) => {
     const { stop, removedMs } = address()
     hold(holding({ a: [slow(5), stop] }, process.pid))
     prepare()
     await run()
     expect(removedMs()).toBeLessThan(timing.deadtimeMs)
-  })
-
-  test('waits longer than the grace of 0.2.0 if that release has announced a restart', async () => {
-    hold(holding({ a: [stopOf(noting('web'), 'stop')] }, process.pid))
-    asReleased('100 15400 5000')
-    hungFor(60_000) // left by a later release
-    later(7_000, { state: 'active' })
-    expect(await run()).toMatchObject({ code: 0, text: '' })
-    expect(log()).toEqual([])
   })
 
   test('reports nothing as stopped while a stop of the daemon is still under way', async () => {

@@ -2,8 +2,6 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { needs } from '../needs.ts'
-import { history, withRelease } from '../released/releases.ts'
 import { isLong } from '../size.ts'
 import {
   configure,
@@ -110,18 +108,16 @@ test('the proof advises a turn; with it, beta takes over from a hanging alpha af
 })
 
 test.each(isLong ? ['alpha', 'beta'] : ['alpha'])(
-  'with the latest release on %s, the turn stays 30 s, and the nodes fence each other',
-  needs(history('d90248b0')),
-  async oldName => {
-    const [old, recent] = oldName === 'alpha' ? [alpha, beta] : [beta, alpha]
-    write(old, '')
-    write(recent, `fence_turn ${turnS}`)
-    startDaemon(withRelease(testbed, 'd90248b0'), old)
-    startDaemon(testbed, recent)
+  'without fence_turn on %s, the turn stays 30 s, and the nodes fence each other',
+  async name => {
+    const [without, other] = name === 'alpha' ? [alpha, beta] : [beta, alpha]
+    write(without, '')
+    write(other, `fence_turn ${turnS}`)
+    startDaemon(testbed, without)
+    startDaemon(testbed, other)
     await untilReady()
-    await untilStatus(old, 'all well', well)
-    await untilStatus(recent, 'the warning', ({ problems }) =>
-      problems.some(({ text }) => text.includes('older Tandem')),
+    await untilStatus(other, 'the warning', ({ problems }) =>
+      problems.some(({ text }) => text.includes('has no fence_turn')),
     )
     await outlast([alpha, beta], 2_000) // until each has acknowledged the other
 

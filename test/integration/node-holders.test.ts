@@ -2,17 +2,13 @@
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needs, needsNow, ofHost } from '../needs.ts'
-import { history, withRelease } from '../released/releases.ts'
 import { loopDevices } from './hangingDisk.ts'
 import {
   calls,
   configure,
   forgetCalls,
-  group,
-  killAll,
   log,
   powerLoss,
   runIn,
@@ -182,36 +178,5 @@ describe('a planned move', needs(loopDevices, 'e2fsprogs'), () => {
     for (const pid of ended) expect(await isAlive(pid)).toBe('no')
     for (const pid of spared) expect(await isAlive(pid)).toBe('yes')
     await moveTo(alpha, alpha)
-  })
-
-  test('beside an older release, only the node that runs the group looks', needs(history('d90248b0')), async () => {
-    // Both nodes have the same kernel, so a starting daemon would see that the device is in use.
-    expect((await type(alpha, 'stop', 'db')).code).toBe(0)
-    await killAll(beta)
-    startDaemon(withRelease(testbed, 'd90248b0'), beta)
-    for (const node of [beta, alpha])
-      await untilStatus(
-        node,
-        'both nodes',
-        seen => seen.nodes.every(({ state }) => state === 'up') && group(seen, 'db').state === 'halted',
-        limitMs,
-      )
-    expect((await type(alpha, 'start', 'db')).code).toBe(0)
-    await untilStatus(alpha, 'all well', well, limitMs)
-    // Until alpha had heard the older release, it could not know what that reads.
-    const counts = async () => {
-      await sleep(5_500) // tandem-beat reports them every 5 s
-      return (await untilStatus(beta, 'all well', well, limitMs)).beat.refused
-    }
-    const before = await counts()
-    const pid = await sleeper('unshare -m --propagation private')
-    await expectRefusal(`sleep (${pid})`)
-    await end(pid)
-    await moveTo(beta, alpha)
-    expect((await type(alpha, 'takeover', '--dry-run')).out).toContain(
-      'the file systems on beta are not checked before this move',
-    )
-    await moveTo(alpha, alpha)
-    expect((await counts()).malformed).toBe(before.malformed)
   })
 })

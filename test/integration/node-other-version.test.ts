@@ -1,10 +1,8 @@
-/** The first release cannot read today's heartbeats, and takes over. The newer node must give way, but not to a recording. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+/** A node that cannot read the heartbeats of its peer must expect a take-over. It gives way, but not to a recording. */
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { spawnIn } from '../hosts/host.ts'
-import { needs } from '../needs.ts'
-import { history, withRelease } from '../released/releases.ts'
 import {
   calls,
   configure,
@@ -48,12 +46,18 @@ let sent = 0
 setInterval(() => existsSync(dir + '/replay') && socket.send(recorded[sent++ % 10], 694, '10.77.0.255'), 50)
 setTimeout(process.exit, 90_000)`
 
-describe('beside a node of the first release', needs(history('3e9415d7')), () => {
-  let old: NodeTestbed
+describe('beside a node with a far later version of the heartbeats', () => {
+  let later: NodeTestbed
 
   useNodes({ names: ['alpha', 'beta', 'client'], eachTest: 'clean hosts' })
   beforeAll(() => {
-    old = withRelease(testbed, '3e9415d7')
+    later = { ...testbed, dist: join(testbed.dir, 'later/dist') }
+    cpSync(testbed.dist, later.dist, { recursive: true })
+    cpSync('bin', join(later.dist, '../bin'), { recursive: true, verbatimSymlinks: true })
+    const beat = join(later.dist, 'tandem-beat.cjs')
+    const versions = /oldest: ?oldestVersion, ?newest: ?\d+/
+    expect(readFileSync(beat, 'utf8')).toMatch(versions)
+    writeFileSync(beat, readFileSync(beat, 'utf8').replace(versions, 'oldest: 9, newest: 9'))
   })
 
   const holds = async (node: TestNode) => serves(node, 'web') || (await hasAddress(node, address))
@@ -66,57 +70,35 @@ describe('beside a node of the first release', needs(history('3e9415d7')), () =>
       expect((await holds(beta)) && (await holds(alpha)), 'both nodes hold the group').toBe(false),
     )
 
-  test('an upgraded holder stops its group before the other node takes it, and says why', async () => {
-    // No last-resort stop runs here, so the deadtime must cover a cold start of both daemons on a busy machine.
-    await startNodes(old, [alpha, beta], { ...files, haCf: files.haCf.replace('6s\ninitdead 8s', '20s\ninitdead 20s') })
-    await restart(alpha, testbed)
-    await neverBoth(20_000 + 3_000)
-    await until('the take-over', 20_000, () => serves(beta, 'web'))
+  test('the holder stops its group, says why, and serves again when the versions fit', async () => {
+    await startNodes(testbed, [alpha, beta], files)
+    await restart(beta, later)
+    await neverBoth(8_000 + deadtimeMs)
+    expect(await holds(alpha)).toBe(false)
     const said = (await type(alpha, 'status')).out.replace(/\s+/g, ' ')
     expect(said).toMatch(/versions of Tandem differ.* beta .*type/)
     expect(said).not.toMatch(/authkeys|firewall/)
     expect((await type(alpha, 'takeover', 'all', '--accept-two-holders', '--reason', 'test')).code).toBe(4)
 
     await restart(beta, testbed)
-    for (const node of [alpha, beta]) await untilStatus(node, 'the end of the upgrade', well, 30_000)
+    for (const node of [alpha, beta]) await untilStatus(node, 'all well', well, 30_000)
   })
 
-  test('an upgraded waiting node starts nothing until the heartbeats have ceased', async () => {
-    await startNodes(old, [alpha, beta], files)
-    await restart(beta, testbed)
-    await neverBoth(8_000 + deadtimeMs)
-    expect([serves(alpha, 'web'), calls(beta)]).toEqual([true, []])
-    await powerLoss(testbed, alpha)
-    await untilStatus(beta, 'the take-over', runs(group, 'beta'), 30_000)
-  })
-
-  test('a node gives way to a peer that goes back to the first release', async () => {
-    await startNodes(testbed, [alpha, beta], files)
-    await killAll(beta)
-    const stateFile = join(beta.stateDir, 'state.json')
-    const { generation } = JSON.parse(readFileSync(stateFile, 'utf8'))
-    writeFileSync(stateFile, JSON.stringify({ generation, epochCeiling: 0, standby: false }))
-    startDaemon(old, beta)
-    await neverBoth(8_000 + 2_000)
-    await until('the take-over', 20_000, () => serves(beta, 'web'))
-    expect(await holds(alpha)).toBe(false)
-  })
-
-  test('a replay stops neither an upgraded pair nor its survivor, also after restarts', async () => {
+  test('a replay stops neither the pair nor its survivor, also after restarts', async () => {
     const { host } = testbed.node('client')
     spawnIn(host, [process.execPath, '-e', recorder, '10.77.0.1', host.dir], 'recorder.log')
-    await startNodes(old, [alpha, beta], files)
+    await startNodes(later, [alpha, beta], files)
     await until('the recording', 20_000, () => existsSync(join(host.dir, 'recorded')))
     for (const node of [alpha, beta]) await killAll(node)
     for (const node of [alpha, beta]) configure(node, files)
     await startNodes(testbed, [alpha, beta], files)
     const logged = logFromNow(beta)
     writeFileSync(join(host.dir, 'replay'), '')
-    await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['malformed'] ?? 0) > 20, 20_000)
+    await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['version'] ?? 0) > 20, 20_000)
     await powerLoss(testbed, alpha)
     await untilStatus(beta, 'the take-over', runs(group, 'beta'), 30_000)
     await restart(beta, testbed)
-    await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['malformed'] ?? 0) > 40, 20_000)
+    await untilStatus(beta, 'the replay', ({ beat }) => (beat.refused?.['version'] ?? 0) > 40, 20_000)
     expect(calls(beta)).toEqual(['start web'])
     expect(logged()).not.toMatch(/isolated/)
   })

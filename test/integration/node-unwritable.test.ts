@@ -3,8 +3,6 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
-import { needs } from '../needs.ts'
-import { history, withRelease } from '../released/releases.ts'
 import {
   calls,
   configure,
@@ -112,18 +110,3 @@ test('after a confirmed "off" it needs no order, as both nodes have promised', a
   await untilStatus(beta, 'the take-over', runs(name, 'beta'))
   await rebootBoth()
 })
-
-test(
-  'beside a release that saves no dirty flag it waits for an order, and warns',
-  needs(history('ae836c3c')),
-  async () => {
-    await begin('full', fenceLines(), withRelease(testbed, 'ae836c3c'))
-    await loseAlpha()
-    expect(await takeByOrder()).toContain('alpha could start its older data')
-    await switchOn(testbed)
-    forgetCalls(alpha)
-    startDaemon(withRelease(testbed, 'ae836c3c'), alpha)
-    await untilStatus(alpha, 'the return', runs(name, 'beta'))
-    expect(calls(alpha)).toEqual([])
-  },
-)

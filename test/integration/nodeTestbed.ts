@@ -48,7 +48,7 @@ export interface TestNode {
 }
 
 export const key = (digit: string): string => `auth 1\n1 sha256 ${digit.repeat(64)}\n`
-/** How long the heartbeats and the addresses of a node go on without its manager, unless a node is of release 0.2.0. */
+/** How long the heartbeats and the addresses of a node go on without its manager. */
 export const graceMs = 14_000
 /** Short time limits. Addresses have the exact lease, or none without nftables. */
 export const quick = 'keepalive 100ms\nwarntime 700ms\ndeadtime 1500ms\ninitdead 8s\n'
@@ -271,7 +271,6 @@ export const freezeManager = (node: TestNode): (() => void) => freeze([pidOf(nod
 
 /** As `systemctl restart tandem-beat`. */
 export async function restartBeat(node: TestNode): Promise<void> {
-  // A new manager may be replacing the process of an earlier release just now.
   let old: number | undefined
   await until('a heartbeat process', 30_000, () => {
     old = pidOf(node, 'beat')

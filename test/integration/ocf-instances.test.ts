@@ -1,17 +1,16 @@
 /** What OCF agents are told by real daemons: instance names, also across an upgrade, and whether a check is a probe. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { peek, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { history, releases, withRelease } from '../released/releases.ts'
+import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { lastResort } from './lastResort.ts'
 import {
   clean,
   configure,
   ended,
   killAll,
-  launcher,
   type NodeTestbed,
   pidOf,
   powerLoss,
@@ -29,7 +28,6 @@ import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 const limitMs = 60_000
 const haCf = 'keepalive 200ms\nwarntime 3s\ndeadtime 6s\ninitdead 60s\nbcast eth0\nauto_failback off\nnode alpha beta\n'
 const shortName = /^anything_[0-9a-f]{10}$/
-const longName = /^ocf_heartbeat_anything_.*hunter2/
 
 let resource: string
 
@@ -113,71 +111,18 @@ describe('ocf:heartbeat:anything', { ...needs('resource-agents'), timeout: 240_0
     await stopAsLastResort(beta)
   })
 
-  test.each(releases)(
-    'keeps the name that %s gave it until it has been stopped',
-    needs(...releases.map(history)),
-    async release => {
-      // The first release knows no names of groups, so its group is named after the resource.
-      const old = withRelease(testbed, release)
-      const files = { haCf, haresources: `alpha svc::web ${resource}\n` }
-      for (const node of [alpha, beta]) configure(node, files)
-      for (const node of [alpha, beta]) startDaemon(old, node)
-      const onAlpha = (): Promise<unknown> => untilStatus(alpha, 'the group', runs('svc::web', 'alpha'), limitMs)
-      await onAlpha()
-      const before = [await copies(alpha), await names(alpha)]
-      const given = ['3e9415d7', 'd90248b0'].includes(release) ? longName : shortName
-      expect(before).toEqual([[expect.any(String)], [expect.stringMatching(given)]])
-      for (const node of [alpha, beta]) await killAll(node)
-      for (const node of [alpha, beta]) startDaemon(testbed, node)
-      await onAlpha()
-      await restart(testbed, alpha, 'SIGKILL')
-      await onAlpha()
-      expect([await copies(alpha), await names(alpha)]).toEqual(before)
-      await until('the move', limitMs, async () => (await type(beta, 'move', 'svc::web', '--to', 'beta')).code === 0)
-      await untilStatus(beta, 'the group on beta', runs('svc::web', 'beta'), limitMs)
-      expect([await copies(alpha), await names(alpha)]).toEqual([[], []])
-      expect(await names(beta)).toEqual([expect.stringMatching(shortName)])
-    },
-  )
-
-  describe('beside d90248b0', needs(history('d90248b0')), () => {
-    const old = (): NodeTestbed => withRelease(testbed, 'd90248b0')
-
-    test('moves between the versions, also after a step back', async () => {
-      const first = await startPair(old(), old())
-      const live = ['check', '--live', '--no-ssh', '--config-dir', alpha.configDir]
-      const command = `${launcher(testbed, 'tandem')} --run-dir ${alpha.runDir} ${live.join(' ')} 2>&1`
-      expect((await wordsOf(alpha, command)).join('\n')).toMatch(/hunter2 +runs here/)
-      await restart(testbed, alpha)
+  test('keeps its name at an upgrade, and on the way back', needs(history(latestRelease)), async () => {
+    const old = withRelease(testbed, latestRelease)
+    const before = [await startPair(old, old), await names(alpha)]
+    await moveTo(beta)
+    await restart(testbed, alpha)
+    await moveTo(alpha)
+    const started = await copies(alpha)
+    for (const programs of [old, testbed]) {
+      await restart(programs, alpha)
       await checkedAgain(alpha)
-      expect((await type(alpha, 'reload')).code).toBe(0)
-      await checkedAgain(alpha)
-      expect((await wordsOf(alpha, command)).join('\n')).toMatch(/hunter2 +runs here/)
-      expect(await copies(alpha)).toEqual(first)
-      await moveTo(beta)
-      await moveTo(alpha)
-      expect(await names(alpha)).toEqual([expect.stringMatching(shortName)])
-
-      await moveTo(beta)
-      await restart(old(), alpha)
-      await moveTo(alpha)
-      const second = await copies(alpha)
-      await restart(testbed, alpha)
-      await checkedAgain(alpha)
-      expect([await copies(alpha), await names(alpha)]).toEqual([second, [expect.stringMatching(longName)]])
-      await stopAsLastResort(alpha)
-    })
-
-    test('gets the short name at a restart in place, and the last resort follows', async () => {
-      const [pid] = await startPair(old(), old())
-      rmSync(join(alpha.runDir, 'held'))
-      await restart(testbed, alpha)
-      await checkedAgain(alpha)
-      await runIn(alpha.host, ['kill', pid!])
-      await until('the new start', limitMs, async () => (await names(alpha)).some(name => shortName.test(name)))
-      await checkedAgain(alpha)
-      expect([(await copies(alpha)).length, (await names(alpha)).length]).toEqual([1, 1])
-      await stopAsLastResort(alpha)
-    })
+      expect([await copies(alpha), await names(alpha)]).toEqual([started, before[1]])
+    }
+    await stopAsLastResort(alpha)
   })
 })

@@ -3,7 +3,7 @@ import { describe, test } from 'vitest'
 import type { Status } from '../../src/protocol/status.ts'
 import { needs } from '../needs.ts'
 import { pair, runsOnlyOn } from '../released/pair.ts'
-import { beforeRecords, history, latestRelease, withRelease } from '../released/releases.ts'
+import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { limitMs, order } from '../released/scenario.ts'
 import {
   configure,
@@ -44,35 +44,27 @@ describe('with the latest release', needs(history(latestRelease)), () => {
     180_000,
   )
 
-  // 0.3.0 knows only one end for all groups.
-  test.each([latestRelease, beforeRecords])(
-    'a short maintenance on %s shortens no other, and a downgrade ends none',
-    async release => {
-      const old = withRelease(testbed, release)
-      for (const node of [alpha, beta])
-        configure(node, { ...pair, haresources: `${pair.haresources}alpha name=db svc::db\n` })
-      startDaemon(testbed, alpha)
-      startDaemon(old, beta)
-      await runsOnlyOn(alpha, beta)
-      const lastsLong = (groups: string) => (seen: Status) => {
-        const { maintenance, unconfirmed } = seen.suspended ?? {}
-        return (
-          maintenance?.groups.toSorted().join() === groups &&
-          maintenance.remainingS > 6_600 &&
-          unconfirmed?.length === 0
-        )
-      }
-      order(testbed, alpha, 'maintenance on db --for 2h')
-      order(old, beta, 'maintenance on web --for 20s')
-      for (const groups of ['db,web', 'db'])
-        for (const node of [alpha, beta])
-          await untilStatus(node, `${groups} in maintenance`, lastsLong(groups), limitMs)
-      order(testbed, alpha, 'maintenance on web --for 10m')
-      await powerLoss(testbed, alpha)
-      await switchOn(testbed)
-      startDaemon(old, alpha)
-      await untilStatus(alpha, 'both in maintenance', lastsLong('db,web'), limitMs)
-    },
-    180_000,
-  )
+  test('a short maintenance on the release shortens no other, and a downgrade ends none', async () => {
+    const old = withRelease(testbed, latestRelease)
+    for (const node of [alpha, beta])
+      configure(node, { ...pair, haresources: `${pair.haresources}alpha name=db svc::db\n` })
+    startDaemon(testbed, alpha)
+    startDaemon(old, beta)
+    await runsOnlyOn(alpha, beta)
+    const lastsLong = (groups: string) => (seen: Status) => {
+      const { maintenance, unconfirmed } = seen.suspended ?? {}
+      return (
+        maintenance?.groups.toSorted().join() === groups && maintenance.remainingS > 6_600 && unconfirmed?.length === 0
+      )
+    }
+    order(testbed, alpha, 'maintenance on db --for 2h')
+    order(old, beta, 'maintenance on web --for 20s')
+    for (const groups of ['db,web', 'db'])
+      for (const node of [alpha, beta]) await untilStatus(node, `${groups} in maintenance`, lastsLong(groups), limitMs)
+    order(testbed, alpha, 'maintenance on web --for 10m')
+    await powerLoss(testbed, alpha)
+    await switchOn(testbed)
+    startDaemon(old, alpha)
+    await untilStatus(alpha, 'both in maintenance', lastsLong('db,web'), limitMs)
+  }, 180_000)
 })

@@ -1,17 +1,13 @@
-/** A released node beside a new one: at `deadtime 1`, and with files that only the new one understands. */
+/** A released node beside a new one: at `deadtime 1`. */
 import { describe, expect, test } from 'vitest'
 import { silences, unanswered, withTwoHolders } from '../hosts/holders.ts'
 import { nowMs, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { history, latestRelease, type Release, withRelease } from '../released/releases.ts'
+import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { order } from '../released/scenario.ts'
 import {
-  behave,
   calls,
-  configure,
   ended,
-  type Files,
-  misbehave,
   type NodeTestbed,
   outlast,
   patienceMs,
@@ -36,11 +32,6 @@ import {
 } from './shortTimes.ts'
 import { alpha, beta, testbed } from './useNodes.ts'
 
-const onBeta =
-  (release: Release) =>
-  (node: TestNode): NodeTestbed =>
-    node === beta ? withRelease(testbed, release) : testbed
-
 async function upgradeInPlace(node: TestNode, programs: NodeTestbed = testbed): Promise<void> {
   signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
   await ended(node.daemon!)
@@ -49,32 +40,28 @@ async function upgradeInPlace(node: TestNode, programs: NodeTestbed = testbed): 
   await restartBeat(node)
 }
 
-describe('with a release', needs('nftables', history('d90248b0')), () => {
+describe('with a release', needs('nftables', history(latestRelease)), () => {
   useWatchedNodes()
 
-  // d90248b0 has no exact lease.
-  test.each([latestRelease, 'd90248b0'] as const)(
-    'beside %s at deadtime 1, the addresses move and fail over both ways',
-    async release => {
-      const programs = onBeta(release)
-      const beganMs = nowMs()
-      startPair({ haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses}\n` }, programs)
-      for (const _ of [alpha, beta]) {
-        const from = await untilSettled()
-        order(programs(from), from, `move lb --to ${otherThan(from).name}`)
-        await holders.untilOnly(otherThan(from).name)
-      }
-      for (const _ of [alpha, beta]) {
-        const from = await untilSettled()
-        await powerLoss(testbed, from)
-        await holders.untilOnly(otherThan(from).name)
-        await switchOn(testbed)
-        startDaemon(programs(from), from)
-      }
-      await holders.untilOnly((await untilSettled()).name)
-      expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
-    },
-  )
+  test('beside it at deadtime 1, the addresses move and fail over both ways', async () => {
+    const programs = (node: TestNode): NodeTestbed => (node === beta ? withRelease(testbed, latestRelease) : testbed)
+    const beganMs = nowMs()
+    startPair({ haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses}\n` }, programs)
+    for (const _ of [alpha, beta]) {
+      const from = await untilSettled()
+      order(programs(from), from, `move lb --to ${otherThan(from).name}`)
+      await holders.untilOnly(otherThan(from).name)
+    }
+    for (const _ of [alpha, beta]) {
+      const from = await untilSettled()
+      await powerLoss(testbed, from)
+      await holders.untilOnly(otherThan(from).name)
+      await switchOn(testbed)
+      startDaemon(programs(from), from)
+    }
+    await holders.untilOnly((await untilSettled()).name)
+    expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
+  })
 
   test('at deadtime 1 with the exact lease, an upgrade in place loses no request, nor does the way back', async () => {
     const files = { haCf: recipeFile('ha.cf'), haresources: `alpha name=lb ${bothAddresses} svc::web\n` }
@@ -104,7 +91,7 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
     'a manager that is %s than a killed one continues the lease in its tables',
     async is => {
       const [first, second] =
-        is === 'newer' ? [withRelease(testbed, 'ae836c3c'), testbed] : [testbed, withRelease(testbed, 'ae836c3c')]
+        is === 'newer' ? [withRelease(testbed, latestRelease), testbed] : [testbed, withRelease(testbed, latestRelease)]
       const haCf = 'keepalive 2\ndeadtime 10\nbcast eth0\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n'
       startPair({ haCf, haresources: `alpha name=lb ${bothAddresses}\n` }, () => first)
       expect(await untilSettled()).toBe(alpha)
@@ -118,37 +105,4 @@ describe('with a release', needs('nftables', history('d90248b0')), () => {
       expect(unanswered(seen, 'alpha'), silences(seen, 'alpha').join(', ')).toBe(0)
     },
   )
-
-  test('beside d90248b0, healthy::, check and data=none harm nothing, and work when both nodes are new', async () => {
-    const programs = onBeta('d90248b0')
-    const haCf = `keepalive 300ms\nwarntime 3s\ndeadtime 8s\nucast eth0 10.77.0.1\nucast eth0 10.77.0.2\nping 10.77.0.254\nauto_failback off\nnode alpha beta\n`
-    const newFiles = (node: TestNode): Files => ({
-      haresources: `alpha name=lb data=none ${bothAddresses} svc::web healthy::proxy\n`,
-      agentsIni: `[healthy::proxy]
-check = command /usr/bin/test ! -e ${node.host.dir}/svc/sick
-monitor_interval = 1s
-[svc::web]
-check = command /bin/true
-`,
-    })
-    startPair({ haCf, haresources: `alpha name=lb ${bothAddresses} svc::web\n` }, programs)
-    expect(await untilSettled()).toBe(alpha)
-    const beganMs = await holders.untilOnly('alpha')
-
-    for (const node of [alpha, beta]) configure(node, newFiles(node))
-    expect(() => order(programs(beta), beta, 'reload')).toThrow('data=none')
-    order(testbed, alpha, 'reload')
-    misbehave(alpha, 'sick')
-    await untilStatus(alpha, 'alpha is sick', ({ problems }) => JSON.stringify(problems).includes('sick'))
-    await outlast([alpha, beta], 3_000)
-    expect(() => order(testbed, alpha, 'status -v')).toThrow(/data=none\s+does\s+not\s+count/)
-    await holders.untilOnly('alpha')
-    expect([calls(alpha), calls(beta)]).toEqual([['start web'], []])
-
-    await upgradeInPlace(beta)
-    await holders.untilOnly('beta')
-    behave(alpha, 'sick')
-    expect(await untilSettled()).toBe(beta)
-    expect(withTwoHolders(await holders.since(beganMs))).toEqual([])
-  })
 })

@@ -1,14 +1,14 @@
 /** What test/released/surface.slow.test.ts cannot see without the history and without daemons. */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { peek } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import { fieldsIn } from '../released/fieldsIn.ts'
-import { builtRelease, history, releases, withRelease } from '../released/releases.ts'
+import { builtRelease, history, latestRelease as release, withRelease } from '../released/releases.ts'
 import { files, limitMs, order } from '../released/scenario.ts'
-import { listOf, surfaceOf } from '../released/surface.ts'
+import { releasedList, surfaceOf } from '../released/surface.ts'
 import {
   clean,
   configure,
@@ -26,7 +26,7 @@ import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 useNodes()
 
 /** The exit codes, JSON fields, metrics and labels that a real pair gives before and after a fail-over. */
-async function answersOf(programs: NodeTestbed, hasMetrics: boolean): Promise<string[]> {
+async function answersOf(programs: NodeTestbed): Promise<string[]> {
   const lines: string[] = []
   function note(when: string, call: string): void {
     const [called, ...words] = call.split(' ')
@@ -40,7 +40,7 @@ async function answersOf(programs: NodeTestbed, hasMetrics: boolean): Promise<st
   const metrics = join(beta.host.dir, 'tandem.prom')
   rmSync(metrics, { force: true })
   for (const node of [alpha, beta]) {
-    const haCf = files.haCf + (hasMetrics ? `metrics ${join(node.host.dir, 'tandem.prom')}\n` : '')
+    const haCf = `${files.haCf}metrics ${join(node.host.dir, 'tandem.prom')}\n`
     configure(node, { haCf, haresources: 'alpha svc::web\nbeta 10.77.0.100\n' })
     startDaemon(programs, node)
   }
@@ -51,11 +51,9 @@ async function answersOf(programs: NodeTestbed, hasMetrics: boolean): Promise<st
   await untilStatus(beta, 'the moves', well, limitMs)
   for (const call of ['tandem status --json', 'tandem explain nothing', 'cl_status nodestatus alpha'])
     note('well', call)
-  if (hasMetrics) {
-    await until('the metrics', limitMs, () => /^tandem_link_up.* 1$/m.test(peek(metrics) ?? ''))
-    for (const [, name, labels] of readFileSync(metrics, 'utf8').matchAll(/^(\w+)\{(.*)\}/gm))
-      lines.push(...[...labels!.matchAll(/(\w+)="/g)].map(([, label]) => `metric ${name} has the label ${label}`))
-  }
+  await until('the metrics', limitMs, () => /^tandem_link_up.* 1$/m.test(peek(metrics) ?? ''))
+  for (const [, name, labels] of readFileSync(metrics, 'utf8').matchAll(/^(\w+)\{(.*)\}/gm))
+    lines.push(...[...labels!.matchAll(/(\w+)="/g)].map(([, label]) => `metric ${name} has the label ${label}`))
   await powerLoss(testbed, alpha)
   await untilStatus(beta, 'the take-over', runs('svc::web', 'beta'), limitMs)
   for (const call of [
@@ -68,26 +66,20 @@ async function answersOf(programs: NodeTestbed, hasMetrics: boolean): Promise<st
   return [...new Set(lines)].filter(line => !/\.(move\.earlier|addresses\[]\.why)$/.test(line))
 }
 
-let present: Promise<string[]> | undefined
-
-describe.each(releases)('%s', release => {
+describe('the latest release', () => {
   const options = { ...needs(history(release)), timeout: 240_000 }
 
   /** `RETELL=COMMIT` writes the list of a new release. */
   test('has exactly what its list says', options, async () => {
     const text = `${(await surfaceOf(builtRelease(release))).join('\n')}\n`
-    if (process.env['RETELL'] === release) {
-      mkdirSync(dirname(listOf(release)), { recursive: true })
-      writeFileSync(listOf(release), text)
-    }
-    expect(readFileSync(listOf(release), 'utf8')).toBe(text)
+    if (process.env['RETELL'] === release) writeFileSync(releasedList, text)
+    expect(readFileSync(releasedList, 'utf8')).toBe(text)
   })
 
   test('gives no answer that a pair of the present code lacks', options, async () => {
-    const released = await answersOf(withRelease(testbed, release), release !== releases[0])
+    const released = await answersOf(withRelease(testbed, release))
     expect(released.length).toBeGreaterThan(200)
-    present ??= answersOf(testbed, true)
-    const now = await present
+    const now = await answersOf(testbed)
     expect(released.filter(line => !now.includes(line))).toEqual([])
   })
 })

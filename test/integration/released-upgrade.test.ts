@@ -1,10 +1,10 @@
-/** Upgrades from the real daemons of each release. */
+/** The upgrade from the real daemons of the latest release, and the way back. */
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { signal } from '../hosts/shell.ts'
 import { chosen, needs } from '../needs.ts'
-import { history as inHistory, releases, withRelease } from '../released/releases.ts'
+import { history as inHistory, latestRelease as release, withRelease } from '../released/releases.ts'
 import { limitMs, order, playBadDay } from '../released/scenario.ts'
 import {
   calls,
@@ -27,12 +27,12 @@ import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes({ eachTest: 'clean hosts' })
 
-describe.each(releases)('after a bad day with %s', release => {
+describe('after a bad day with the latest release', () => {
   const options = needs(inHistory(release))
 
   /** `RETELL=COMMIT` writes the files that test/released/stored.test.ts reads. */
   test('the state folder is kept as a fixture', needs(chosen(process.env['RETELL'] === release)), async () => {
-    await playBadDay(withRelease(testbed, release), release !== releases[0])
+    await playBadDay(withRelease(testbed, release), true)
     signal(pidOf(beta, 'tandemd')!, 'SIGUSR2')
     await ended(beta.daemon!)
     const folder = join('test/released/corpus', release, 'state')

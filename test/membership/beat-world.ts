@@ -1,6 +1,14 @@
 /** Runs heartbeat processes in virtual time. A test controls which datagrams arrive. */
 
-import { type Claim, type LinkName, type NodeId, noNodeFlags, type Report } from '../../src/common/types.ts'
+import {
+  allFalse,
+  type Claim,
+  claimFlags,
+  type LinkName,
+  type NodeId,
+  noNodeFlags,
+  type Report,
+} from '../../src/common/types.ts'
 import {
   type BeatConfig,
   type BeatEvent,
@@ -30,11 +38,7 @@ export const quiet: Report = {
 
 /** The flags of a claim without special conditions. */
 export const plainClaim: Omit<Claim, 'assignment' | 'state'> = {
-  failed: false,
-  noCarrier: false,
-  newest: false,
-  unready: false,
-  outdated: false,
+  ...allFalse(claimFlags),
   stopOrders: 0,
 }
 

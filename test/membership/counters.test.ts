@@ -1,6 +1,6 @@
 /** The counters of a host and the state of its copies, in heartbeats. */
 import { fc, test as property } from '@fast-check/vitest'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { fnv1a } from '../../src/common/digest.ts'
 import { copyNumbers, copyOrders, invalidities, type NodeId, type Report, surpluses } from '../../src/common/types.ts'
 import { reader, writer, written } from '../../src/membership/bytes.ts'
@@ -10,7 +10,7 @@ import { longestCountersBytes, mostCopies, readCounters, writeCounters } from '.
 import { decode, encode } from '../../src/membership/packet.ts'
 import { sameReport } from '../../src/membership/report.ts'
 import { runs } from '../size.ts'
-import { newWorld, quiet } from './beat-world.ts'
+import { quiet } from './beat-world.ts'
 
 const nodes = ['alice', 'bob', 'carol'] as string[] as [NodeId, NodeId, NodeId]
 const [alice, bob, carol] = nodes
@@ -107,35 +107,4 @@ test.each([
   const before = { ...quiet, counters, copies: [copy] }
   expect(sameReport(before, { ...quiet, counters: [...counters], copies: [{ ...copy }] })).toBe(true)
   expect(sameReport(before, { ...before, ...change })).toBe(false)
-})
-
-describe('the version', () => {
-  function started() {
-    const world = newWorld()
-    world.start('alice', { nodes })
-    world.post('alice', { type: 'report', report: { ...quiet, nodes, hasCounters: true, counters, copies: [] } })
-    const sent = () => {
-      world.run(3_000)
-      const { version, report } = world.machine('alice').sent.at(-1)!.datagram
-      return [version, report.hasCounters, report.counters]
-    }
-    return { world, sent }
-  }
-
-  test('is 3 as soon as one peer reads it, and until then the heartbeats say that counters will come', () => {
-    const { world, sent } = started()
-    expect(sent()).toEqual([1, true, undefined])
-    world.start('bob', { nodes })
-    expect(sent()).toEqual([3, true, counters])
-  })
-
-  test('is 2 once a reader of version 2 is heard, and nobody waits for counters', () => {
-    const { world, sent } = started()
-    world.start('bob', { nodes })
-    world.passes = (_from, to, _link, { version }) => to !== 'carol' || version <= 2
-    world.run(2_000)
-    world.start('carol', { nodes, wire: { oldest: 1, newest: 2 } })
-    expect(sent()).toEqual([2, false, undefined])
-    expect(world.lastHeard('carol')).toBeDefined()
-  })
 })

@@ -112,7 +112,7 @@ describe('encoding', () => {
   test('a peer request travels at the end, unless there is no room for it', () => {
     const withPeerRequest = (peerRequest?: string): Datagram => ({
       ...sample,
-      report: { ...report, readsPeerRequests: true, peerRequest },
+      report: { ...report, peerRequest },
     })
     const plain = encode(book, 3, withPeerRequest())
     const longer = encode(book, 3, withPeerRequest('hi'))
@@ -380,7 +380,8 @@ describe('refused', () => {
     for (let length = 0; length < bytes.length; length += 1) {
       expect(decode(book, bytes.subarray(0, length))).toHaveProperty('refused')
     }
-    expect(decode(book, Uint8Array.of(...bytes, 0))).toEqual({ refused: 'malformed' })
+    expect(decode(book, Uint8Array.of(...bytes, 0, 1, 65, 0))).toEqual({ refused: 'malformed' })
+    expect(decode(book, Uint8Array.of(...bytes, 0))).toEqual({ refused: 'truncated' })
   })
 
   test('but not an unknown reason of a newer version', () => {

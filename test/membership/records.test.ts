@@ -11,7 +11,7 @@ import { decode, encode, longestBytes, tagBytes } from '../../src/membership/pac
 import { longestRecordsBytes, mostRecords, readRecords, writeRecords } from '../../src/membership/records.ts'
 import { sameReport } from '../../src/membership/report.ts'
 import { runs } from '../size.ts'
-import { newWorld, plainClaim, quiet } from './beat-world.ts'
+import { plainClaim, quiet } from './beat-world.ts'
 
 const nodes = ['alice', 'bob', 'carol'] as string[] as [NodeId, NodeId, NodeId]
 const [alice, bob] = nodes
@@ -110,42 +110,4 @@ test.each([
   const before = { ...quiet, records: [record] }
   expect(sameReport(before, { ...quiet, records: [{ ...record }] })).toBe(true)
   expect(sameReport(before, { ...quiet, records: [{ ...record, ...change }] })).toBe(false)
-})
-
-describe('the version', () => {
-  function started(records: Report['records']) {
-    const world = newWorld()
-    world.start('alice', { nodes })
-    world.post('alice', { type: 'report', report: { ...quiet, nodes, records } })
-    const sent = () => {
-      world.run(3_000)
-      const { version, report } = world.machine('alice').sent.at(-1)!.datagram
-      return [version, report.records]
-    }
-    return { world, sent }
-  }
-
-  function besideCarol(records: Report['records'], lacksRecords: boolean) {
-    const one = started(records)
-    one.world.start('carol', { nodes })
-    one.world.post('carol', { type: 'report', report: { ...quiet, nodes, keepsRecords: true, lacksRecords } })
-    return one
-  }
-
-  test('for a peer that has not been heard is 2 only if the sender and the third host have records', () => {
-    expect(started([record]).sent()).toEqual([1, undefined])
-    expect(besideCarol(undefined, false).sent()).toEqual([1, undefined])
-    expect(besideCarol([record], true).sent()).toEqual([1, undefined])
-    expect(besideCarol([record], false).sent()).toEqual([2, [record]])
-  })
-
-  test('is 1, without records, once a reader of version 1 is heard', () => {
-    const { world, sent } = besideCarol([record], false)
-    world.passes = (_from, to, _link, { version }) => to !== 'bob' || version === 1
-    world.start('bob', { nodes, wire: { oldest: 1, newest: 1 } })
-    expect(sent()).toEqual([1, undefined])
-    world.kill('carol')
-    world.run(3_000)
-    expect(world.lastHeard('bob')?.report).toMatchObject({ records: undefined })
-  })
 })

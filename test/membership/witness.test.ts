@@ -52,7 +52,7 @@ test('the witness cannot shorten the grace, nor silence or make peer requests', 
   expect(report).toMatchObject({ longGrace: true, readsPeerRequests: true, peerRequest: undefined })
 })
 
-test('a witness with a key of its own cannot pass for an earlier release', () => {
-  const { reads, lastHeard } = after(withOwnKey({ ...plain, version: 1, reads: 1 })).peers[1]!
-  expect([reads, lastHeard!.report.keepsRecords]).toEqual([3, true])
+test('a witness with a key of its own cannot make the nodes drop their records', () => {
+  const { lastHeard } = after(withOwnKey({ ...plain, report: { ...plain.report, keepsRecords: false } })).peers[1]!
+  expect(lastHeard!.report.keepsRecords).toBe(true)
 })

@@ -22,10 +22,4 @@ export const fitnessMutants: readonly Mutant[] = [
     part: '!lacksData(c, group)',
     becomes: 'true',
   },
-  {
-    name: 'an outdated copy is ranked down beside an older release',
-    rule: 'all-nodes-rank-alike',
-    part: "allHave('ranksByTable')",
-    becomes: 'true',
-  },
 ]

@@ -26,13 +26,7 @@ export const leaseMutants: readonly Mutant[] = [
     becomes: 'const sentAtMs = heard.atMs',
   },
   { name: 'a node whose exact lease is over still counts as alive', rule: 'silent-without-manager', becomes: '' },
-  {
-    name: 'the long grace applies beside an older node',
-    rule: 'long-grace-needs-all-nodes',
-    part: 'reports.every',
-    becomes: 'reports.some',
-  },
-  { name: 'a peer gets only the short grace', rule: 'peer-gets-its-grace', part: '[report]', becomes: '[undefined]' },
+  { name: 'a peer gets only a short grace', rule: 'peer-gets-its-grace', part: 'graceMs(timing)', becomes: '5_000' },
   { name: 'a peer that was shut down must acknowledge', rule: 'lease-outlasts-shutdown-of-peer', becomes: '' },
   {
     name: 'a silent peer counts as away although no manager has seen that',

@@ -513,7 +513,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a node without a manager stays alive',
     rule: 'alive-only-with-manager',
-    part: '< managerGraceMs(m.timing, heard.report)',
+    part: '< managerGraceMs(m.timing)',
     becomes: '>= 0',
   },
   {
@@ -1189,18 +1189,18 @@ export const mutants: readonly Mutant[] = [
     becomes: 'subjects.set(subject, given)',
   },
   {
-    name: 'an earlier release is not told that one maintenance is over',
+    name: 'a peer without details is not told that one maintenance is over',
     rule: 'earlier-end-is-announced',
     becomes: 'return c',
   },
   {
-    name: 'an order of an earlier release is lost to one with the same number',
-    rule: 'order-of-earlier-release-is-merged',
+    name: 'an order without details is lost to one with the same number',
+    rule: 'order-without-details-is-merged',
     becomes: '',
   },
   {
-    name: 'an earlier release keeps the ends of its wrong clock',
-    rule: 'wrong-clock-of-earlier-release-is-corrected',
+    name: 'a peer without details keeps the ends of its wrong clock',
+    rule: 'wrong-clock-without-details-is-corrected',
     becomes: 'if (!own.isGuess) return c',
   },
   {
@@ -1229,8 +1229,8 @@ export const mutants: readonly Mutant[] = [
   },
   { name: 'of two orders for one group the shorter may win', rule: 'longer-order-wins', becomes: 'return their' },
   {
-    name: 'an order on an earlier release shortens the maintenance of other groups',
-    rule: 'earlier-release-shortens-no-other-group',
+    name: 'an order without details shortens the maintenance of other groups',
+    rule: 'summary-shortens-no-other-group',
     becomes: 'true',
   },
   {

@@ -141,14 +141,14 @@ export const recordMutants: readonly Mutant[] = [
     becomes: 'return peers.some(isFresh) ? { ...c, records: { ...c.records!, isWhole: true } } : c',
   },
   {
-    name: 'records stay while an earlier release moves the groups',
-    rule: 'earlier-release-voids-records',
+    name: 'records stay while a host without them moves the groups',
+    rule: 'host-without-records-voids-them',
     part: 'forgotten(before, false)',
     becomes: 'before',
   },
   {
-    name: 'an earlier release does not find the old copy barred',
-    rule: 'record-bars-in-earlier-release',
+    name: 'the old copy is not barred when the records are gone',
+    rule: 'record-is-saved-as-dirty-flag',
     part: 'leftOutGroups(c)',
     becomes: '[]',
   },

@@ -21,7 +21,7 @@ import {
 } from '../integration/nodeTestbed.ts'
 import { type Release, withRelease } from '../released/releases.ts'
 import { until } from './course.ts'
-import { type Member, name, startServer, untilReplicated, writeHosts } from './member.ts'
+import { type Member, name, startServer, writeHosts } from './member.ts'
 import { connectAsRoot } from './variations.ts'
 import {
   crash,
@@ -45,7 +45,6 @@ export interface Departure {
   run(pair: WholePair, times: number): Promise<object>
 }
 
-const releaseWithoutDepartures = 'b628d2e5'
 const releaseWithoutClosing = '48f47f51'
 const longestWaitMs = 2_000
 /** Two checks of the databases, in which the primary could begin to wait again. */
@@ -300,44 +299,6 @@ export const departures: readonly Departure[] = [
       assert.equal(await waitsForReplica(pair), true)
       assert.ok(pair.confirmed.length <= rows + 20, 'commits have not waited')
       return {}
-    },
-  },
-  {
-    name: 'with release 0.2.0, only a new replica ends the wait, and after a downgrade it takes nothing over',
-    needsRelease: releaseWithoutDepartures,
-    async run(pair) {
-      const { testbed, primary, replica } = pair
-      const old = withRelease(testbed, releaseWithoutDepartures)
-      await shortenInitdead(pair)
-      await stopTandem(pair, replica)
-      startDaemon(old, replica.node)
-      await untilReplicated(primary, replica)
-      await stopTandem(pair, replica)
-      await outlast(primary.node, checkedMs)
-      assert.equal(await waitsForReplica(pair), true)
-      await startAgain(pair)
-
-      await stopTandem(pair, replica)
-      await testbed.cut(replica.node.name, 'eth0')
-      startDaemon(old, replica.node)
-      await untilStatus(replica.node, 'the primary', runs(name, primary.node.name))
-      await untilServed(pair)
-      await powerLoss(testbed, primary.node)
-      await testbed.heal(replica.node.name)
-      await waitsForPrimary(pair)
-      await typeOk(pair, replica.node.name, `tandem clear ${name}`) // that release remembers a refusal
-      await untilWell(pair)
-
-      if (pair.primary === primary) {
-        await typeOk(pair, primary.node.name, `tandem switchover ${name}`)
-        await untilSwapped(pair)
-      }
-      await untilWell(pair)
-      const gapMs = await withoutWait(pair, async () => {
-        await powerOff(pair, pair.replica)
-        await staysAlone(pair)
-      })
-      return { gapMs }
     },
   },
   {

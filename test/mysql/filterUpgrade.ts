@@ -1,7 +1,8 @@
-/** On whole nodes: a pair with a filter is upgraded from a release that did not know filters, and then gets a second one. */
+/** On whole nodes: a pair has a filter and the state of a release that did not know filters, and then gets a second one. */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
-import { group, restartManager, status, untilStatus } from '../integration/nodeTestbed.ts'
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { signal } from '../hosts/shell.ts'
+import { ended, group, pidOf, startDaemon, status, untilStatus } from '../integration/nodeTestbed.ts'
 import { name } from './member.ts'
 import { ignoring } from './settingSteps.ts'
 import {
@@ -16,11 +17,8 @@ import {
   untilServed,
 } from './wholePair.ts'
 
-export const releaseWithoutFilters = 'ae836c3c'
-
 export async function filterUpgrade(): Promise<void> {
-  const old = await openWholePair('', releaseWithoutFilters)
-  const pair = { ...old, testbed: { ...old.testbed, dist: join(process.cwd(), 'dist') } }
+  const pair = await openWholePair('')
   const { replica, members } = pair
   const untilPromised = async (): Promise<void> => {
     for (const one of members) {
@@ -30,8 +28,15 @@ export async function filterUpgrade(): Promise<void> {
     }
   }
   try {
+    for (const { node } of members) signal(pidOf(node, 'tandemd')!, 'SIGUSR2')
+    for (const { node } of members) await ended(node.daemon!)
     await replica.server.run(...ignoring('scratch'))
-    for (const { node } of members) await restartManager(pair.testbed, node)
+    for (const { node } of members) {
+      rmSync(`${node.stateDir}/agents/mysqlrole-main.inherited.json`)
+      for (const file of globSync(`${node.runDir}/agents/mysqlrole-main.json`))
+        writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), risks: undefined }))
+      startDaemon(pair.testbed, node)
+    }
     await untilPromised()
 
     await replica.server.run(...ignoring('scratch,app'))
@@ -53,6 +58,6 @@ export async function filterUpgrade(): Promise<void> {
     await crash(pair)
     assert.deepEqual(await lostRows(pair), [])
   } finally {
-    await old.close()
+    await pair.close()
   }
 }

@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict'
 import { afterAll, expect, test } from 'vitest'
 import { needs } from '../needs.ts'
-import { history } from '../released/releases.ts'
 import { ensureOk, openPair, swapRoles, type TestPair, untilEqual } from './course.ts'
-import { filterUpgrade, releaseWithoutFilters } from './filterUpgrade.ts'
+import { filterUpgrade } from './filterUpgrade.ts'
 import { harmless, settingsOf, usualName } from './inventory.ts'
 import type { AgentNode } from './pair.ts'
 import { type Change, type Play, plays } from './plays.ts'
@@ -61,8 +60,7 @@ export function settingTests(server: string, words: readonly string[]): void {
   for (const play of own) onPair(`setting: ${play.name}`, pair => perform(pair, play, known))
   for (const { name, run } of told) onPair(name, run)
   const onNodes = 'whole nodes: a filter from before the upgrade keeps its fail-over, and a later one needs a new copy'
-  if (words.some(word => onNodes.includes(word)))
-    test(onNodes, needs('root', history(releaseWithoutFilters)), filterUpgrade)
+  if (words.some(word => onNodes.includes(word))) test(onNodes, needs('root'), filterUpgrade)
 }
 
 /** Handshakes, and the certificate that MariaDB makes at each start, would take much of the time. */

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, inject, test } from 'vitest'
 import { until } from '../hosts/shell.ts'
 import { type GuestName, guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
-import { history, packageOf } from '../released/releases.ts'
+import { history, latestRelease, packageOf } from '../released/releases.ts'
 import { debianBeforeUpgrade, debianWith, forRecipes, useNextDebian } from './debian.ts'
 import { openMachines } from './lived/machines.ts'
 import { type Product, products } from './lived/products.ts'
@@ -125,17 +125,22 @@ describe('the second year', { ...needs(...forRecipes, 'systemd-container'), time
     await losePower(pair, 'n2')
   })
 
-  /** The pair is then upgraded. */
+  /** The pair is then upgraded, through 0.5.0. */
   async function pairOfRelease(release: 'a8ccc9b9' | '11387bad', protection: string): Promise<Pair> {
     const [product, hasThird] = [products.mariadb, protection.includes('--witness')]
     const opening = openSite(product, packageOf(release), false, { hasThird, tree: emptyTree() })
     const pair = await pairOn(opening, product, `--database ${protection}`, product.install)
     const { containers, share } = pair.site
     copyFileSync(inject('deb'), `${share}/new.deb`)
-    for (const host of [...(hasThird ? (['n3'] as const) : []), 'n2', 'n1'] as const) {
-      await containers!.sh(host, 'dpkg --install /share/new.deb && systemctl restart tandemd')
-      await pair.untilAble('alpha')
-    }
+    copyFileSync(packageOf(latestRelease), `${share}/between.deb`)
+    for (const deb of ['between', 'new'])
+      for (const host of [...(hasThird ? (['n3'] as const) : []), 'n2', 'n1'] as const) {
+        await containers!.sh(
+          host,
+          `dpkg --install /share/${deb}.deb && systemctl restart tandemd && systemctl restart tandem-beat`,
+        )
+        await pair.untilAble('alpha')
+      }
     return pair
   }
 

@@ -1,10 +1,7 @@
-/** `tandem setup --prove` beside a hostile account of the service, on containers with a stand-in for DRBD. TANDEM_DEB names another package. */
-import { copyFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
 import { type GuestName, guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
-import { history, packageOf } from '../released/releases.ts'
 import { seeded } from '../seed.ts'
 import { learnNames, openScene, type Scene, type Service, secret, services, stamp, tricks } from './lived/hostile.ts'
 import { report, roundLimitMs } from './site.ts'
@@ -101,39 +98,6 @@ describe('known attacks', options, () => {
       expect(code, said).toBe(0)
     }))
 })
-
-test(
-  'a pair that 0.4.0 has made gets the mended check with the upgrade, and keeps a working one on the way back',
-  { ...options, ...needs(...wanted, history('11387bad')) },
-  () =>
-    on(
-      services.PostgreSQL,
-      async scene => {
-        const { code, said } = await scene.type(scene.command)
-        expect(code, said).toBe(0)
-        await scene.sh('n1', services.PostgreSQL.reports)
-        // Without the notes of the checks that tandemd runs meanwhile, which would let it rest.
-        const alone = 'mount -t tmpfs none /run/tandem-checks; /etc/ha.d/resource.d/check-postgresql postgresql'
-        const check = () =>
-          scene.sh(
-            'n1',
-            `mkdir -p /run/tandem-checks; rm -f /tmp/ran-*; unshare --mount sh -ec '${alone}'; ls /tmp/ran-* 2>/dev/null || :`,
-          )
-        expect(await check(), await scene.sh('n1', 'tail -n 20 /var/log/postgresql/*')).toBe('/tmp/ran-as-superuser')
-        copyFileSync(ownDeb(), `${scene.site.share}/new.deb`)
-        expect(await scene.sh('n1', 'dpkg --install /share/new.deb')).toContain(
-          'check-postgresql now calls the check of the package',
-        )
-        expect(await check()).toBe('')
-        await scene.sh(
-          'n1',
-          `q 'ALTER SYSTEM SET fsync = off'; q 'SELECT pg_reload_conf()'; dpkg --install ${scene.site.deb}`,
-        )
-        expect(await check()).toMatch(/^tandem-error: the service runs with fsync = off/)
-      },
-      packageOf('11387bad'),
-    ),
-)
 
 interface Plant {
   readonly host: GuestName

@@ -79,7 +79,6 @@ function haCf(d: Draft, isTame: boolean): string[] {
         ';',
       ),
     ),
-    // Rarely, because earlier releases do not know them.
     ...someOf(d, 0.02, ['exact_lease off', 'failback_delay 2h\nlone_start on']),
   ]
 }
@@ -205,7 +204,7 @@ const mounts = (first: string, second: string, home = 'alpha'): Oddity =>
 const many = (count: number, line: (nth: number) => string): string =>
   Array.from({ length: count }, (_, nth) => line(nth)).join('\n')
 
-/** One or more for each check and limit that came after d90248b0. Those with `mysql` in their name are not tame. */
+/** One or more for each doubt and limit. Those with `mysql` in their name are not tame. */
 export const oddities: Readonly<Record<string, Oddity>> = {
   nothing: () => undefined,
   'two subvolumes': mounts('/dev/sdzy1::DIR/a::btrfs::subvol=a', '/dev/sdzy1::DIR/b::btrfs::subvol=b'),

@@ -16,7 +16,7 @@ import { goodKeys } from '../config/reading.ts'
 import { installed } from '../madeUpHost/host.ts'
 import { needs } from '../needs.ts'
 import { moduleOf } from './readers.ts'
-import { history, type Release } from './releases.ts'
+import { history, latestRelease } from './releases.ts'
 
 installed({})
 
@@ -42,19 +42,19 @@ function nodeWith(name: string, texts: Texts, answer: typeof perform, more: Part
     const outcome = await answer({ configDir, stateDir: `${configDir}.state`, runDir: dir }, verb, args)
     return 'why' in outcome ? expect.fail(outcome.why) : outcome.answer
   }
-  const version = answer === perform ? about.version : undefined
+  const version = answer === perform ? about.version : '0.5.0'
   const member = { name, files: readShared(configDir), past: {}, isLoaded: false, version, ask, ...more } as Member
   return { member, configDir }
 }
 
-async function typed(command: typeof push, texts: Texts, beta: Member, named: string[] = []): Promise<string> {
+async function typed(command: typeof push, texts: Texts, beta: Member): Promise<string> {
   const { member: here, configDir } = nodeWith('alpha', texts, perform)
   let said = ''
   const session = {
     here,
     configDir,
     settings: readPresent(configDir, undefined).settings,
-    named,
+    named: [],
     flags: { dryRun: true, overwrite: true },
     terminal: { out: (text: string) => (said += text) },
     members: async () => [here, beta],
@@ -65,55 +65,25 @@ async function typed(command: typeof push, texts: Texts, beta: Member, named: st
   )
 }
 
-const refusal = (line: string): string => `beta has Tandem 0.1.0, which cannot read what alpha (${about.version}) can:
+const refusal = (line: string): string => `beta has Tandem 0.5.0, which cannot read what alpha (${about.version}) can:
   ${line}
 Nothing was changed. Upgrade Tandem on beta first, or leave out these lines until then. (1)`
 
-describe.each<Release>(['d90248b0', 'ae836c3c'])('beside %s', release => {
-  describe('push', needs(history(release), 'root'), () => {
-    let old: typeof perform
-    beforeAll(async () => {
-      const places = ['src/tools/change/nodeSide.ts', 'src/cli/change/nodeSide.ts']
-      old = (await moduleOf<{ perform: typeof perform }>(release, places)).perform
-    })
-    const pushed = (texts: Texts, there: Texts = {}): Promise<string> =>
-      typed(push, texts, nodeWith('beta', there, old).member)
+describe('push beside the latest release', needs(history(latestRelease), 'root'), () => {
+  let old: typeof perform
+  beforeAll(async () => {
+    old = (await moduleOf<{ perform: typeof perform }>(latestRelease, 'src/tools/change/nodeSide.ts')).perform
+  })
+  const pushed = (texts: Texts, there: Texts = {}): Promise<string> =>
+    typed(push, texts, nodeWith('beta', there, old).member)
 
-    test.each(['exact_lease off', 'failback_delay 5m'])('refuses %s', async line => {
-      expect(await pushed(withLine(line))).toBe(refusal(`ha.cf:6: unknown directive "${line.split(' ')[0]}"`))
-    })
+  test('goes on with lines that beta reads, also if both warn about them', async () => {
+    expect(await pushed(withLine('env A=b'))).toMatch(/beta: .*env has no effect.*write ha.cf/s)
+    expect(await pushed({ haresources: 'alpha 10.0.0.100/24/lo absent\n' })).toMatch(/HA210.*write haresources/s)
+  })
 
-    test('does not call it done if beta has the line already, and could not start with it', async () => {
-      const texts = withLine('exact_lease off')
-      expect(await pushed(texts, texts)).toBe(refusal('ha.cf:6: unknown directive "exact_lease"'))
-    })
-
-    test('goes on with lines that beta reads, also if both warn about them', async () => {
-      expect(await pushed(withLine('env A=b'))).toMatch(/beta: .*env has no effect.*write ha.cf/s)
-      expect(await pushed({ haresources: 'alpha 10.0.0.100/24/lo absent\n' })).toMatch(/HA210.*write haresources/s)
-    })
-
-    test('refuses a key of agents.ini, but only if that file travels', async () => {
-      const texts = {
-        ...withLine('initdead 90'),
-        'agents.ini': '[10.0.0.100]\ncheck = http://127.0.0.1/\ncheck_text = up\n',
-      }
-      expect(await pushed(texts)).toMatch(/write ha.cf/)
-      expect(await typed(push, texts, nodeWith('beta', {}, old).member, ['agents.ini'])).toMatch(
-        /cannot read.*agents.ini:3: unknown key "check_text"/s,
-      )
-    })
-
-    test('reports a mistake as a mistake', async () => {
-      expect(await pushed(withLine('initdead 1m 30s'))).toMatch(/^the new files have errors:\n {2}alpha: /)
-    })
-
-    if (release === 'd90248b0')
-      test('refuses a built-in agent about which beta only warns', async () => {
-        const healthy = { haresources: 'alpha 10.0.0.100/24/lo healthy::web\n' }
-        const ini = { 'agents.ini': '[healthy::web]\ncheck = tcp://127.0.0.1:80\n' }
-        expect(await pushed({ ...healthy, ...ini })).toMatch(/cannot read.*\n {2}haresources:1: .*healthy/)
-      })
+  test('reports a mistake as a mistake', async () => {
+    expect(await pushed(withLine('initdead 1m 30s'))).toMatch(/^the new files have errors:\n {2}alpha: /)
   })
 })
 
@@ -124,6 +94,16 @@ describe('a made-up earlier release', needs('root'), () => {
       return { answer: { ...(answer as object), ...edit(answer) } }
     }).member
   const texts = withLine('failback_delay 5m')
+
+  test.each([
+    ['ha.cf:6', 'unknown directive "failback_delay"', 'HA101'],
+    ['agents.ini:3', 'unknown key "check_text"', 'HA404'],
+  ])('that does not know %s', async (place, text, code) => {
+    const beta = betaThat(() => ({
+      errors: [`/etc/ha.d/${place}:1: error: ${text}: it is unknown; remove it [${code}]`],
+    }))
+    expect(await typed(push, texts, beta)).toBe(refusal(`${place}: ${text}`))
+  })
 
   test('that ignores a line with a warning', async () => {
     const warnings = ['/etc/ha.d/ha.cf:6:1: warning: failback_delay has no effect: it is not built; remove it [HA111]']
@@ -157,10 +137,10 @@ test.each([push, rotateKey])(
   '%o changes nothing while a daemon is older than its files',
   needs('root'),
   async command => {
-    const status = { version: '0.1.0', nodes: [], groups: [] } as never
+    const status = { version: '0.5.0', nodes: [], groups: [] } as never
     const beta = nodeWith('beta', {}, perform, { status, isLoaded: true }).member
     expect(await typed(command, withLine('exact_lease off'), beta)).toBe(
-      `nothing was changed, because Tandem ${about.version} is installed on beta, but 0.1.0 still runs; first type there: systemctl restart tandemd (4)`,
+      `nothing was changed, because Tandem ${about.version} is installed on beta, but 0.5.0 still runs; first type there: systemctl restart tandemd (4)`,
     )
   },
 )

@@ -1,5 +1,5 @@
 /** The function by which the daemon of a release reads its files. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -10,13 +10,12 @@ import { builtRelease, type Release } from './releases.ts'
 export type Reader = typeof readPresent
 
 export async function readerOf(release: Release): Promise<Reader> {
-  const places = ['src/files/configuration.ts', 'src/daemon/files/configuration.ts']
-  return (await moduleOf<{ readPresent: Reader }>(release, places)).readPresent
+  return (await moduleOf<{ readPresent: Reader }>(release, 'src/files/configuration.ts')).readPresent
 }
 
-/** Loads a source file of a release: the first of `places` that it has. */
-export async function moduleOf<Exports>(release: Release, places: readonly string[]): Promise<Exports> {
-  const entry = places.map(path => join(builtRelease(release), path)).find(existsSync)!
+/** Loads a source file of a release. */
+export async function moduleOf<Exports>(release: Release, path: string): Promise<Exports> {
+  const entry = join(builtRelease(release), path)
   const folder = mkdtempSync(join(tmpdir(), 'tandem-reader-'))
   try {
     const outfile = join(folder, 'reader.cjs')

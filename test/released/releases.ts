@@ -1,22 +1,15 @@
-/** The released commits, built from the history of this repository, so that tests can run them beside the present code. */
+/** A released commit, built from the history of this repository, so that tests can run it beside the present code. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Need, ofHost } from '../needs.ts'
 
-/** Oldest first. */
-export const releases = ['3e9415d7', 'd90248b0', 'ae836c3c', 'b628d2e5', 'a8ccc9b9', '11387bad', '48f47f51'] as const
-export type Release = (typeof releases)[number]
+/** A commit. */
+export type Release = string
 
-/** The neighbour of the present code. */
-export const latestRelease: Release = releases.at(-1)!
-
-/** 0.3.0. It has version 1 of the heartbeats and no records, and the present code still has rules for such a neighbour. */
-export const beforeRecords: Release = 'a8ccc9b9'
-
-/** 0.4.0. It has no counters, and beside it no host notices a restore. */
-export const beforeCounters: Release = '11387bad'
+/** 0.5.0, the neighbour of the present code. */
+export const latestRelease: Release = '48f47f51'
 
 /** Tests and scripts run in the root of the repository. */
 const root = process.cwd()
@@ -70,7 +63,7 @@ export function packageOf(release: Release): string {
   return join(folder, readdirSync(folder).find(name => /^tandem_.*\.deb$/.test(name))!)
 }
 
-/** The same testbed with the programs of a release: `startDaemon(withRelease(testbed, 'd90248b0'), node)`. */
+/** The same testbed with the programs of a release: `startDaemon(withRelease(testbed, latestRelease), node)`. */
 export const withRelease = <Testbed extends { readonly dist: string }>(
   testbed: Testbed,
   release: Release,

@@ -33,7 +33,7 @@ export function order({ dist }: NodeTestbed, node: TestNode, line: string): stri
  * Afterwards alpha is off, and beta has the newest data. On beta `svc::broken` has failed to start, and `svc::weak` has failed too
  * often. `svc::db` is in maintenance, and an operator has stopped `svc::extra`.
  *
- * @param hasFencing adds what only later versions have: power switches, an alert that cannot be delivered, and a drill.
+ * @param hasFencing adds power switches, an alert that cannot be delivered, and a drill.
  */
 export async function playBadDay(testbed: NodeTestbed, hasFencing = false): Promise<void> {
   const [alpha, beta] = [testbed.node('alpha'), testbed.node('beta')]

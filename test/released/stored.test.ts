@@ -19,7 +19,10 @@ import type { HistoryRecord } from '../../src/protocol/record.ts'
 import { monotonicClock } from '../../src/system/clock.ts'
 import { textFiles } from '../../src/system/durableFiles.ts'
 import { type } from '../cli/fake.ts'
-import { type Release, releases } from './releases.ts'
+import { latestRelease, type Release } from './releases.ts'
+
+/** Oldest first. */
+const releases = ['3e9415d7', 'd90248b0', 'ae836c3c', 'b628d2e5', 'a8ccc9b9', '11387bad', latestRelease]
 
 const root = mkdtempSync(join(tmpdir(), 'tandem-stored-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -49,12 +52,20 @@ describe.each(releases)('of %s', release => {
     expect(saved.failures.get('svc::weak' as GroupName)?.givenUp).toBe('svc::weak')
   })
 
-  test('state.json still has each value under its name after a write', async () => {
+  test('state.json still has each value after a write', async () => {
     const folder = stateOf(release)
-    const before = json(folder, 'state.json')
-    await (await openStateFile(folder)).save({})
-    expect(json(folder, 'state.json')).toMatchObject({ ...before, version: 6 })
-    expect((await openStateFile(folder)).trouble).toBeUndefined()
+    // The first release has only the former names of these three, and the later ones have both.
+    const { lastMan, truce, wear, ...before } = json(folder, 'state.json')
+    const file = await openStateFile(folder)
+    await file.save({})
+    const after = json(folder, 'state.json')
+    expect(after).toMatchObject({ ...before, version: 6, readableBy: 5, newestData: lastMan ?? before.newestData })
+    if (before.suspension === undefined)
+      expect([after.suspension, after.failures]).toMatchObject([
+        truce,
+        JSON.parse(JSON.stringify(wear).replaceAll('"worn"', '"givenUp"')),
+      ])
+    expect(await openStateFile(folder)).toMatchObject({ trouble: undefined, kept: file.kept })
   })
 
   const recordsOf = (folder: string): HistoryRecord[] =>

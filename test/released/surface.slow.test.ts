@@ -1,24 +1,26 @@
 /**
- * Nothing of a release may disappear. corpus/COMMIT/surface.txt lists what each release has; released-surface.test.ts
- * in test/integration checks these lists against the releases themselves.
+ * Nothing of the latest release disappears unnoticed. surface.txt lists what it has; released-surface.test.ts
+ * in test/integration checks that list against the release itself.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { installed } from '../madeUpHost/host.ts'
-import { releases } from './releases.ts'
-import { listOf, surfaceOf } from './surface.ts'
+import { releasedList, surfaceOf } from './surface.ts'
 
 installed({})
 
-const released = new Set(releases.flatMap(release => readFileSync(listOf(release), 'utf8').trimEnd().split('\n')))
-const missingIn = (surface: readonly string[]): string[] => [...released].filter(line => !surface.includes(line))
+const released = readFileSync(releasedList, 'utf8').trimEnd().split('\n')
+const missingIn = (surface: readonly string[]): string[] => released.filter(line => !surface.includes(line))
 const limitMs = 180_000
 
 test(
-  'every command, option, exit code, JSON field, metric, route, directive and key of the releases is there',
+  'every command, option, exit code, JSON field, metric, route, directive and key of the release is there',
   async () => {
-    expect(missingIn(await surfaceOf('.')), 'users rely on these: keep the old name beside the new one').toEqual([])
+    expect(
+      missingIn(await surfaceOf('.')),
+      'users rely on these: keep them, or name the upgrade step in the changelog',
+    ).toEqual([])
   },
   limitMs,
 )

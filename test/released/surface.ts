@@ -11,7 +11,8 @@ import { build } from 'esbuild'
 import { isInterfaceDeclaration, isObjectLiteralExpression, isTypeAliasDeclaration, type Node } from 'typescript/ast'
 import { API, type Checker, type Type } from 'typescript/sync'
 
-export const listOf = (release: string): string => resolve('test/released/corpus', release, 'surface.txt')
+/** The list of the latest release. */
+export const releasedList = resolve('test/released/surface.txt')
 
 /** @param change edits the copy of the tree that is examined. */
 export async function surfaceOf(tree: string, change?: (copy: string) => void): Promise<string[]> {
@@ -31,7 +32,7 @@ export async function surfaceOf(tree: string, change?: (copy: string) => void): 
         one.isDirectory() ? [] : `program ${one.name}`,
       ),
       ...(await fromTables(copy, sources)),
-      ...(await fromParseArgs(copy, sources)),
+      ...(await fromParseArgs(copy)),
       ...fromTypes(copy, sources),
     ]
     return [...new Set(lines)].sort()
@@ -69,18 +70,16 @@ function fromTables(copy: string, sources: Sources): Promise<string[]> {
 }
 
 /** Starts each program that reads its options with `parseArgs`, and ends it at that call. */
-async function fromParseArgs(copy: string, sources: Sources): Promise<string[]> {
-  // The entry points, in this tree and in those of the releases.
+async function fromParseArgs(copy: string): Promise<string[]> {
   const programs = {
-    tandemd: ['programs/tandemd.ts', 'daemon/main.ts'],
-    'tandem-beat': ['beat/main.ts'],
-    'tandem-page': ['web/server/main.ts'],
-    'tandem-drbd-fence': ['programs/tandem.ts', 'cli/main.ts'],
+    tandemd: 'programs/tandemd.ts',
+    'tandem-beat': 'beat/main.ts',
+    'tandem-page': 'web/server/main.ts',
+    'tandem-drbd-fence': 'programs/tandem.ts',
   }
   const lines: string[] = []
-  for (const [program, files] of Object.entries(programs)) {
-    const main = files.map(file => join(copy, 'src', file)).find(path => sources.has(path))
-    if (main === undefined) continue
+  for (const [program, file] of Object.entries(programs)) {
+    const main = join(copy, 'src', file)
     const spy = `require('node:util').parseArgs = ({ options }) => {
       for (const [name, { short, type }] of Object.entries(options))
         for (const flag of ['--' + name, ...(short ? ['-' + short] : [])])

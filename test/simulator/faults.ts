@@ -159,12 +159,12 @@ const actions: Readonly<Record<string, Action>> = {
     }
     return true
   },
-  /** `downgrade NODE`: the host is switched off, and gets a release that reads no records from its state folder. */
-  downgrade(world, [name]) {
+  /** `forget-records NODE`: the host is switched off, loses its records, and then is as after `no-records`. */
+  'forget-records'(world, [name]) {
     const host = world.host(name as NodeId)
     host.powerOff()
     host.disk.saved &&= { ...host.disk.saved, records: undefined, counters: undefined, copies: undefined }
-    world.older.add(host.node)
+    world.withoutRecords.add(host.node)
     return true
   },
   /** `replication cut`, `replication mend`: the links of the data, but not those of the heartbeats. */
@@ -207,9 +207,14 @@ const actions: Readonly<Record<string, Action>> = {
         Object.assign(instance, { kept: false, untilMs: world.nowMs + 1_000 * seconds + kernelDelayMs(seconds) })
     return true
   },
-  /** `older NODE`: its heartbeats lack records and the flag of the long grace, as those of release 0.2.0 do. `older NODE no` ends that. */
+  /** `older NODE`: it tells no release, and one end for all groups in maintenance, as 0.5.0 may. `older NODE no` ends that. */
   older(world, [name, is]) {
     world.older[is === 'no' ? 'delete' : 'add'](name as NodeId)
+    return true
+  },
+  /** `no-records NODE`: it neither sends nor reads records and counters, as if its ha.cf had no witness. `no-records NODE no` ends that. */
+  'no-records'(world, [name, is]) {
+    world.withoutRecords[is === 'no' ? 'delete' : 'add'](name as NodeId)
     return true
   },
   /** `lie NODE LIE`: from now on its heartbeats say what `lies.ts` has under that name. */
@@ -331,7 +336,7 @@ const actions: Readonly<Record<string, Action>> = {
   },
   /**
    * `verdict NODE GROUP rising|open|unnamed [CHECK]`: a verdict that the simulated checks never give. The checks have not yet passed
-   * `rise` times; CHECK fails and another has no verdict; or the node is sick, and does not say by which checks, as earlier releases.
+   * `rise` times; CHECK fails and another has no verdict; or the node is sick, and does not say by which checks.
    */
   verdict(world, [name, group, how, check = 'a check']) {
     const failing = { names: [check], everyMs: 0 }

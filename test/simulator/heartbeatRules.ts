@@ -175,10 +175,7 @@ export class HeartbeatRules {
     // Heartbeats that a node sent before it was fenced can still arrive. They do not prove that it is alive.
     const peer = host.manager?.cluster.members.peers.get(from)
     const fenced = peer?.fenced !== undefined && peer.boot === boot
-    if (
-      !fenced &&
-      datagram.managerAgeMs < managerGraceMs(host.manager?.cluster.members.timing ?? timing, datagram.report)
-    )
+    if (!fenced && datagram.managerAgeMs < managerGraceMs(host.manager?.cluster.members.timing ?? timing))
       record.provenAliveMs.set(from, nowMs)
     for (const [group, claim] of datagram.report?.claims ?? []) {
       if (claim.state === 'blocked' && !record.clearedBoots.has(boot)) record.knowsBlocked.add(`${from}/${group}`)

@@ -82,7 +82,7 @@ export function changeDisk(host: SimHost, how: string, other: SimHost | undefine
 /** `old-clock NODE SECONDS`: the node is off, and will boot with a wall clock that is behind. So its orders seem to last longer. */
 export function setClockBack({ disk, powered }: SimHost, byMs: number, isOlder: boolean): boolean {
   if (powered || disk.saved?.suspension === undefined) return false
-  // An older release trusts its clock.
+  // Without details, a peer cannot tell that the ends are a guess.
   disk.saved = shifted({ ...disk.saved, suspension: { ...disk.saved.suspension, isGuess: !isOlder } }, byMs)
   return true
 }

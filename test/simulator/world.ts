@@ -1,7 +1,6 @@
 /** Runs the code of real nodes on simulated hosts and networks, in virtual time, and checks the rules after every event. */
 
-import { sharedPart } from '../../src/common/suspension.ts'
-import type { Group, GroupName, Job, LinkName, NodeId } from '../../src/common/types.ts'
+import type { Group, GroupName, Job, LinkName, NodeId, Suspension } from '../../src/common/types.ts'
 import type { Note } from '../../src/core/note.ts'
 import { textOf } from '../../src/core/noteText.ts'
 import { runJob } from '../../src/forecast/hosts/agents.ts'
@@ -21,6 +20,15 @@ import { PowerSwitches } from './powerSwitches.ts'
 import { startData } from './writes/kinds.ts'
 import type { Replication } from './writes/replication.ts'
 import { Restores } from './writes/restores.ts'
+
+const withoutDetails = ({ details: _, isGuess: __, ...summary }: Suspension): Suspension => summary
+const noRecords = {
+  keepsRecords: false,
+  records: undefined,
+  hasCounters: false,
+  counters: undefined,
+  copies: undefined,
+}
 
 export class SimulatedWorld extends VirtualTime implements World {
   readonly setting: Setting
@@ -55,6 +63,7 @@ export class SimulatedWorld extends VirtualTime implements World {
   readonly restores = new Restores(this)
   readonly unreplicated = new Map<SimHost, Set<Replication>>()
   readonly older = new Set<NodeId>()
+  readonly withoutRecords = new Set<NodeId>()
   readonly liars = new Map<NodeId, keyof typeof lies>()
   private readonly byName: Map<NodeId, SimulatedHost>
 
@@ -97,31 +106,13 @@ export class SimulatedWorld extends VirtualTime implements World {
     return { codebook: beat.codebook, datagram: { ...sent.datagram, ...lies[lie](sent.datagram, beat.state.report) } }
   }
 
-  /** An older node neither writes nor reads the flag of the long grace, records, or the end of each group's maintenance. */
   private asRead(to: NodeId, sent: SentDatagram): SentDatagram {
-    const { datagram } = sent
-    if (!this.older.has(to) && !this.older.has(datagram.from)) return sent
-    const { suspension } = datagram.report
-    return {
-      ...sent,
-      datagram: {
-        ...datagram,
-        // Nor does it keep pace with a faster peer.
-        keepaliveMs: Math.max(datagram.keepaliveMs, this.older.has(to) ? this.host(to).files.timing.keepaliveMs : 0),
-        report: {
-          ...datagram.report,
-          longGrace: false,
-          ranksByTable: false,
-          release: undefined,
-          keepsRecords: false,
-          records: undefined,
-          hasCounters: false,
-          counters: undefined,
-          copies: undefined,
-          suspension: suspension && sharedPart(suspension, false),
-        },
-      },
-    }
+    const { from } = sent.datagram
+    let { report } = sent.datagram
+    if (this.older.has(from))
+      report = { ...report, release: undefined, suspension: report.suspension && withoutDetails(report.suspension) }
+    if (this.withoutRecords.has(from) || this.withoutRecords.has(to)) report = { ...report, ...noRecords }
+    return report === sent.datagram.report ? sent : { ...sent, datagram: { ...sent.datagram, report } }
   }
 
   // --- hosts and files ----------------------------------------------------------------------------------------------

@@ -48,8 +48,7 @@ sub active_before ($self, $began) {
   my $folder = $self->{folder};
   my $held = $folder->held;
   return $began if !$held->groups;
-  return $folder->alive_at || $began - $held->{tandemd_limit} if $held->{tandemd_limit}; # rule: longest-hang-is-assumed
-  return $began - ($self->has_ended('hung') && $folder->had_long_limit && $held->{grace} || 0); # rule: hang-of-0-2-0-counts
+  return $folder->alive_at || $began - $held->{tandemd_limit}; # rule: longest-hang-is-assumed
 }
 
 # The grace begins anew with each tandemd.

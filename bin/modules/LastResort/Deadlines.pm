@@ -17,8 +17,6 @@ sub of ($held, $daemons) {
   $heard_at = min($heard_at, $gone->{at} - silence_before_end($held, $daemons)) if $gone; # rule: heartbeats-end-with-beat
   my $taken_at = $heard_at - $held->{keepalive} + $held->{deadtime}; # rule: last-heartbeat-is-a-keepalive-old
   return without_beat($held, $daemons, $taken_at, $needs_time) if $gone;
-  # For its restart, release 0.2.0 announces a long deadtime instead of a long grace.
-  $grace_end = max($grace_end, $active_at + 0.65 * ($taken_at - $active_at)) if !$held->{tandemd_limit}; # rule: restart-of-0-2-0-gets-time
   return (min($grace_end, $taken_at - ($needs_time ? 2 : 0)), $taken_at); # rule: services-get-time-to-stop
 }
 
@@ -35,7 +33,7 @@ sub without_beat ($held, $daemons, $taken_at, $needs_time) {
   my $shortest = $daemons->has_ended('hung') && $wait < 0 ? 0.1 : 0.4; # rule: no-wait-after-long-hang
   my $stop_at = $gone_at + max($shortest, min($wait, 15)); # rule: wait-for-beat-has-bounds
   # While nothing has failed, a restart may be slow. The other nodes then wait much longer than the lease lasts.
-  my $restart_end = min($taken_at - 2, $gone_at + ($held->{restart_limit} // 0)); # rule: slow-restart-has-bounds
+  my $restart_end = min($taken_at - 2, $gone_at + $held->{restart_limit}); # rule: slow-restart-has-bounds
   $stop_at = max($stop_at, $restart_end) if $is_announced and $daemons->is_orderly; # rule: only-orderly-restart-may-be-slow
   return ($stop_at, $taken_at);
 }

@@ -1,6 +1,6 @@
 # One reading of the file `held`, in which tandemd lists the groups that run here (src/daemon/host/held.ts).
 #
-#   keepalive, deadtime, grace   the times of the cluster. The grace is 0 or missing if the heartbeats count without tandemd
+#   keepalive, deadtime, grace   the times of the cluster. The grace is 0 if the heartbeats count without tandemd
 #   tandemd_limit, beat_limit    for how long systemd lets each daemon hang
 #   restart_limit                for how long an orderly restart may take
 #   beat                         the pid and the start time of tandem-beat
@@ -11,7 +11,7 @@ use Common;
 
 # If there is nothing to stop, the result has only empty `groups`.
 sub parse ($class, $text) {
-  my %held = (keepalive => 2, deadtime => 30, groups => [], untouched => []);
+  my %held = (groups => [], untouched => []);
   for my $line (split /\n/, $text) {
     my ($key, @words) = map { s/%([0-9A-F]{2})/chr hex $1/ger } split ' ', $line;
     if ($key eq 'timing') { @held{qw(keepalive deadtime grace tandemd_limit beat_limit restart_limit)} = map { $_ / 1000 } @words }
@@ -20,7 +20,6 @@ sub parse ($class, $text) {
     elsif ($key eq 'group') { push @{ $held{groups} }, group(@words) }
     else { push @{ $held{groups}[-1]{stops} }, [$key, @words] }
   }
-  $held{beat_limit} //= $held{deadtime} / 4; # release 0.2.0 writes no limits
   return bless @{ $held{groups} } ? \%held : { groups => [] }, $class;
 }
 

@@ -25,9 +25,6 @@ sub take_ends ($self) { grep { $self->{system}->remove_file("$self->{path}/$_") 
 # When tandemd has last noted that it is active; 0 if it has not.
 sub alive_at ($self) { $self->text_of('alive') =~ /^ *(\d+\.\d+)$/ ? $1 : 0 }
 
-# Whether a tandemd of release 0.2.0 had the longer of its two limits for a hang.
-sub had_long_limit ($self) { $self->{system}->has_file("$self->{path}/slow") }
-
 # The processes that tandemd has started for this action, `start` or `stop` (src/system/runner.ts). They may have ended.
 sub agents ($self, $action) {
   my $system = $self->{system};

@@ -22,7 +22,7 @@ export function recordOf(resource: string, host: Host) {
      */
     write: (agent: string, unsure?: 'unsure'): Promise<void> =>
       host.sinceBoot.write(recordFile, [agent, ...(unsure ? [unsure] : []), ''].join('\n')),
-    /** Whether a log file shows a start since the last boot. A start from before an upgrade may have only that file, and no record. */
+    /** Whether a log file shows a start since the last boot. If the run folder was full, a start has only that file, and no record. */
     startedEarlier: (): boolean => host.exists(host.sinceBoot.path(logName(resource, 'start'))),
   }
 }

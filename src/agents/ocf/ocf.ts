@@ -1,8 +1,10 @@
 /** OCF resource agents: how haresources names them, how they are called, and what their exit codes mean. */
 
 import { justType } from '../../common/advice.ts'
+import { instanceMark } from '../../common/release05.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { usualOperations } from '../../config/operations.ts'
+import { fileName } from '../../system/logs.ts'
 import { ownProgram } from '../../system/program.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type BindContext, type Bound, scriptTimeouts, timeoutsFor } from '../base/agent.ts'
@@ -21,7 +23,7 @@ import {
   turnedAway,
 } from '../base/results.ts'
 import { lastStopOf, limitOf, outcomeOf, runScript, type Script, type ScriptAction } from '../scripts/scripts.ts'
-import { type InstanceRecord, instanceNames, instanceRecord, lastingParameters } from './instance.ts'
+import { instanceName, lastingParameters } from './instance.ts'
 import { logFolderOf, needsOf, type OcfAgent, packageUnitsOf, refusalOf, sentenceOf } from './needs.ts'
 import { agentText, callsCloud } from './text.ts'
 
@@ -52,9 +54,9 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
   const { resource } = context
   const timeouts = timeoutsFor(scriptTimeouts, context)
   const file = ocfPath(agent)
-  const names = instanceNames(resource, agent.type)
-  const parameters = { ...lastingParameters(agent.type, agent.parameters, names), ...agent.parameters }
-  const scriptAs = (instance: string, intervalMs = 0): Script => ({
+  const instance = instanceName(resource, agent.type)
+  const parameters = { ...lastingParameters(agent.type, agent.parameters, resource), ...agent.parameters }
+  const scriptWith = (intervalMs = 0): Script => ({
     resource,
     file,
     timeouts,
@@ -67,10 +69,9 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
         limitMs: limitOf(timeouts, action),
       }),
   })
-  const probe = async (host: Host, instance: string): Promise<Seen> =>
-    judgeOcf(await runScript(host, scriptAs(instance), 'monitor'))
+  const script = scriptWith()
+  const probe = async (host: Host): Promise<Seen> => judgeOcf(await runScript(host, script, 'monitor'))
   function validateAll(host: Host, more: Readonly<Record<string, string>> = {}): Promise<Ran> {
-    const script = scriptAs(names.short)
     // The details of a complaint must come to Tandem, and not to a log.
     const env = { ...script.env('validate-all'), HA_LOGFACILITY: 'none', HA_LOGFILE: '', HA_DEBUGLOG: '', ...more }
     return runScript(host, { ...script, env: () => env }, 'validate-all')
@@ -83,36 +84,14 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
   /** True from a start, or from a check that found the resource running, to a stop. The checks in that time are no probes. */
   let shouldRun = false
 
-  /** Returns the name for a start. The storage of the group is there by now, so the agent can see files under the long name. */
-  async function nameToStart(host: Host, record: InstanceRecord): Promise<string | Ran> {
-    if (await record.settle(true)) {
-      const { status } = await probe(host, names.long)
-      if (status === 'running') return names.long
-      // For example a pid file that a crashed node has left.
-      const cleanUp = status === 'unknown' ? await runScript(host, scriptAs(names.long), 'stop') : undefined
-      if (cleanUp?.ok === false) return cleanUp
-      await record.stopped()
-    }
-    await record.runsAsShort()
-    return names.short
-  }
+  const check = async (host: Host): Promise<Seen> =>
+    !shouldRun || monitorIntervalMs === 'off'
+      ? probe(host)
+      : judgeOcf(await runScript(host, scriptWith(monitorIntervalMs), 'monitor'))
 
-  async function check(host: Host): Promise<Seen> {
-    const record = instanceRecord(resource, host)
-    const isProbe = !shouldRun || monitorIntervalMs === 'off'
-    const ask = async (instance: string): Promise<Seen> =>
-      isProbe
-        ? probe(host, instance)
-        : judgeOcf(await runScript(host, scriptAs(instance, monitorIntervalMs), 'monitor'))
-    if (await record.settle()) {
-      const seen = await ask(names.long)
-      // A probe goes on with the short name: in a full run folder, the record of that start is missing.
-      if (seen.status !== 'stopped' || !isProbe) return seen
-    }
-    const seen = await ask(names.short)
-    if (seen.status === 'running' && isProbe) await record.runsAsShort()
-    return seen
-  }
+  /** `tandem agent test` may have no run folder. */
+  const mark = async (host: Partial<Host>): Promise<void> =>
+    host.sinceBoot?.write(`${fileName(resource)}.${instanceMark}`, '')
 
   /** Counts starts and stops. A check that overlaps one says nothing about the time after it. */
   let changes = 0
@@ -121,28 +100,13 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
     kind: 'ocf',
     from: file,
     timeouts,
-    lastStop(host) {
-      const record = instanceRecord(resource, host)
-      if (!record.mayBeLong()) return lastStopOf(scriptAs(names.short))
-      // The resource may be restarted under its short name after this command has been saved.
-      const choose = '[ ! -e "$TANDEM_RECORD" ] || OCF_RESOURCE_INSTANCE=$TANDEM_SHORT; exec "$0" "$@"'
-      const long = scriptAs(names.long)
-      return lastStopOf(
-        {
-          ...long,
-          file: '/bin/sh',
-          args: action => ['-c', choose, file, action],
-          env: action => ({ ...long.env(action), TANDEM_RECORD: record.path, TANDEM_SHORT: names.short }),
-        },
-        file,
-      )
-    },
+    lastStop: () => lastStopOf(script),
     async start(host) {
       const why = refusal()
       if (why !== undefined) return failed(why)
       changes += 1
-      const instance = await nameToStart(host, instanceRecord(resource, host))
-      const ran = typeof instance === 'string' ? await runScript(host, scriptAs(instance), 'start') : instance
+      await mark(host)
+      const ran = await runScript(host, script, 'start')
       refused = isRefusal(ran)
       shouldRun = ran.ok
       return endsWith(ran, wrongParameters)
@@ -157,21 +121,19 @@ export function ocf(agent: OcfAgent, context: BindContext): Bound {
     async stop(host) {
       changes += 1
       shouldRun = false
-      const record = instanceRecord(resource, host)
-      const instance = (await record.settle()) ? names.long : names.short
       // The stop of such an agent may wait for Pacemaker until its time is up.
-      const isNeedless = refusal() !== undefined && (await probe(host, instance)).status === 'stopped'
-      const ran = isNeedless ? undefined : await runScript(host, scriptAs(instance), 'stop')
+      const isNeedless = refusal() !== undefined && (await probe(host)).status === 'stopped'
+      const ran = isNeedless ? undefined : await runScript(host, script, 'stop')
       // If the start failed because a program is not installed, the stop may fail for the same reason. Treat that as a successful
       // stop. A failed stop would block the group on all nodes, even on those that have the program.
       if (ran?.ok === false && !(refused && isRefusal(ran))) return failed(explainOcf(ran))
-      await record.stopped()
       return done
     },
     async monitor(host, purpose) {
       if (purpose === 'probe') shouldRun = false
       const before = changes
       const seen = await check(host)
+      if (seen.status === 'running' && !shouldRun) await mark(host)
       if (changes === before && seen.status !== 'unknown') shouldRun = seen.status === 'running'
       return seen
     },

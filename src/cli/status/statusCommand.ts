@@ -47,7 +47,6 @@ export async function statusCommand(options: StatusOptions, terminal: Terminal):
   const group = groupOf(options, read)
   if (typeof group === 'string') return fail(exit.usage, group)
   if (options.here && group !== undefined) {
-    if (group.runsHere === undefined && group.on.includes(status.node)) return fail(exit.failed, otherVersion)
     return group.runsHere ? exit.done : exit.notHere
   }
   const shown = { ...options, group: group?.name }
@@ -92,8 +91,7 @@ function asJson(status: Status, group: string | undefined, indent: number): stri
 function asText(status: Status, options: StatusOptions, terminal: Terminal, height: number): string {
   const { width, color } = layoutOf(terminal, options.color)
   if (options.links) return renderLinks(status, { width: Math.max(80, width), color })
-  // A daemon of an earlier release names no causes.
-  const render = options.verbose || status.causes === undefined ? renderStatus : renderBrief
+  const render = options.verbose ? renderStatus : renderBrief
   return render(status, { width, height, color, group: options.group })
 }
 

@@ -95,10 +95,9 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
-    // The facts are always there. So a node that has not been heard yet would never get a heartbeat that it can read.
     const peers = [...state().members.peers.values()]
-    const isKnown = peers.every(peer => peer.report?.readsPeerRequests)
-    const isHeard = peers.some(({ health, report }) => health !== 'dead' && report?.readsPeerRequests)
+    const isKnown = peers.every(peer => peer.report !== undefined)
+    const isHeard = peers.some(({ health, report }) => health !== 'dead' && report !== undefined)
     const isFree = question === undefined && ready.length === 0
     const ofFacts = isKnown ? facts.note() : undefined
     const ofCauses = isHeard ? causes.note() : undefined
@@ -110,7 +109,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
           notices: isHeard ? notices.note() : undefined,
         }
       : { question, answers: ready }
-    if (Object.values(request).every(part => part === undefined) || !allRead(state())) return undefined
+    if (Object.values(request).every(part => part === undefined)) return undefined
     const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
     return JSON.stringify(request).replace(/[^ -~]/g, escaped)
   }
@@ -118,7 +117,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function publish(next: Report): void {
     report = next
     sent = peerRequestNow()
-    options.publish({ ...next, readsPeerRequests: true, peerRequest: sent })
+    options.publish({ ...next, peerRequest: sent })
   }
 
   function update(): void {
@@ -156,7 +155,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function look(): void {
     let now = ''
     for (const { health, report } of state().members.peers.values())
-      now += `${health} ${report && !report.readsPeerRequests} ${report?.peerRequest}\n`
+      now += `${health} ${report !== undefined} ${report?.peerRequest}\n`
     if (now === seen) return
     seen = now
     const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
@@ -170,16 +169,10 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     onLook?.()
   }
 
-  async function askOthers(groups: readonly Group[], untilMs: number, say: Tell): Promise<string | undefined> {
+  async function askOthers(groups: readonly Group[], untilMs: number): Promise<string | undefined> {
     const { self } = state().config
     const nodes = [...new Set(groups.flatMap(group => holders(state(), group)))].filter(node => node !== self)
     if (nodes.length === 0) return undefined
-    if (!allRead(state())) {
-      say(
-        `the file systems on ${nodes.join(', ')} are not checked before this move, because a node has an older version of Tandem`,
-      )
-      return undefined
-    }
     return ask(nodes, { groups: groups.map(keyOf) }, untilMs)
   }
 
@@ -213,7 +206,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     const nodes = [...new Set(arrivals.map(({ to }) => to))].filter(node => node !== self)
     const what = { groups: [], coming: Object.fromEntries(nodes.map(node => [node, keysFor(node)])) }
     const untilMs = clock.nowMs() + prepareLimitMs
-    const others = nodes.length > 0 && allRead(state()) && oneQuestion(() => ask(nodes, what, untilMs))
+    const others = nodes.length > 0 && oneQuestion(() => ask(nodes, what, untilMs))
     await new Promise<void>(resolve => {
       const cancel = clock.after(prepareLimitMs, resolve)
       void Promise.all([expect(keysFor(self)), others])
@@ -240,7 +233,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
       })
     })
     const found = await Promise.all(
-      [lookHere(groups), oneQuestion(() => askOthers(groups, untilMs + pollMs, say))].map(work =>
+      [lookHere(groups), oneQuestion(() => askOthers(groups, untilMs + pollMs))].map(work =>
         Promise.race([work, late]),
       ),
     )
@@ -265,12 +258,6 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 }
 
 const keyOf = ({ name }: Group): string => fnv1a(name).toString(36)
-
-/** A version that does not know peer requests would drop the whole heartbeat. */
-const allRead = ({ members }: Cluster): boolean =>
-  [...members.peers.values()].every(
-    ({ health, report }) => health === 'dead' || (report?.readsPeerRequests ?? health === 'unseen'),
-  )
 
 function lastRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
   const text = members.peers.get(node)?.report?.peerRequest

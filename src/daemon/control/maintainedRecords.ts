@@ -20,7 +20,7 @@ export function awaitedRecords(c: Cluster, { verb }: Order): readonly GroupName[
   return c.config.groups.filter(isAwaited).map(({ name }) => name)
 }
 
-/** A node of an earlier release never makes the change, and a replica may need long to catch up. */
+/** A replica may need long to catch up. */
 export const recordPatienceMs = ({ config }: Cluster): number => 3_000 + 4 * config.timing.keepaliveMs
 
 export const recordWarning = (groups: readonly GroupName[]): string =>

@@ -1,4 +1,4 @@
-/** Short lists that a node adds to its heartbeats only while it has something to say. Releases up to 0.3.0 skip them. */
+/** Short lists that a node adds to its heartbeats only while it has something to say. */
 import * as v from 'valibot'
 import type { AgentNotices } from '../../agents/base/clusterView.ts'
 import type { NodeId } from '../../common/types.ts'

@@ -68,8 +68,6 @@ export interface HeartbeatClient {
   isSkipping(): boolean
   /** The pid of the heartbeat process; undefined if none is connected. */
   pid(): number | undefined
-  /** The last heartbeat process that was connected lacks `bridgesStops`. */
-  isOlder(): boolean
   status(): Status['beat']
   links(peer: NodeId): readonly LinkStatus[]
   /** The addresses from which the heartbeats of that peer come. */
@@ -113,11 +111,6 @@ const generationLimitMs = 1_000
 /** Invalid lines from the heartbeat process are logged at most once in this time. */
 const refusalEveryMs = 60_000
 
-/** Only once for each tandemd: the next process may be as old. */
-let hasReplacedOld = false
-/** See `HeartbeatClient`. A reload must not forget it. */
-let isOlder = false
-
 export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatClient {
   const { settings, stateFile, journal, post } = options
   let report: Report | undefined
@@ -140,7 +133,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
   let keysInUse = heartbeatKeys(options.presentKeys)
   let inForce: BeatSettings | undefined
   let terms: LeaseTerms | undefined
-  let isLossExpected = false
   const troubles = newHeartbeatTroubles(nowMs, is => post({ type: 'wrong-key', is }))
   const readable = readablePeers(stateFile)
   const linkWatch = watchLinks((was, links) => {
@@ -158,7 +150,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
    */
   async function onHello(line: Extract<FromBeat, { type: 'hello' }>): Promise<void> {
     hello = line
-    isOlder = line.bridgesStops !== true
     if (line.watchdog !== undefined) options.onWatchdog?.(line.watchdog)
     const fresh = !line.hasSettings
     keysInUse = line.keys ?? keysInUse
@@ -182,10 +173,8 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     } else if (line.gen !== undefined && line.gen > stateFile.kept.generation) saveGeneration(line.gen)
     const all = heartbeatSettings(settings, Math.max(1, line.gen ?? stateFile.kept.generation), guessed)
     const deadtimeMs = Math.max(settings.timing.deadtimeMs, options.knownDeadtimeMs ?? 0)
-    const isReplaced = !line.renews && !hasReplacedOld
     inForce = {
       ...all,
-      ...(isReplaced && { timing: { ...all.timing, deadtimeMs } }),
       ...(hasAddresses(settings) && { leaseLeftMs: Math.max(bridgeMs, deadtimeMs) }),
       keys: all.keys ?? keysInUse,
     }
@@ -193,26 +182,10 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     ready = true
     tellTerms()
     if (report !== undefined) publish(report)
-    if (isReplaced) replaceOld(line)
-  }
-
-  /**
-   * A heartbeat process of release 0.2.0 renews no lease, and cannot bridge its own restart. So it is ended as soon as the lease is
-   * renewed, while the longer deadtime that the former manager has announced still holds.
-   */
-  function replaceOld(old: typeof hello): void {
-    const afterMs = Math.min(3_000, 500 + 2 * settings.timing.keepaliveMs)
-    setTimeout(() => {
-      if (hello !== old || inForce === undefined) return
-      hasReplacedOld = true
-      isLossExpected = true
-      journal.say('info', 'the heartbeat process is of an earlier release, and is started again')
-      send({ type: 'end' })
-    }, afterMs).unref()
   }
 
   function tellTerms(): void {
-    if (ready && hello?.renews) send({ type: 'terms', terms })
+    if (ready) send({ type: 'terms', terms })
   }
 
   /** A look at the interfaces can wait for a lock of the kernel for longer than an exact lease, so working links are left alone. */
@@ -264,8 +237,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
         told = undefined
         void onHello(line)
         return
-      case 'ending':
-        return // see `replaceOld`
       case 'gen':
         return saveGeneration(line.gen)
       case 'heard': {
@@ -316,8 +287,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       ready = false
       hello = undefined
       if (ended !== undefined) return ended()
-      if (!isLossExpected) journal.say('ERROR', `${why}; tandemd will connect to it again`)
-      isLossExpected = false
+      journal.say('ERROR', `${why}; tandemd will connect to it again`)
     },
     say: (level, text) => {
       if (ended === undefined) journal.say(level, text)
@@ -358,7 +328,6 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
     },
     isSkipping: () => nowMs() < skipping.untilMs() + settings.timing.keepaliveMs,
     pid: () => hello?.pid,
-    isOlder: () => isOlder,
     status: () => processStatus(settings, ready, hello, stats),
     links: peer => linkStatus(settings, stats, peer),
     sources: peer => stats?.peers.find(({ node }) => node === peer)?.sources ?? [],

@@ -16,7 +16,6 @@ export const processStatus = (
 ): Status['beat'] => ({
   ...(hello && { pid: hello.pid }),
   state: ready ? 'up' : 'down',
-  ...(hello && !hello.knowsWitness && { earlier: true as const }),
   realtime: hello?.realtime ?? false,
   lateMaxMs: Math.round(stats?.longestLateMs ?? 0),
   pauses: stats?.pauses ?? 0,

@@ -13,7 +13,7 @@ import type { GroupName, Timing } from '../../common/types.ts'
 import { type Hide, hideNothing } from '../../config/hider.ts'
 import { holdingTimes } from '../../core/changedFiles.ts'
 import { takenAtMs } from '../../core/heldAddresses.ts'
-import { type Cluster, peerReports } from '../../core/state.ts'
+import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance, mayHoldOnUntilMs, releaseMs } from '../../core/suspension.ts'
 import { byQuorum, quorumOf, supportedAtMs } from '../../core/votes.ts'
 import { ownGraceMs } from '../../membership/grace.ts'
@@ -48,16 +48,11 @@ const gatherMs = 20
 /** A failed write is repeated after this time: the run folder may have been full. */
 const againMs = 500
 
-/**
- * For how long `bin/last-resort` may wait for the daemons after an orderly restart, and still stop the services in time.
- *
- * @param isBeatOlder the heartbeat process announces the same deadtime for its restart as without services.
- */
-function restartLimitMs(c: Cluster, isBeatOlder: boolean): number {
+/** For how long `bin/last-resort` may wait for the daemons after an orderly restart, and still stop the services in time. */
+function restartLimitMs(c: Cluster): number {
   const { fencing, splitPolicy, timing } = c.config
   const takesFromLivingHost = !fencing && (byQuorum(c) || splitPolicy === 'take')
   if (!takesFromLivingHost) return slowRestartMs
-  if (isBeatOlder) return 0
   // A peer that boots meanwhile has not heard the announcement.
   const mayBoot = !byQuorum(c) && [...c.members.peers.values()].some(({ health }) => health === 'dead')
   return mayBoot ? Math.max(0, Math.min(slowRestartMs, timing.initdeadMs - lastStopsMs)) : slowRestartMs
@@ -70,15 +65,15 @@ function restartLimitMs(c: Cluster, isBeatOlder: boolean): number {
 export function watchHeldGroups(
   lastStops: HeldGroups['lastStops'],
   tell: (held: HeldGroups) => void,
-): (c: Cluster, beatPid: number | undefined, isBeatOlder?: boolean) => void {
+): (c: Cluster, beatPid: number | undefined) => void {
   let seen: Cluster | undefined
   let seenPid: number | undefined
   let seenGraceMs: number | undefined
   let seenLimitMs: number | undefined
-  return (c, beatPid, isBeatOlder = false) => {
+  return (c, beatPid) => {
     const { timing } = c.config
-    const graceMs = ownGraceMs(timing, peerReports(c))
-    const limitMs = restartLimitMs(c, isBeatOlder)
+    const graceMs = ownGraceMs(timing)
+    const limitMs = restartLimitMs(c)
     const { maintained } = c.standing
     // While a group is in maintenance, check at every call: its maintenance can end although `maintained` is unchanged, if this
     // node is cut off or another node runs the group too.
@@ -93,7 +88,7 @@ export function watchHeldGroups(
     const runs = groups.map(name => c.groups.get(name)!.run)
     const progress = runs.map(({ known, up }) => (known ? up : '?')).join()
     const untouched = held.filter(name => isInMaintenance(c, name))
-    const limits = { graceMs, hangLimitMs: hangLimitMs(c), restartLimitMs: limitMs }
+    const limits = { graceMs, hangLimitMs: hangLimitMs(timing), restartLimitMs: limitMs }
     tell({ timing, ...limits, beatPid, groups, untouched, progress, lastStops })
   }
 }
@@ -174,7 +169,7 @@ export function heldFileText(
   mayReuse = false,
   hide: Hide = hideNothing,
 ): string {
-  // 0: the grace has no end. After a downgrade, the script of 0.2.0 reads this: it ignores further words, but no further line.
+  // 0: the grace has no end.
   const limits = [Number.isFinite(graceMs) ? graceMs : 0, hangLimitMs, watchdogMs(timing), restartLimitMs]
   const lines = [
     ['timing', timing.keepaliveMs, timing.deadtimeMs, ...limits],

@@ -3,8 +3,8 @@ import { constants, existsSync, mkdirSync, openSync, rmSync, writeFileSync, writ
 import { uptime } from 'node:os'
 import { join } from 'node:path'
 import { extensionLine, notifier, type Write, watchdogLine } from '../../beat/serviceManager.ts'
-import { type Cluster, peerReports } from '../../core/state.ts'
-import { graceMs, longGraceMs } from '../../membership/grace.ts'
+import type { Timing } from '../../common/types.ts'
+import { graceMs, usualGraceMs } from '../../membership/grace.ts'
 import { nowMs } from '../../system/clock.ts'
 import { replaceNow } from '../../system/durableFiles.ts'
 import { readIfThere } from '../../system/optionalFiles.ts'
@@ -29,11 +29,11 @@ export interface ServiceNotifier {
 const extensionMs = 15_000
 
 /** A new tandemd is no cure for a slow one. So systemd kills it only when a new one can just be back within the grace. */
-export function hangLimitMs(c: Cluster): number {
-  const wholeMs = graceMs(c.config.timing, peerReports(c))
+export function hangLimitMs(timing: Timing): number {
+  const wholeMs = graceMs(timing)
   // A long deadtime suggests a slow host, so the start gets half of what that adds to the grace.
-  const startMs = 3_000 + Math.max(0, wholeMs - longGraceMs) / 2
-  return Math.max(5_000, wholeMs - startMs)
+  const startMs = 3_000 + Math.max(0, wholeMs - usualGraceMs) / 2
+  return wholeMs - startMs
 }
 
 /** The longest time between two signs of life. systemd counts from the last one, so a hang may be shorter than the limit by this. */

@@ -9,7 +9,7 @@
 
 import * as v from 'valibot'
 import { type InabilityCause, inabilityCauses, reasons } from '../../common/reasons.ts'
-import { isDisarm, ordersOf, summaryOf, withEnds } from '../../common/suspension.ts'
+import { summaryOf, withEnds } from '../../common/suspension.ts'
 import {
   type Assignment,
   type CopyState,
@@ -22,7 +22,6 @@ import {
   surpluses,
 } from '../../common/types.ts'
 import type { Ban, Counters, GroupFailures, OperatorStop, OwnSuspension, Records, Saved } from '../../core/events.ts'
-import { loneNodes } from '../../core/records.ts'
 import type { Clocks } from '../../system/clock.ts'
 
 const Name = v.pipe(v.string(), v.minLength(1))
@@ -43,7 +42,7 @@ const StoredReport = v.object({
   groups: v.array(Name),
   disarmedEndMs: v.number(),
   maintainedEndMs: v.number(),
-  /** From version 4 on. An earlier release reads only the keys above, which have one end for all groups. */
+  /** From version 4 on. The keys above have one end for all groups. */
   details: v.optional(v.object({ orders: v.array(StoredOrder), seen: v.array(StoredEpoch) })),
 })
 type StoredReport = v.InferOutput<typeof StoredReport>
@@ -133,11 +132,6 @@ export const savedSchema = {
   ),
   /** `pledgedTo`, only in a cluster with a witness: the nodes that this node has pledged not to call dead. */
   promises: v.optional(v.array(Name)),
-  /**
-   * The name of `promises` up to version 3. It also lists each node that alone has some data: an earlier release knows no records,
-   * and must not take over from that node either.
-   */
-  exempt: v.optional(v.array(Name)),
   /** `pledgedBy`: the peers that have pledged not to call this node dead. They are ignored after a reboot. */
   promisers: v.optional(v.object({ boot: v.string(), nodes: v.array(Name) })),
   /** Only in a cluster with a witness: who has every confirmed write; see `core/records.ts`. */
@@ -223,8 +217,7 @@ export function storedOf(saved: Saved, now: Clocks): StoredSaved {
     moves: { boot: now.boot, groups: [...moves].map(([group, { epoch, ...move }]) => ({ group, ...move, ...epoch })) },
     ...(suspension && { suspension: storedSuspension(suspension, now) }),
     // These keys are always there: the file keeps the values that a change does not name.
-    promises: records && [...(pledgedTo ?? [])],
-    exempt: (pledgedTo || records) && [...new Set([...(pledgedTo ?? []), ...loneNodes(saved)])],
+    promises: (pledgedTo || records) && [...(pledgedTo ?? [])],
     promisers: pledgedBy && { boot: now.boot, nodes: [...pledgedBy] },
     records: records && {
       ...records,
@@ -272,8 +265,7 @@ export function savedOf(
     halts,
     failures,
     moves,
-    exempt,
-    promises = exempt,
+    promises,
     promisers,
     records,
     counters,
@@ -342,16 +334,9 @@ export function storedSuspension(own: OwnSuspension, now: Clocks): StoredSuspens
     promises: peerPledges.map(({ node, reported }) => ({
       node,
       ...reportToKeep(reported),
-      ...earliestEndOf(reported),
     })),
     writtenAt: timeOfWrite([own, ...peerPledges.map(({ reported }) => reported)], boundEndMs, now),
   }
-}
-
-/** After a downgrade, a node would rely on this one end for all groups. */
-function earliestEndOf(reported: Suspension): Partial<StoredReport> {
-  const endsMs = ordersOf(reported).flatMap(order => (isDisarm(order) ? [] : order.endMs))
-  return endsMs.length === 0 ? {} : { maintainedEndMs: Math.min(...endsMs) }
 }
 
 /** A suspension that is over gets a fixed time, long ago. Otherwise the file would differ at each save, for ever. */
@@ -382,6 +367,7 @@ export function restoredSuspension(kept: StoredSuspension, now: Clocks): OwnSusp
   }: StoredReport): Suspension {
     const details = rest.details as Suspension['details']
     const summary = { epoch: { counter, minter: minter as NodeId }, groups: groups as GroupName[], disarmedEndMs }
+    // Up to version 5, the key of a pledge has the earliest end.
     const latestMs = details === undefined ? maintainedEndMs : summaryOf(details.orders).maintainedEndMs
     return withEnds({ ...summary, maintainedEndMs: latestMs, ...(details && { details }) }, end)
   }

@@ -2,18 +2,18 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as v from 'valibot'
+import { inPresentFormat, isJsonObject } from '../../earlier/state.ts'
 import { nowMs, withTimeLimit } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
 import { keepBackup } from '../../system/storedFile.ts'
 import { seemsWritable } from './diskProbe.ts'
-import { isJsonObject, withBothNames, withPresentNames } from './firstNames.ts'
 import { savedSchema } from './savedState.ts'
 
 /**
- * The format of state.json. To change it: raise `version`, and go on reading all earlier versions, because an upgraded node starts
+ * The format of state.json. To change it: raise `version`, and add a step to `earlier/state.ts`, because an upgraded node starts
  * with its old state. Raise `readableBy` only if an older tandem would misread the new format.
  */
-const format = { version: 6, readableBy: 1 }
+const format = { version: 6, readableBy: 5 }
 
 /**
  * The version fields of state.json. Every version of Tandem reads them first, so their meaning must never change. They are
@@ -102,7 +102,7 @@ export async function openStateFile(stateDir: string): Promise<StateFile> {
     next = undefined
     const writing = owed
     const all = { ...kept, ...writing }
-    const work = replace(`${JSON.stringify(withBothNames({ ...format, ...all }))}\n`)
+    const work = replace(`${JSON.stringify({ ...format, ...all })}\n`)
     runningLimitMs = Math.max(nextLimitMs, writeLimitMs)
     nextLimitMs = Number.POSITIVE_INFINITY
     withTimeLimit(work, runningLimitMs, silent).catch((error: Error) => failed(error.message))
@@ -159,7 +159,7 @@ async function load(stateDir: string, file: string): Promise<Found> {
     const found = JSON.parse(await readFile(file, 'utf8'))
     const { version, readableBy } = v.parse(Format, found)
     if (readableBy > format.version) return { kept: nothing, fresh: true, refused: tooNew(file, version) }
-    const { kept, lost, unknown } = readable(withPresentNames(found))
+    const { kept, lost, unknown } = readable(inPresentFormat(found))
     // A later version has said that its new fields may be ignored. It finds them in the copy, if it is installed again.
     const isLater = version > format.version
     const faults = [...lost, ...(isLater ? [] : unknown.map(path => `${path}: unknown to this version of Tandem`))]

@@ -44,7 +44,7 @@ export const keyOf = ({ kind, about, code = '' }: Condition): string => `${kind}
 /** The other nodes do not see the condition, so they cannot send a message about it. */
 export const isLocal = ({ kind }: Condition): boolean => ['full', 'filling', 'remark', 'fence', 'error'].includes(kind)
 
-/** The codes that `errorCodes` gives on another node. None if that node has no `alert` line, or an earlier release. */
+/** The codes that `errorCodes` gives on another node. None if that node has no `alert` line. */
 export type ErrorsOn = (node: NodeId) => readonly string[]
 
 const minuteMs = 60_000

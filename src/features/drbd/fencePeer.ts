@@ -10,7 +10,6 @@ import { ask, defaultRunDir } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
 import { wholeSeconds } from '../../common/duration.ts'
 import type { AloneAnswer } from '../../common/types.ts'
-import type { Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord, noDisk, peerIn } from './fenceAnswer.ts'
 import { askAboutDisk } from './peerDisk.ts'
@@ -73,8 +72,7 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
     say(`the files of DRBD and the running DRBD disagree whether ${peer} has a disk; type: drbdadm adjust ${resource}`)
   for (;;) {
     const read = await readStatus(runDir)
-    const alone =
-      read.ok && needsRecord(read.status, peer, resource) ? await askRecord(runDir, read.status, resource) : undefined
+    const alone = read.ok && needsRecord(read.status, peer, resource) ? await askRecord(runDir, resource) : undefined
     const answer: FenceAnswer = read.ok
       ? fenceAnswer(read.status, peer, resource, performance.now() - sinceMs, disk !== 'unknown', alone)
       : { later: fenceCodes.unknown, why: `tandemd does not answer: ${read.why}` }
@@ -90,11 +88,9 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
   }
 }
 
-/** A tandemd of an earlier release, as during an upgrade, knows neither the request nor records. */
-async function askRecord(runDir: string, { groups }: Status, name: string): Promise<AloneAnswer> {
+async function askRecord(runDir: string, name: string): Promise<AloneAnswer> {
   const reply = await ask(runDir, { verb: 'go-alone', name })
   if (reply.ok && reply.answer.alone !== undefined) return reply.answer.alone
-  if (reply.ok && groups.every(({ allDataOn }) => allDataOn === undefined)) return { is: 'unrecorded' }
   return { is: 'pending', why: `tandemd does not answer: ${reply.ok ? reply.answer.text : reply.why}` }
 }
 

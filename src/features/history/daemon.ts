@@ -1,8 +1,9 @@
 /** Records what this node decides and does, for `tandem history`, `explain` and `timeline`, and for features that learn from it. */
 import type { Daemon, Feature } from '../../daemon/feature.ts'
 import { attempt } from '../../daemon/host/fatal.ts'
+import { withoutFormerSecrets } from '../../earlier/history.ts'
 import { openRecords } from '../../files/recordFiles.ts'
-import { withoutFormerSecrets, withWrittenNames } from '../../files/recordNames.ts'
+import { withWrittenNames } from '../../files/recordNames.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
 import { clocks, nowMs } from '../../system/clock.ts'
 import { newRecentHistory, type RecentHistory, recentCodes } from './recentHistory.ts'

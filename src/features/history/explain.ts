@@ -10,12 +10,12 @@ import { listed } from '../../common/words.ts'
 import { groupsMeant } from '../../config/groupNames.ts'
 import { shownName } from '../../config/secretParts.ts'
 import { eventId, type NodeView } from '../../core/note.ts'
+import { inPresentForm } from '../../earlier/history.ts'
 import type { HistoryRecord, MoveRecord } from '../../protocol/record.ts'
 import type { Cause, GroupStatus, NodeStatus } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { causesOf } from '../../views/commonCauses.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
-import { inPresentForm } from './firstRecords.ts'
 import { type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
 
 /** The output of `tandem explain --format json`. Later releases may add fields to version 1, but remove none. */

@@ -1,10 +1,10 @@
 /** The newest records, the last move and the last fail-over. They are in memory, so that an open web page causes no disk reads. */
 import { isFailure } from '../../common/reasons.ts'
+import { inPresentForm } from '../../earlier/history.ts'
 import type { RecentRecord } from '../../protocol/overview.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { FailoverStatus, Status } from '../../protocol/status.ts'
 import { isEnd, type Timeline, timelineOf } from '../../protocol/timeline.ts'
-import { inPresentForm } from './firstRecords.ts'
 
 export interface RecentHistory {
   /** Takes each record, oldest first. */

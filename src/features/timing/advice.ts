@@ -14,7 +14,7 @@ import {
   mustStopWhenIsolated,
   racesTakeover,
 } from '../../config/timing.ts'
-import { agreedGraceMs } from '../../membership/grace.ts'
+import { usualGraceMs } from '../../membership/grace.ts'
 import type { Need, PeerTiming, TimingReport } from '../../protocol/timing.ts'
 import { bearsShortTimes } from '../../resources/safetyClass.ts'
 import type { Day } from './gaps.ts'
@@ -45,7 +45,7 @@ const leaseNeeds: Readonly<Record<Lease, (keepaliveMs: number) => number>> = {
 /** The grace must last for twice a delay of tandemd. If the usual one does not, a long deadtime prolongs it. */
 function deadtimeForGrace(delayMs: number, graceS = Number.POSITIVE_INFINITY): number {
   const neededMs = reserve.deadtime * delayMs
-  return neededMs > Math.min(1000 * graceS, agreedGraceMs([])) ? neededMs : 0
+  return neededMs > Math.min(1000 * graceS, usualGraceMs) ? neededMs : 0
 }
 
 /** The shortest deadtime with which that lease suits these gaps of the ping node. */

@@ -1,5 +1,4 @@
 /** Measures the gaps between heartbeats and the stops of groups. Answers `tandem timing`, and warns of slow stops and of a slow tandemd. */
-import { peerReports } from '../../core/state.ts'
 import type { Daemon, Feature, NodeHooks, NodeTools } from '../../daemon/feature.ts'
 import { newStopTimes } from '../../daemon/resources/stopTimes.ts'
 import { ownGraceMs } from '../../membership/grace.ts'
@@ -21,7 +20,7 @@ export function timingFeature({ dirs, say, settings, node }: Daemon, history: Hi
 
   function graceS(): number | undefined {
     const c = node().state()
-    const ms = ownGraceMs(c.config.timing, peerReports(c))
+    const ms = ownGraceMs(c.config.timing)
     return Number.isFinite(ms) ? ms / 1000 : undefined
   }
 

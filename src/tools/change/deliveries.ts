@@ -17,7 +17,7 @@ import { refuseOldDaemons, refuseUnreadable } from './releases.ts'
 import type { ChangeSession } from './session.ts'
 import { refuseUnequalKeys } from './unequalKeys.ts'
 import { alertFiles, fromWitness } from './witnessAnswers.ts'
-import { followsNodes, leftOnWitness, lostAlerts, sentToWitness, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
+import { followsNodes, leftOnWitness, lostAlerts, witnessHaCf, witnessKeyFile } from './witnessFiles.ts'
 import { type Occasion, whyOneKey } from './witnessKey.ts'
 
 export interface Delivery {
@@ -60,7 +60,7 @@ export function wantedOn(host: Member, members: readonly Member[], wish: Wish, s
   return {
     ...pick(files, programs),
     'ha.cf': witnessHaCf(host, files['ha.cf']!, members),
-    authkeys: witnessKeyFile(host, members, occasionFor(host, wish), session),
+    authkeys: witnessKeyFile(host, occasionFor(host, wish), session),
   }
 }
 
@@ -72,10 +72,10 @@ export function noteWitness(
 ): void {
   const witness = members.find(({ isWitness }) => isWitness)
   if (witness === undefined) return
-  const oneKey = whyOneKey(witness, members, occasionFor(witness, wish), settings.keys)
+  const oneKey = whyOneKey(witness, occasionFor(witness, wish), settings.keys)
   const haCf = textOf(wish.filesFor(witness)['ha.cf'])
-  for (const warning of [leftOnWitness(witness, configDir), sentToWitness(witness, haCf, members)])
-    if (warning) terminal.err(`${warning}\n`)
+  const warning = leftOnWitness(witness, configDir)
+  if (warning) terminal.err(`${warning}\n`)
   for (const note of [lostAlerts(witness, haCf), oneKey]) if (note) terminal.out(`${note}\n`)
 }
 

@@ -43,22 +43,21 @@ import { nodesIn } from './editNodes.ts'
 
 /** What the commands read of a status. */
 interface KnownStatus extends Pick<Status, 'version' | 'groups'> {
-  readonly beat: Pick<Status['beat'], 'earlier'>
   readonly nodes: readonly (Pick<NodeStatus, 'name' | 'state'> & Partial<NodeStatus>)[]
 }
 
 export interface Snapshot {
   /** The name that this host has in a cluster. */
   readonly hostName: string
-  /** Of the installed release. Those that call themselves 0.1.0 do not send it. */
-  readonly version?: string | undefined
+  /** Of the installed release. */
+  readonly version: string
   readonly files: FileSet
   readonly past: PastVersions
   readonly change: FileChange | undefined
   /** Only from a witness, in place of `change`; and the files that it has but does not need. See `witnessAnswers.ts`. */
   readonly hasChange?: boolean
   readonly needless?: readonly string[]
-  /** A sentence for each of these two records that is damaged. Releases up to 0.3.0 do not send it. */
+  /** A sentence for each of these two records that is damaged. */
   readonly unread?: readonly string[]
   /** Undefined if tandemd does not run. */
   readonly status: KnownStatus | undefined
@@ -66,8 +65,8 @@ export interface Snapshot {
   readonly isLoaded: boolean
   /** The IP addresses of each interface, with or without carrier, under each of its names. */
   readonly addresses: Readonly<Record<string, readonly string[]>>
-  /** The prefix of each address. Releases up to 0.3.0 do not send it. */
-  readonly prefixes?: Readonly<Record<string, number>> | undefined
+  /** The prefix of each address. Missing from a witness. */
+  readonly prefixes?: Readonly<Record<string, number>>
 }
 
 interface Place extends Folders {
@@ -85,11 +84,11 @@ export interface Checked {
   readonly before?: Digests | undefined
   /** Why a node with the new files and one with the present files would not hear each other. */
   readonly cutsOff?: string | undefined
-  /** What the reload would stop and start there. Missing if tandemd does not run, or is of release 0.2.0. */
+  /** What the reload would stop and start there. Missing if tandemd does not run. */
   readonly plan?: readonly string[] | undefined
   /** Why an agent there refuses a new resource. */
   readonly invalid?: string | undefined
-  /** Why the reload would be refused there, as things are now. Releases up to 0.3.0 do not send it. */
+  /** Why the reload would be refused there, as things are now. */
   readonly refusal?: string | undefined
 }
 

@@ -73,7 +73,7 @@ export async function push(session: ChangeSession): Promise<void> {
   )
 }
 
-/** A new line may start only after the other nodes have reloaded, and fail then. A node of release 0.2.0 tells nothing of that. */
+/** A new line may start only after the other nodes have reloaded, and fail then. */
 function tried(step: ReturnType<typeof installStep>, { terminal }: ChangeSession): ChangeStep {
   const { on } = step
   return {

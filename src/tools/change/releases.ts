@@ -11,19 +11,15 @@ import type { Member } from './member.ts'
 import type { Checked } from './nodeSide.ts'
 import type { ChangeSession } from './session.ts'
 
-const versionOn = ({ version }: Member): string => version ?? '0.1.0'
-
-export const isBefore = (node: Member, version: string): boolean =>
-  versionOn(node).localeCompare(version, 'en', { numeric: true }) < 0
-
-export const isEarlier = (node: Member, than: Member): boolean => isBefore(node, versionOn(than))
+export const isEarlier = (node: Member, than: Member): boolean =>
+  node.version.localeCompare(than.version, 'en', { numeric: true }) < 0
 
 /** A daemon from before an upgrade refuses each reload, although the check of the installed release has passed. */
 export function refuseOldDaemons(nodes: readonly Member[]): void {
-  const node = nodes.find(one => one.status !== undefined && one.status.version !== versionOn(one))
+  const node = nodes.find(one => one.status !== undefined && one.status.version !== one.version)
   if (node !== undefined)
     throw new Failure(
-      `nothing was changed, because Tandem ${versionOn(node)} is installed on ${node.name}, but ${node.status!.version} still runs; first type there: systemctl restart ${unitOf(node.instance)}`,
+      `nothing was changed, because Tandem ${node.version} is installed on ${node.name}, but ${node.status!.version} still runs; first type there: systemctl restart ${unitOf(node.instance)}`,
     )
 }
 
@@ -105,7 +101,7 @@ export async function refuseUnreadable(
     .filter(one => isAboutRelease(one, files))
     .map(({ file, line, text }) => `${file}:${line}: ${text}`)
   const lines = unknown.length > 0 ? unknown : misread(node, files, theirs, ours, !node.isWitness)
-  const [has, own] = [`${node.name} has Tandem ${versionOn(node)}`, `${here.name} (${versionOn(here)})`]
+  const [has, own] = [`${node.name} has Tandem ${node.version}`, `${here.name} (${here.version})`]
   const advice = `Tandem on ${node.name} first, or leave out these lines until then.`
   if (lines.length > 0)
     throw new Failure(

@@ -14,7 +14,7 @@ import { refuseOldDaemons } from './releases.ts'
 import type { ChangeSession } from './session.ts'
 import { keysOf, lineOfKey, linesOf, refuseUnequalKeys } from './unequalKeys.ts'
 import { witnessKeyFile } from './witnessFiles.ts'
-import { oneKeyText, whyOneKey } from './witnessKey.ts'
+import { oneKeyText } from './witnessKey.ts'
 
 interface NewKey {
   readonly number: number
@@ -56,17 +56,14 @@ export async function rotateKey(session: ChangeSession): Promise<void> {
 
   // An interrupted run may have told the witness the new key of the nodes.
   const isTold = known !== undefined && !begun?.witnessKey
-  const oneKey =
-    witness &&
-    (whyOneKey(witness, members, known && !isTold ? 'resume' : 'rotate', settings.keys) ??
-      (isTold ? oneKeyText(witness.name) : undefined))
+  const oneKey = witness && isTold ? oneKeyText(witness.name) : undefined
   if (oneKey) terminal.out(`${oneKey}\n`)
   const witnessKey = witness !== undefined && oneKey === undefined
   const lineFor = ({ name, isWitness }: Member): string =>
     isWitness && witnessKey ? witnessKeyLine(number, Buffer.from(line.split(' ')[2]!, 'hex'), name) : line
   const firstFile = (node: Member): SharedFile =>
     node.isWitness && !(known && node.files['authkeys'])
-      ? witnessKeyFile(node, members, 'push', session)
+      ? witnessKeyFile(node, 'push', session)
       : node.files['authkeys']!
   function fileAt(node: Member, stage: number): SharedFile {
     const [file, key] = [firstFile(node), { number, line: lineFor(node) }]

@@ -115,9 +115,13 @@ export async function openSession(
     const isWitness = joinsAs ? joinsAs === 'witness' : !isNode(name)
     const instance = isWitness ? await instanceOn(withoutEscapes(remote), joinsAs === 'witness') : undefined
     const ask = isWitness ? askWitness(remote, instance, alertFiles(instance, here, configDir)) : askRemote(remote)
-    // An earlier release may have given a witness any file that was ever named in a push.
+    // A witness that was set up before 0.5.0 may still have any file that was ever named in a push.
     const snapshot = await ask('read', { more: isWitness ? [...more, ...Object.keys(here.past)] : more })
     if (findNode(snapshot.hostName, [name as NodeId]) === undefined) throw wrongHost(name, snapshot.hostName)
+    if (/^0(\.[0-4]\.|$)/.test(snapshot.version ?? '0'))
+      throw new Failure(
+        `nothing was changed, because ${name} has a Tandem before 0.5.0; upgrade Tandem there to 0.5.0 first`,
+      )
     warnOfDamage(name, snapshot.unread)
     return { ...snapshot, name, ask, isWitness, instance }
   }

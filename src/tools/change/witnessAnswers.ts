@@ -40,14 +40,13 @@ const Digests = v.optional(v.object({ nodeCount: v.number(), configDigest: v.num
 
 const Read = v.object({
   hostName: Name,
-  version: v.optional(Version),
+  version: v.optional(Version, '0'),
   files: v.record(v.string(), v.nullable(File)),
   past: v.object({ 'ha.cf': v.optional(v.array(v.string()), []) }),
   change: v.optional(v.unknown()),
   status: v.optional(
     v.object({
       version: Version,
-      beat: v.object({ earlier: v.exactOptional(v.literal(true)) }),
       nodes: v.array(v.object({ name: Name, state: v.picklist(['unseen', 'up', 'late', 'dead', 'sick']) })),
     }),
   ),

@@ -7,7 +7,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
 import { wordsByLine } from '../../config/lines.ts'
 import type { Link } from '../../config/settings.ts'
-import { comparedSecretsIn, hasAlerts, linesForWitness, secretLinesIn } from '../../config/witnessLines.ts'
+import { hasAlerts, linesForWitness, secretLinesIn } from '../../config/witnessLines.ts'
 import { type SharedFile, textOf, versionOf, withText } from '../../files/sharedFiles.ts'
 import { witnessAuthKeys } from '../../files/witnessKeys.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -16,7 +16,7 @@ import { instanceFolders, notForInstances, unitOf } from '../setup/witnessHost.t
 import { type Addresses, hasLinks, withLinksOf, withoutLines } from './editNodes.ts'
 import type { Member } from './member.ts'
 import type { ChangeSession } from './session.ts'
-import { earlierHosts, type Occasion, whyOneKey } from './witnessKey.ts'
+import { type Occasion, whyOneKey } from './witnessKey.ts'
 
 /** @param members may include the witness. */
 function withOwnLinks(witness: Member, haCf: string, members: readonly Member[]): string {
@@ -38,25 +38,20 @@ function withOwnLinks(witness: Member, haCf: string, members: readonly Member[])
 
 /** The ha.cf that the witness gets of that of the nodes. */
 export function witnessHaCf(witness: Member, haCf: SharedFile, members: readonly Member[]): SharedFile {
-  const text = linesForWitness(withOwnLinks(witness, textOf(haCf), members), earlierHosts(members).length > 0)
+  const text = linesForWitness(withOwnLinks(witness, textOf(haCf), members))
   if (!hasLinks(text)) throw unreached(witness)
   return withText(haCf, text)
 }
 
 /** The authkeys that it gets of the file here. */
-export function witnessKeyFile(
-  witness: Member,
-  members: readonly Member[],
-  occasion: Occasion,
-  { here, settings }: ChangeSession,
-): SharedFile {
+export function witnessKeyFile(witness: Member, occasion: Occasion, { here, settings }: ChangeSession): SharedFile {
   const file = here.files['authkeys']!
-  return whyOneKey(witness, members, occasion, settings.keys)
+  return whyOneKey(witness, occasion, settings.keys)
     ? file
     : withText(file, witnessAuthKeys(settings.keys, witness.name))
 }
 
-/** The warning about what an earlier release has given to the witness; undefined: nothing is left of it. */
+/** The warning about what the witness has but does not need, such as a file that was copied by hand; undefined: nothing. */
 export function leftOnWitness({ name, files, needless = [], instance }: Member, configDir: string): string | undefined {
   const lines = secretLinesIn(textOf(files['ha.cf'])).map(word => (word === '#' ? 'comments' : `"${word}" lines`))
   const places = [...needless, ...(lines.length > 0 ? [`the ${listed(lines)} of ha.cf`] : [])]
@@ -75,13 +70,6 @@ export const lostAlerts = ({ name }: Member, haCf: string): string | undefined =
     ? `The witness ${name} sends no alert when both nodes are gone: it gets no "alert" line with arguments, which may be secret. Add "alert mail ADDRESS" to ha.cf, or an "alert program" without arguments, such as a script that calls yours.`
     : undefined
 
-/** The warning about secrets that must travel, because an earlier release compares them. */
-export function sentToWitness({ name }: Member, haCf: string, members: readonly Member[]): string | undefined {
-  const names = earlierHosts(members).length > 0 ? comparedSecretsIn(haCf) : []
-  if (names.length === 0) return undefined
-  return `warning: the witness ${name} gets ${listed(names)} of the "fence" lines, because an earlier release compares them. Write them as NAME=@FILE; or upgrade all hosts, type "tandem push", and then change them.`
-}
-
 function unreached({ name, addresses }: Member): Failure {
   const own = Object.entries(addresses).flatMap(([device, all]) => (device === 'lo' ? [] : all))
   return new Failure(
@@ -98,11 +86,12 @@ const meaning = (haCf: string): string =>
 export function followsNodes(witness: Member, members: readonly Member[]): boolean {
   // An unfinished change may have reached all nodes, but not the witness.
   if (witness.hasChange && witness.past['ha.cf']?.[0] === versionOf(witness.files['ha.cf'])) return true
-  const own = meaning(textOf(witness.files['ha.cf']))
+  // A witness that was set up before 0.5.0 may still have all lines, or those for fencing.
+  const withoutFences = (haCf: string): string => meaning(withoutLines(haCf, ['fence', 'failed_stop']))
+  const own = withoutFences(textOf(witness.files['ha.cf']))
   return members.some(node => {
     const whole = withOwnLinks(witness, textOf(node.files['ha.cf']), members)
-    // An earlier release has given it all lines.
-    return node !== witness && [whole, linesForWitness(whole), linesForWitness(whole, true)].map(meaning).includes(own)
+    return node !== witness && [whole, linesForWitness(whole)].map(withoutFences).includes(own)
   })
 }
 

@@ -28,7 +28,7 @@ interface UnitCheck {
   readonly unit: string
   readonly script: string
   readonly args: readonly string[]
-  /** Variables for the script, besides `address`. They are also what the check of an earlier release needs. */
+  /** Variables for the script, besides `address`. */
   readonly variables?: Readonly<Record<string, string>>
 }
 

@@ -335,7 +335,13 @@ describe('adding and removing', () => {
 })
 
 test('status checks that wait together ask ip once, and each gets its own result', async () => {
-  fake.kernel.entries.push({ address: '10.9.0.10', prefix: 32, device: 'eth0', expiresMs: fake.inMs(3_000) })
+  fake.kernel.entries.push({
+    address: '10.9.0.10',
+    prefix: 32,
+    device: 'eth0',
+    expiresMs: fake.inMs(3_000),
+    deprecated: true,
+  })
   const seen = await fake.soon(Promise.all([nine, ten].map(one => fake.keeper.adopt([one]))), 0)
   expect(seen).toEqual([[{ status: 'stopped' }], [{ status: 'running' }]])
   expect(fake.keeper.held().map(({ address }) => address)).toEqual(['10.9.0.10'])

@@ -38,39 +38,25 @@ case $1 in start) echo up >$state ;; stop) rm -f $state ;; monitor) [ -e $state 
       return run({ ...request, file: '/bin/sh', args: ['-c', script, 'agent', ...request.args] })
     },
   } as unknown as Host
-  const leave = (resource: string, ending: string, text = ''): void =>
-    writeFileSync(`${dir}/${fileName(resource)}.${ending}`, text)
-  return { host, calls, disk, leave, states: () => readdirSync(disk) }
+  return { host, calls, disk, states: () => readdirSync(disk) }
 }
 
 installed({})
 
 describe('the instance name', () => {
   const resource = 'ocf::test:db::password=hunter2'
-  const long = 'ocf_test_db_password_hunter2'
   const short = expect.stringMatching(/^db_[0-9a-f]{10}$/)
 
-  test('never shows a parameter on a node without an earlier release, and only running resources get no probes', async () => {
-    const { host, calls, leave } = newNode()
+  test('never shows a parameter, and only running resources get no probes', async () => {
+    const { host, calls } = newNode()
     const bound = bind(resource)
     await bound.monitor(host)
-    leave(resource, 'started-by', '/agent\nunsure\n')
     await bound.start(host, noLease)
     await bound.monitor(host)
     await bound.stop(host)
-    leave(resource, 'started-by', '\n')
     await bound.monitor(host)
     expect(calls.map(({ env }) => env?.['OCF_RESOURCE_INSTANCE'])).toEqual(Array(5).fill(short))
     expect(calls.map(({ env }) => env?.['OCF_RESKEY_CRM_meta_interval'])).toEqual(['0', '0', '10000', '0', '0'])
-  })
-
-  test('stays short after a crash between the record of a start and the call of the agent', async () => {
-    const { host, calls, leave } = newNode()
-    await bind(resource).monitor(host)
-    leave(resource, 'started-by', '/agent\nunsure\n')
-    await bind(resource).monitor(host)
-    await bind(resource).stop(host)
-    expect(calls.map(({ env }) => env?.['OCF_RESOURCE_INSTANCE'])).toEqual([short, short, short])
   })
 
   test('a probe that the core asks for is one, even after a start', async () => {
@@ -88,47 +74,15 @@ describe('the instance name', () => {
     expect(states()).toEqual([short, short])
   })
 
-  test.each([
-    ['its record', { 'started-by': '/agent\n' }],
-    ['the record of a start during which it crashed', { 'started-by': '/agent\nunsure\n', 'start.log': '' }],
-    ['only a log', { 'start.log': '' }],
-    ['its record, after this release had run before it', { 'started-by': '/agent\n', 'no-long-name': '' }],
-  ])('stays long until the stop if an earlier release has left %s', async (_, traces) => {
-    const { host, disk, leave, states } = newNode()
-    writeFileSync(`${disk}/${long}`, 'up')
-    for (const [ending, text] of Object.entries(traces)) leave(resource, ending, text)
-    for (let restarts = 0; restarts < 2; restarts++) {
-      expect(await bind(resource).monitor(host)).toEqual({ status: 'running' })
-      expect([await bind(resource).start(host, noLease), states()]).toEqual([{ ok: true }, [long]])
-    }
-    expect([await bind(resource).stop(host), states()]).toEqual([{ ok: true }, []])
-    await bind(resource).start(host, noLease)
-    expect(states()).toEqual([short])
-  })
-
-  test.each([
-    ['up', long],
-    ['dead', short],
-  ])('a state "%s" that appears with the shared disk is not left behind', async (state, name) => {
-    const { host, disk, leave, states } = newNode()
-    leave(resource, 'monitor.log')
-    const bound = bind(resource)
-    expect((await bound.monitor(host)).status).toBe('stopped')
-    writeFileSync(`${disk}/${long}`, state)
-    expect([await bound.start(host, noLease), states()]).toEqual([{ ok: true }, [name]])
-    await bound.stop(host)
-    expect(states()).toEqual([])
-  })
-
-  test('a start under the short name is found without its record', async () => {
+  test('is marked for 0.5.0 at a start, and when the resource is found running', async () => {
     const first = newNode()
+    const second = newNode(first.disk)
+    const isMarked = ({ host }: typeof first) => host.sinceBoot.read(`${fileName(resource)}.short-name`) !== undefined
+    await bind(resource).monitor(second.host)
     await bind(resource).start(first.host, noLease)
-    const { host, leave, states } = newNode(first.disk)
-    leave(resource, 'start.log')
-    const bound = bind(resource)
-    expect((await bound.monitor(host)).status).toBe('running')
-    await bound.stop(host)
-    expect(states()).toEqual([])
+    expect([first, second].map(isMarked)).toEqual([true, false])
+    await bind(resource).monitor(second.host)
+    expect(isMarked(second)).toBe(true)
   })
 
   test('an iSCSI disk keeps the serial number that its agent derived from the long name', async () => {

@@ -21,7 +21,7 @@ test('it needs only perl-base, and none of its own files after its start', needs
   writeFileSync(join(fakes, 'ip'), '#!/bin/sh\n', { mode: 0o755 })
   writeFileSync(join(fakes, 'OnlyBase.pm'), onlyBase)
   const stops = ['program 5000 0 true', 'unit 5000 app.service', `umount 5000 ${fakes}`, 'address 192.0.2.9']
-  writeFileSync(join(folder, 'held'), `group all\n${stops.join('\n')}\n`)
+  writeFileSync(join(folder, 'held'), `timing 2000 30000 0 11000 7500 0\ngroup all\n${stops.join('\n')}\n`)
   const env = { PATH: `${fakes}:${process.env['PATH']}`, TANDEM_RUN_DIR: folder, TANDEM_BEAT_DIR: folder }
   const words = ['-I', fakes, '-MOnlyBase', join(bin, 'last-resort')]
   const { status, stdout, stderr } = spawnSync('perl', words, { env, encoding: 'utf8' })

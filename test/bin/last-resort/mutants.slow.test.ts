@@ -7,7 +7,10 @@ import { outcomes, withoutBeat, withoutTandemd } from './waiting.ts'
 const mutants: readonly PerlMutant[] = [
   ['deadline-has-a-margin', '', ' - 0.5'],
   ['systemd-is-asked-seldom', '$self->ask_systemd;'],
-  ['held-is-read-after-the-question', `$held = LastResort::Held->parse('group gone') if !$held->groups;`],
+  [
+    'held-is-read-after-the-question',
+    `$held = LastResort::Held->parse("timing 2000 30000 0 11000 7500 0\\ngroup gone") if !$held->groups;`,
+  ],
   ['new-end-outdates-the-answer', '$daemons->read_ends;'],
   ['both-daemons-must-be-back', '', '$beats and '],
   ['both-daemons-must-be-back', ''],
@@ -29,7 +32,6 @@ const mutants: readonly PerlMutant[] = [
   ['time-counts-from-own-start', 'max(', 'min('],
   ['failure-is-not-forgotten', ''],
   ['longest-hang-is-assumed', '', ' - $held->{tandemd_limit}'],
-  ['hang-of-0-2-0-counts', 'return $began;'],
   ['crashes-put-off-nothing', ''],
   ['restart-renews-the-grace', ''],
   ['unseen-beat-counts', ''],
@@ -43,7 +45,6 @@ const mutants: readonly PerlMutant[] = [
   ['grace-may-begin-earlier', 'my $heard_at = $grace_end;'],
   ['heartbeats-end-with-beat', ''],
   ['last-heartbeat-is-a-keepalive-old', '', ' - $held->{keepalive}'],
-  ['restart-of-0-2-0-gets-time', ''],
   ['services-get-time-to-stop', '0 : 0', '2 : 0'],
   ['hanging-beat-was-silent', '', `$daemons->has_ended('hung') || `],
   ['hanging-beat-was-silent', '', ` || $daemons->has_ended('paused')`],

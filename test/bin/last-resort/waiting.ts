@@ -169,10 +169,6 @@ export const withoutTandemd: readonly Scene<Seen>[] = [
     host(ended('restarted')) + at(5_000, alive(5_000), ended('restarted')),
     givesUpAt(19_000),
   ],
-  ['the grace of release 0.2.0 counts from its end', host(timed('1000 4000 4000'), alive(-3_000)), givesUpAt(4_000)],
-  ['but it is over after a long hang', host(timed('1000 4000 4000'), ended('hung'), file('slow', '')), givesUpAt(0)],
-  // 65 % of 4 s - 5 s - 1 s + 20 s.
-  ['and is longer if that release has announced a restart', host(timed('1000 20000 4000')), givesUpAt(11_700)],
 ]
 
 export const withoutBeat: readonly Scene<Seen>[] = [

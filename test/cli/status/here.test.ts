@@ -75,7 +75,7 @@ test.each([
   })
 })
 
-test('fails without an answer, and with that of an earlier release', async () => {
+test('fails without an answer', async () => {
   const words = (runDir: string): string[] => ['tandem', '--run-dir', runDir, 'status', 'web', '--here']
   expect(await type(words('/nowhere'))).toMatchObject({ code: 3, out: '' })
   const closed = await withDaemon(
@@ -83,10 +83,4 @@ test('fails without an answer, and with that of an earlier release', async () =>
     ({ runDir }) => type(words(runDir)),
   )
   expect(closed).toMatchObject({ code: 1, out: '' })
-  const status = statusIn(wellCore())
-  const earlier = { ...status, groups: status.groups.map(({ runsHere: _, ...rest }) => rest) }
-  expect(await typed(earlier, 'web', '--here')).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('systemctl restart tandemd'),
-  })
 })

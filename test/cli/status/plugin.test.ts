@@ -32,10 +32,10 @@ describe('tandem status --plugin', () => {
     }),
   )
 
-  test('below the first line is the page of tandem status', () =>
+  test('below the first line is the page of tandem status --verbose', () =>
     withStory('beta-dead', async runDir => {
       const { out } = await plugin(runDir)
-      const page = await type(['tandem', 'status', '--run-dir', runDir], { columns: 100 })
+      const page = await type(['tandem', 'status', '-v', '--run-dir', runDir], { columns: 100 })
       expect(out.split('\n').slice(1).join('\n')).toBe(page.out)
     }))
 

@@ -121,17 +121,6 @@ test('an answer expires if the manager that has asked is gone', async () => {
   expect(reports.alpha?.peerRequest).toBeUndefined()
 })
 
-test('no peer request is sent while a node with an older version lives', async () => {
-  reports.gamma = { ...reportOf('gamma'), readsPeerRequests: false }
-  nodes.gamma.close()
-  const asked = nodes.beta.whyHeld([db])
-  await clock.advance(0)
-  expect([peerRequests(), await asked]).toEqual([[], undefined])
-  expect(await nodes.alpha.whyHeld([db])).toBe('dö is held?')
-  health.gamma = 'dead'
-  expect(await after(200, nodes.beta.whyHeld([db]))).toBe('dö is held?')
-})
-
 test('a notice reaches the others, and leaves the heartbeats when it is withdrawn or nobody hears it', () => {
   nodes.alpha.notices.post('errors', ['PING'])
   expect(nodes.beta.notices.of('alpha', 'errors')).toEqual(['PING'])

@@ -141,7 +141,7 @@ test('the generation of a running heartbeat process is saved if the former manag
   const { saved, told, say } = await play()
   const running = { ...hello, hasSettings: true, boot: 'b'.repeat(32) }
   say({ ...running, gen: 4 })
-  await eventually(() => expect(told).toHaveLength(1))
+  await eventually(() => expect(told.map(({ type }) => type)).toEqual(['settings', 'terms']))
   expect(saved).toEqual([])
   say({ ...running, gen: 9 }) // with a lower one the next start would be refused by the peers
   await eventually(() => expect(saved).toEqual([{ generation: 9 }]))
@@ -156,7 +156,7 @@ test('a new heartbeat process waits at most a second for a disk that hangs', asy
     },
   })
   say(hello)
-  await eventually(() => expect(told).toHaveLength(1))
+  await eventually(() => expect(told.map(({ type }) => type)).toEqual(['settings', 'terms']))
   expect(limitsMs[0]).toBeLessThanOrEqual(1_000)
   expect(told[0]).toMatchObject({ type: 'settings', settings: { genGuessed: true } })
   expect(log).toContain(

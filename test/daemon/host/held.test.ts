@@ -51,28 +51,21 @@ describe('the held groups', () => {
     expect(news(8)).toEqual([[8, 'web']])
   })
 
-  test('are reported with the grace in force and the limit of systemd, also if only these change', () => {
+  test('are reported with the grace and the limit of systemd', () => {
     const core = wellCore()
     const told: unknown[] = []
     const look = watchHeldGroups(
       () => [],
       ({ graceMs, hangLimitMs }) => told.push([graceMs, hangLimitMs]),
     )
-    for (const longGrace of [false, true, true, false]) {
-      core.hear({}, { longGrace })
-      look(core.cluster(), 7)
-    }
-    expect(told).toEqual([
-      [10_000, 7_000],
-      [14_000, 11_000],
-      [10_000, 7_000],
-    ])
+    look(core.cluster(), 7)
+    expect(told).toEqual([[14_000, 11_000]])
   })
 
   test.each([
-    [{ splitPolicy: 'take' }, 12_000, [10_000, 0, 1_000]],
-    [{ splitPolicy: 'take' }, 30_000, [10_000, 0, 10_000]],
-    [{ splitPolicy: 'ask' }, 12_000, [10_000, 10_000, 10_000]],
+    [{ splitPolicy: 'take' }, 12_000, [10_000, 1_000]],
+    [{ splitPolicy: 'take' }, 30_000, [10_000, 10_000]],
+    [{ splitPolicy: 'ask' }, 12_000, [10_000, 10_000]],
   ] as const)('leave time for the stops after a slow restart: %j, initdead %i', (config, initdeadMs, limits) => {
     const core = newCore([], { ...config, timing: { ...pair.timing, initdeadMs } })
     let limitMs: unknown
@@ -80,15 +73,15 @@ describe('the held groups', () => {
       () => [],
       held => (limitMs = held.restartLimitMs),
     )
-    const limitWith = (isBeatOlder: boolean): unknown => {
-      look(core.cluster(), 7, isBeatOlder)
+    const limit = (): unknown => {
+      look(core.cluster(), 7)
       return limitMs
     }
     core.obey()
     core.hear()
-    const withPeer = [limitWith(false), limitWith(true)]
+    const withPeer = limit()
     core.hear({}, { leaving: true, left: true })
-    expect([...withPeer, limitWith(false)]).toEqual(limits)
+    expect([withPeer, limit()]).toEqual(limits)
   })
 
   test('do not include groups in maintenance, until the maintenance ends', () => {

@@ -4,7 +4,6 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { hangLimitMs, openService } from '../../../src/daemon/host/service.ts'
-import { newCore } from '../cores.ts'
 
 let monotonicMs = 0
 
@@ -88,17 +87,12 @@ describe('the service manager', () => {
 })
 
 test.each([
-  [1_000, true, 11_000],
-  [4_000, true, 11_000],
-  [4_000, false, 5_000],
-  [10_000, false, 7_000],
-  [14_000, true, 11_000],
-  [30_000, true, 19_000],
-  [120_000, false, 34_000],
-])('at a deadtime of %i ms, with the long grace %s, tandemd may hang for %i ms', (deadtimeMs, longGrace, limitMs) => {
-  const core = newCore([], { timing: { keepaliveMs: 100, warntimeMs: 500, deadtimeMs, initdeadMs: deadtimeMs } })
-  core.hear({}, { longGrace })
-  expect(hangLimitMs(core.cluster())).toBe(limitMs)
+  [1_000, 11_000],
+  [14_000, 11_000],
+  [30_000, 19_000],
+  [120_000, 34_000],
+])('at a deadtime of %i ms, tandemd may hang for %i ms', (deadtimeMs, limitMs) => {
+  expect(hangLimitMs({ keepaliveMs: 100, warntimeMs: 500, deadtimeMs, initdeadMs: deadtimeMs })).toBe(limitMs)
 })
 
 test('without a service manager nothing is written, whatever the variable contains', () => {

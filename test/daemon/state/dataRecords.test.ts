@@ -45,21 +45,20 @@ describe('the state file', () => {
     }
   })
 
-  test('bars the old copy in the terms of version 3, until both nodes have all data again', async () => {
+  test('bars the old copy also without the records, until both nodes have all data again', async () => {
     const { primary, secondary, witness, talk } = withLonePrimary()
     const folders = new Map([primary, secondary, witness].map(host => [host, stateFolder()]))
-    async function earlier(host: Host) {
+    async function savedOn(host: Host) {
       await folders.get(host)!.write(host.onDisk)
-      const { readableBy, newestData, marked = [], exempt } = folders.get(host)!.json()
-      return { readableBy, newestData, marked, exempt }
+      const { readableBy, newestData, marked = [] } = folders.get(host)!.json()
+      return { readableBy, newestData, marked }
     }
-    expect(await earlier(primary)).toMatchObject({ readableBy: 1, newestData: [web], marked: [] })
-    expect(await earlier(secondary)).toMatchObject({ newestData: [], marked: [web], exempt: [alpha] })
-    expect(await earlier(witness)).toMatchObject({ exempt: [alpha] })
+    expect(await savedOn(primary)).toMatchObject({ readableBy: 5, newestData: [web], marked: [] })
+    expect(await savedOn(secondary)).toMatchObject({ newestData: [], marked: [web] })
     primary.foundInSync()
     talk(primary, secondary, witness)
     for (const host of folders.keys())
-      expect(await earlier(host)).toEqual({ readableBy: 1, newestData: [], marked: [], exempt: [] })
+      expect(await savedOn(host)).toEqual({ readableBy: 5, newestData: [], marked: [] })
   })
 
   test('of version 3 with a pledge opens, and the witness keeps that pledge', async () => {
@@ -192,17 +191,9 @@ describe('status', () => {
   test('warns of an earlier release, and names its host', () => {
     const { primary, witness } = threeHosts()
     expect(recordProblems(primary.c)).toEqual([])
-    primary.hear(witness, { keepsRecords: false, records: undefined })
+    primary.hear(witness, { release: undefined })
     expect(recordProblems(primary.c)).toMatchObject([
-      { code: 'UPGRADE', text: expect.stringContaining('an earlier release runs on gamma,') },
-    ])
-  })
-
-  test('warns that no restore is noticed beside a release without counters', () => {
-    const { primary, witness } = threeHosts()
-    primary.hear(witness, { hasCounters: false, counters: undefined })
-    expect(recordProblems(primary.c)).toMatchObject([
-      { code: 'UPGRADE', text: expect.stringContaining('a restore from a backup would not be noticed') },
+      { code: 'UPGRADE', text: expect.stringContaining('an earlier release runs on gamma') },
     ])
   })
 

@@ -100,7 +100,7 @@ test('suspensions are saved with the other state; a file without them can be rea
   }
 })
 
-test('each group keeps its end over a reboot; an earlier release finds the latest one, and relies on the earliest', () => {
+test('each group keeps its end over a reboot, also from a file of version 5', () => {
   const { epoch } = suspension
   const orders = [
     { epoch, endMs: 9_000_000, groups: ['db' as GroupName], why: 'restore' },
@@ -109,7 +109,7 @@ test('each group keeps its end over a reboot; an earlier release finds the lates
   const reported = { epoch, ...summaryOf(orders), details: { orders, seen: [epoch] } }
   const own = { ...reported, boundEndMs: 0, peerPledges: [{ node: alpha, reported }] }
   const stored = v.parse(StoredSuspension, JSON.parse(JSON.stringify(storedSuspension(own, written))))
-  expect(stored).toMatchObject({ maintainedEndMs: 9_000_000, promises: [{ maintainedEndMs: 4_000_000 }] })
+  stored.promises[0]!.maintainedEndMs = 4_000_000 // version 5 has the earliest end here
   expect(restoredSuspension(stored, written)).toMatchObject({
     ...reported,
     peerPledges: [{ reported: { maintainedEndMs: 9_000_000 } }],
@@ -145,7 +145,7 @@ test('the file keeps its own names for pledges and ballots, and the order of its
     ),
   )
   expect(text).toContain('"pings":false,"promises":false,"splitPolicy":"ask"')
-  expect(text).toContain('"promises":["alpha"],"exempt":["alpha"],"promisers":{"boot":"one","nodes":["alpha"]}')
+  expect(text).toContain('"promises":["alpha"],"promisers":{"boot":"one","nodes":["alpha"]}')
   expect(text).toContain('{"id":1,"promised":{"counter":2,"minter":"alpha"},"ballot":')
   const saved = savedOf(JSON.parse(text), written)
   expect([saved.known!.mayPledge, saved.records!.list[0]!.highestBallot]).toEqual([false, epoch])

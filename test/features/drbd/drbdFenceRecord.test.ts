@@ -122,10 +122,6 @@ describe('the program', () => {
     expect([code, err]).toEqual([4, expect.stringContaining('only this node has all data, and not beta; exit code 4')])
   })
 
-  test('answers without a record if tandemd is of an earlier release', async () => {
-    expect(await called(status(dead('believed')), unknownVerb)).toMatchObject({ code: 5 })
-  })
-
   test('does not answer without the record if a tandemd that has one refuses the request', async () => {
     const now = status(dead('believed'), { role: 'Secondary' }, { allDataOn: ['beta'] })
     expect(await called(now, unknownVerb)).toMatchObject({ code: 1, err: expect.stringContaining('unknown request') })

@@ -8,7 +8,7 @@ import { timingFeature } from '../../../src/features/timing/daemon.ts'
 import type { TimingReport } from '../../../src/protocol/timing.ts'
 import { nowMs } from '../../../src/system/clock.ts'
 
-function open({ longGrace = true, exactLease = true } = {}) {
+function open({ exactLease = true } = {}) {
   vi.useFakeTimers({ toFake: ['hrtime', 'Date'], now: Date.parse('2026-11-21T08:00Z') })
   const stateDir = mkdtempSync(join(tmpdir(), 'tandem-delays-'))
   const timing = {
@@ -19,7 +19,7 @@ function open({ longGrace = true, exactLease = true } = {}) {
     ...(exactLease && { exactLease }),
   }
   const settings = { self: 'alpha', nodes: ['alpha', 'beta'], pings: [], fences: new Map(), groups: [], timing }
-  const state = { config: { timing }, members: { peers: new Map([['beta', { report: { longGrace } }]]) } }
+  const state = { config: { timing } }
   const node = { state: () => state, pingGaps: () => undefined }
   const said: string[] = []
   const say = (_: string, text: string) => said.push(text)
@@ -80,8 +80,7 @@ test('a read mark from before the start of the node is no delay', () => {
 })
 
 test.each([
-  ['all nodes know the long grace', {}, 14, 'more than 14 s'],
-  ['a peer does not', { longGrace: false }, 5, 'more than 5 s'],
+  ['the addresses have a lease', {}, 14, 'more than 14 s'],
   ['the addresses have no lease', { exactLease: false }, undefined, 'no failure meanwhile'],
 ])('the grace if %s', (_, changes, graceS, words) => {
   const { stall, manager, problems, report } = open(changes)

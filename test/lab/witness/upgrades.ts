@@ -1,6 +1,6 @@
 /** A cluster of a release and the product: upgrades in place and the ways back, with two complete copies and with one. */
 import type { Status } from '../../../src/protocol/status.ts'
-import { beforeCounters, beforeRecords, builtRelease, latestRelease, type Release } from '../../released/releases.ts'
+import { builtRelease, latestRelease, type Release } from '../../released/releases.ts'
 import { type GuestName, guests } from '../lab.ts'
 import { ensure, statusOf, until } from '../pair.ts'
 import { witnessHasPledged } from '../protection.ts'
@@ -36,20 +36,16 @@ async function change(site: Site, host: HostName, to: Programs): Promise<void> {
 }
 
 /**
- * Waits until the cluster has a record or, beside a host that knows none, until the other hosts warn. No host may have an error.
+ * Waits until the cluster has a record, and the upgraded hosts warn of the others. No host may have an error.
  * Other warnings do not count: a busy machine causes some that last for an hour.
  */
 async function untilCalm(site: Site): Promise<void> {
-  const knowsRecords = (host: HostName): boolean => !has(site, host, beforeRecords)
-  const hasRecords = hosts.every(knowsRecords)
-  const counts = (host: HostName): boolean => knowsRecords(host) && !has(site, host, beforeCounters)
+  const isNew = (host: HostName): boolean => has(site, host, 'new')
   for (const host of hosts) {
-    // The witness knows no groups, so only the nodes know that counters are needed.
-    const missesCounters = host !== 'w' && counts(host) && !hosts.every(counts)
     const wanted = JSON.stringify({
       up: hosts.length,
-      problems: (knowsRecords(host) && !hasRecords) || missesCounters ? ['warning UPGRADE'] : [],
-      allDataOn: hasRecords && host !== 'w' ? guests : undefined,
+      problems: isNew(host) && !hosts.every(isNew) ? ['warning UPGRADE'] : [],
+      allDataOn: host !== 'w' ? guests : undefined,
     })
     let found = 'no answer'
     async function isCalm(): Promise<boolean> {
@@ -186,6 +182,4 @@ export const upgrades: readonly Scene[] = [
   ...withOldCopies(latestRelease, others),
   ...orders.map(order => inPlace(latestRelease, order)),
   ...withOldCopies(latestRelease, others.toReversed()),
-  ...withOldCopies(beforeRecords, others),
-  inPlace(beforeRecords, usualOrder),
 ]

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { forMachines } from '../../machines/forMachines.ts'
 import { chosen, needs, needsNow, ofHost } from '../../needs.ts'
-import { beforeRecords, history } from '../../released/releases.ts'
+import { history, latestRelease } from '../../released/releases.ts'
 import { seed } from '../../seed.ts'
 import { options, root } from '../../suite.ts'
 import { copyOf, copyScenes } from './copies.ts'
@@ -91,7 +91,7 @@ describe('a pair with a witness', needs(...forMachines), () => {
   for (const { scene, isChosen, again } of plays)
     test(scene.name, needs(chosen(isChosen && (hasWitness || scene.needsNoWitness === true))), async context => {
       needsNow(context, ofHost(site.isNine || !scene.needsNine, 'module of DRBD 9'))
-      if (upgrades.includes(scene)) needsNow(context, history(beforeRecords))
+      if (upgrades.includes(scene)) needsNow(context, history(latestRelease))
       const beganMs = Date.now()
       const took = (): string => `${Math.round((Date.now() - beganMs) / 1_000)} s`
       if (!isFit) await site.renew()

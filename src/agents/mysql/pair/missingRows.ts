@@ -1,6 +1,6 @@
 /**
  * What a node records about risky settings: the rows that a replica may lack because of them, and the filters that were there when
- * Tandem was upgraded. These are files of their own, which older releases leave alone.
+ * Tandem was upgraded.
  */
 import * as v from 'valibot'
 import type { TextFiles } from '../../../system/durableFiles.ts'

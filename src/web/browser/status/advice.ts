@@ -15,7 +15,7 @@ export interface Shown {
   readonly on?: readonly string[]
 }
 
-/** A status of an earlier release has only `fix`. */
+/** `commands` may be missing if the advice has none. */
 export interface StatusAdvice {
   readonly fix?: string | undefined
   readonly commands?: readonly AdviceStep[] | undefined

@@ -1,10 +1,9 @@
-/**
- * After an upgrade, the history has moves in the form of the first release: flags in place of remarks, and other codes for two
- * rules. It shows each record as it was written. Only what explains or sums up a move needs the present form.
- */
-import type { Reason } from '../../common/reasons.ts'
-import type { NodeView, Rejected } from '../../core/note.ts'
-import type { MoveRecord } from '../../protocol/record.ts'
+/** Reads the records that earlier releases have left in the history. */
+import type { Reason } from '../common/reasons.ts'
+import { hiddenIn, hiderOf } from '../config/hider.ts'
+import { hiddenMark } from '../config/secretParts.ts'
+import type { NodeView, Rejected } from '../core/note.ts'
+import type { HistoryRecord, MoveRecord } from '../protocol/record.ts'
 
 const rules: Readonly<Record<string, Reason>> = { rival: 'duplicate-address', 'last-man': 'newest-data' }
 
@@ -33,6 +32,7 @@ const flags: Readonly<Record<string, string>> = {
   dark: 'has no carrier on an interface with addresses of the group',
 }
 
+/** The first release wrote flags in place of remarks, and other codes for two rules. Only what explains or sums up a move needs this. */
 export function inPresentForm(move: MoveRecord): MoveRecord {
   const isSentence = ({ node, why }: Rejected): boolean => why.startsWith(`${node} `) || why.startsWith(move.because)
   return {
@@ -47,3 +47,18 @@ const remarksOf = (view: NodeView): string[] =>
   Object.entries(view).flatMap(([name, value]) =>
     name === 'silence' ? (silences[value] ?? value) : (flags[name] ?? []),
   )
+
+const namesIn = ({ group, groups = [], job }: HistoryRecord): readonly string[] => [
+  ...(group === undefined ? [] : [group]),
+  ...groups,
+  ...(job?.resources ?? []),
+]
+
+/**
+ * Up to 0.4.0, the history has the names of resources as in haresources. This hides their secrets, also of those that the files no
+ * longer have: a former password may still open something else.
+ */
+export function withoutFormerSecrets(records: readonly HistoryRecord[]): readonly HistoryRecord[] {
+  const others = [...new Set(records.flatMap(namesIn))].filter(name => !name.includes(hiddenMark))
+  return hiddenIn(records, hiderOf({ others }))
+}
