@@ -110,11 +110,19 @@ const projects = [
   suite('debians', 'install'),
 ]
 
+/** Vite does not know `with { type: 'text' }`. */
+const perlAsText = {
+  name: 'perl-as-text',
+  transform: (text: string, path: string) =>
+    path.endsWith('.pl') ? `export default ${JSON.stringify(text)}` : undefined,
+}
+
 export default defineConfig({
   test: {
     cache: false, // or the order of the files would depend on earlier runs
     // One project after the other, so that nothing that computes runs beside a test in real time.
     projects: projects.map((test, at) => ({
+      plugins: [perlAsText],
       test: { setupFiles: ['test/fixSeed.ts'], sequence: { groupOrder: at + 1 }, ...test },
     })),
   },

@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { build, transform } from 'esbuild'
 import { buildPage } from './buildPage.mjs'
-import { bundling, temporaryFolder } from './bundling.mjs'
+import { bundling, onlyIfCalled, temporaryFolder } from './bundling.mjs'
 import { lazyParts } from './lazyParts.mjs'
 import { nextVersion } from './nextVersion.mjs'
 import { refuseOldNode, root } from './steps.mjs'
@@ -39,7 +39,7 @@ const options = {
   format: 'cjs',
   sourcemap: true,
   metafile: true,
-  plugins: [...(version === undefined ? [] : [withVersion]), ...(isNext ? next.plugins : [])],
+  plugins: [onlyIfCalled, ...(version === undefined ? [] : [withVersion]), ...(isNext ? next.plugins : [])],
   logLevel: 'warning',
 }
 const lazy = lazyParts(root, 'tandem-more.cjs', { 'src/programs/orders.ts': 'tandem-orders.cjs' })

@@ -5,7 +5,7 @@
  * With -g the second npm is global too, so it fetches no tools, and installs the clone instead. This script makes up for that.
  */
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
 const { _PACOTE_NO_PREPARE_: isSecondNpm, npm_config_global_prefix: prefix = '', npm_execpath: npm } = process.env
@@ -16,23 +16,14 @@ function fetchTools() {
   execFileSync(process.execPath, words, { stdio: ['ignore', 2, 2] })
 }
 
-/** The first npm has unpacked the libraries already, and would miss them when it runs their scripts. */
-function copyLibraries(home) {
-  const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'))
-  for (const [path, { dev }] of Object.entries(packages))
-    if (path !== '' && !dev && existsSync(path)) cpSync(path, join(home, path), { recursive: true })
-}
-
 function repairGlobalInstallation() {
   // Without --install-links, the second npm has replaced this folder with a link to the clone, which is about to be deleted.
   const home = join(prefix, 'lib/node_modules/tandem')
-  const isLinked = existsSync(home) && realpathSync(home) === process.cwd()
-  if (isLinked) {
+  if (existsSync(home) && realpathSync(home) === process.cwd()) {
     unlinkSync(home)
     mkdirSync(home)
   }
   fetchTools()
-  if (isLinked) copyLibraries(home)
 }
 
 if (existsSync('node_modules/esbuild')) await import('./build.mjs')

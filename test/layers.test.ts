@@ -8,7 +8,7 @@ import { describe, expect, test } from 'vitest'
 interface Layer {
   /** A folder of src. */
   readonly name: string
-  /** It imports no module of Node.js or npm, and uses none of the globals in `impure`. */
+  /** It imports no module of Node.js, no library but `pureLibraries`, and uses none of the globals in `impure`. */
   readonly pure?: true
   /** It needs less than all that is below it: only these folders, and `common`. */
   readonly only?: readonly string[]
@@ -38,6 +38,8 @@ const layers: readonly Layer[] = [
   { name: 'tools' },
   { name: 'programs' },
 ]
+
+const pureLibraries = ['ipaddr.js']
 
 /** Globals that pure parts must not use, because a result would then depend on more than the arguments. */
 const impure = [
@@ -151,7 +153,7 @@ describe('nothing imports in a circle', () => {
 test('only src/system starts programs', () => {
   const starts = /^import (?!type )[^']* from '(node:child_process|execa)'|import\('(node:child_process|execa)'/m
   const starters = [...sources].filter(([, source]) => starts.test(source)).map(([path]) => path)
-  expect(starters.sort()).toEqual(['src/system/program.ts', 'src/system/runner.ts'])
+  expect(starters.sort()).toEqual(['src/system/program.ts', 'src/system/runProgram.ts', 'src/system/runner.ts'])
 })
 
 test('the bundler finds the same imports as this test', async () => {
@@ -235,7 +237,8 @@ function layerOf(path: string): Layer | undefined {
 
 function mayImport(layer: Layer, to: string): boolean {
   const target = layerOf(to)
-  if (target === undefined) return !layer.pure && !/^(src|test|scripts|bench)\//.test(to)
+  if (target === undefined)
+    return pureLibraries.includes(to) || (!layer.pure && !/^(src|test|scripts|bench)\//.test(to))
   if (target === layer || target.name === 'common') return true
   return layers.indexOf(target) < layers.indexOf(layer) && (layer.only?.includes(target.name) ?? true)
 }

@@ -1,10 +1,7 @@
 /** Finds the shell and Perl programs, most of which run as root, and has `shellcheck` and `perl -c` check each one. */
 import { spawnSync } from 'node:child_process'
-import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
+import { lstatSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { build } from 'esbuild'
 import { describe, expect, test } from 'vitest'
 import { shell as setupScript } from '../src/tools/setup/shell.ts'
 import { needs } from './needs.ts'
@@ -34,51 +31,10 @@ function scriptlets({ name, text }: Program): Program[] {
   })
 }
 
-/** The Perl programs among the constants in src/. Few are exported, so a bundle is made that exports them all. */
-async function perlIn(sources: readonly Program[]): Promise<Program[]> {
-  const constants = (text: string) => text.match(/(?<=^(export )?const )\w+(?= = (String\.raw)?`)/gm) ?? []
-  const contents = sources
-    .map(({ name }, index) => `export { constants as file${index} } from ${JSON.stringify(`./${name}?constants`)}`)
-    .join('\n')
-  const folder = mkdtempSync(join(tmpdir(), 'tandem-perl-'))
-  const outfile = join(folder, 'constants.cjs')
-  try {
-    await build({
-      stdin: { contents, resolveDir: process.cwd() },
-      bundle: true,
-      platform: 'node',
-      external: ['cpu-features', '*.node'],
-      outfile,
-      plugins: [
-        {
-          name: 'constants',
-          setup: ({ onLoad }) =>
-            onLoad({ filter: /\.ts$/ }, ({ path, suffix }) => {
-              if (suffix !== '?constants') return undefined
-              const text = readFileSync(path, 'utf8')
-              return {
-                contents: `${text}\nconst all_ = { ${constants(text)} }\nexport { all_ as constants }`,
-                loader: 'ts',
-              }
-            }),
-        },
-      ],
-    })
-    const values: Record<string, Record<string, string>> = createRequire(import.meta.url)(outfile)
-    return sources
-      .flatMap(({ name }, index) =>
-        Object.entries(values[`file${index}`]!).map(([constant, text]) => ({ name: `${name} ${constant}`, text })),
-      )
-      .filter(({ text }) => /\bmy [$@%(]|^use \w[\w:]*[ ;].*;|<STDIN>|^[^']*[@$]ARGV/m.test(text))
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
-}
-
 const files = ['bin', 'debian', 'rpm', 'etc-examples', '.ci'].flatMap(filesIn)
-const sources = filesIn('src').filter(({ name, text }) => name.endsWith('.ts') && /perl/i.test(text))
+const sources = filesIn('src')
 const shell = [
-  ...files.filter(({ text }) => /^#!.*\b(ba|da)?sh\b/.test(text)),
+  ...files.filter(({ text }) => /^#!.*\b(ba|da)?sh\b|^# shellcheck shell=/.test(text)),
   ...files.filter(({ name }) => name.endsWith('.spec')).flatMap(scriptlets),
   // As they are sent: a library is a part of each script that includes it.
   ...files
@@ -87,13 +43,13 @@ const shell = [
 ]
 const perl = [
   ...files.filter(({ name, text }) => /^#!.*\bperl\b/.test(text) || name.endsWith('.pm')),
-  ...(await perlIn(sources)),
+  ...sources.filter(({ name }) => name.endsWith('.pl')),
 ]
 const names = (programs: readonly Program[]): string[] => programs.map(({ name }) => name)
 
 /** The settings of the user, such as SHELLCHECK_OPTS and PERL5OPT, must not change the verdict. */
 function check(file: string, words: readonly string[], input: string) {
-  const env = { PATH: process.env['PATH'], LC_ALL: 'C.UTF-8' }
+  const env = { PATH: process.env['PATH'], LC_ALL: 'C.UTF-8', TANDEM_MODULES: 'bin/modules' }
   const { status, stdout, stderr } = spawnSync(file, words, { input, env, encoding: 'utf8' })
   return { passed: status === 0, said: stdout + stderr }
 }
@@ -102,8 +58,8 @@ const perlCheck = (text: string) => check('perl', ['-I', 'bin/modules', '-wc', '
 
 describe('the search', () => {
   test('finds the known programs', () => {
-    const scripts = ['postinst', 'prerm', 'postrm'].map(name => `debian/tandem.${name}`)
-    const sections = ['install', 'post', 'preun', 'postun'].map(name => `rpm/tandem.spec %${name}`)
+    const scripts = ['preinst', 'postinst', 'prerm', 'postrm'].map(name => `debian/tandem.${name}`)
+    const sections = ['install', 'pre', 'post', 'preun', 'postun'].map(name => `rpm/tandem.spec %${name}`)
     expect(names(shell)).toEqual(
       expect.arrayContaining([
         'bin/tandemd',
@@ -121,9 +77,9 @@ describe('the search', () => {
         'etc-examples/nagios-workers/check-job',
         'bin/probe',
         'bin/modules/Lease/Gate.pm',
-        'src/remote/askpass.ts program',
-        'src/tools/migrate/helperClient.ts exchange',
-        'src/tools/setup/probes.ts exchange',
+        'src/remote/askpass.pl',
+        'src/tools/migrate/exchange.pl',
+        'src/tools/setup/exchange.pl',
       ]),
     )
   })
@@ -136,14 +92,9 @@ describe('the search', () => {
     expect(names(programs.filter(one => !isChecked(one)))).toEqual(['debian/rules'])
   })
 
-  test('finds each program that an agent gives to runPerl', () => {
-    const given = sources.flatMap(({ name, text }) =>
-      [...text.matchAll(/\brunPerl\(\s*host,\s*(?:\{[^}]*\}|\w+),\s*(\w+)/g)].map(
-        ([, constant]) => `${name} ${constant}`,
-      ),
-    )
-    expect(given).toContain('src/agents/filesystem/users.ts killProgram')
-    expect(given.filter(name => !names(perl).includes(name))).toEqual([])
+  test('finds no Perl inside TypeScript', () => {
+    const hasPerl = ({ name, text }: Program) => /\.tsx?$/.test(name) && /\bmy [$@%(]|<STDIN>|[@$]ARGV/.test(text)
+    expect(names(sources.filter(hasPerl))).toEqual([])
   })
 })
 
@@ -154,7 +105,7 @@ describe('shellcheck', needs('shellcheck'), () => {
     })
 
   test('finds a variable without quotes that was planted in a launcher', () => {
-    const planted = readFileSync('bin/tandemd', 'utf8').replace('[ ! -f "$bundle" ]', '[ ! -f $bundle ]')
+    const planted = readFileSync('bin/tandemd', 'utf8').replace('"$bundle"', '$bundle')
     expect(shellcheck(planted)).toEqual({ passed: false, said: expect.stringContaining('[SC2086]') })
   })
 })

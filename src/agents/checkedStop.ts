@@ -2,7 +2,7 @@
  * Asks the agent after a stop whether the resource has really stopped. Some scripts say "running" whatever happens. So only an
  * agent is believed that has said "stopped" on this node since its boot; any other causes a warning.
  */
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
 import type { StatusProblem } from '../protocol/status.ts'
 import { ownMs, pause } from '../system/clock.ts'
@@ -55,7 +55,7 @@ export function checkedStop(resource: string, host: Host): CheckedStop {
         await pause(host.clock, againMs)
       if (runs(seen) && isBelieved())
         return failed(
-          `its stop has ended without an error, but ${exactSeconds(goesDownMs)} later its status still says that it runs`,
+          `its stop has ended without an error, but ${exactSpan(goesDownMs)} later its status still says that it runs`,
         )
       const was = doubt
       doubt = doubtAfter(seen)

@@ -4,7 +4,7 @@
  * Each step runs exactly as tandemd would run it, with the same time limit.
  */
 
-import { wholeSeconds } from '../common/duration.ts'
+import { seconds } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
 import type { Operations } from '../config/operations.ts'
 import { ownMs } from '../system/clock.ts'
@@ -201,7 +201,7 @@ async function tryStep(step: AgentStep, bound: Bound, host: Host): Promise<StepR
   const action = late?.request.action ?? step.action
   const slow = programs.length === 0 && tookMs > limitOf(bound.timeouts, step.action)
   const rule = late || slow ? 'in-time' : brokenBy(step, result)
-  const why = late ? explain(late.ended) : slow ? `${step.action} took ${wholeSeconds(tookMs)}` : told
+  const why = late ? explain(late.ended) : slow ? `${step.action} took ${seconds(tookMs)}` : told
   return {
     step,
     tookMs,

@@ -1,7 +1,9 @@
 /** The socket on which the heartbeat process serves one manager at a time. A new connection replaces the old one. */
+
 import { closeSync, constants, openSync, unlinkSync, writeSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
+import { lineSplitter } from '../system/lines.ts'
 import type { FromBeat } from './lines.ts'
 import { formatLine } from './wireNames.ts'
 
@@ -90,18 +92,16 @@ function answers(path: string): Promise<boolean> {
 }
 
 export function receive(socket: Socket, listener: Pick<ManagerListener, 'onLine'>): void {
-  let rest = ''
   socket.setEncoding('utf8')
   socket.on('error', () => {})
-  socket.on('data', (chunk: string) => {
-    const lines = (rest + chunk).split('\n')
-    rest = lines.pop() ?? ''
-    for (const line of lines) if (line !== '' && !socket.destroyed) listener.onLine(line)
-    if (rest.length > longestLine) {
-      process.stderr.write(`tandem-beat: disconnected tandemd: it sent a line longer than ${longestLine} characters\n`)
-      socket.destroy()
-    }
-  })
+  function take(line: string): void {
+    if (line !== '' && !socket.destroyed) listener.onLine(line)
+  }
+  function tooLong(): void {
+    process.stderr.write(`tandem-beat: disconnected tandemd: it sent a line longer than ${longestLine} characters\n`)
+    socket.destroy()
+  }
+  socket.on('data', lineSplitter(longestLine, take, tooLong))
 }
 
 /** Writes the process id, for operators. Heartbeats do not need the file, so an error (a full run folder) is only logged. */

@@ -1,10 +1,7 @@
 /** Durations as text for people: all forms that messages use. */
 
-/** A configured time, which must not be rounded: `30 s`, `0.25 s`. */
-export const exactSeconds = (ms: number): string => `${ms / 1_000} s`
-
-/** `12 s`. */
-export const wholeSeconds = (ms: number): string => `${Math.round(ms / 1_000)} s`
+/** A configured time, which must not be rounded: `30 s`, `1.25 s`, `250 ms`. */
+export const exactSpan = (ms: number): string => (ms > 0 && ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`)
 
 /** A short duration as text, rounded to a tenth of a second: `2.5 s`. */
 export const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`
@@ -38,16 +35,8 @@ export function longSpan(ms: number): string {
   return minutes % 60 === 0 ? `${minutes / 60} h` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-/** For messages: `30 s`, `1500 ms`. */
-export function sayDuration(ms: number): string {
-  return ms % 1_000 === 0 ? `${ms / 1_000} s` : `${ms} ms`
-}
-
 /** Always with one decimal, so that figures line up: `3.0 s`. */
 export const tenths = (seconds: number): string => `${seconds.toFixed(1)} s`
-
-/** `43 ms`, `2.0 s`. */
-export const spanText = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)} ms` : tenths(ms / 1_000))
 
 /** The time of something that has not happened: it is older than any limit. */
 export const never = Number.NEGATIVE_INFINITY

@@ -4,7 +4,8 @@
  *
  * The rules work on a snapshot. It comes from the output of `ip`, on this or another machine, or from `os.networkInterfaces()`.
  */
-import { canonicalIpv6, ipv4Number, ipv4Text, ipv6Words } from './addresses.ts'
+import ipaddr from 'ipaddr.js'
+import { canonicalIpv6, ipv4Number, parseIpv6 } from './addresses.ts'
 import { unlessThrows } from './unlessThrows.ts'
 
 /** One address on one interface. */
@@ -157,18 +158,13 @@ const narrowestFirst = <T extends { readonly prefix: number }>(all: T[]): T[] =>
 export function subnetContains(network: string, prefix: number, address: string): boolean {
   if (network.includes(':') !== address.includes(':')) return false
   if (!address.includes(':')) return prefix === 0 || (ipv4Number(network) ^ ipv4Number(address)) >>> (32 - prefix) === 0
-  const bits = (text: string): string =>
-    (ipv6Words(text) ?? []).map(word => word.toString(2).padStart(16, '0')).join('')
-  return bits(network).slice(0, prefix) === bits(address).slice(0, prefix)
+  const [one, other] = [parseIpv6(network), parseIpv6(address)]
+  return one !== undefined && other !== undefined && one.match(other, prefix)
 }
 
 /** The first address of the subnet. */
-export function networkOf(address: string, prefix: number): string {
-  const words = ipv6Words(address)
-  if (!words) return ipv4Text(ipv4Number(address) - (ipv4Number(address) % 2 ** (32 - prefix)))
-  const kept = words.map((word, at) => word - (word % 2 ** Math.min(16, Math.max(0, 16 * (at + 1) - prefix))))
-  return canonical(kept.map(word => word.toString(16)).join(':'))
-}
+export const networkOf = (address: string, prefix: number): string =>
+  `${(address.includes(':') ? ipaddr.IPv6 : ipaddr.IPv4).networkAddressFromCIDR(`${address}/${prefix}`)}`
 
 export const fullPrefix = (address: string): number => (address.includes(':') ? 128 : 32)
 export const isLinkLocal = (address: string): boolean => /^fe[89ab][0-9a-f]:/i.test(address)

@@ -1,5 +1,5 @@
 /** Reads the lines of ha.cf that say whether and when a group returns to its home. */
-import { sayDuration } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { Timing } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import { type Diagnostics, wholeFile } from './problem.ts'
@@ -17,7 +17,7 @@ export function readFailback(
   const failbackDelayMs = Math.round(written)
   if (autoFailback && failbackDelayMs > deadtimeMs) return { autoFailback, failbackDelayMs }
   const [why, remedy] = autoFailback
-    ? [`a group always waits for the deadtime of ${sayDuration(deadtimeMs)} before it returns`, 'write a longer time']
+    ? [`a group always waits for the deadtime of ${exactSpan(deadtimeMs)} before it returns`, 'write a longer time']
     : ['auto_failback is off, so no group returns by itself', 'write "auto_failback on"']
   diagnostics.warning('HA111', at, { text: 'failback_delay has no effect', why, fix: `${remedy}, or remove this line` })
   return { autoFailback }

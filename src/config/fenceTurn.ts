@@ -1,5 +1,5 @@
 /** Reads `fence_turn` of ha.cf. */
-import { sayDuration } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import { neededTurnMs, usualTurnMs } from '../common/fenceTurn.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import type { Diagnostics } from './problem.ts'
@@ -19,7 +19,7 @@ export function readFenceTurn(
   if (at === undefined || written === undefined) return undefined
   const turnMs = Math.round(written)
   if (turnMs < leastMs || turnMs > usualTurnMs) {
-    const why = `a turn lasts from ${sayDuration(leastMs)} to ${sayDuration(usualTurnMs)}`
+    const why = `a turn lasts from ${exactSpan(leastMs)} to ${exactSpan(usualTurnMs)}`
     const text = `fence_turn ${at.text} is too ${turnMs < leastMs ? 'short' : 'long'}`
     diagnostics.error('HA186', at, { text, why, fix: advice })
     return undefined
@@ -36,8 +36,8 @@ export function readFenceTurn(
   if (turnMs === usualTurnMs) return undefined
   if (turnMs < neededTurnMs(0, lines, timing.keepaliveMs))
     diagnostics.warning('HA186', at, {
-      text: `fence_turn ${at.text} leaves too little time to switch a node off, with a keepalive of ${sayDuration(timing.keepaliveMs)}`,
-      why: `a take-over may still wait ${sayDuration(usualTurnMs)}, and after a failure of the links the node with the groups may be switched off`,
+      text: `fence_turn ${at.text} leaves too little time to switch a node off, with a keepalive of ${exactSpan(timing.keepaliveMs)}`,
+      why: `a take-over may still wait ${exactSpan(usualTurnMs)}, and after a failure of the links the node with the groups may be switched off`,
       fix: advice,
     })
   return turnMs

@@ -22,6 +22,8 @@ export interface SourceFile {
   /** The content. Undefined if the file does not exist, or cannot be read for the reason in `unreadable`. */
   readonly text: string | undefined
   readonly unreadable?: string
+  /** What makes it readable, if its encoding is the reason. */
+  readonly fix?: string
   /** If the file is a symbolic link whose target is gone: a sentence that says so. */
   readonly deadLink?: string
   /** Permission bits, e.g. 0o600. */
@@ -33,10 +35,11 @@ export interface SourceFile {
 }
 
 /** Without owners and modes, for files that may be a draft for other machines. */
-export const textOnly = ({ name, text, unreadable, deadLink }: SourceFile): SourceFile => ({
+export const textOnly = ({ name, text, unreadable, fix, deadLink }: SourceFile): SourceFile => ({
   name,
   text,
   ...(unreadable && { unreadable }),
+  ...(fix && { fix }),
   ...(deadLink && { deadLink }),
 })
 

@@ -1,5 +1,5 @@
 /** How one resource is monitored, started and stopped: the keys of agents.ini, their defaults, and the resulting values. */
-import { sayDuration } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { FailureLimits } from '../common/types.ts'
 import { type Check, type CheckTarget, readCheck, readHostName, readStatuses, readUser } from './check.ts'
 import type { ProblemText } from './problem.ts'
@@ -323,7 +323,7 @@ const sayCheck = ({ target, rise, fall, timeoutMs, certificate, ...more }: Check
   `check ${target.by === 'command' ? 'command ' : ''}${target.shown}`,
   `rise ${rise}`,
   `fall ${fall}`,
-  `check_timeout ${sayDuration(timeoutMs)}`,
+  `check_timeout ${exactSpan(timeoutMs)}`,
   ...(certificate ? [] : ['check_certificate off']),
   ...Object.entries(more).map(([key, value]) => `check_${key} ${value}`),
 ]
@@ -332,7 +332,7 @@ function sayValue(kind: KeyKind, value: KeyValue): string {
   if (typeof value === 'boolean') return value ? 'on' : 'off'
   const read = kind === 'command' ? readCheck(`${value}`) : undefined
   if (read && 'value' in read) return `command ${read.value.shown}`
-  return typeof value === 'number' && kind !== 'count' ? sayDuration(value) : `${value}`
+  return typeof value === 'number' && kind !== 'count' ? exactSpan(value) : `${value}`
 }
 
 /** Whether retries, failover_limit and forget_after have their defaults. */

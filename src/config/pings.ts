@@ -3,7 +3,7 @@
  * that reaches none of them knows that its own network connection has failed.
  */
 import { comparable, ipv6Words, isInterfaceName, isIpv4, isIpv6, isMulticast } from '../common/addresses.ts'
-import { sayDuration as say } from '../common/duration.ts'
+import { exactSpan as say } from '../common/duration.ts'
 import type { NodeId } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'
 import { splitWord, type Word } from './lines.ts'

@@ -1,5 +1,5 @@
 /** Warns about groups that may have data, beside times that suit only groups without. */
-import { sayDuration as say } from '../common/duration.ts'
+import { exactSpan as say } from '../common/duration.ts'
 import { hasShortLease } from '../common/lease.ts'
 import { type Group, holdsNothing, type Timing } from '../common/types.ts'
 import { listed } from '../common/words.ts'

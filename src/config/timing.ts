@@ -1,5 +1,5 @@
 /** Reads keepalive, warntime, deadtime and initdead, with the defaults of Heartbeat, and checks that they fit together. */
-import { sayDuration as say } from '../common/duration.ts'
+import { exactSpan as say } from '../common/duration.ts'
 import { hasShortTimes, type LeaseKind, leaseFor, shortestDeadtimeMs } from '../common/lease.ts'
 import type { NodeId, Timing } from '../common/types.ts'
 import { type Entry, lastOf, readLast } from './entries.ts'

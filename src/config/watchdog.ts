@@ -1,5 +1,5 @@
 /** Reads the `watchdog` line of ha.cf, and warns of devices that would not protect the node. */
-import { sayDuration } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { Timing } from '../common/types.ts'
 import { type Entry, lastOf } from './entries.ts'
 import type { HostFacts, WatchdogFacts } from './inputs.ts'
@@ -27,7 +27,7 @@ export function readWatchdog(
   const device = at.text
   const least = leastSeconds(timing)
   if (watchdogSeconds(timing) < least) {
-    const text = `deadtime ${sayDuration(timing.deadtimeMs)} is too short for a watchdog`
+    const text = `deadtime ${exactSpan(timing.deadtimeMs)} is too short for a watchdog`
     const why = 'the watchdog could reset a healthy node that is busy'
     const fix = `write deadtime ${writeDuration(2_000 * least)} or more, or remove the line`
     diagnostics.error('HA193', at, { text, why, fix })

@@ -6,7 +6,7 @@
  * it. That is harmful in one case only: the second node takes its extra turn while the first one uses its whole 30 s. So a node that
  * cannot rule out that its peer counts on a short turn does not go first at all.
  */
-import { sayDuration } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import type { Peer } from '../membership/membership.ts'
 import { knowsOurSettings } from './changedFiles.ts'
@@ -52,5 +52,5 @@ function whyNotShort(c: Cluster, { node, report }: Peer): string {
   if (report === undefined || sharesTurn(c)) return `${node} has not confirmed it yet`
   return report.fenceTurnMs === undefined
     ? `${node} has no fence_turn in its ha.cf`
-    : `${node} has a fence_turn of ${sayDuration(report.fenceTurnMs)}`
+    : `${node} has a fence_turn of ${exactSpan(report.fenceTurnMs)}`
 }

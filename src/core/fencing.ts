@@ -3,7 +3,7 @@
  * them. This file decides which nodes to switch off, and when. The daemon talks to the power switches.
  */
 
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import { usualTurnMs } from '../common/fenceTurn.ts'
 import type { Fenced } from '../common/reasons.ts'
 import type { GroupName, Next, NodeId, Timing } from '../common/types.ts'
@@ -209,7 +209,7 @@ function whyNotConfirmed(c: Cluster, node: NodeId, peer: Peer | undefined): stri
   if (node === c.config.witness) return `${node} is the witness: it runs no groups, so it need not be fenced`
   if (peer.left) return `${node} has been shut down, so it need not be fenced`
   if (peer.health === 'unseen')
-    return `this node still waits for the first heartbeat of ${node}; try again ${exactSeconds(loneWaitMs(c.config) ?? timing.initdeadMs)} after the start of this node`
+    return `this node still waits for the first heartbeat of ${node}; try again ${exactSpan(loneWaitMs(c.config) ?? timing.initdeadMs)} after the start of this node`
   if (peer.health !== 'dead') return `${node} is not dead: this node has heard it within deadtime` // rule: only-dead-nodes-are-confirmed
   return isUnproven(c, peer) ? `${node} is not off: it sends heartbeats, but does not hear this node` : undefined // rule: sender-is-not-off
 }

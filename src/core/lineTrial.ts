@@ -9,7 +9,7 @@
  *      going-back  <-------------'  |     also because the change has failed on another node
  *       '---------------------------'
  */
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { Group, GroupName, Next } from '../common/types.ts'
 import { type Complaint, holds, type Run } from '../resources/run.ts'
 import { describesOtherwise } from './changedFiles.ts'
@@ -103,7 +103,7 @@ function whyFailed(c: Cluster, line: OpenLine): string | undefined {
 }
 
 const hasEnded = (resource: string, why: string): string =>
-  `${resource} has started, but did not keep running for ${exactSeconds(keepRunningMs)}: ${why}`
+  `${resource} has started, but did not keep running for ${exactSpan(keepRunningMs)}: ${why}`
 
 /** The peers with the same line for the group, and what they say about it. */
 const statesElsewhere = (c: Cluster, group: Group): readonly string[] =>

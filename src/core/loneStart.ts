@@ -3,7 +3,7 @@
  * shows that the network of this node is up, so the heartbeats of a living peer would arrive. The peer is then dead as after `initdead`:
  * it must still answer no probe, or be confirmed off.
  */
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import { needsCopy } from '../resources/safetyClass.ts'
 import type { ClusterConfig } from './events.ts'
 import type { Cluster } from './state.ts'
@@ -45,6 +45,6 @@ export function unseenLimitMs(c: Cluster, atMs: number): number {
 export function firstWaitText(config: Config): string {
   const waitMs = loneWaitMs(config)
   return waitMs === undefined
-    ? `initdead (${exactSeconds(config.timing.initdeadMs)})`
-    : `${exactSeconds(waitMs)} in which a ping node answers (lone_start)`
+    ? `initdead (${exactSpan(config.timing.initdeadMs)})`
+    : `${exactSpan(waitMs)} in which a ping node answers (lone_start)`
 }

@@ -2,7 +2,7 @@
  * Turns notes (records of events, see `note.ts`) into log lines. Some lines keep the words of Heartbeat, because administrators
  * search for them.
  */
-import { longSpan, tenths } from '../common/duration.ts'
+import { longSpan, seconds } from '../common/duration.ts'
 import { becauseOf, fencedText, inabilityCauses, isolations, silentAlive } from '../common/reasons.ts'
 import { shellWord } from '../common/shellWord.ts'
 import type { Assignment, GroupName, Job, NodeId } from '../common/types.ts'
@@ -16,8 +16,6 @@ export interface Line {
   readonly level: Level
   readonly text: string
 }
-
-const seconds = (ms: number): string => tenths(ms / 1000).replace('.0 ', ' ')
 
 const reasonText = (reason: string | undefined): string => (reason === undefined ? '' : ` (${reason})`)
 const overText = (by: NodeId | undefined): string => (by === undefined ? 'the time has run out' : `ordered on ${by}`)

@@ -1,5 +1,6 @@
 /** Lets commands edit a file as plain text, and keeps its encoding, its line ends, and the bytes of all other lines. */
-import { decode, type Encoding, linesOf } from '../config/text.ts'
+import { linesOf } from '../config/text.ts'
+import { type Encoding, encodingOf } from '../system/text.ts'
 
 /** A byte that is not UTF-8 becomes the character at this offset. No text contains these lone surrogates. */
 const rawBytes = 0xdc00
@@ -9,15 +10,14 @@ const sequence =
   /[\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|[\xe1-\xec\xee\xef][\x80-\xbf])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|\xf4[\x80-\x8f]|[\xf1-\xf3][\x80-\xbf])[\x80-\xbf]{2}|[\x80-\xff]/g
 
 function read(bytes: Buffer): { readonly bom: string; readonly text: string; readonly encoding: Encoding } {
-  const decoded = decode(bytes)
-  const encoding = 'encoding' in decoded ? decoded.encoding : 'UTF-8'
+  const encoding = bytes.length % 2 === 0 ? encodingOf(bytes) : 'utf-8' // which keeps each byte
   const all = codecs[encoding].read(bytes)
   const bom = all.startsWith('\ufeff') ? '\ufeff' : ''
   return { bom, text: all.slice(bom.length), encoding }
 }
 
 const codecs: Readonly<Record<Encoding, { read(bytes: Buffer): string; write(text: string): Buffer }>> = {
-  'UTF-8': {
+  'utf-8': {
     read: bytes =>
       bytes
         .toString('latin1')
@@ -31,8 +31,8 @@ const codecs: Readonly<Record<Encoding, { read(bytes: Buffer): string; write(tex
           .map((one, at) => (at % 2 ? Buffer.of(one.charCodeAt(0) - rawBytes) : Buffer.from(one))),
       ),
   },
-  'UTF-16LE': { read: bytes => bytes.toString('utf16le'), write: text => Buffer.from(text, 'utf16le') },
-  'UTF-16BE': {
+  'utf-16le': { read: bytes => bytes.toString('utf16le'), write: text => Buffer.from(text, 'utf16le') },
+  'utf-16be': {
     read: bytes => Buffer.from(bytes).swap16().toString('utf16le'),
     write: text => Buffer.from(text, 'utf16le').swap16(),
   },
@@ -45,7 +45,6 @@ export const editableText = (bytes: Buffer): string => linesOf(read(bytes).text)
 export function savedLike(before: Buffer, edited: string): Buffer {
   const { bom, text, encoding } = read(before)
   const ends = endsByLine(text)
-  // In a file that has LF too, a new lone CR could be doubtful.
   const usual = /\r?\n/.exec(text)?.[0] ?? (text.includes('\r') ? '\r' : '\n')
   const lines = edited.split('\n')
   const ended = lines.map((line, at) => (at === lines.length - 1 ? line : line + (ends.get(line)?.pop() ?? usual)))

@@ -1,4 +1,5 @@
 /** Reads the configuration files, and the facts about this host with which `readSettings` checks them. */
+
 import { lstatSync, readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -15,7 +16,7 @@ import type { ConfigFiles, HostFacts, SourceFile } from '../config/inputs.ts'
 import { mostFileBytes } from '../config/limits.ts'
 import type { Operations } from '../config/operations.ts'
 import type { AddressFacts } from '../config/serviceAddress.ts'
-import { decode, linesOf } from '../config/text.ts'
+import { linesOf } from '../config/text.ts'
 import { addressesInHosts } from '../system/hostNames.ts'
 import { filesIn, readText } from '../system/optionalFiles.ts'
 import { ownedOf } from '../system/owners.ts'
@@ -23,6 +24,7 @@ import { filesHere, findProgram, fixedEnvironment, isExecutable, outputNow, resu
 import { programFault } from '../system/programFault.ts'
 import { readBytes } from '../system/readBytes.ts'
 import { ownedOfCommand, ownedOfTools } from '../system/rootPrograms.ts'
+import { decode } from '../system/text.ts'
 import { linkFacts } from './linkPlaces.ts'
 import { watchdogFacts } from './watchdogFacts.ts'
 
@@ -149,7 +151,7 @@ function readSource(name: string): SourceFile {
 
 function readNodeInfo(configDir: string): string | undefined {
   const [line = ''] = (readSource(join(configDir, 'nodeinfo')).text ?? '').split('\n')
-  const first = linesOf(line.trim())[0]?.trim() // the release d90248b0 takes a CR before the name for a blank
+  const first = linesOf(line.trim())[0]?.trim()
   return first === '' ? undefined : first
 }
 

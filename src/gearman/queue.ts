@@ -3,7 +3,7 @@
  * `\0REQ` or `\0RES`, a type, a length, and arguments separated by zero bytes. The command `status` and its answer are text lines.
  */
 import { createConnection, type Socket } from 'node:net'
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 
 const types = { canDo: 1, preSleep: 4, noop: 6, grab: 9, noJob: 10, assign: 11, complete: 13, submitBackground: 18 }
 const headerBytes = 12
@@ -91,7 +91,7 @@ export function openQueue(host: string, port: number, resultQueue: string, handl
   function ask(): void {
     if (socket === undefined) connect()
     if (unanswered++ < mostUnanswered) socket?.write('status\n')
-    else socket?.destroy(new Error(`silent for ${exactSeconds(mostUnanswered * askEveryMs)}`))
+    else socket?.destroy(new Error(`silent for ${exactSpan(mostUnanswered * askEveryMs)}`))
   }
   ask()
   setInterval(ask, askEveryMs)

@@ -1,5 +1,5 @@
 /** Computes from the history of one node which phases the move of a group had, and how long each took by the monotonic clock. */
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { HistoryRecord } from './record.ts'
 
 /** The phases of a move, in the order in which they happen. `wait` is the time between two other phases. */
@@ -198,7 +198,7 @@ function largestOf(
   const limitMs = before.findLast(({ code }) => code === 'node-dead')?.limitMs
   const why =
     most.name === 'detect' && limitMs !== undefined
-      ? `a node counts as dead after ${exactSeconds(limitMs)} without heartbeats`
+      ? `a node counts as dead after ${exactSpan(limitMs)} without heartbeats`
       : `mainly: ${longest.what}`
   return { phase: most.name, share: most.ms / totalMs, why }
 }

@@ -1,9 +1,11 @@
 /** Brings the questions of the ssh program to this process, so that ssh needs no terminal and no password is stored or passed on. */
+
 import { once } from 'node:events'
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { isExecutable } from '../system/program.ts'
+import program from './askpass.pl' with { type: 'text' }
 import type { Account } from './sshSettings.ts'
 
 export interface Question {
@@ -21,15 +23,6 @@ export interface Askpass {
   readonly env: Readonly<Record<string, string>>
   readonly close: () => void
 }
-
-const program = `#!/usr/bin/env perl
-use Socket;
-socket my $s, AF_UNIX, SOCK_STREAM, 0;
-connect $s, pack_sockaddr_un "$0.socket" or exit 1;
-syswrite $s, join "\\0", getppid, $ENV{SSH_ASKPASS_PROMPT}, $ARGV[0];
-shutdown $s, 1;
-print scalar <$s> // exit 1;
-`
 
 /** The path of a socket has at most 107 bytes, and ssh reads some characters as tokens. /tmp may be mounted with noexec. */
 function makeFolder({ env, home }: Account): string | undefined {

@@ -1,5 +1,6 @@
 /** Logs in to another node with the ssh settings of the administrator. It leaves no key and no entry in known_hosts behind. */
 import { attempt, Failure, failure } from '../common/failure.ts'
+import { runProgram } from '../system/runProgram.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { fingerprintOf, knownKeys, refusalOf, type ShownKey } from './hostKeys.ts'
 import type { Attempt, Login } from './link.ts'
@@ -7,7 +8,7 @@ import { logIn, suitsLibrary } from './login.ts'
 import type { RemoteFlags } from './options.ts'
 import { logInByProgram, ownAskpass, sharedLogin } from './programLogin.ts'
 import { askText } from './questions.ts'
-import { type Remote, runProgram } from './remote.ts'
+import type { Remote } from './remote.ts'
 import { asRoot } from './session.ts'
 import { accounts, readSshSettings, type SshSettings } from './sshSettings.ts'
 

@@ -1,9 +1,9 @@
 /** Decides whether the machine that answers is the node that was meant. Nothing is written to known_hosts. */
 import { createHash } from 'node:crypto'
 import { shellWord } from '../common/shellWord.ts'
+import { runProgram } from '../system/runProgram.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { confirm } from './questions.ts'
-import { runProgram } from './remote.ts'
 import type { SshSettings } from './sshSettings.ts'
 
 export interface KnownKey {

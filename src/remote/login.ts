@@ -7,10 +7,11 @@ import type { NodeSSH } from 'node-ssh'
 import type { AnyAuthMethod, AuthHandlerMiddleware, ClientChannel, ServerHostKeyAlgorithm } from 'ssh2'
 import { readText } from '../system/optionalFiles.ts'
 import { startProcess } from '../system/program.ts'
+import { runProgram } from '../system/runProgram.ts'
 import { fingerprintOf, knownKeys } from './hostKeys.ts'
 import { type Attempt, type Link, type Login, loginLimitMs, passwordTries, unreachable } from './link.ts'
 import { askPassword, askText } from './questions.ts'
-import { notFinished, runProgram } from './remote.ts'
+import { notFinished } from './remote.ts'
 
 type Library = typeof import('./sshLibrary.ts')
 

@@ -2,8 +2,9 @@
 import { shellWord } from '../common/shellWord.ts'
 import { printable } from '../common/untrustedText.ts'
 import { startProcess } from '../system/program.ts'
+import { runProgram } from '../system/runProgram.ts'
 import type { Terminal } from '../system/terminal.ts'
-import { notFinished, type Result, runProgram } from './remote.ts'
+import { notFinished, type Result } from './remote.ts'
 
 /** A command line that runs a script of /bin/sh, whatever the login shell is. csh and fish have other rules for quoting. */
 export const forAnyShell = (script: string): string =>

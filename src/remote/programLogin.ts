@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startProcess } from '../system/program.ts'
+import { runProgram } from '../system/runProgram.ts'
 import { openAskpass, type Question } from './askpass.ts'
 import { changedKey, type ShownKey } from './hostKeys.ts'
 import { type Attempt, type Link, type Login, loginLimitMs, passwordTries, unreachable } from './link.ts'
 import { askPassword, askText } from './questions.ts'
-import { defaultTimeoutMs, notFinished, runProgram } from './remote.ts'
+import { defaultTimeoutMs, notFinished } from './remote.ts'
 import type { Account, SshSettings } from './sshSettings.ts'
 
 const asOptions = (options: readonly string[]): string[] => options.flatMap(option => ['-o', option])

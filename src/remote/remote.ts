@@ -1,7 +1,9 @@
 /** A node on which a command of `tandem` runs programs as root: another node over ssh (connect.ts), or this host. */
+
 import { hostname } from 'node:os'
 import { printable } from '../common/untrustedText.ts'
-import { fixedPath, startProcess } from '../system/program.ts'
+import { fixedPath } from '../system/program.ts'
+import { notFinished, type Result, runProgram } from '../system/runProgram.ts'
 import { type Streaming, streamProgram } from '../system/streaming.ts'
 
 export interface RunOptions {
@@ -11,15 +13,7 @@ export interface RunOptions {
   readonly timeoutMs?: number
 }
 
-export interface Result {
-  /** The exit code of the program, or one of `notFinished`. 127: the program is not installed. */
-  readonly code: number
-  readonly stdout: string
-  readonly stderr: string
-}
-
-/** Exit codes that do not come from the program, as timeout(1) and ssh(1) use them. After `lost`, the program may still run. */
-export const notFinished = { timedOut: 124, lost: 255 } as const
+export { notFinished, type Result }
 
 export interface Remote {
   readonly name: string
@@ -58,27 +52,4 @@ export function thisHost(name: string = hostname().toLowerCase()): Remote {
     stream: argv => streamProgram(limited(argv, streamLimitMs)),
     close: () => {},
   }
-}
-
-/** Runs a program on this host. `as` gives it another user and environment. */
-export function runProgram(
-  [file = '', ...args]: readonly string[],
-  input: string | Buffer = '',
-  as: { readonly uid?: number; readonly gid?: number; readonly env?: NodeJS.ProcessEnv } = {},
-): Promise<Result> {
-  return new Promise(resolve => {
-    const child = startProcess(file, args, { stdio: 'pipe', ...as })
-    const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []]
-    child.stdout?.on('data', (data: Buffer) => stdout.push(data))
-    child.stderr?.on('data', (data: Buffer) => stderr.push(data))
-    child.stdin?.on('error', () => {}).end(input) // a program need not read its input
-    child.on('error', error => resolve({ code: 127, stdout: '', stderr: error.message }))
-    child.on('close', code =>
-      resolve({
-        code: code ?? notFinished.timedOut,
-        stdout: Buffer.concat(stdout).toString(),
-        stderr: Buffer.concat(stderr).toString(),
-      }),
-    )
-  })
 }

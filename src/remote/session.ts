@@ -105,7 +105,7 @@ function remoteOf(session: Session, asRoot: (command: string) => string, passwor
     name: session.node,
     run: async (argv, { input = '', timeoutMs = defaultTimeoutMs } = {}) => {
       const words = ['/bin/sh', '-c', framed(input.length > 0), 'sh', ...limited(argv, timeoutMs)]
-      const lines = input.length > 0 ? Buffer.concat([Buffer.from(`${begins}\n`), Buffer.from(input)]) : undefined
+      const lines = input.length > 0 ? input : undefined
       const result = await execute(session, asRoot(words.map(shellWord).join(' ')), { password, lines, timeoutMs })
       const [stdout, stderr] = [unframed(result.stdout), unframed(result.stderr)]
       const code = stdout.code ?? result.code
@@ -167,7 +167,7 @@ interface Execution {
   /** sudo and su read it as the first line of the input. */
   readonly password?: string | undefined
   /** The rest of the input. After a password it is sent only when the script runs, because sudo-rs 0.2.5 would swallow it. */
-  readonly lines?: Buffer | undefined
+  readonly lines?: string | Buffer | undefined
   readonly timeoutMs: number
 }
 
@@ -175,8 +175,9 @@ function execute({ node, link }: Session, script: string, { password, lines, tim
   return new Promise(resolve => {
     const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []]
     let isInputOpen = true
-    const endInput = (data: Buffer = Buffer.alloc(0)): void => {
-      if (isInputOpen) running.end(data)
+    const endInput = (data?: string | Buffer): void => {
+      if (isInputOpen && data !== undefined) running.write(`${begins}\n`)
+      if (isInputOpen) running.end(Buffer.isBuffer(data) ? data : Buffer.from(data ?? ''))
       isInputOpen = false
     }
     const ended = (code: number | undefined): void => {

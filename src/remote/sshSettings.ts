@@ -4,7 +4,8 @@ import { userInfo } from 'node:os'
 import { Failure, failure } from '../common/failure.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { notInstalled } from '../system/installAdvice.ts'
-import { failureOf, runProgram } from './remote.ts'
+import { runProgram } from '../system/runProgram.ts'
+import { failureOf } from './remote.ts'
 
 /** A user of this host, in the form that `spawn` takes. */
 export interface Account {

@@ -2,10 +2,12 @@
  * Finds the addresses of host names. Node.js would do that in the threads that also write the state to disk, and cannot end a
  * look-up that hangs. So each name gets at most one child process, and keeps its last addresses while no name server answers.
  */
+
 import { statSync } from 'node:fs'
 import { isIP, type LookupFunction, type Socket } from 'node:net'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { nowMs, ownRound } from './clock.ts'
+import program from './lookUp.pl' with { type: 'text' }
 import { readText } from './optionalFiles.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
 
@@ -30,8 +32,6 @@ const failedMs = 1_000
 const patienceMs = 100
 /** The shortest time after which the C library gives up on a name server. */
 const silentMs = 1_000
-/** By default, it asks up to three name servers twice, and waits 5 s for each. */
-const limitS = 35
 
 /** For the option `lookup` of a connection. */
 export const lookUp: LookupFunction = (host, { all }, answer) =>
@@ -83,21 +83,9 @@ function refreshed(host: string, foundForMs: number, failedForMs = failedMs): Na
   return name
 }
 
-/**
- * getent(1) has one exit code for an unknown name and for a silent name server. So has the C library if `myhostname` follows `dns`
- * in nsswitch.conf, but then the time tells them apart. The alarm also ends a program whose parent was killed.
- */
-const program = `use Socket qw(:addrinfo SOCK_STREAM);
-alarm ${limitS};
-my $began = (POSIX::times())[0];
-my ($error, @found) = getaddrinfo(<STDIN> =~ s/\\n//r, "", { socktype => SOCK_STREAM });
-my $is_late = (POSIX::times())[0] - $began >= ${silentMs / 1_000} * POSIX::sysconf(POSIX::_SC_CLK_TCK());
-print "unknown\\n" if $error && $error != EAI_AGAIN && $error != EAI_SYSTEM && !$is_late;
-print +(getnameinfo($_->{addr}, NI_NUMERICHOST, NIx_NOSERV))[1], "\\n" for @found;`
-
 async function askSystem(host: string): Promise<Found> {
   await ownRound()
-  const child = startProcess('perl', ['-mPOSIX', '-e', program], {
+  const child = startProcess('perl', ['-mPOSIX', '-e', program, `${silentMs / 1_000}`], {
     stdio: ['pipe', 'pipe', 'ignore'],
     cwd: '/',
     env: fixedEnvironment(),
@@ -133,7 +121,7 @@ function stampOf(path: string): string {
 
 /** All addresses that this text of /etc/hosts has for a name. */
 export function addressesInHosts(hosts: string, host: string): readonly string[] {
-  const name = host.replace(/\.$/, '').replace(/\W/g, '\\$&')
+  const name = RegExp.escape(host.replace(/\.$/, ''))
   const lines = hosts.matchAll(new RegExp(`^[ \\t]*([^\\s#]+)(?=[ \\t])[^\\n#]*?[ \\t]${name}\\.?(?![^\\s#])`, 'gim'))
   return [...new Set([...lines].map(([, address]) => address!).filter(address => isIP(address) !== 0))]
 }

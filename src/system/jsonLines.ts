@@ -1,7 +1,9 @@
 /** One JSON value per line over a stream. Lines that are too long or are not valid JSON are reported and dropped. */
+
 import { connect, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
+import { lineSplitter } from './lines.ts'
 
 /** Calls `take` for each valid line, and `complain` for each other one. */
 export function readJsonLines(
@@ -33,33 +35,17 @@ function lineReader(
   complain: (what: string) => void,
   parse: (line: string) => unknown = JSON.parse,
 ): (chunk: string) => void {
-  let rest = ''
-  return chunk => {
-    rest += chunk
-    let end = rest.indexOf('\n')
-    while (end >= 0) {
-      const line = rest.slice(0, end)
-      rest = rest.slice(end + 1)
-      end = rest.indexOf('\n')
-      if (line.trim() === '') continue
-      if (line.length > maxBytes) {
-        complain(`a line of more than ${maxBytes} bytes`)
-        continue
-      }
-      let value: unknown
-      try {
-        value = parse(line)
-      } catch {
-        complain(`not a line of JSON: ${line.slice(0, 80)}`)
-        continue
-      }
-      take(value)
+  function read(line: string): void {
+    if (line.trim() === '') return
+    let value: unknown
+    try {
+      value = parse(line)
+    } catch {
+      return complain(`not a line of JSON: ${line.slice(0, 80)}`)
     }
-    if (rest.length > maxBytes) {
-      rest = ''
-      complain(`a line of more than ${maxBytes} bytes`)
-    }
+    take(value)
   }
+  return lineSplitter(maxBytes, read, () => complain(`a line of more than ${maxBytes} bytes`))
 }
 
 export const writeJsonLine = (stream: Duplex, value: unknown): void => {

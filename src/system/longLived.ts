@@ -1,6 +1,8 @@
 /** Child processes that run as long as the manager, such as `ip -batch` and `ip monitor`. */
+
 import { atDeadline, type Clock } from './clock.ts'
 import { notInstalled } from './installAdvice.ts'
+import { lineSplitter } from './lines.ts'
 import { signalGroup } from './processes.ts'
 import { fixedEnvironment, startProcess } from './program.ts'
 
@@ -275,13 +277,7 @@ export const realChild: SpawnChild = (file, args, events) => {
 }
 
 export function splitLines(stream: NodeJS.ReadableStream, line: (text: string) => void, tooLong: () => void): void {
-  let rest = ''
   stream.setEncoding('utf8')
   stream.on('error', () => {})
-  stream.on('data', (chunk: string) => {
-    const parts = (rest + chunk).split('\n')
-    rest = parts.pop() ?? ''
-    for (const part of parts) line(part)
-    if (rest.length > longestLine) tooLong()
-  })
+  stream.on('data', lineSplitter(longestLine, line, tooLong))
 }

@@ -12,7 +12,7 @@ import {
 import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { monotonicClock, ownTime } from './clock.ts'
 import { readIfThere, readOpened } from './optionalFiles.ts'
@@ -64,7 +64,7 @@ export function runBriefly(
       if (error === null) return resolve({ output })
       child.kill('SIGKILL')
       child.unref() // a process that hangs in the kernel cannot be killed, and must not delay the answer
-      const end = signal.aborted ? `${file} did not end within ${exactSeconds(limitMs)}` : error.message.trim()
+      const end = signal.aborted ? `${file} did not end within ${exactSpan(limitMs)}` : error.message.trim()
       resolve({ output: '', failure: said.trim() || end })
     })
     child.stdin?.on('error', () => undefined).end(input) // the program may end without reading

@@ -1,5 +1,5 @@
 /** How a program has ended, and that as a sentence. */
-import { exactSeconds } from '../common/duration.ts'
+import { exactSpan } from '../common/duration.ts'
 import type { Package } from '../common/packages.ts'
 import { cutBetweenWords } from '../common/untrustedText.ts'
 import { notInstalled } from './installAdvice.ts'
@@ -32,7 +32,7 @@ export function explain({ command, end, output, fault }: Ran): string {
     case 'signal':
       return `${command}: killed by ${end.signal}${saying}`
     case 'timeout':
-      return `${command}: still running after ${exactSeconds(end.afterMs)}, killed${saying}`
+      return `${command}: still running after ${exactSpan(end.afterMs)}, killed${saying}`
     case 'missing':
       return `${command}: ${notInstalled(end.file, end.from)}`
     case 'refused':

@@ -118,7 +118,7 @@ const constructs: readonly Construct[] = [
     what: 'warntime not below deadtime',
     haCf: ['deadtime 15', 'warntime 20'],
     means: ['warntime 7.5 s', 'deadtime 15 s'],
-    says: 'warntime 20 s is not between keepalive and deadtime, so 7500 ms is used',
+    says: 'warntime 20 s is not between keepalive and deadtime, so 7.5 s is used',
   },
   {
     what: 'a deadtime of few keepalives: heartbeats are sent more often',

@@ -1,10 +1,10 @@
-/** Properties of the readers, from the bytes of the files to the settings, and back in an edit. */
 import { fc, test } from '@fast-check/vitest'
 import { expect } from 'vitest'
 import { checkSettings, readSettings } from '../../src/config/readSettings.ts'
 import { renderProblems } from '../../src/config/render.ts'
-import { decode, linesOf } from '../../src/config/text.ts'
+import { linesOf } from '../../src/config/text.ts'
 import { editableText, savedLike } from '../../src/files/editing.ts'
+import { decode } from '../../src/system/text.ts'
 import { withNode, withoutNode } from '../../src/tools/change/editNodes.ts'
 import { runs } from '../size.ts'
 import { anyHost, filesOf, goodHaCf, goodKeys, type Texts } from './reading.ts'
@@ -49,14 +49,10 @@ test.prop([someFile, someStyle], { numRuns: runs(200) })(
 )
 
 test.prop([someFile, fc.iterator(fc.constantFrom(...lineEnds), { minLength: Infinity })], { numRuns: runs(200) })(
-  'mixed line ends give the same settings, or are named',
+  'mixed line ends give the same settings',
   (file, ends) => {
-    const { settings, problems } = check({ [file]: clean[file].replace(/\n+/g, () => ends.next().value) })
-    if (settings) expect(settings).toEqual(check({}).settings)
-    else
-      expect(new Set(problems.filter(({ level }) => level === 'error').map(({ code }) => code))).toEqual(
-        new Set(['HA008']),
-      )
+    const { settings } = check({ [file]: clean[file].replace(/\n+/g, () => ends.next().value) })
+    expect(settings).toEqual(check({}).settings)
   },
 )
 
@@ -113,12 +109,17 @@ test.prop([someEncoding, fc.constantFrom('\n', '\r\n', '\r')], { numRuns: runs(2
 )
 
 test.each([
-  ['UTF-32', Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), /UTF-32/],
+  ['UTF-16LE without a byte order mark', Buffer.from('# a\nnode a b\n', 'utf16le'), /without a byte order mark/],
+  ['UTF-16BE without a byte order mark', Buffer.from('node a b\n', 'utf16le').swap16(), /without a byte order mark/],
+  ['UTF-32BE', Buffer.from([0, 0, 0xfe, 0xff, 0, 0, 0, 0x61, 0, 0, 0, 0x0a]), /UTF-32/],
+  ['UTF-32', Buffer.from('\xff\xfenode'.replace(/\xfe/, '$&\0\0').replace(/[a-z]/g, '$&\0\0\0'), 'latin1'), /UTF-32/],
   [
     'UTF-16 with an appended line',
     Buffer.concat([Buffer.from('\ufeffa\n', 'utf16le'), Buffer.from('abc\n')]),
     /UTF-16/,
   ],
 ])('%s is refused, with the name of the encoding', (_, bytes, says) => {
-  expect(decode(bytes)).toEqual({ unreadable: expect.stringMatching(says) })
+  const [why, fix] = [expect.stringMatching(says), expect.stringMatching(/^save it as UTF-8/)]
+  const haCf = { name: 'ha.cf', text: undefined, ...decode(bytes) }
+  expect(checkSettings({ ...filesOf({}), haCf }, anyHost).problems).toMatchObject([{ code: 'HA002', why, fix }])
 })

@@ -15,7 +15,7 @@ describe('an isolated node removes its addresses in time', () => {
     expect(at('7799ms')).toBeUndefined()
     expect(at('7800ms')).toMatchObject({
       level: 'warning',
-      text: 'warntime 7800 ms is too long, so 5 s is used',
+      text: 'warntime 7.8 s is too long, so 5 s is used',
       fix: 'write warntime 5, or remove the line',
     })
   })

@@ -5,9 +5,7 @@ const utf16le = (text: string): Buffer => Buffer.from(text, 'utf16le')
 export const encodings: Readonly<Record<string, (text: string) => Buffer>> = {
   'UTF-8': text => Buffer.from(text),
   'UTF-8 with a byte order mark': text => Buffer.from(`\ufeff${text}`),
-  'UTF-16LE': utf16le,
   'UTF-16LE with a byte order mark': text => utf16le(`\ufeff${text}`),
-  'UTF-16BE': text => utf16le(text).swap16(),
   'UTF-16BE with a byte order mark': text => utf16le(`\ufeff${text}`).swap16(),
   'Latin-1': text => Buffer.from(text, 'latin1'),
 }

@@ -167,7 +167,13 @@ describe('deb', needs('root', 'mmdebstrap', 'lintian', 'dpkg-dev', 'debhelper'),
     ]
     const lacking = pages.filter(page => !ours.has(`/usr/share/man/${page}.gz`))
     must(lacking.length === 0, `missing manual pages: ${lacking.join(', ')}`)
-    for (const page of ['install.md', 'page.md', 'CHANGES.md', 'tasks/troubleshooting.md', 'runbook/TandemDown.md'])
+    for (const page of [
+      'tasks/install.md',
+      'tasks/watch.md',
+      'CHANGES.md',
+      'tasks/troubleshooting.md',
+      'runbook/TandemDown.md',
+    ])
       must(ours.has(`/usr/share/doc/tandem/${page}`), `${page} is not where messages and links name it`)
     inTree(tree, 'mkdir /tmp/heartbeat; cd /tmp/heartbeat; apt-get download -q heartbeat; mv *.deb heartbeat.deb')
     must(

@@ -164,7 +164,7 @@ describe('orders', () => {
     misbehave(alpha, 'db.start-hangs')
     const late = await type(alpha, 'takeover', '--timeout', '0.5')
     expect(late.code).toBe(5)
-    expect(late.err).toContain('still in progress after 0.5 s')
+    expect(late.err).toContain('still in progress after 500 ms')
     expect(await type(beta, 'standby', '--no-wait')).toMatchObject({
       code: 0,
       out: expect.stringContaining('order accepted'),

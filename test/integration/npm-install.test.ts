@@ -122,9 +122,9 @@ describe.each(['-g', '-g --install-links'])('npm install %s git+URL', { timeout:
     await expectFiles(home)
     expect(existsSync(join(home, onlyEarlier))).toBe(version === 'earlier')
     expect(readdirSync(dirname(home))).toEqual(['tandem'])
-    // This fails if a library is missing.
+    // The libraries are in the bundles.
+    expect(readdirSync(join(home, 'dist'))).toEqual(expect.arrayContaining(['tandem-ssh.cjs', 'tandem-mysql2.cjs']))
     const libraries = await run(folder, 'npm', 'ls', '-g', '--all', '--prefix', prefix())
-    expect(libraries).toContain(' ssh2@')
     expect(libraries).not.toContain(' esbuild@')
   }
 

@@ -2,6 +2,7 @@
 import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { execa } from 'execa'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import packageJson from '../../package.json' with { type: 'json' }
@@ -9,7 +10,7 @@ import { commandsIn } from '../docs/page.ts'
 import { endInput, inNetwork, startReady } from '../hosts/place.ts'
 import { run, until } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
-import { history, latestRelease } from '../released/releases.ts'
+import { history, latestRelease, packageOf } from '../released/releases.ts'
 import { type Containers, type Host, openContainers } from './containers.ts'
 import { debianOf, forRecipes } from './debian.ts'
 import { openServers } from './servers.ts'
@@ -21,7 +22,7 @@ const deb = `tandem_${usual}_amd64.deb`
 const setup = 'tandem setup beta --address 10.77.0.100 --ping 10.77.0.254 --service nginx --data none --yes'
 
 const webServer = `require('http').createServer((request, answer) =>
-  require('fs').readFile(process.argv[1] + request.url.replace('/tandem', ''), (error, content) => answer.writeHead(error ? 404 : 200).end(content)),
+  require('fs').readFile(process.argv[1] + decodeURIComponent(request.url).replace('/tandem', ''), (error, content) => answer.writeHead(error ? 404 : 200).end(content)),
 ).listen(80, '10.77.0.254', () => console.log('ready'))
 process.stdin.on('end', process.exit).resume()`
 
@@ -202,37 +203,107 @@ describe('a release', { ...needs(...forRecipes, ...forRelease), timeout: 3 * pat
     // Its apt is still for amd64, and so tells which package it was given.
     expect(await type(containers, 'n1', `${setup} --dry-run`)).toMatch(/apt cannot install tandem .*tandem:arm64/)
     await must(containers, 'n1', 'rm /etc/apt/sources.list.d/tandem.list; apt update')
-    expect(await type(containers, 'n1', `${setup} --dry-run`)).toMatch(/npm run deb -- --node .*_arm64.deb exit 4$/)
+    expect(await type(containers, 'n1', `${setup} --dry-run`)).toMatch(/npm run deb -- --node .*_arm64.deb .*exit 4$/)
   })
 
-  test('an upgrade by apt from the last release loses no request', async () => {
-    const containers = await openWith('former')
-    for (const host of ['n1', 'n2'] as const) await must(containers, host, installing())
-    await must(containers, 'n1', setup)
+  /** How many requests a client has lost during the action. */
+  async function askedDuring(containers: Containers, what: string, action: () => Promise<void>) {
     const asking = await startReady(inNetwork(containers.lan, [process.execPath, '-e', client]))
     onTestFinished(() => endInput(asking.process))
     const counted = new Promise<string>(resolve => asking.lines.once('line', resolve))
-    cpSync(at('both'), at('published'), { recursive: true })
-    for (const host of ['n2', 'n1'] as const) {
-      for (const command of typedIn('upgrade.md', '').slice(0, -1)) await must(containers, host, command)
-      await until(
-        '"all well"',
-        patienceMs,
-        async () => /all well/.test(await type(containers, host, 'tandem status')),
-        1_000,
-      )
-      expect(await containers.sh(host, 'tandem --version')).toContain(version)
-    }
+    await action()
+    await sleep(1_000) // an action may end before the client has asked often
     await endInput(asking.process)
     const { asked, lost } = JSON.parse(await counted)
-    report(`the upgrade has lost ${lost} of ${asked} requests`)
-    expect([asked > 100, lost]).toEqual([true, 0])
+    report(`${what}: ${lost} of ${asked} requests are lost`)
+    expect(asked).toBeGreaterThan(10)
+    return lost as number
+  }
+
+  const untilWell = (containers: Containers, host: Host) =>
+    until('"all well"', patienceMs, async () => /all well/.test(await type(containers, host, 'tandem status')), 500)
+
+  test('an upgrade by apt from the last release, with reboots and moves half way, and the way back', async () => {
+    const containers = await openWith('former')
+    for (const host of ['n1', 'n2'] as const) await must(containers, host, installing())
+    await must(containers, 'n1', setup)
+    cpSync(at('both'), at('published'), { recursive: true })
+    const [, ...afterInstall] = typedIn('upgrade.md', '').slice(0, 4)
+    async function change(host: Host, commands: readonly string[], to: string): Promise<void> {
+      const lost = await askedDuring(containers, `${host} gets ${to}`, async () => {
+        for (const command of commands) await must(containers, host, command)
+        await untilWell(containers, host)
+      })
+      expect([lost, JSON.parse(await containers.sh(host, 'tandem status --json')).version]).toEqual([0, to])
+    }
+    const upgrade = (host: Host) => change(host, typedIn('upgrade.md', '').slice(0, -1), version)
+    const holder = async (host: Host) => JSON.parse(await containers.sh(host, 'tandem status --json || :')).groups[0].on
+
+    await upgrade('n2')
+    expect(await type(containers, 'n2', 'tandem status')).toContain('an earlier release runs on alpha')
+    for (const [host, other, name] of [
+      ['n1', 'n2', 'beta'],
+      ['n2', 'n1', 'alpha'],
+    ] as const) {
+      await askedDuring(containers, `${host} shuts down`, async () => {
+        await containers.sh(host, 'systemctl --no-block poweroff').catch(() => undefined) // it may end that shell
+        await until('the shutdown', patienceMs, () => containers.isOff(host))
+        await until('the move', patienceMs, async () => `${await holder(other)}` === name)
+      })
+      // 0.5.0 writes old heartbeats after a boot. A node that cannot read them stops its groups.
+      const lost = await askedDuring(containers, `${host} boots`, async () => {
+        await containers.crash(host)
+        await containers.boot(host)
+        await containers.sh(host, 'ip route add default via 10.77.0.254')
+        for (const one of [host, other]) await untilWell(containers, one)
+      })
+      expect([lost, await holder(other)]).toEqual([0, [name]])
+    }
+    for (const [host, name] of [
+      ['n1', 'beta'],
+      ['n2', 'alpha'],
+    ] as const)
+      await askedDuring(containers, `the move to ${name}`, async () => {
+        await must(containers, host, `tandem move nginx --to ${name}`)
+        await untilWell(containers, host)
+      })
+    await upgrade('n1')
+    expect(await type(containers, 'n1', 'tandem status')).not.toContain('earlier release')
+    for (const host of ['n2', 'n1'] as const)
+      await change(host, [`apt install -y --allow-downgrades tandem=${formerVersion}`, ...afterInstall], formerVersion)
     expect(await type(containers, 'n1', 'tandem drill --yes')).toContain('drill passed')
+  })
+
+  test('the package changes nothing while something of 0.4.0 is left', needs(history('11387bad')), async () => {
+    const containers = await openWith('both')
+    copyFileSync(packageOf('11387bad'), join(containers.share, 'old.deb'))
+    for (const name of [deb, `tandem_${formerVersion}_all.deb`])
+      copyFileSync(at('both', name), join(containers.share, name))
+    async function expectRefusal(cure: string): Promise<void> {
+      const before = await containers.sh('n1', 'dpkg-query --status tandem')
+      expect((await type(containers, 'n1', `dpkg --install /share/${deb}`)).replaceAll('tandem: ', '')).toMatch(
+        RegExp(`Nothing was changed.*${cure}.* exit 1$`),
+      )
+      expect(await containers.sh('n1', 'dpkg-query --status tandem')).toBe(before)
+    }
+    for (const host of ['n1', 'n2'] as const) await must(containers, host, 'apt install -y /share/old.deb')
+    await must(containers, 'n1', setup.replace(' --data none', ''))
+    await expectRefusal('install 0.5.0 first')
+    await must(containers, 'n1', `dpkg --install /share/tandem_${formerVersion}_all.deb`)
+    for (const unit of ['tandemd', 'tandem-beat']) {
+      await expectRefusal('systemctl restart tandemd && systemctl restart tandem-beat')
+      await must(containers, 'n1', `systemctl restart ${unit}`)
+      await untilWell(containers, 'n1')
+    }
+    await must(containers, 'n1', 'echo /usr/lib/ocf/resource.d/heartbeat/anything >/run/tandem/agents/db.started-by')
+    await expectRefusal('heartbeat/anything .* tandem standby')
+    await must(containers, 'n1', `touch /run/tandem/agents/db.short-name; dpkg --install /share/${deb}`)
   })
 
   test.each(['bookworm', 'trixie'])('a pair of %s without Node.js installs the package, and fails over', async name => {
     const containers = await openContainers(debianOf(name, ['nginx']))
     onTestFinished(() => containers.close())
+    copyFileSync(at('both', deb), join(containers.share, deb))
     for (const host of ['n1', 'n2'] as const)
       await must(containers, host, "apt-get purge -qy nodejs 'libnode*' && ! command -v node")
     await must(

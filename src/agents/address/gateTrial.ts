@@ -1,5 +1,5 @@
 /** Tries whether the exact lease works on this host. */
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { findProgram, fixedEnvironment, ownProgram, resultNow } from '../../system/program.ts'
 import { buildLine, errorIn, type GateClass, type GateTrial, removalOf } from './gateRules.ts'
@@ -26,7 +26,7 @@ function whyNftFails(input: string): string | undefined {
   const { status, stderr, error } = run('nft', ['--file', '-'], input)
   if (status === 0) return undefined
   if ((error as NodeJS.ErrnoException | undefined)?.code === 'ETIMEDOUT')
-    return `nft did not answer within ${exactSeconds(trialLimitMs)}`
+    return `nft did not answer within ${exactSpan(trialLimitMs)}`
   const said = errorIn(stderr ?? '') ?? (stderr?.trim().split('\n')[0] || undefined)
   if (said?.includes('not permitted')) return 'nft has no right to change the rules (it needs root with CAP_NET_ADMIN)'
   if (said !== undefined) return `nft fails (${said}); the kernel may lack nf_tables for inet and arp`

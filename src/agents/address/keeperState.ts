@@ -2,7 +2,7 @@
  * The state that the files in this folder share: which service addresses this node has, and until when it may keep them. Where a
  * text stands for a service address, it is the `key` of `PlacedAddress`.
  */
-import { spanText } from '../../common/duration.ts'
+import { fineSpan } from '../../common/duration.ts'
 import {
   addressesOn,
   type Interface,
@@ -220,7 +220,7 @@ export function newKeeperState(options: KeeperOptions): KeeperState {
       held.set(key, { wanted, placed, footing, hasLifetime: hasLeaseLifetime(shown), gone: undefined })
       if (sinceMs === undefined) return
       state.waitingSinceMs.delete(key)
-      const text = `${address} is back on ${device}, after ${spanText(clock.nowMs() - sinceMs)}`
+      const text = `${address} is back on ${device}, after ${fineSpan(clock.nowMs() - sinceMs)}`
       report({ type: 'restored', address: key, device, text })
       onHandicap(key)
     },

@@ -1,6 +1,6 @@
 /** Finds the service addresses that are missing or have no lease, and repairs that if this node may have them. */
 
-import { spanText } from '../../common/duration.ts'
+import { fineSpan, seconds } from '../../common/duration.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { NoAnswer } from '../../system/longLived.ts'
 import { addNow } from './addRemove.ts'
@@ -157,7 +157,7 @@ function reportGone({ held, clock, lease, report }: KeeperState, one: Held, inte
   const hasExpired = !elsewhere && (isHere(one) ? expired : one.hasExpired)
   held.set(key, { ...one, gone: text, goneSinceMs, hasExpired })
   if (!isHere(one)) return
-  const ago = nowMs - goneSinceMs < 1_000 ? '' : ` (${spanText(nowMs - goneSinceMs)} ago)`
+  const ago = nowMs - goneSinceMs < 1_000 ? '' : ` (${seconds(nowMs - goneSinceMs)} ago)`
   report({ type: expired && !elsewhere ? 'expired' : 'taken-away', address: key, device, text: `${text}${ago}` })
 }
 
@@ -193,7 +193,7 @@ export function reportSilent(state: KeeperState, addresses: readonly string[], s
   for (const one of silent) {
     const { key, address, device } = one.placed
     held.set(key, one)
-    const text = `${address} is back on ${device}, after ${spanText(untilMs - sinceMs)}`
+    const text = `${address} is back on ${device}, after ${fineSpan(untilMs - sinceMs)}`
     report({ type: 'restored', address: key, device, text })
   }
 }

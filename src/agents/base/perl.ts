@@ -13,10 +13,6 @@ export interface PerlRequest extends Pick<RunRequest, 'cancel' | 'keeps' | 'owne
   readonly withinMs?: number
 }
 
-/** The line with which a Perl program loads a module of bin/modules. */
-export const perlModule = (name: 'Way' | 'Account' | 'Linux'): string =>
-  `BEGIN { unshift @INC, '${ownProgram('modules').replace(/['\\]/g, '\\$&')}' } use ${name};`
-
 /**
  * Runs a small Perl program, for system calls that might block: a separate process can hang without blocking the manager.
  * The output is read from a log file, which is emptied whenever it gets too long. So if the output is empty, it might have been
@@ -30,7 +26,8 @@ export async function runPerl(
   atMostMs = 10_000,
 ): Promise<Ran> {
   const timeoutMs = Math.min(atMostMs, withinMs)
-  const request = { ...about, file: 'perl', args: ['-e', program, '--', ...args], timeoutMs, graceMs: 500 }
+  const env = { TANDEM_MODULES: ownProgram('modules') }
+  const request = { ...about, file: 'perl', args: ['-e', program, '--', ...args], env, timeoutMs, graceMs: 500 }
   const ran = await host.run(request)
   return ran.ok && ran.output === '' ? host.run(request) : ran
 }

@@ -1,5 +1,5 @@
 /** Runs the check that agents.ini has for a resource: once, or after a start until the resource works. */
-import { exactSeconds, seconds } from '../../common/duration.ts'
+import { exactSpan, seconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { clean, withoutKeys } from '../../common/untrustedText.ts'
 import type { Check, CheckCommand } from '../../config/check.ts'
@@ -84,7 +84,7 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       remarks: lines.slice(0, mostRemarks).map(([, level, text = '']) => ({ level, text: withoutKeys(clean(text)) })),
     }
   }
-  return inTime(run, timeoutMs, `no end within ${exactSeconds(timeoutMs)}`, cancel)
+  return inTime(run, timeoutMs, `no end within ${exactSpan(timeoutMs)}`, cancel)
 }
 
 /** What a command of agents.ini has done for a resource or group, without its arguments and the passwords among them. */

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { connect, isIP, type Socket } from 'node:net'
 import type * as tls from 'node:tls'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { lookUp, lookUpState } from '../../system/hostNames.ts'
 import type { Tool } from '../base/host.ts'
 import { answerReader } from './httpAnswer.ts'
@@ -123,7 +123,7 @@ async function askHost<T extends object>(
   { timeoutMs, cancel }: Asking,
   isError?: (answer: T) => boolean,
 ): Promise<T | CheckFailure> {
-  const limit = exactSeconds(timeoutMs)
+  const limit = exactSpan(timeoutMs)
   const late = `no answer within ${limit}`
   const answer = await inTime(ask, timeoutMs, late, cancel, isError)
   if (!('failure' in answer)) return answer

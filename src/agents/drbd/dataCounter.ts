@@ -5,54 +5,15 @@
  * raises a counter in a file of the mounted file system, and tells the other node where its block is. Each node reads that block from
  * its own backing disk, and saves the number in its state folder. A disk that returns with a lower number has been restored.
  */
+
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
 import { runPerl } from '../base/perl.ts'
 import type { InPair } from './apart.ts'
 import { type DrbdOperation, outOfTurn, runCommand } from './commands.ts'
+import raiseProgram from './raiseCounter.pl' with { type: 'text' }
+import readProgram from './readCounter.pl' with { type: 'text' }
 import { type DrbdState, diskOf, hasLostDisk, isClient, isUp, primaryPeer } from './state.ts'
-
-/** Arguments: the mount point, the minor of DRBD, and the least new number. Prints the offset of the block in the device, or 0. */
-export const raiseProgram = String.raw`
-use strict; use Fcntl qw(:DEFAULT O_DSYNC O_NOFOLLOW);
-my ($folder, $device, $count) = @ARGV;
-my $name = '.tandem-counter';
-chdir $folder or die "$folder: $!\n";
-my ($dev, $above) = map { (stat)[0] } '.', '..';
-$dev != $above && join(':', $dev >> 8 & 0xfff, $dev & 0xff | $dev >> 12 & 0xfff00) eq $device or die "$folder: not mounted\n";
-# The folder may belong to another account, which can put anything under that name.
-my $flags = O_RDWR | O_DSYNC | O_NOFOLLOW | O_NONBLOCK;
-my ($file, $text);
-my $isOurs = lstat $name && -f _ && sysopen($file, $name, $flags)
-  && join(' ', (stat $file)[0, 3, 4, 7]) eq "$dev 1 $> 4096" && sysread($file, $text, 64) && $text =~ /^tandem-counter (\d{1,15})\n/;
-$count = $1 + 1 if $isOurs && $1 >= $count;
-if (!$isOurs) {
-  unlink $name;
-  sysopen $file, $name, $flags | O_CREAT | O_EXCL or print "offset 0\n" and exit;
-  chmod 0644, $file;
-}
-sysseek $file, 0, 0;
-syswrite($file, pack 'A4096', "tandem-counter $count\nBy this file, Tandem notices that a disk was restored.\n") == 4096 or die "$name: $!\n";
-# FS_IOC_FIEMAP for one extent. Numbers of 64 bits are taken as two halves, because Perl may lack that type.
-my @quad = unpack('S', "\1\0") == 1 ? (0, 1) : (1, 0);
-my $map = pack 'x8 L2 L4 x56', (1, 0)[@quad], 0, 0, 1, 0;
-ioctl $file, 0xC020660B, $map or die "$name: $!\n";
-my ($low, $high) = (unpack 'x40 L2', $map)[@quad];
-printf "offset %.0f\n", $high * 2**32 + $low;
-`
-
-/** Arguments: the disk and the offset. DRBD writes past the page cache of the disk, so this reads past it too. */
-export const readProgram = String.raw`
-use strict; use Fcntl qw(:DEFAULT O_DIRECT);
-my ($disk, $offset) = @ARGV;
-sysopen my $file, $disk, O_RDONLY | O_DIRECT or die "$disk: $!\n";
-my $buffer = "\0" x 16384;
-vec($buffer, 0, 8) = 0;
-my $aligned = -unpack('L!', pack 'P', $buffer) % 4096;
-my $within = $offset % 4096;
-sysseek $file, $offset - $within, 0 and sysread($file, $buffer, 4096, $aligned) == 4096 or die "$disk: $!\n";
-print substr($buffer, $aligned + $within, 64) =~ /^tandem-counter (\d{1,15})\n/ ? "count $1\n" : "count 0\n";
-`
 
 /** The line of mountinfo for a whole, writable file system on that device, of a type that overwrites a block in its place. */
 const mountOf = (device: string): RegExp =>

@@ -1,8 +1,6 @@
 /** The lines of the kernel log about one DRBD resource. DRBD tells some things only there. Does no I/O. */
 import type { DrbdState } from './state.ts'
 
-const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)
-
 /**
  * Any account can bring a text into the log, as the name of a program that crashes. Such a line begins with the name of the process,
  * of at most 15 characters, and its pid. After a line break in it, dmesg indents.
@@ -23,7 +21,7 @@ export function linesAbout(
   peer = 'peer',
 ): readonly string[] {
   const minors = [...volumes.values()].flatMap(({ minor }) => minor ?? [])
-  const own = new RegExp(`\\b(drbd ${escaped(name)}[/ :]|drbd(${minors.join('|') || '-'})[: ])`)
+  const own = new RegExp(`\\b(drbd ${RegExp.escape(name)}[/ :]|drbd(${minors.join('|') || '-'})[: ])`)
   const peerIn = (line: string): string => /\bdrbd [^\s:]+(?: drbd\d+)? (?!drbd\d+:)([^\s:]+): /.exec(line)?.[1] ?? peer
   return log
     .split('\n')

@@ -3,7 +3,7 @@
  * can hang, or compete with Tandem.
  */
 import { type AdviceStep, type Advised, advise, adviseIn, typed } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 
 import { type Advice, cannot, cannotWith, type Hindrance, might, mightWith } from '../base/results.ts'
 import { whyBehind } from './behind.ts'
@@ -382,7 +382,7 @@ function detection(name: string, link: Judged, around: Circumstances): Hindrance
   const timeoutMs = peerTimeoutMs(key => net(link.options, key))
   if (deadtimeMs === undefined || !(timeoutMs > deadtimeMs)) return undefined
   return might(
-    `${name} can take ${exactSeconds(timeoutMs)} to notice a dead peer${link.place(...keys)}, longer than deadtime (${exactSeconds(deadtimeMs)}). This delays a take-over; write "ping-int 2; timeout 20;" in ${link.section(...keys)}`,
+    `${name} can take ${exactSpan(timeoutMs)} to notice a dead peer${link.place(...keys)}, longer than deadtime (${exactSpan(deadtimeMs)}). This delays a take-over; write "ping-int 2; timeout 20;" in ${link.section(...keys)}`,
   )
 }
 

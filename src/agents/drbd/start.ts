@@ -1,7 +1,7 @@
 /** Starts a DRBD resource: loads the module, connects the resource, and makes it primary if the state of its disk allows that. */
 
 import { type AdviceStep, advise, adviseIn, toType, typed } from '../../common/advice.ts'
-import { wholeSeconds } from '../../common/duration.ts'
+import { seconds } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { ownMs } from '../../system/clock.ts'
 import type { Ran } from '../../system/ran.ts'
@@ -280,7 +280,7 @@ function reasonOf(ran: Ran, name: string): string {
 }
 
 function whyGivenUp(name: string, refusal: Ran | undefined, waitedMs: number): Outcome {
-  const after = `after ${wholeSeconds(waitedMs)}`
+  const after = `after ${seconds(waitedMs)}`
   if (refusal !== undefined && stateErrorOf(refusal) !== stateErrors.twoPrimaries)
     return failedWith(
       `DRBD still refuses ${after}: ${reasonOf(refusal, name)}`,

@@ -1,6 +1,7 @@
 /** Whether a file system is mounted and usable. */
+
 import { constants } from 'node:os'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { processStat } from '../../system/processes.ts'
 import { explain } from '../../system/ran.ts'
@@ -11,6 +12,7 @@ import { diskOf } from './memory.ts'
 import { describeMount, type Mount, pointsOf } from './mountinfo.ts'
 import { hasBlockDevice, isSubvolume, type MountSpec, nameOf } from './mountSpec.ts'
 import type { MountState } from './mountState.ts'
+import readProgram from './read.pl' with { type: 'text' }
 
 /**
  * Returns the status from the list of mounts, without touching the file system itself. If the file system is unexpectedly
@@ -84,26 +86,6 @@ export function newErrorCheck(): (host: Pick<Host, 'read'>, mount: Mount) => str
   }
 }
 
-/**
- * Looks at the mount point. With a second argument it also lists the directory, and reads the first block of that device, bypassing
- * all caches. Such a read needs a buffer that begins at a multiple of the block size.
- */
-const readProgram = String.raw`
-use strict; use Fcntl qw(O_RDONLY O_DIRECT); $| = 1;
-my ($directory, $device) = @ARGV;
-open my $in, '<', "/proc/$$/stat"; my $stat = <$in>; print "process $$ ", (split ' ', $stat =~ s/^.*\) //sr)[19], "\n";
-stat $directory or do { print 'error ', $! + 0, "\n"; die "$directory: $!\n" };
-exit unless defined $device;
-opendir my $entries, $directory or die "$directory: $!\n";
-readdir $entries; closedir $entries;
-exit if $device eq '';
-my $block = 65536;
-my $buffer = ''; vec($buffer, 3 * $block, 8) = 0;
-my $offset = $block - unpack('L!', pack 'P', $buffer) % $block;
-sysopen my $disk, $device, O_RDONLY | O_DIRECT or die "$device: $!\n";
-defined sysread $disk, $buffer, $block, $offset or die "$device: $!\n";
-`
-
 /** These types stay in the list of mounts unchanged when they are dead. Every access then fails, even a look at the mount point. */
 const silentDeaths: readonly { readonly types: RegExp; readonly errno: number; readonly what: string }[] = [
   { types: /^xfs$/, errno: constants.errno.EIO, what: 'was shut down after an error; see dmesg' },
@@ -125,7 +107,7 @@ export function newAccessCheck(readWithinMs: number | undefined): AccessCheck {
   return async (host, request, { fstype, source, point }, device) => {
     const death = silentDeaths.find(({ types }) => types.test(fstype))
     if (death === undefined && readWithinMs === undefined) return { status: 'running' }
-    const hangs = `${point} is mounted, but does not answer within ${exactSeconds(readWithinMs ?? 0)}: its device or server hangs`
+    const hangs = `${point} is mounted, but does not answer within ${exactSpan(readWithinMs ?? 0)}: its device or server hangs`
     if (stuck && isAlive(host, stuck)) return unless(hangs)
     stuck = undefined
     const ran =

@@ -2,16 +2,18 @@
  * Finds the holders of a mounted file system: what would still use it when the services of its group have stopped and `stop.ts` has
  * done what it may. Changes nothing. If a search fails, it finds nothing: the stop itself still proves that the device is free.
  */
+
 import { shellWord } from '../../common/shellWord.ts'
 import { ownRound, pause } from '../../system/clock.ts'
 import type { Host } from '../base/host.ts'
 import { unescapeOctal } from '../base/mountPaths.ts'
-import { type PerlRequest, perlModule, runPerl } from '../base/perl.ts'
+import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { isDrbdDevice } from '../drbd/devices.ts'
 import { isWithin, mountOf } from './line.ts'
 import { deepestFirst, type Mount, parseMountinfo } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec } from './mountSpec.ts'
 import { type MountState, readMountState } from './mountState.ts'
+import mountsProgram from './mounts.pl' with { type: 'text' }
 import { describeProcess, endCommand, type FoundProcess, findProcesses } from './processes.ts'
 import { afterUmount, childrenOf } from './propagation.ts'
 import { whySpared } from './stop.ts'
@@ -169,16 +171,6 @@ interface Namespace {
   /** The mount that keeps the namespace even without processes, as after `unshare --mount=FILE`. */
   readonly file: Mount | undefined
 }
-
-/** Any account can make a mount namespace, and choose all files in it. So nothing is run or loaded after it is entered. */
-const mountsProgram = String.raw`
-use strict; use Fcntl; ${perlModule('Linux')}
-Linux::find_calls();
-opendir my $proc, '/proc' or die "/proc: $!\n";
-sysopen my $space, $ARGV[0], O_RDONLY | O_NONBLOCK or die "$ARGV[0]: $!\n";
-Linux::enter_mount_namespace($space) and chdir $proc and open my $mounts, '<', 'self/mountinfo' or die "$ARGV[0]: $!\n";
-print <$mounts>;
-`
 
 async function readNamespaces(
   host: Host,

@@ -2,7 +2,7 @@
  * Mounts a file system, unless that could damage data or hide other mounts. A block device must not be in use, and ext2, ext3 and
  * ext4 are checked with fsck first.
  */
-import { constants } from 'node:fs'
+
 import { withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
@@ -19,6 +19,7 @@ import { writeMemory } from './memory.ts'
 import { describeMount, isBelow, type Mount, pointsOf, umountCommand } from './mountinfo.ts'
 import { hasBlockDevice, type MountSpec, nameOf } from './mountSpec.ts'
 import { type MountState, readMountState, remember } from './mountState.ts'
+import openProgram from './open.pl' with { type: 'text' }
 import { type Place, repairAdvice } from './repair.ts'
 
 export type StartPlan =
@@ -181,11 +182,6 @@ export type DeviceAccess =
   /** DRBD 9 lets no program open the device now, so this does not tell whether it is in use. `again`: only for a moment. */
   | { readonly is: 'closed'; readonly why: string; readonly again: boolean }
   | { readonly is: 'unknown'; readonly why: string }
-
-/** Opens the device exclusively. The kernel refuses this while the device is mounted, in any mount namespace. */
-const openProgram = String.raw`
-sysopen(my $device, $ARGV[0], ${constants.O_RDONLY | constants.O_EXCL}) ? print "free\n" : print 'error ', $! + 0, " $!\n";
-`
 
 export async function openExclusively(host: Host, request: PerlRequest, device: string): Promise<DeviceAccess> {
   for (const untilMs = ownMs(host.clock) + againWithinMs; ;) {

@@ -1,6 +1,6 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
 import { advise } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import { findProgram } from '../../system/program.ts'
@@ -147,7 +147,7 @@ const lastStop = (settings: MysqlSettings): LastStop => ({
 /** The replica takes the last heartbeat for the death of the primary. Anything else would refuse each take-over from a host that hangs. */
 function shortTimeout({ semiSync, commitWaitMs }: MysqlSettings, { servesUnheardMs = 0 }: BindContext): DataProblem[] {
   if (!semiSync || commitWaitMs > servesUnheardMs) return []
-  const text = `a primary that is cut off from its peer may serve for ${exactSeconds(servesUnheardMs)} before it is switched off, and a take-over loses what it confirms after semi_sync_timeout (${exactSeconds(commitWaitMs)})`
+  const text = `a primary that is cut off from its peer may serve for ${exactSpan(servesUnheardMs)} before it is switched off, and a take-over loses what it confirms after semi_sync_timeout (${exactSpan(commitWaitMs)})`
   const fix = `write semi_sync_timeout = ${Math.floor(servesUnheardMs / 1_000) + 1}s in agents.ini, or a shorter fence_turn in ha.cf`
   return [{ level: 'warning', code: 'SEMI-SYNC', text, ...advise(fix) }]
 }

@@ -1,6 +1,6 @@
 /** The agent that delays the start of a group until a database on other servers accepts writes. */
 import { type Advised, advise, withFix } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 
 import { type AgentKey, usualOperations } from '../../config/operations.ts'
 import { ownMs, pause } from '../../system/clock.ts'
@@ -206,7 +206,7 @@ async function waitFor(database: Database, resource: string, limitMs: number, ho
     if (notReady !== last) host.note(`${resource}: the start waits until the database accepts writes: ${notReady}`)
     last = notReady
     if (ownMs(host.clock) + askAgainMs > untilMs)
-      return `the database accepted no writes within start_timeout ${exactSeconds(limitMs)}: ${notReady}`
+      return `the database accepted no writes within start_timeout ${exactSpan(limitMs)}: ${notReady}`
     await pause(host.clock, askAgainMs)
   }
 }

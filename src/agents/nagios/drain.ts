@@ -5,125 +5,16 @@
  * The daemon saves these switches in its state file, and the next daemon would start without checks. So the drain first writes
  * the file STATE-FILE.drain, which says which checks were on. This file moves with the state, and `resumeChecks` uses it on any node.
  */
-import { exactSeconds } from '../../common/duration.ts'
+
+import { exactSpan } from '../../common/duration.ts'
 import { explain, lastLine, type Ran } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
+import program from './drain.pl' with { type: 'text' }
 import type { MainConfig } from './mainConfig.ts'
 
 /** Time limit for the daemon to answer or to obey a command, in seconds. A save of 10 000 services takes a quarter of a second. */
 const obeyWithinS = 5
-
-/** The Perl program for all three steps: `drain`, `resume-running` and `resume-stopped`. Its last line of output is the result. */
-const program = String.raw`
-use strict; use Fcntl; use Socket; use IO::Handle; $| = 1;
-my ($step, $within, $state, $pipe, @sockets) = @ARGV;
-my ($drain_file, $manager) = ("$state.drain", getppid);
-my %command = (service => 'EXECUTING_SVC_CHECKS', host => 'EXECUTING_HOST_CHECKS');
-my $checks_bit = 2; # in modified_*_attributes: the saved switch overrides the main configuration file
-$SIG{ALRM} = sub { die "the daemon does not react within $within s\n" };
-$SIG{PIPE} = 'IGNORE';
-
-sub pause { select undef, undef, undef, $_[0] }
-sub beginning { open my $file, '<', $_[0] or return ''; sysread $file, my $text, 4096; $text }
-sub setting { $_[0] =~ /^$_[1]=(\d+)$/m ? $1 : undef }
-sub switch { setting($_[0], "active_$_[1]_checks_enabled") }
-sub sync_folder { open my $folder, '<', $state =~ s{[^/]*$}{}r or die "$state: $!\n"; $folder->sync }
-sub paused { beginning($drain_file) =~ /^(service|host) checks were on, modified=(\d+)$/mg }
-
-# Sends commands and a save. Returns the beginning of the first new state file for which the condition holds.
-sub obey {
-  my ($condition, @commands) = @_;
-  alarm $within;
-  open my $old, '<', $state; # while it is open, no new file can get its inode number
-  sysopen my $out, $pipe, O_WRONLY | O_NONBLOCK or die "$pipe: $!\n";
-  -p $out or die "$pipe is not a pipe\n";
-  pause(0.01) until syswrite $out, join '', map { '[' . time . "] $_\n" } @commands, 'SAVE_STATE_INFORMATION';
-  for (;; pause(0.005)) {
-    next if (stat $state)[1] == (stat $old)[1];
-    my $saved = beginning($state);
-    if (defined switch($saved, 'host') and $condition->($saved)) { alarm 0; return $saved }
-  }
-}
-
-sub set_checks {
-  my ($on, @kinds) = @_;
-  obey(sub { !grep { switch($_[0], $_) != $on } @kinds }, map { ($on ? 'START_' : 'STOP_') . $command{$_} } @kinds);
-}
-
-# If an external worker such as tandem-gearman dies, Nagios adds its open jobs to the counts of its own workers for ever. A worker
-# that sleeps and has no child runs no job, whatever its count says: a new job would have woken it.
-sub is_idle {
-  my ($pid) = @_;
-  beginning("/proc/$pid/stat") =~ /^$pid \((?:nagios|naemon)[^)]*\) S / or return 0;
-  open my $children, '<', "/proc/$pid/task/$pid/children" or return 0;
-  eof $children;
-}
-
-# The number of checks and notifications that run, or undef if no daemon listens.
-sub jobs {
-  my ($path) = grep { -S $_ } @sockets or return undef;
-  alarm $within;
-  socket my $query, AF_UNIX, SOCK_STREAM, 0 or die "socket: $!\n";
-  if (!connect $query, pack_sockaddr_un($path)) { alarm 0; return undef }
-  syswrite $query, "#wproc wpstats\0"; # with '#', the daemon closes the connection after its answer
-  my $answer = do { local $/; <$query> };
-  alarm 0;
-  my $sum = 0;
-  while ($answer =~ /pid=(\d+);jobs_running=(\d+)/g) { my ($pid, $count) = ($1, $2); $sum += $count if $count and !is_idle($pid) }
-  $sum;
-}
-
-sub drain {
-  if (!defined jobs()) {
-    sysopen my $out, $pipe, O_WRONLY | O_NONBLOCK or return 'no daemon';
-    die "the daemon has no query socket at $sockets[0]; write query_socket=$sockets[0] in its main configuration file\n";
-  }
-  my $saved = obey(sub { 1 });
-  my @on = grep { switch($saved, $_) } sort keys %command;
-  # Append: the file of an interrupted drain names checks that are off now.
-  sysopen my $file, $drain_file, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK, 0644 or die "$drain_file: $!\n";
-  print $file "$_ checks were on, modified=", setting($saved, "modified_$_" . '_attributes') + 0, "\n" for @on;
-  $file->flush and $file->sync or die "$drain_file: $!\n";
-  sync_folder();
-  set_checks(0, @on);
-  print "waiting\n";
-  for (my $idle = 0; $idle < 4; pause(0.03)) {
-    return resume_running() if getppid != $manager; # the manager has died, so no stop follows
-    $idle = jobs() ? 0 : $idle + 1;
-  }
-  'drained';
-}
-
-sub resume_running {
-  return 'not paused' if !-e $drain_file;
-  my %paused = paused();
-  set_checks(1, keys %paused);
-  sync_folder();
-  forget();
-}
-
-# Changes digits in place, so this also works on a full disk.
-sub resume_stopped {
-  return 'not paused' if !-e $drain_file;
-  return forget() if !-e $state;
-  my %paused = paused();
-  sysopen my $file, $state, O_RDWR | O_NOFOLLOW or die "$state: $!\n";
-  sysread $file, my $text, 4096;
-  for my $kind (keys %paused) {
-    $text =~ s/^active_$kind\_checks_enabled=\K0$/1/m;
-    next if $paused{$kind} & $checks_bit;
-    $text =~ s/^modified_$kind\_attributes=\K(\d+)$/sprintf '%0*d', length $1, $1 & ~$checks_bit/me;
-  }
-  sysseek $file, 0, 0 and syswrite $file, $text and $file->sync or die "$state: $!\n";
-  forget();
-}
-
-sub forget { unlink $drain_file or !-e $drain_file or die "$drain_file: $!\n"; sync_folder(); 'resumed' }
-
-my %steps = (drain => \&drain, 'resume-running' => \&resume_running, 'resume-stopped' => \&resume_stopped);
-print $steps{$step}->(), "\n";
-`
 
 function runStep(host: Host, request: PerlRequest, step: string, config: MainConfig, limitMs?: number): Promise<Ran> {
   const { stateFile = '', commandFile = '', querySockets } = config
@@ -147,7 +38,7 @@ export async function drain(host: Host, request: PerlRequest, config: MainConfig
   const why = request.cancel?.aborted
     ? 'this node is cut off'
     : ran.end.by === 'timeout' && lastLine(ran.output) === 'waiting'
-      ? `checks or notifications still run after ${exactSeconds(ran.end.afterMs)}`
+      ? `checks or notifications still run after ${exactSpan(ran.end.afterMs)}`
       : whyFailed(ran, 'the drain')
   host.note(`${request.resource}: the stop may cut off a notification that is being sent, because ${why}`)
   return true

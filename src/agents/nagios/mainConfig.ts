@@ -1,4 +1,5 @@
 /** Finds and reads the main configuration file (nagios.cfg) of the daemon that a resource names. */
+
 import { dirname, join, resolve } from 'node:path'
 import { printable } from '../../common/untrustedText.ts'
 import { explain } from '../../system/ran.ts'
@@ -6,7 +7,10 @@ import type { Host } from '../base/host.ts'
 import { type PerlRequest, runPerl } from '../base/perl.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
 import { unitExists } from '../systemd/lookup.ts'
-import { mainSettings } from './includes.ts'
+import findProgram from './findConfig.pl' with { type: 'text' }
+import followProgram from './followPaths.pl' with { type: 'text' }
+import includes from './includes.pl' with { type: 'text' }
+import settingsProgram from './settings.pl' with { type: 'text' }
 
 /** Default paths of the main configuration file, by unit name. The program that checks the file has the same name as the unit. */
 const defaultConfigs: Readonly<Record<string, readonly string[]>> = {
@@ -35,11 +39,6 @@ export function unitOf({ unit, name }: Arguments, host: Pick<Host, 'exists'>): s
 
 export const baseOf = (args: Arguments, host: Host): string => unitOf(args, host).replace(/\.service$/, '')
 
-const findProgram = String.raw`
-for (@ARGV) { if (-e $_) { print "found $_\n"; exit } }
-print "none\n";
-`
-
 /** Finds the first path that exists. Runs a separate program for this, because access to a shared disk may hang. */
 export async function findFile(
   paths: readonly string[],
@@ -51,21 +50,6 @@ export async function findFile(
   const hasEnded = found !== undefined || /^none$/m.test(ran.output)
   return { found, failure: hasEnded ? undefined : explain({ ...ran, command: `looking for ${paths.join(', ')}` }) }
 }
-
-/** Perl program that prints where each path leads. Unlike realpath, it also follows a link to a missing file. */
-const followProgram = String.raw`
-for my $path (@ARGV) {
-  my ($done, @rest) = ('', split m{/}, $path);
-  for (my $links = 0; @rest and $links < 40;) {
-    my $name = shift @rest;
-    if ($name eq '..') { $done =~ s{/[^/]*$}{} }
-    elsif ($name eq '' or $name eq '.') { next }
-    elsif (defined(my $target = readlink "$done/$name")) { $links++; $done = '' if $target =~ m{^/}; unshift @rest, split m{/}, $target }
-    else { $done .= "/$name" }
-  }
-  print "leads $done\n";
-}
-`
 
 type Account = Pick<PerlRequest, 'user' | 'ownerOf'>
 
@@ -104,25 +88,6 @@ export async function findConfig(args: Arguments, resource: string, host: Host):
   return { problem: `the main configuration file of ${base} is missing (${paths.join(' or ')}); ${advice}` }
 }
 
-/** Perl program that prints the given settings of a file and of those that it includes. Their paths become absolute. */
-const settingsProgram = String.raw`
-use strict; ${mainSettings}
-my ($config, @names) = @ARGV;
-my %is_wanted = map { $_ => 1 } @names;
-open_as_owner($config) or die "$config: $!\n";
-my @all = main_settings($config);
-my %last = map { $_->[0] => $_ } grep { $is_wanted{$_->[0]} } @all or die "it has no settings of the daemon\n";
-my @lines = map { "$_->[0]=" . ($_->[0] =~ /_(file|socket)$/ && $_->[1] ne '' ? absolute($_) : $_->[1]) } values %last;
-# Whoever edits the settings, such as a web editor, can have the daemon run any command. So that account gains nothing here.
-my ($user) = map { $_->[1] } grep { $_->[0] =~ /^(nagios|icinga)_user$/ } reverse @all;
-my $owner = $last{status_file} && (stat(absolute($last{status_file}) =~ s{[^/]*$}{}r))[4];
-push @lines, "account $user" if $> and $owner and $user =~ /^(nagios|naemon|icinga)$/ and $owner == getpwnam $user;
-my $text = join '', map { "$_\n" } @lines, map { "read $_" } @files_read;
-# The manager reads only the end of a long output, and a name could begin a line of its own.
-die "its settings are too long, or the name of a file has a line break\n" if length $text > 60000 or grep { /\n/ } @lines, @files_read;
-print $text;
-`
-
 /** Where the packages of Naemon keep the files that naemon.cfg does not name. */
 const packagedNaemon = `status_file=/var/lib/naemon/status.dat
 command_file=/var/lib/naemon/naemon.cmd
@@ -139,7 +104,13 @@ export async function loadMainConfig(
 ): Promise<MainConfig | ResourceProblem> {
   const path = await findConfig(args, resource, host)
   if (isProblem(path)) return path
-  const all = await runPerl(host, { resource, action: 'monitor' }, settingsProgram, [path, ...settingNames], 5_000)
+  const all = await runPerl(
+    host,
+    { resource, action: 'monitor' },
+    settingsProgram + includes,
+    [path, ...settingNames],
+    5_000,
+  )
   if (!all.ok)
     return { problem: `cannot find a line with status_file in ${path}: ${explain({ ...all, command: 'perl' })}` }
   const isPackaged = path === defaultConfigs['naemon']![0]

@@ -32,6 +32,7 @@ import {
   unitOf,
 } from './mainConfig.ts'
 import { lackingPrograms, neededPrograms } from './programs.ts'
+import removeProgram from './remove.pl' with { type: 'text' }
 import { findWarnings } from './warnings.ts'
 
 const usage = 'nagios[::UNIT[::MAIN-CONFIG-FILE]]'
@@ -214,11 +215,6 @@ async function movesWithGroup(paths: readonly string[], context: BindContext, ho
   const real = (await followLinks([...paths, ...movingFolders], resource, host)) ?? []
   return real.slice(0, paths.length).some(path => isInside(path, real.slice(paths.length)))
 }
-
-const removeProgram = String.raw`
-my ($command) = @ARGV;
-if (lstat $command and -f _) { unlink $command or die "$command: $!\n"; print "removed\n" } else { print "fine\n" }
-`
 
 /**
  * Checks the configuration of the daemon before a start. Returns why the daemon cannot start, or undefined.

@@ -1,6 +1,6 @@
 /** Starts a unit, and succeeds only if it and its parts then run. */
 import { advise, toType } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { killedText, type Outcome } from '../../common/types.ts'
 import { explain, type Ran } from '../../system/ran.ts'
@@ -90,7 +90,7 @@ async function outcomeOfStart(work: Work, before: Family | undefined, ran: Ran):
   const now = await settle(work, ({ main, needed }) => [main, ...needed].filter(one => isChanging(one) || hasJob(one)))
   if (isUnknown(now)) return failed(now.unknown)
   const [late] = now.late
-  if (late !== undefined) return failed(`${late.id} has not started within ${exactSeconds(limit.ms)} (${killedText})`)
+  if (late !== undefined) return failed(`${late.id} has not started within ${exactSpan(limit.ms)} (${killedText})`)
   const missing = lacking(now.family).filter(one => !(endsAtOnce(one) && hasRun(one)))
   const culprit = missing.find(({ active }) => active === 'failed') ?? missing[0]
   if (culprit === undefined) return done

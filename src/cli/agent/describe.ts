@@ -1,4 +1,5 @@
 /** `tandem agent describe`: what an agent does, its usage in haresources, and its keys for agents.ini. */
+
 import { existsSync } from 'node:fs'
 import { type Bound, type Kind, scriptTimeouts, type Timeouts } from '../../agents/base/agent.ts'
 import { builtin } from '../../agents/builtins.ts'
@@ -16,6 +17,7 @@ import { closestWord } from '../../config/problem.ts'
 import { type SafetyClass, safetyClass } from '../../resources/safetyClass.ts'
 import { namesIn, readText } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
+import { table } from '../../system/table.ts'
 import { type Colors, createColors, failOn, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { type AgentOptions, type AgentSource, catalog } from './list.ts'
 import { readTyped } from './typedResource.ts'
@@ -233,13 +235,11 @@ function parameterLines({ parameters, usage }: Description, width: number, c: Co
 
 const dimly = (text: string, width: number, c: Colors): string[] => wrap(text, width).map(line => c.dim(line))
 
-function keyLines(keys: Description['keys'], width: number): string[] {
-  const widest = Math.max(...keys.map(({ name }) => name.length))
-  const usual = Math.max(...keys.map(key => key.default.length))
-  return keys.flatMap(key =>
-    row(`${key.name.padEnd(widest)}  ${key.default.padEnd(usual)}`, widest + usual + 2, key.summary, width),
+const keyLines = (keys: Description['keys'], width: number): string[] =>
+  table(
+    keys.map(key => [`  ${key.name}`, key.default, key.summary]),
+    { width },
   )
-}
 
 function row(title: string, size: number, text: string, width: number): string[] {
   const indent = size + 4

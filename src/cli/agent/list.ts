@@ -10,6 +10,7 @@ import { jsonText } from '../../common/jsonText.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { namesIn } from '../../system/optionalFiles.ts'
 import { filesHere } from '../../system/program.ts'
+import { table } from '../../system/table.ts'
 import { type Colors, createColors, type Layout, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 
 /** The options that all `tandem agent` commands have. */
@@ -76,14 +77,10 @@ function renderSources(sources: readonly AgentSource[], filtered: boolean, { wid
 }
 
 function renderOurs({ names }: AgentSource, width: number, c: Colors): string[] {
-  const lines = builtins
+  const rows = builtins
     .filter(({ meta }) => [meta.name, ...(meta.aliases ?? [])].some(name => names.includes(name)))
-    .flatMap(({ meta }) => {
-      const also = meta.aliases ? ` (also ${meta.aliases.join(', ')})` : ''
-      const [first = '', ...rest] = wrap(`${meta.summary}${also}`, width - 16)
-      return [`  ${meta.name.padEnd(13)} ${first}`, ...rest.map(line => `${' '.repeat(16)}${line}`)]
-    })
-  return [c.bold('built in'), ...lines]
+    .map(({ meta }) => [`  ${meta.name}`, `${meta.summary}${meta.aliases ? ` (also ${meta.aliases.join(', ')})` : ''}`])
+  return [c.bold('built in'), ...table(rows, { width })]
 }
 
 /** Access to the file system, as far as the search for agents needs it. */

@@ -15,7 +15,6 @@ import { isPrintable, printable } from '../../common/untrustedText.ts'
 import { oddCharacterIn } from '../../config/characters.ts'
 import { mostFileBytes } from '../../config/limits.ts'
 import type { Settings } from '../../config/settings.ts'
-import { decode } from '../../config/text.ts'
 import { inventoryReader } from '../../files/inventory.ts'
 import { unattendedSsh } from '../../remote/plainSsh.ts'
 import { hasData, isStorage } from '../../resources/safetyClass.ts'
@@ -23,6 +22,7 @@ import { ownInstaller } from '../../system/installAdvice.ts'
 import { filesHere } from '../../system/program.ts'
 import { explain } from '../../system/ran.ts'
 import { readBytes } from '../../system/readBytes.ts'
+import { decode } from '../../system/text.ts'
 import { objectsWith } from './jsonInText.ts'
 import { programFacts } from './programFacts.ts'
 
@@ -113,7 +113,7 @@ export function factsFromFile(file: string): readonly Facts[] | Problem {
   if (read.is !== 'read')
     return { problem: `cannot read ${file}: ${read.is === 'missing' ? 'it does not exist' : read.why}` }
   const decoded = decode(read.bytes)
-  if ('unreadable' in decoded) return { problem: `cannot read ${file}: ${decoded.unreadable}` }
+  if ('unreadable' in decoded) return { problem: `cannot read ${file}: ${decoded.unreadable}; ${decoded.fix}` }
   const facts = allFactsIn(decoded.text)
   return 'problem' in facts ? { problem: `${file}: ${facts.problem}` } : facts
 }

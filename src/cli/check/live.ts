@@ -1,4 +1,5 @@
 /** `tandem check --live`: checks whether each resource could start on this host, and compares this host with the other nodes. */
+
 import { join } from 'node:path'
 import type { BindContext, Bound } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
@@ -25,6 +26,7 @@ import { textFiles } from '../../system/durableFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
 import { runner } from '../../system/runner.ts'
+import { table } from '../../system/table.ts'
 import { createColors } from '../../system/terminal.ts'
 import type { CheckOptions, CheckResult } from './check.ts'
 import { differences, type LiveFinding } from './differences.ts'
@@ -233,14 +235,13 @@ function renderLive({ node, resources, host, compared }: LiveResult, color: bool
   const paint = createColors(color)
   const levels = { error: paint.red('error'), warning: paint.yellow('warning'), note: paint.dim('note') }
   const lineOf = ({ level, text }: LiveFinding): string => `      ${levels[level]}: ${text}\n`
-  const width = Math.max(0, ...resources.map(({ resource }) => resource.length))
+  const heads = table(
+    resources.map(({ resource, status, findings, check }) => [resource, stateText(status, findings, check)]),
+  )
   const groups = [...new Set(resources.map(({ group }) => group))].map(group => {
-    const lines = resources
-      .filter(one => one.group === group)
-      .map(
-        ({ resource, status, check, findings }) =>
-          `    ${resource.padEnd(width)}  ${stateText(status, findings, check)}\n${findings.map(lineOf).join('')}`,
-      )
+    const lines = resources.flatMap((one, at) =>
+      one.group === group ? `    ${heads[at]}\n${one.findings.map(lineOf).join('')}` : [],
+    )
     return `  ${paint.bold(group)}\n${lines.join('')}`
   })
   const hostPart = host.length === 0 ? '' : `  this host\n${host.map(lineOf).join('')}`

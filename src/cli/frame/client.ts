@@ -2,14 +2,16 @@
  * Sends requests to the daemon over its unix socket and reads the answers. Each request has a time limit, so a hanging daemon
  * cannot block the command.
  */
+
 import { existsSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { setupRecordPath, usualFolders } from '../../common/folders.ts'
 import { unlessThrows } from '../../common/unlessThrows.ts'
 import { type AnswerTo, type ControlRequest, type Ending, termsOf, type Verb } from '../../protocol/requests.ts'
+import { lineSplitter } from '../../system/lines.ts'
 import { loginName } from '../../system/login.ts'
 import { heartbeatPid, vrrpPid } from '../../system/otherManagers.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
@@ -95,7 +97,6 @@ function talk<V extends Verb>(
     const fail = (code: ExitCode, why: string): void => end({ ok: false, code, why })
     const timer = setTimeout(() => fail(exit.timedOut, noAnswer(request, timeoutMs)), timeoutMs)
     const socket = connect(path)
-    let pending = ''
     socket.setEncoding('utf8')
     socket.on('connect', () => socket.write(`${JSON.stringify(withUser(request))}\n`))
     socket.on('error', (error: NodeJS.ErrnoException) => {
@@ -105,18 +106,15 @@ function talk<V extends Verb>(
     socket.on('close', () =>
       fail(exit.failed, 'the daemon closed the connection without an answer; to see the state, type: tandem status'),
     )
-    socket.on('data', (chunk: string) => {
-      const lines = chunk.split('\n')
-      lines[0] = pending + lines[0]
-      pending = lines.pop() ?? ''
-      if (pending.length > longestLine) return fail(exit.failed, nonsense(path, pending))
-      for (const text of lines) {
-        const line = parse(text)
-        if (line === undefined) return fail(exit.failed, nonsense(path, text))
-        if (line['done'] === true) return end({ ok: true, answer: line as DaemonAnswer<V> })
-        if (typeof line['note'] === 'string') onNote?.(line['note'])
-      }
-    })
+    const refuse = (text: string): void => fail(exit.failed, nonsense(path, text))
+    function take(text: string): void {
+      if (socket.destroyed) return
+      const line = parse(text)
+      if (line === undefined) refuse(text)
+      else if (line['done'] === true) end({ ok: true, answer: line as DaemonAnswer<V> })
+      else if (typeof line['note'] === 'string') onNote?.(line['note'])
+    }
+    socket.on('data', lineSplitter(longestLine, take, refuse))
   })
 }
 
@@ -151,7 +149,7 @@ function unreachable(error: NodeJS.ErrnoException, path: string, runDir: string)
 }
 
 function noAnswer(request: ControlRequest, timeoutMs: number): string {
-  const after = `no answer from the daemon within ${exactSeconds(timeoutMs)}`
+  const after = `no answer from the daemon within ${exactSpan(timeoutMs)}`
   return request.verb === 'order'
     ? `${after}; the order might still be in progress; to follow it, type: tandem status --watch`
     : `${after}; for the reason, see "journalctl -u tandemd"; to restart the daemon, type: systemctl restart tandemd (resources keep running)`

@@ -1,4 +1,5 @@
 /** `tandem fence`: commands that show, test and use the power switches with which one node can switch off another. */
+
 import type { Command } from 'commander'
 import { span } from '../../common/duration.ts'
 import { exit } from '../../common/exitCodes.ts'
@@ -9,6 +10,7 @@ import { listed } from '../../common/words.ts'
 import type { FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
 import { confirm } from '../../remote/questions.ts'
+import { table } from '../../system/table.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { dayOf } from '../../views/localTime.ts'
 import { askAndShow, type DaemonAnswer } from '../frame/client.ts'
@@ -191,16 +193,9 @@ function renderFences(status: Status, width: number): string {
     const asked = askedS === undefined ? never : `${span(askedS)} ago`
     const off = proven === undefined ? never : `${dayOf(proven.time)}, off after ${span(proven.tookS)}`
     const lines = switches.map(({ line }) => line).join(', or ')
-    return { cells: [name, asked, [...says].join(', ') || '-', off], lines }
+    return [name, asked, [...says].join(', ') || '-', off, lines]
   })
-  const titles = ['node', 'tested', 'says', 'proven']
-  const sizes = titles.map((title, at) => Math.max(title.length, ...rows.map(({ cells }) => cells[at]!.length)))
-  const row = (cells: readonly string[]): string => cells.map((cell, at) => `${cell.padEnd(sizes[at]!)}  `).join('')
-  const indent = row(titles).length
-  const table = rows.flatMap(({ cells, lines }) => {
-    const [first = '', ...more] = wrap(lines, Math.max(30, width - indent))
-    return [row(cells) + first, ...more.map(text => ' '.repeat(indent) + text)]
-  })
+  const lines = table([['node', 'tested', 'says', 'proven', 'power switch'], ...rows], { width })
   const below = nodes.flatMap(({ name, here, fence }) => [
     ...(fence?.problems ?? []).flatMap(({ text, fix }) => [text, ...(fix ? [`fix: ${fix}`] : [])]),
     ...(here || fence?.proven
@@ -211,5 +206,5 @@ function renderFences(status: Status, width: number): string {
   const texts = below.flatMap(text =>
     wrap(text, width - 4).map((part, at) => (at === 0 && !text.startsWith('fix: ') ? part : `    ${part}`)),
   )
-  return `${[`${row(titles)}power switch`, ...table, '', ...texts].join('\n')}\n`
+  return `${[...lines, '', ...texts].join('\n')}\n`
 }

@@ -59,6 +59,6 @@ function reloadCommand(runDir: string, { quiet, dryRun, assumeStopped }: Flags, 
 }
 
 function problemLine({ file, line, column, level, code, text, fix }: FileProblem): string {
-  const place = [file, line, column].filter(part => part !== undefined).join(':')
+  const place = [file, line, column].filter(Boolean).join(':')
   return `${place === '' ? '' : `${place}: `}${level}[${code}]: ${clean(text)}${fix ? `\n    fix: ${clean(fix)}` : ''}`
 }

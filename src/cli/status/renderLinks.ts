@@ -1,7 +1,9 @@
 /** `tandem status --links`: which nodes receive heartbeats from each other, and the state of each link of this node. */
+
 import { span } from '../../common/duration.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { HearingRow, HearingStatus, LinkStatus, NodeStatus, Status } from '../../protocol/status.ts'
+import { columnSizes, table } from '../../system/table.ts'
 import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 
 type Paint = (cell: Toned) => string
@@ -111,16 +113,19 @@ function linkLines({ node, nodes }: Status, width: number, paint: Paint): string
   if (peers.length === 0) return []
   const cells = peers.flatMap(peer => peer.links.map(link => linkCells(peer, link)))
   const titles = ['from', 'link', 'state', 'lost', 'longest gap', 'last'].map((text): Toned => ({ text, tone: 'dim' }))
-  const sizes = titles.map((_, at) => Math.max(...[titles, ...cells].map(row => row[at]!.text.length)))
+  const rows = [titles, ...cells]
+  const texts = rows.map(row => row.map(({ text }) => text))
+  const sizes = columnSizes(texts)
   const spare = Math.min(0, width - sizes.reduce((sum, size) => sum + size + 2, -2))
   // If the table is too wide, shorten the link names first (those of multicast links are long), then the node names.
   const [first = 0, second = 0] = sizes
   const link = Math.max(Math.min(12, second), second + spare)
   const from = Math.max(4, first + spare + second - link)
-  const fit = [from, link, ...sizes.slice(2)]
-  const line = (row: readonly Toned[]): string =>
-    row.map(({ text, tone }, at) => paint({ text: text.slice(0, fit[at]).padEnd(fit[at]!), tone })).join('  ')
-  return [`what ${clean(node)} (this node) hears on each link:`, line(titles), ...cells.map(line)]
+  const lines = table(texts, {
+    sizes: [from, link, ...sizes.slice(2)],
+    paint: (text, row, column) => paint({ text, tone: rows[row]![column]!.tone }),
+  })
+  return [`what ${clean(node)} (this node) hears on each link:`, ...lines]
 }
 
 function linkCells({ name }: NodeStatus, link: LinkStatus): readonly Toned[] {

@@ -1,6 +1,8 @@
 /** Lays out the text of `tandem status` for a width and a height. */
+
 import { clean } from '../../common/untrustedText.ts'
 import type { Status } from '../../protocol/status.ts'
+import { columnSizes } from '../../system/table.ts'
 import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 import { answersOf, answerText, briefAnswersOf } from '../../views/answers.ts'
 import { causesOf, furtherCauses, isInHeadline } from '../../views/commonCauses.ts'
@@ -132,8 +134,8 @@ function table(
   rows: readonly { readonly sentences: readonly Toned[] }[],
   width: number,
 ): Line[] {
-  const sizes = titles.map((title, i) =>
-    Math.min(i === 0 ? 30 : 60, Math.max(title.length, ...cells.map(row => plain(row[i] ?? '').length))),
+  const sizes = columnSizes([titles, ...cells.map(row => row.map(plain))]).map((size, i) =>
+    Math.min(size, i === 0 ? 30 : 60),
   )
   const taken = sizes.reduce((sum, size) => sum + size + 2, 0)
   const indent = width - taken >= 50 ? taken : 4

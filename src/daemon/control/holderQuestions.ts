@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto'
 import * as v from 'valibot'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { fnv1a } from '../../common/digest.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import type { Group, GroupName, NodeId, Report } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -226,9 +226,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     let cancel = (): void => {}
     const late = new Promise<undefined>(resolve => {
       cancel = clock.after(limitMs, () => {
-        say(
-          `the check of the file systems before a move has not ended within ${exactSeconds(limitMs)}, and is left out`,
-        )
+        say(`the check of the file systems before a move has not ended within ${exactSpan(limitMs)}, and is left out`)
         resolve(undefined)
       })
     })

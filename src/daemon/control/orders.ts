@@ -1,5 +1,5 @@
 /** Waits for the result of each order that an operator gives: the order is done, has failed, or takes too long. */
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
 import { holders } from '../../core/claims.ts'
@@ -93,7 +93,7 @@ export class Orders {
           () =>
             end({
               code: 5,
-              text: `${this.waiting.get(id)?.lacks ?? 'the order is still in progress'} after ${exactSeconds(timeoutMs)}; to see its progress, type: tandem status`,
+              text: `${this.waiting.get(id)?.lacks ?? 'the order is still in progress'} after ${exactSpan(timeoutMs)}; to see its progress, type: tandem status`,
               moved: [],
             }),
           timeoutMs,

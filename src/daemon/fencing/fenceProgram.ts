@@ -1,14 +1,16 @@
 /** Runs a fence program once. The protocol is that of Debian's package fence-agents, see FenceAgentAPI. */
+
 import { rmSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isPasswordName } from '../../common/untrustedText.ts'
 import type { FenceDevice } from '../../config/settings.ts'
-import { decode, linesOf } from '../../config/text.ts'
+import { linesOf } from '../../config/text.ts'
 import { type Clock, withTimeLimit } from '../../system/clock.ts'
 import { logName } from '../../system/logs.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { endEarlier, type RunProgram, runner } from '../../system/runner.ts'
+import { decode } from '../../system/text.ts'
 
 export interface CallOptions {
   readonly timeoutMs: number
@@ -80,7 +82,7 @@ async function valuesOf({ parameters }: FenceDevice): Promise<ReadonlyMap<string
     const file = value.slice(1)
     const bytes = await withTimeLimit(readFile(file), readLimitMs, `${file} cannot be read: the disk does not answer`)
     const decoded = decode(bytes)
-    if ('unreadable' in decoded) throw new Error(`${file} cannot be read: ${decoded.unreadable}`)
+    if ('unreadable' in decoded) throw new Error(`${file} cannot be read: ${decoded.unreadable}; ${decoded.fix}`)
     const [line = ''] = linesOf(decoded.text)
     if (line === '') throw new Error(`the first line of ${file} is empty`)
     return line

@@ -1,6 +1,6 @@
 /** What the measured times of a power switch mean for `fence_turn`: the advice of `tandem fence prove`, and the warnings. */
 import { advise } from '../../common/advice.ts'
-import { sayDuration, tenths } from '../../common/duration.ts'
+import { exactSpan, tenths } from '../../common/duration.ts'
 import { advisedTurnMs, neededTurnMs, usualTurnMs } from '../../common/fenceTurn.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -40,9 +40,9 @@ export function turnAdvice(measured: Measured): string | undefined {
   const { offMs, turnMs } = advised
   const slowest = `the slowest "off" of ${node} took ${tenths(offMs / 1_000)}`
   if (turnMs === usualTurnMs)
-    return `${slowest}, so it needs the whole turn of ${sayDuration(usualTurnMs)}: ${fenceTurnMs === undefined ? 'write no' : 'remove'} fence_turn`
+    return `${slowest}, so it needs the whole turn of ${exactSpan(usualTurnMs)}: ${fenceTurnMs === undefined ? 'write no' : 'remove'} fence_turn`
   const advice = `${slowest}, so ${inFile(turnMs)} is long enough for it`
-  if (fenceTurnMs !== undefined && fenceTurnMs >= turnMs) return `${advice}; ha.cf has ${sayDuration(fenceTurnMs)}`
+  if (fenceTurnMs !== undefined && fenceTurnMs >= turnMs) return `${advice}; ha.cf has ${exactSpan(fenceTurnMs)}`
   return `${advice}; prove both nodes, and write the longer advice into ha.cf on both`
 }
 
@@ -53,7 +53,7 @@ export function turnTooShort(measured: Measured): StatusProblem[] {
   if (advised === undefined || fenceTurnMs === undefined) return []
   const { offMs, turnMs } = advised
   if (fenceTurnMs >= neededTurnMs(offMs, lines, keepaliveMs)) return []
-  const text = `a fence_turn of ${sayDuration(fenceTurnMs)} is too short for the power switch of ${node}, which has needed ${tenths(offMs / 1_000)} for an "off": if the links fail, both nodes may be switched off`
+  const text = `a fence_turn of ${exactSpan(fenceTurnMs)} is too short for the power switch of ${node}, which has needed ${tenths(offMs / 1_000)} for an "off": if the links fail, both nodes may be switched off`
   const change = `in ha.cf of both nodes, ${turnMs === usualTurnMs ? 'remove fence_turn' : `write ${inFile(turnMs)}`}`
   return [
     { level: 'warning', code: 'FENCE_TURN', text, ...advise(change, { text: 'then type', command: 'tandem reload' }) },
@@ -84,7 +84,7 @@ export function turnNotShared(c: Cluster): StatusProblem[] {
   const { ms, why } = turnInForce(c)
   const isUp = [...c.members.peers.values()].every(({ health }) => health === 'up')
   if (why === undefined || !isUp || sharesTurn(c)) return []
-  const text = `fence_turn is not in force, so a turn lasts ${sayDuration(ms)}: ${why}`
+  const text = `fence_turn is not in force, so a turn lasts ${exactSpan(ms)}: ${why}`
   const fix = 'run the same version of Tandem on both nodes, with the same fence_turn in ha.cf'
   return [{ level: 'warning', code: 'FENCE_TURN', text, fix }]
 }

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import type { LockedMemory } from '../../agents/base/addresses.ts'
 import { type Advised, advise } from '../../common/advice.ts'
-import { sayDuration } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { hasAddresses, hasShortTimes, leaseFor, leaseMs } from '../../common/lease.ts'
 import { inabilityCauses } from '../../common/reasons.ts'
 import type { ConfigProblem } from '../../config/problem.ts'
@@ -20,7 +20,7 @@ import { readIfThere } from '../../system/optionalFiles.ts'
 export function leaseLine(settings: Settings, problems: readonly ConfigProblem[]): [Level, string] | undefined {
   const { timing } = settings
   if (!hasAddresses(settings) || leaseFor(timing, true) === 'none') return undefined
-  const length = sayDuration(leaseMs(timing))
+  const length = exactSpan(leaseMs(timing))
   if (timing.exactLease) return ['info', `service addresses have an exact lease of ${length} (nftables)`]
   if (!hasShortTimes(timing)) return ['info', `service addresses have a lease of ${length} (their lifetime)`]
   const warning = problems.find(({ code }) => code === 'HA125')
@@ -79,7 +79,7 @@ export function whyNoExactLease(node: {
     ...inabilityCauses.lapses.commands,
     'Tandem tries the lease again after 10 minutes, and at a reload',
   )
-  const lapses = `it ended ${mostLapses} times within ${sayDuration(lapsesWithinMs)}, and no other node can take ${group}`
+  const lapses = `it ended ${mostLapses} times within ${exactSpan(lapsesWithinMs)}, and no other node can take ${group}`
   return { problem: lostLeaseProblem(node.state(), lapses, advice), againAfterMs: 600_000 }
 }
 

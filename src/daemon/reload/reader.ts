@@ -2,7 +2,7 @@
  * Reads and checks the configuration files in a child process. The time that this takes depends on the files and on the disk, and
  * tandemd must go on deciding meanwhile. The child is the program of tandemd under another name.
  */
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import type { ConfigFiles } from '../../config/inputs.ts'
 import { type ReadFiles, readPresent } from '../../files/configuration.ts'
 import { fixedEnvironment, resetNice, startProcess } from '../../system/program.ts'
@@ -50,10 +50,7 @@ export function readInChild(question: Question): Promise<ReadFiles | { readonly 
   })
   return new Promise(resolve => {
     const fail = (why: string): void => end({ failure: `the files could not be checked: ${why}` })
-    const timer = setTimeout(
-      () => fail(`reading ${question.configDir} took more than ${exactSeconds(limitMs)}`),
-      limitMs,
-    )
+    const timer = setTimeout(() => fail(`reading ${question.configDir} took more than ${exactSpan(limitMs)}`), limitMs)
     function end(result: ReadFiles | { readonly failure: string }): void {
       clearTimeout(timer)
       child.kill('SIGKILL')

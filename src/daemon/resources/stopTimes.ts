@@ -2,7 +2,7 @@
  * Warns of groups that stop too slowly, judged by their past stops on this node. A node that is cut off begins to stop its groups
  * after warntime, and another node starts them after deadtime. If the stop is not finished by then, the group runs on two nodes.
  */
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { endsWithLease } from '../../common/lease.ts'
 import type { Group } from '../../common/types.ts'
 import { type Settings, waitsForOperator } from '../../config/settings.ts'
@@ -61,4 +61,4 @@ export function newStopTimes(): StopTimes {
   }
 }
 
-const seconds = (ms: number): string => exactSeconds(Math.ceil(ms / 100) * 100)
+const seconds = (ms: number): string => exactSpan(Math.ceil(ms / 100) * 100)

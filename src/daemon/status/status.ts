@@ -2,7 +2,7 @@
 
 import { type DataReport, wholeProblem } from '../../agents/base/agent.ts'
 import { advise } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { leaseKind, leaseMs, leaseSeconds } from '../../common/lease.ts'
 import { fencedText, pushAdvice } from '../../common/reasons.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
@@ -293,11 +293,11 @@ function whyOf(c: Cluster, peer: Peer, silentS: number): string | undefined {
   if (peer.health === 'dead' && peer.gen === 0)
     return `no heartbeat since tandemd started on this node, for longer than ${firstWaitText(c.config)}`
   if (peer.health === 'dead')
-    return `no heartbeat for ${silentS} s, longer than deadtime (${exactSeconds(timing.deadtimeMs)})${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
+    return `no heartbeat for ${silentS} s, longer than deadtime (${exactSpan(timing.deadtimeMs)})${peer.fenced ? `; ${fencedText(peer.fenced)}` : ''}`
   if (isLongSilent(c, peer.node))
     return `no heartbeat for ${silentS} s; this node was cut off or paused meanwhile, so it listens for another deadtime`
   if (peer.health === 'late')
-    return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSeconds(timing.deadtimeMs)}`
+    return `no heartbeat for ${silentS} s, longer than warntime; it counts as dead after ${exactSpan(timing.deadtimeMs)}`
   if (peer.health === 'unseen')
     return `no heartbeat since tandemd started on this node; it counts as dead after ${firstWaitText(c.config)}`
   if (peer.unresponsive) return 'its heartbeats arrive, but its tandemd does not respond'
@@ -317,7 +317,7 @@ function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Stat
   const { keepaliveMs, deadtimeMs } = c.config.timing
   const needMs = deadtimeForDelay(keepaliveMs, lateMaxMs)
   if (needMs <= deadtimeMs) return undefined
-  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${exactSeconds(deadtimeMs)} the other nodes might consider this node dead although it runs`
+  const text = `in the last hour, the heartbeat process of this node was delayed by up to ${lateMaxMs} ms: with a deadtime of ${exactSpan(deadtimeMs)} the other nodes might consider this node dead although it runs`
   const fix = `write deadtime ${Math.ceil(needMs / 1000)} or more in ha.cf${realtime ? '' : ', or allow the heartbeat process to use real-time priority'}`
   return { level: 'warning', code: 'LATE', text, fix }
 }

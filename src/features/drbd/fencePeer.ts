@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { ask, defaultRunDir } from '../../cli/frame/client.ts'
 import { readStatus } from '../../cli/status/statusCommand.ts'
-import { wholeSeconds } from '../../common/duration.ts'
+import { span } from '../../common/duration.ts'
 import type { AloneAnswer } from '../../common/types.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { type FenceAnswer, fenceAnswer, fenceCodes, needsRecord, noDisk, peerIn } from './fenceAnswer.ts'
@@ -83,7 +83,8 @@ export async function drbdFence(words: readonly string[], terminal: Terminal): P
     const tells: boolean = answer.untilOff === true && !hasTold && (!isPending || nowMs - sinceMs >= soonForMs)
     if (tells) say(`${answer.why}; ${isPending ? 'writes wait' : 'waits until it is off or heard again'}`)
     hasTold ||= tells
-    if (nowMs + retryMs >= untilMs) return end(answer.later, `${answer.why} (waited ${wholeSeconds(nowMs - sinceMs)})`)
+    if (nowMs + retryMs >= untilMs)
+      return end(answer.later, `${answer.why} (waited ${span((nowMs - sinceMs) / 1_000)})`)
     await sleep(isPending && nowMs - sinceMs < soonForMs ? soonMs : retryMs)
   }
 }

@@ -1,7 +1,9 @@
 /** The results of `tandem drill` as text: one drill in detail, the list of all, and the words for `tandem status`. */
+
 import { tenths } from '../../common/duration.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { DrilledGroup, DrillKind, DrillRecord } from '../../protocol/drill.ts'
+import { table } from '../../system/table.ts'
 import { wrap } from '../../system/terminal.ts'
 import { slowestS, verdictOf } from '../../views/drillTexts.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
@@ -47,15 +49,10 @@ export function renderDrills(drills: readonly DrillRecord[], width: number): str
       outages.length === 0 ? '-' : tenths(Math.max(...outages)),
     ]
   })
-  const titles = ['time', 'kind', 'result', 'took', 'outage']
-  const sizes = titles.map((title, at) => Math.max(title.length, ...cells.map(row => row[at]!.length)))
-  const row = (texts: readonly string[]): string => texts.map((text, at) => `${text.padEnd(sizes[at]!)}  `).join('')
-  const indent = row(titles).length
-  const lines = drills.flatMap(({ why, left, groups }, at) => {
+  const rows = drills.map(({ why, left, groups }, at) => {
     const moves = groups.flatMap(({ group, from, to }) => (to === undefined ? [] : `${group} from ${from} to ${to}`))
     const remark = [why, left].filter(Boolean).join('; ') || moves.join(', ')
-    const [first = '', ...more] = wrap(remark, Math.max(30, width - indent))
-    return [row(cells[at]!) + first, ...more.map(text => ' '.repeat(indent) + text)]
+    return [...cells[at]!, remark]
   })
-  return [row(titles), ...lines].map(line => `${line.trimEnd()}\n`).join('')
+  return `${table([['time', 'kind', 'result', 'took', 'outage', ''], ...rows], { width }).join('\n')}\n`
 }

@@ -1,4 +1,5 @@
 /** `tandem keep list`, `push` and `restore`: the copies of the kept folders of this node. */
+
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -14,6 +15,7 @@ import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import type { Settings } from '../../config/settings.ts'
 import { filesHere } from '../../system/program.ts'
+import { table } from '../../system/table.ts'
 import { failOn, type Terminal } from '../../system/terminal.ts'
 
 /** The kept folders in haresources, or the one that the operator has named by its path or resource; a text if there is none. */
@@ -45,8 +47,7 @@ export async function renderCopies(folder: Folder): Promise<string> {
     rows.push([name, ageText(savedAtMs), found ? String(found.files) : '-', found ? sizeText(found.bytes) : '-', path])
   }
   if (rows.length === 1) return `${folder.self} has no copy of ${folder.path}\n`
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map(row => row[column]!.length)))
-  const lines = rows.map(row => `  ${row.map((cell, column) => cell.padEnd(widths[column]!)).join('  ')}`.trimEnd())
+  const lines = table(rows).map(line => `  ${line}`)
   return `${[`${folder.path} on ${folder.self}`, ...lines].join('\n')}\n`
 }
 

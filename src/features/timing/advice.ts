@@ -1,6 +1,6 @@
 /** Computes from the measurements of this node which deadtime is safe: the answer of `tandem timing`. Pure. */
 
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { endsWithLease, hasShortLease, hasShortTimes, shortestDeadtimeMs } from '../../common/lease.ts'
 import { suitsPingGap, warntimeForPingGap } from '../../common/pingRule.ts'
 import type { Group, Timing } from '../../common/types.ts'
@@ -32,7 +32,7 @@ const sum = (values: readonly number[]): number => values.reduce((all, value) =>
 export const graceText = (graceS: number | undefined): string =>
   graceS === undefined
     ? 'this node reacts to no failure meanwhile'
-    : `this node gives up its groups if it is away for more than ${exactSeconds(graceS * 1000)}`
+    : `this node gives up its groups if it is away for more than ${exactSpan(graceS * 1000)}`
 
 type Lease = 'lifetime' | 'exact'
 

@@ -1,4 +1,5 @@
 /** `tandem timing`: which deadtime is safe on this node, from what tandemd has measured. */
+
 import type { Command } from 'commander'
 import { askAndShow } from '../../cli/frame/client.ts'
 import { countUpTo } from '../../cli/frame/optionValues.ts'
@@ -9,6 +10,7 @@ import { clean } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
 import { writeDuration } from '../../config/values.ts'
 import { keptDays, type Need, type PeerTiming, type TimingReport } from '../../protocol/timing.ts'
+import { table } from '../../system/table.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { enoughS, graceText } from './advice.ts'
 
@@ -67,16 +69,16 @@ export function renderTiming(report: TimingReport, width: number): string {
   const lines = [
     ...wrap(`${node} has measured for ${span(measuredS)}. ha.cf has ${times}.`, width),
     '',
-    ...table(['heartbeats from', 'longest gap', ''], peers.flatMap(peerRows)),
+    ...table([['heartbeats from', 'longest gap', ''], ...peers.flatMap(peerRows)]),
     '',
-    ...table(
+    ...table([
       ['measurement', 'value', 'needs deadtime', ''],
-      needs.map(need => {
+      ...needs.map(need => {
         const [what, why] = needWords[need.code](need)
         const isUnmeasured = need.group !== undefined && report.unmeasuredGroups.includes(need.group)
         return [what, isUnmeasured ? 'unknown' : fine(need.measuredS), atLeast(need.deadtimeS), why]
       }),
-    ),
+    ]),
     '',
     ...paragraphs([...verdictTexts(report), ...peers.flatMap(outageText), ...delayText(report)]),
   ]
@@ -94,12 +96,6 @@ function peerRows({ node, heartbeats, longest, p9999S, links }: PeerTiming): rea
       links.length > 1 ? `this link alone needs deadtime ${atLeast(deadtimeS)}` : '',
     ]),
   ]
-}
-
-function table(titles: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
-  const all = [titles, ...rows]
-  const sizes = titles.map((_, at) => Math.max(...all.map(row => row[at]!.length)))
-  return all.map(row => row.map((cell, at) => cell.padEnd(sizes[at]!)).join('  '))
 }
 
 function verdictTexts({ verdict, advice, present, measuredS, unmeasuredGroups }: TimingReport): readonly string[] {

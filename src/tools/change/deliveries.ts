@@ -132,7 +132,7 @@ async function refuseToOverwrite(all: readonly Compared[], { edit }: Wish, sessi
       if (name === 'authkeys') refuseUnequalKeys(members, session)
       const what =
         verdict === 'changed' ? 'was changed since it was last equal to' : 'is not known to have ever been equal to'
-      const difference = await differenceOf(name, to.files[name], file)
+      const difference = differenceOf(name, to.files[name], file)
       conflicts.push(`${name} on ${to.name} ${what} the file here (- ${to.name}, + ${here.name}):\n${difference}`)
     }
   if (conflicts.length === 0) return
@@ -146,7 +146,7 @@ async function showDifferences(all: readonly Compared[], { terminal }: ChangeSes
   const shown = new Map<string, { name: string; difference: string; nodes: string[] }>()
   for (const { to, files } of all)
     for (const name of Object.keys(files).filter(one => to.files[one])) {
-      const difference = await differenceOf(name, to.files[name], files[name])
+      const difference = differenceOf(name, to.files[name], files[name])
       const nodes = [...(shown.get(name + difference)?.nodes ?? []), to.name].sort()
       shown.set(name + difference, { name, difference, nodes })
     }

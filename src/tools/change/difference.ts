@@ -1,15 +1,14 @@
 /** Shows how two versions of a file differ, without keys and passwords. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { diff } from 'node:util'
 import { isPasswordName, printable } from '../../common/untrustedText.ts'
 import { withoutCheckSecrets } from '../../config/checkSecrets.ts'
 import { coverResources, coverSection, coverSettings, withoutLengths } from '../../config/coveredLines.ts'
 import { shownValue } from '../../config/secretParts.ts'
 import { isScript, type SharedFile, textOf } from '../../files/sharedFiles.ts'
-import { runProgram } from '../../remote/remote.ts'
 
 const mostLines = 40
+/** The memory of `diff` grows with the square of the lines. */
+const mostComparedLines = 4_000
 
 /** Scripts often call a secret a key, so such a name counts too. */
 const isSecretName = (name: string): boolean => isPasswordName(name) || /key/i.test(name)
@@ -29,44 +28,37 @@ const covers = new Map([
   ['agents.ini', coverSection],
 ])
 
-function withoutSecrets(name: string, text: string): string {
+function withoutSecrets(name: string, text: string): readonly string[] {
   const cover = (line: string): string => {
     const covered = covers.get(name)?.(line) ?? line
     return covered === line ? line : withoutLengths(covered)
   }
-  return text
-    .split('\n')
-    .map(line => hideInLine(cover(line)))
-    .join('\n')
+  return text.split('\n').map(line => hideInLine(cover(line)))
 }
 
 /** The lines that differ, indented: `-` marks those of `from`, `+` those of `to`. */
-export async function differenceOf(
+export function differenceOf(
   name: string,
   from: SharedFile | null | undefined,
   to: SharedFile | null | undefined,
-): Promise<string> {
+): string {
   const note = (text: string): string => `    (${text})\n`
   if (!from || !to) return note(from ? 'the file is removed' : 'the file is missing there')
   if (from.base64 === to.base64) return note('only one of the two is executable')
   const isShown = isScript(name) || ['ha.cf', 'haresources', 'agents.ini'].includes(name)
   if (!isShown) return note('the contents are not shown, because they may be secret')
   if (textOf(from) === textOf(to)) return note('only the line ends or the encoding differ')
-  const lines = await differingLines(withoutSecrets(name, textOf(from)), withoutSecrets(name, textOf(to)))
+  const [before, after] = [withoutSecrets(name, textOf(from)), withoutSecrets(name, textOf(to))]
+  if (before.length + after.length > mostComparedLines) return note('the files are too long to show the difference')
+  const lines = [...before, ...after].some(line => line.includes('\0')) ? [] : differingLines(before, after)
   if (lines.length === 0)
     return note('the difference is not shown, because it is in or after a password, or in binary data')
   const shown = lines.slice(0, mostLines).map(line => `    ${line}\n`)
   return shown.join('') + (lines.length > mostLines ? note(`and ${lines.length - mostLines} more lines`) : '')
 }
 
-async function differingLines(from: string, to: string): Promise<readonly string[]> {
-  const folder = mkdtempSync(join(tmpdir(), 'tandem-'))
-  try {
-    writeFileSync(join(folder, 'from'), from)
-    const { stdout } = await runProgram(['diff', '-U0', join(folder, 'from'), '-'], to)
-    const lines = stdout.split('\n').slice(2)
-    return lines.filter(line => /^[-+]/.test(line)).map(line => `${line[0]} ${printable(line.slice(1))}`)
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+function differingLines(from: readonly string[], to: readonly string[]): readonly string[] {
+  return diff([...from], [...to]).flatMap(([side, line]) =>
+    side === 0 ? [] : `${side > 0 ? '-' : '+'} ${printable(line)}`,
+  )
 }

@@ -1,10 +1,12 @@
 /** Shows the steps of a change, and carries them out: all of them, or none. */
+
 import { randomUUID } from 'node:crypto'
 import { exit } from '../../common/exitCodes.ts'
 import { Failure } from '../../common/failure.ts'
 import { listed } from '../../common/words.ts'
 import type { FileChange } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
+import { table } from '../../system/table.ts'
 import { isDown, isServing } from '../../views/verdicts.ts'
 import { type Member, NodeLost, notConfirmed } from './member.ts'
 import type { ChangeSession } from './session.ts'
@@ -44,9 +46,9 @@ export function refuseIfBusy(members: readonly Member[], name: string): void {
 
 export async function carryOut(plan: ChangePlan, { terminal, flags, here }: ChangeSession): Promise<void> {
   const steps = plan.phases.flatMap(phase => phase.steps)
-  const width = Math.max(...steps.map(({ on }) => on.name.length))
   if (steps.length > 0) terminal.out('Steps:\n')
-  for (const [at, { on, text }] of steps.entries()) terminal.out(`  ${at + 1}. ${on.name.padEnd(width)}  ${text}\n`)
+  for (const [at, line] of table(steps.map(({ on, text }) => [on.name, text])).entries())
+    terminal.out(`  ${at + 1}. ${line}\n`)
   if (flags.dryRun) return terminal.out('Nothing was changed, because of --dry-run.\n')
   if (!(await confirm(terminal, 'Go on?', flags.yes))) throw notConfirmed(terminal)
 

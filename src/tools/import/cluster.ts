@@ -1,5 +1,5 @@
 /** Makes ha.cf, whose lines hold for all groups. */
-import { sayDuration } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { listed } from '../../common/words.ts'
 import { isMailAddress, isRelay } from '../../config/alerts.ts'
 import { haCfFor, type Wishes } from '../setup/texts.ts'
@@ -28,14 +28,14 @@ export function writeHaCf(
   const units = all.map(({ unit }) => unit)
   const found = linksOf(units, given ? { ...findings, task: () => undefined, difference: () => undefined } : findings)
   for (const { advertMs, at } of units.flat().flatMap(({ instances }) => instances)) {
-    const span = `${sayDuration(3 * advertMs.value)} to ${sayDuration(4 * advertMs.value)}`
-    const times = `keepalived takes over after ${span} of silence, Tandem after ${sayDuration(deadtimeMs)}`
+    const span = `${exactSpan(3 * advertMs.value)} to ${exactSpan(4 * advertMs.value)}`
+    const times = `keepalived takes over after ${span} of silence, Tandem after ${exactSpan(deadtimeMs)}`
     findings.difference(
       'times',
       advertMs.at ?? at,
       ping === undefined ? `${times}. A node that boots alone waits up to initdead for the other` : times,
       'tandem timing says later which times suit the servers',
-      `a take-over comes after ${sayDuration(deadtimeMs)} of silence; with keepalived after ${span}`,
+      `a take-over comes after ${exactSpan(deadtimeMs)} of silence; with keepalived after ${span}`,
     )
   }
   const interfaces = units.flat().flatMap(({ instances }) => instances.map(one => one.interface.at ?? one.at))
@@ -56,13 +56,13 @@ export function writeHaCf(
   const delayMs = Math.max(0, ...delays.map(({ value }) => value))
   const waitMs = Math.max(delayMs, deadtimeMs)
   for (const { order } of autoFailback ? all : []) {
-    const text = `a group returns when its home has been up and healthy for ${sayDuration(waitMs)}, and later after a short stay there`
+    const text = `a group returns when its home has been up and healthy for ${exactSpan(waitMs)}, and later after a short stay there`
     findings.difference(
       'failback-wait',
       order.delayMs.at ?? order.returns.at,
-      `${text}. keepalived waits ${order.delayMs.value ? sayDuration(order.delayMs.value) : 'only for its packets'}`,
+      `${text}. keepalived waits ${order.delayMs.value ? exactSpan(order.delayMs.value) : 'only for its packets'}`,
       undefined,
-      `a group returns when its home has been up and healthy for ${sayDuration(waitMs)}`,
+      `a group returns when its home has been up and healthy for ${exactSpan(waitMs)}`,
     )
   }
   for (const { order } of autoFailback ? [] : returning)

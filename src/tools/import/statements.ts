@@ -1,7 +1,7 @@
 /** Reads the files of one node into statements, and follows `include`, within limits of size and number. */
 import { posix } from 'node:path'
 import { mostFileBytes } from '../../config/limits.ts'
-import { decode } from '../../config/text.ts'
+import { decode } from '../../system/text.ts'
 import { folderOf, placesOf } from './copies.ts'
 import { type Findings, shown } from './findings.ts'
 import type { FileRead, NodeInput, NodeModel, Place } from './model.ts'
@@ -205,7 +205,7 @@ function codeIn(line: string): string {
 function linesIn(file: string, bytes: Uint8Array, findings: Findings): readonly string[] {
   const [decoded, at] = [decode(bytes), { file, line: 1, keyword: '' }]
   if ('unreadable' in decoded) {
-    findings.refusal('unreadable', at, `the file cannot be read: ${decoded.unreadable}`)
+    findings.refusal('unreadable', at, `the file cannot be read: ${decoded.unreadable}; ${decoded.fix}`)
     return []
   }
   const { text, encoding } = decoded
@@ -213,7 +213,7 @@ function linesIn(file: string, bytes: Uint8Array, findings: Findings): readonly 
   const lines = text.split(hasOnlyReturns ? '\r' : '\n')
   const spoilsFirstLine = bytes[0] === 0xef && bytes[1] === 0xbb && /^[^#!]/.test(trimmed(lines[0]!.slice(0, 200)))
   const form = [
-    [encoding !== 'UTF-8', 'is saved as UTF-16'],
+    [encoding !== 'utf-8', 'is saved as UTF-16'],
     [hasOnlyReturns, 'has CR alone as its line end'],
     [spoilsFirstLine, 'begins with a byte order mark'],
   ].find(([is]) => is)?.[1]

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Remote } from '../../remote/remote.ts'
+import exchange from './exchange.pl' with { type: 'text' }
 import { type HelperAnswer, type HelperOrder, type HelperRole, helperLog } from './orders.ts'
 import { helperSocket } from './tandemService.ts'
 
@@ -11,12 +12,6 @@ export interface Helper {
   send(order: HelperOrder): Promise<HelperAnswer | undefined>
 }
 
-/** In Perl, because Node.js can take a second to start, and the other node counts that time towards its deadtime. */
-const exchange = `use Socket;
-socket my $s, AF_UNIX, SOCK_STREAM, 0;
-for (my $tries = $ARGV[1]; !connect $s, pack_sockaddr_un $ARGV[0]; select undef, undef, undef, 0.05) { --$tries or exit 1 }
-syswrite $s, scalar <STDIN>;
-print scalar <$s>`
 const attempts = 4
 /** A step may have to stop a database. */
 const stepLimitMs = 300_000

@@ -1,6 +1,6 @@
 /** Finds the other node of a keepalived pair, and chooses the links, the ping node and the times as `tandem setup` does. */
 import { isIP } from 'node:net'
-import { sayDuration } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { attempt, Failure, failIf, failure } from '../../common/failure.ts'
 import { interfaceNamed, isLinkLocal, isMine, subnetContains } from '../../common/hostNetwork.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
@@ -141,5 +141,5 @@ async function tryPingNode(pair: Pair, address: string, ofService: readonly stri
   failIf(await whyNoPing(pair, address))
   const gapMs = await pingGapMs(pair, address, ofService.find(one => one.includes(':')) ?? '')
   if (suitsPingGap(timingOf('usual'), gapMs)) return gapMs
-  throw failure`the answers of ${address} have gaps of ${sayDuration(Math.round(gapMs))}; write a host on the network of both nodes, or none`
+  throw failure`the answers of ${address} have gaps of ${exactSpan(Math.round(gapMs))}; write a host on the network of both nodes, or none`
 }

@@ -1,5 +1,5 @@
 /** Decides from the reports of both nodes whether Heartbeat can be replaced without an outage, and in which order. Does no I/O. */
-import { sayDuration } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { listed } from '../../common/words.ts'
 import { advice } from './advice.ts'
 import type { GroupReport } from './localGroups.ts'
@@ -42,7 +42,7 @@ export function planFor(here: Node, there: Node): HeartbeatPlan | { readonly ref
     ...here.running.groups.flatMap(group => groupRefusals(group, nodes)),
     ...(bothRunGroups && graceMs < leastGraceMs
       ? [
-          `both nodes run groups, so Heartbeat must end on both within ${sayDuration(graceMs)}, and that is too short; write "deadtime 5" in ha.cf on both nodes, then type on both: /etc/init.d/heartbeat reload`,
+          `both nodes run groups, so Heartbeat must end on both within ${exactSpan(graceMs)}, and that is too short; write "deadtime 5" in ha.cf on both nodes, then type on both: /etc/init.d/heartbeat reload`,
         ]
       : []),
   ]

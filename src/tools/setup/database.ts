@@ -1,4 +1,5 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
+
 import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
 import { scriptOf } from '../../agents/mysql/reseed/backupHost.ts'
 import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/reseed/dumpLimits.ts'
@@ -6,6 +7,7 @@ import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
   flavourOf,
   quotedName,
+  quotedText,
   type Statement,
   statementsFor,
   systemSchemas,
@@ -82,9 +84,6 @@ export async function serverUnit({ remote }: Machine): Promise<string | undefine
   return (await printedLines(remote, find))[0]
 }
 
-/** For `query`, which allows backslashes. */
-const textOf = (text: string): string => `'${text.replace(/['\\]/g, '\\$&')}'`
-
 /** The server takes the account with the most specific host, even if that has no name. */
 const hidingAccounts = (where: string): string =>
   `SELECT CONCAT('its account without a name hides the account of Tandem; type in its client: DROP USER ''''@''', Host, '''')
@@ -104,11 +103,11 @@ export async function checkNotHidden(pair: Pair, addresses: readonly string[]): 
   const namesOf = 'for one; do echo "$one"; getent hosts "$one" | awk "{ print \\$2 }"; done'
   const hosts = await allInOrder(pair.map(one => printedLines(one.remote, namesOf, addresses)))
   const [resolves] = await query(remote, 'SELECT 1 FROM DUAL WHERE NOT @@skip_name_resolve')
-  const matches = [...new Set(resolves ? hosts.flat() : addresses)].map(host => `${textOf(host)} LIKE Host`)
+  const matches = [...new Set(resolves ? hosts.flat() : addresses)].map(host => `${quotedText(host)} LIKE Host`)
   const mask = "SUBSTRING_INDEX(Host, '/', -1)"
   const bits = `IF(${mask} LIKE '%.%', INET_ATON(${mask}), 4294967296 - POW(2, 32 - ${mask}))`
   const inNetwork = addresses.map(
-    one => `Host LIKE '%/%' AND INET_ATON(${textOf(one)}) & ${bits} = INET_ATON(SUBSTRING_INDEX(Host, '/', 1))`,
+    one => `Host LIKE '%/%' AND INET_ATON(${quotedText(one)}) & ${bits} = INET_ATON(SUBSTRING_INDEX(Host, '/', 1))`,
   )
   const [why] = await query(remote, hidingAccounts(`Host <> '%' AND (${[...matches, ...inNetwork].join(' OR ')})`))
   if (why) throw failure`the database server of ${name} cannot be used: ${why}`
@@ -313,11 +312,11 @@ export const semiSyncLine = (servesMs: number): string => `semi_sync_timeout = $
 export function accountsStep(machine: Machine, { unit, isInPair }: Server, passwords: Passwords): Step {
   const { remote, name } = machine
   const { users = accounts } = passwords
-  const [own, replication] = [users.own, users.replication].map(user => `${textOf(user)}@'%'`)
+  const [own, replication] = [users.own, users.replication].map(user => `${quotedText(user)}@'%'`)
   // The settings of a pair close MySQL to root too. MariaDB skips a comment with that version.
   const unlogged = `SET NAMES utf8mb4, SESSION sql_log_bin = 0;${isInPair ? ' /*!80000 SET GLOBAL super_read_only = OFF */;' : ''}`
   const make = (user: string | undefined, password: string): string =>
-    `DROP USER IF EXISTS ${user}; CREATE USER ${user} IDENTIFIED BY ${textOf(password)} PASSWORD EXPIRE NEVER;`
+    `DROP USER IF EXISTS ${user}; CREATE USER ${user} IDENTIFIED BY ${quotedText(password)} PASSWORD EXPIRE NEVER;`
   const create = `${unlogged}
 ${make(own, passwords.own)} GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
 ${replication === own ? '' : make(replication, passwords.replication)} GRANT REPLICATION SLAVE ON *.* TO ${replication};`

@@ -3,22 +3,26 @@
  * the header of the package, and the archive of the files has only one possible form, for which that header has a checksum.
  */
 import { createHash } from 'node:crypto'
-import { readFileSync, readlinkSync } from 'node:fs'
+import { createReadStream, createWriteStream, readlinkSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { Failure } from '../../common/failure.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 
 const query = `%{HEADERIMMUTABLE}\n%{DSAHEADER}\n%{RSAHEADER}\n[%{FILEINODES} %{FILEMODES} %{FILEMTIMES} %{FILENAMES}\n]`
 
-/** The package is valid only if no installed file was changed; `rpm -K` checks that. */
-export async function packInstalledRpm(host: Remote, name: string, root = '/'): Promise<Buffer> {
+/** Writes the file `to`. The package is valid only if no installed file was changed; `rpm -K` checks that. */
+export async function packInstalledRpm(host: Remote, name: string, to: string, root = '/'): Promise<void> {
   const result = await host.run(['rpm', '--root', root, '-q', '--qf', query, name])
   if (result.code !== 0) throw new Failure(failureOf(result))
   const [hex = '', dsa = '', rsa = '', ...files] = result.stdout.trimEnd().split('\n')
   const header = Buffer.concat([headerMagic, Buffer.from(hex, 'hex')])
   try {
-    const archive = files.map(line => archived(line, root))
-    return Buffer.concat([lead, signatureOf(header, dsa, rsa), header, ...archive, cpioEntry('TRAILER!!!')])
+    const archive = files.flatMap(line => archived(line, root))
+    await pipeline(
+      bytesOf([lead, signatureOf(header, dsa, rsa), header, ...archive, ...cpioEntry('TRAILER!!!')]),
+      createWriteStream(to),
+    )
   } catch (error) {
     throw new Failure((error as Error).message)
   }
@@ -56,18 +60,28 @@ function signatureOf(header: Buffer, dsa: string, rsa: string): Buffer {
   return padded(Buffer.concat([headerMagic, ...parts, region(-16 * count)]), 8)
 }
 
-function archived(line: string, root: string): Buffer {
+/** Bytes, or a file that is read straight into the package. Node.js has 150 MB, and a small server has no room for copies of it. */
+type Part = Buffer | { readonly file: string; readonly length: number }
+
+async function* bytesOf(parts: readonly Part[]): AsyncGenerator<Buffer> {
+  for (const part of parts) yield* 'file' in part ? createReadStream(part.file) : [part]
+}
+
+function archived(line: string, root: string): readonly Part[] {
   const [inode = 0, mode = 0, time = 0] = line.split(' ', 3).map(Number)
   const path = line.slice(line.indexOf('/'))
   const kind = mode & 0o170000
   const file = join(root, path)
-  const content = kind === 0o040000 ? '' : kind === 0o120000 ? readlinkSync(file) : readFileSync(file)
-  return cpioEntry(`.${path}`, Buffer.from(content), inode, mode, time)
+  const isPlain = kind !== 0o040000 && kind !== 0o120000
+  const content = isPlain
+    ? { file, length: statSync(file).size }
+    : Buffer.from(kind === 0o040000 ? '' : readlinkSync(file))
+  return cpioEntry(`.${path}`, content, inode, mode, time)
 }
 
 /** In the "new ASCII" format of cpio(5). The archive stays uncompressed: rpm accepts that where the header announces gzip. */
-function cpioEntry(name: string, content: Buffer = Buffer.alloc(0), inode = 0, mode = 0, time = 0): Buffer {
+function cpioEntry(name: string, content: Part = Buffer.alloc(0), inode = 0, mode = 0, time = 0): readonly Part[] {
   const fields = [inode, mode, 0, 0, 1, time, content.length, 0, 0, 0, 0, Buffer.byteLength(name) + 1, 0]
   const head = `070701${fields.map(field => field.toString(16).padStart(8, '0')).join('')}${name}\0`
-  return Buffer.concat([padded(Buffer.from(head), 4), padded(content, 4)])
+  return [padded(Buffer.from(head), 4), content, Buffer.alloc(-content.length & 3)]
 }

@@ -1,7 +1,7 @@
 /** Chooses the times for the answers, and tries the exact lease, which the shortest ones need. */
 import { errorIn } from '../../agents/address/gateRules.ts'
 import { exactLeaseTrial } from '../../agents/address/gateTrial.ts'
-import { sayDuration, tenths } from '../../common/duration.ts'
+import { exactSpan, tenths } from '../../common/duration.ts'
 import { onFailure } from '../../common/failure.ts'
 import { suitsPingGap } from '../../common/pingRule.ts'
 import { deadtimeForDelay } from '../../config/timing.ts'
@@ -33,7 +33,7 @@ const suits = ({ pingGapMs = 0, data }: Known, pace: Pace): boolean =>
 const sayPingGaps = ({ ping, pingGapMs = 0 }: Known): string =>
   `the answers of the ping node ${ping} have gaps of ${tenths(pingGapMs / 1_000)}`
 
-const sayDeadtime = (pace: Pace): string => sayDuration(timesOf[pace].deadtimeMs)
+const sayDeadtime = (pace: Pace): string => exactSpan(timesOf[pace].deadtimeMs)
 
 const hasOnlyAddresses = ({ services, data }: Known): boolean => data === undefined && !services.words.some(isService)
 

@@ -1,34 +1,21 @@
 /** Tries the network before Tandem is installed. On the other machine the probes use only what every system of its kind has. */
+
 import { randomUUID } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { allInOrder, Failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { heartbeatPort } from '../../config/links.ts'
 import { failureOf, notFinished, type Remote, type Result } from '../../remote/remote.ts'
+import exchange from './exchange.pl' with { type: 'text' }
 import type { Machine } from './machine.ts'
 import type { Network, Pair, ServiceAddress } from './networks.ts'
+import sendPacket from './sendPacket.pl' with { type: 'text' }
 import { resultIfReached, type WhyNot } from './steps.ts'
 
 /** Exit codes of the two ends of the exchange. */
 const [heard, notHeard, cannotListen] = [0, 3, 4]
 
-/**
- * The end on the other machine. It listens on the heartbeat port, and sends to ours until it has heard us, or for 6 s. Both ends
- * send from another port, because a firewall would otherwise let in the packets of the other end as replies.
- */
-const exchange = `use IO::Socket::IP; my ($own, $other, $port, $token) = @ARGV;
-my $in = IO::Socket::IP->new(Proto => "udp", LocalHost => $own, LocalPort => $port) or do { warn "$!\\n"; exit ${cannotListen} };
-my $out = IO::Socket::IP->new(Proto => "udp", LocalHost => $own, PeerHost => $other, PeerPort => $port) or die "$!\\n";
-my $heard = 0;
-for my $round (1 .. 30) {
-  $out->send($token);
-  select undef, undef, undef, 0.2;
-  while (defined $in->recv(my $got, 99, Socket::MSG_DONTWAIT())) { $heard = 1 if $got eq $token }
-  last if $heard && $round >= 5;
-}
-exit($heard ? ${heard} : ${notHeard})`
-
-/** The same for a small RHEL, which has no Perl. It has Python, because dnf needs that. */
+/** exchange.pl for a small RHEL, which has no Perl. It has Python, because dnf needs that. */
 const exchangeInPython = `import socket, sys, time
 own, other, port, token = sys.argv[1:]
 family = socket.AF_INET6 if ":" in own else socket.AF_INET
@@ -112,11 +99,11 @@ async function sayDeaf({ name, remote }: Machine, own: Network[number], other: s
 
 /** A packet to the address makes the kernel ask for its MAC address. A host answers that even if its firewall drops all. */
 const neighbour = `ip neigh flush to "$1"
-perl -MIO::Socket::IP -e 'IO::Socket::IP->new(Proto => "udp", PeerHost => $ARGV[0], PeerPort => 9)->send(".")' "$1"
+perl -e "$2" "$1"
 sleep 2; ip neigh show to "$1"`
 
 export async function whyNotUnused([here]: Pair, { address }: ServiceAddress): Promise<WhyNot> {
-  const { stdout } = await resultIfReached(here.remote, ['sh', '-c', neighbour, 'sh', address])
+  const { stdout } = await resultIfReached(here.remote, ['sh', '-c', neighbour, 'sh', address, sendPacket])
   const mac = /lladdr (\S+)/.exec(stdout)?.[1]
   return mac && `another host has the address ${address} (its MAC address is ${mac}); write an unused address`
 }

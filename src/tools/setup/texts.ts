@@ -1,5 +1,5 @@
 /** The text of ha.cf, haresources and agents.ini as `tandem setup` writes them. Benchmarks and tests use it too. Does no I/O. */
-import { sayDuration as say } from '../../common/duration.ts'
+import { exactSpan as say } from '../../common/duration.ts'
 import { writeDuration as write } from '../../config/values.ts'
 import { type Pace, timesOf } from './times.ts'
 

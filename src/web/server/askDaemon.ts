@@ -3,7 +3,7 @@
 import { connect } from 'node:net'
 import { hostname } from 'node:os'
 import { type AdviceStep, advise } from '../../common/advice.ts'
-import { exactSeconds } from '../../common/duration.ts'
+import { exactSpan } from '../../common/duration.ts'
 import { answerLimitMs, type NoDaemonAnswer } from '../../protocol/update.ts'
 import { readJsonLines } from '../../system/jsonLines.ts'
 
@@ -28,7 +28,7 @@ export const daemonAt =
         resolve(asked)
       }
       const fail = (why: string): void => end({ noAnswer: unanswered(why) })
-      const limit = setTimeout(() => fail(`it has been silent for ${exactSeconds(answerLimitMs)}`), answerLimitMs)
+      const limit = setTimeout(() => fail(`it has been silent for ${exactSpan(answerLimitMs)}`), answerLimitMs)
       socket.on('error', (error: NodeJS.ErrnoException) => end({ noAnswer: unreachable(error) }))
       socket.on('close', () => fail('it has closed the connection'))
       socket.write(`${JSON.stringify(request)}\n`)

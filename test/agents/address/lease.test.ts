@@ -182,7 +182,7 @@ describe('the lease', () => {
     await fake.soon(fake.keeper.renew(fake.inMs(5_000)), 0)
     expect(fake.reports).toMatchObject([
       { type: 'expired', text: expect.stringMatching(/did not renew its lease in time \(1\.9 s ago\)$/) },
-      { type: 'restored', text: '10.9.0.9 is back on eth0, after 1.9 s' },
+      { type: 'restored', text: '10.9.0.9 is back on eth0, after 1.900 s' },
     ])
   })
 

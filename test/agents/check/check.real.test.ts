@@ -81,7 +81,7 @@ describe('over the network', () => {
     const { child, port } = await serveApart()
     child.kill('SIGSTOP')
     expect(await ask(`tcp://127.0.0.1:${port}`)).toBeUndefined()
-    expect(await ask(`http://127.0.0.1:${port}/`, { check_timeout: 200 })).toMatch(/: no answer within 0.2 s$/)
+    expect(await ask(`http://127.0.0.1:${port}/`, { check_timeout: 200 })).toMatch(/: no answer within 200 ms$/)
   })
 
   test('a stall of this process for longer than the limit is no failure', async () => {

@@ -35,7 +35,7 @@ test('a silent name holds up nothing else', {
   expect(found).toEqual({
     before: ['passes', 'tcp://moving.example:80: no program listens there'],
     gone: 'http://gone.example/: the host name is unknown; write its address instead',
-    silent: expect.stringContaining(': the look-up of the host name has not ended within 0.3 s'),
+    silent: expect.stringContaining(': the look-up of the host name has not ended within 300 ms'),
     others: ['passes', 'passes', 'passes'],
     after: ['passes', expect.stringMatching(/^http:\/\/app.example:81\/: no program listens there/)],
   })

@@ -4,7 +4,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { raiseProgram, readProgram } from '../../../src/agents/drbd/dataCounter.ts'
+import raiseProgram from '../../../src/agents/drbd/raiseCounter.pl' with { type: 'text' }
+import readProgram from '../../../src/agents/drbd/readCounter.pl' with { type: 'text' }
 import { needs, ofHost } from '../../needs.ts'
 
 const start = `set -e; cd "$1"; truncate -s 320M disk; mkdir data; $2 disk; mount -o loop disk data

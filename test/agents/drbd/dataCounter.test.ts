@@ -1,7 +1,8 @@
 /** When the counter in the data makes a copy invalid. dataCounter.real.test.ts has the two programs on real file systems. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { raiseProgram, watchCounters } from '../../../src/agents/drbd/dataCounter.ts'
+import { watchCounters } from '../../../src/agents/drbd/dataCounter.ts'
 import { watchDeadPeers } from '../../../src/agents/drbd/deadPeer.ts'
+import raiseProgram from '../../../src/agents/drbd/raiseCounter.pl' with { type: 'text' }
 import { bindDrbd, fakeHost, snapshot, whyOf } from './fakeDrbd.ts'
 import { statesAfter } from './recordings.ts'
 

@@ -154,7 +154,7 @@ describe('a start', () => {
     const net = (seconds: number): string =>
       `connection {\n net {\n ping-int ${seconds}; # seconds\n timeout 20;\n }\n}\n`
     drbd.answers.set('drbdsetup show', () => ({ code: 0, output: net(1) + net(10) }))
-    expect(whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined })))).toContain('after 13 s')
+    expect(whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined })))).toContain('after 12.6 s')
   })
 
   test('on a host with "disk none" is refused, and attaches nothing', async () => {

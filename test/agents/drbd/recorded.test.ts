@@ -126,7 +126,7 @@ describe('a start', () => {
       /is Consistent.*drbdadm adjust r0.*lost for good.*drbdadm primary --force r0/,
       1,
     ],
-    ['two-peer-has-reader', 'two-peer-has-reader', /^DRBD still refuses after 5 s: .*Declined by peer alpha/, 16],
+    ['two-peer-has-reader', 'two-peer-has-reader', /^DRBD still refuses after 4.5 s: .*Declined by peer alpha/, 16],
     ['two-well-secondary', 'two-well-secondary', /^the peer is still primary/, 0],
     ['two-new-disks', 'two-new-disks', /is Inconsistent.*both disks are new and empty/, 0],
     ['three-link-cut-secondary', 'three-link-cut-secondary', /is Outdated on this node/, 0],

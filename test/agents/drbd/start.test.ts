@@ -108,7 +108,7 @@ describe('start, by the state of the disk', () => {
 
   test('fails when the peer is still primary after the time that DRBD needs to notice its death', async () => {
     const { why, tookMs } = await started({ peerRole: 'Primary' })
-    expect(why).toContain('the peer is still primary of r0 after 5 s; type on the peer: drbdadm secondary r0')
+    expect(why).toContain('the peer is still primary of r0 after 4.5 s; type on the peer: drbdadm secondary r0')
     expect(tookMs).toBeGreaterThanOrEqual(4_500) // ping-int 2 s, ping-timeout 0.5 s, timeout 2 s
     expect(tookMs).toBeLessThan(6_000)
   })
@@ -120,7 +120,7 @@ describe('start, by the state of the disk', () => {
       return { code: 0, output: '' }
     })
     expect(whyOf(await finish(bindDrbd().start(host, { holdUntilMs: undefined })))).toContain(
-      'the peer is still primary of r0 after 5 s; type on the peer: drbdadm secondary r0',
+      'the peer is still primary of r0 after 4.5 s; type on the peer: drbdadm secondary r0',
     )
     expect(runs).not.toContain('drbdadm primary r0')
   })

@@ -46,7 +46,7 @@ describe('a request', () => {
   test('ends at its limit if the server accepts and never answers', async () => {
     const server = createTcp(socket => closing.push(() => socket.destroy()))
     const port = await listening(server as unknown as Server)
-    expect(await ask(port, 300)).toEqual({ failure: 'no answer within 0.3 s' })
+    expect(await ask(port, 300)).toEqual({ failure: 'no answer within 300 ms' })
   })
 
   test('ends at its limit if the answer never ends', async () => {
@@ -55,7 +55,7 @@ describe('a request', () => {
       closing.push(() => clearInterval(timer))
       response.on('close', () => clearInterval(timer))
     })
-    expect(await ask(port, 300)).toEqual({ failure: 'no answer within 0.3 s' })
+    expect(await ask(port, 300)).toEqual({ failure: 'no answer within 300 ms' })
   })
 
   test('an incomplete answer is a failure', async () => {

@@ -8,7 +8,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { execa } from 'execa'
-import { limited, runProgram } from '../../../src/remote/remote.ts'
+import { limited } from '../../../src/remote/remote.ts'
+import { runProgram } from '../../../src/system/runProgram.ts'
 import { systemctl } from '../../hosts/systemctl.ts'
 
 export const forStandIns = ['root', 'util-linux', 'mount', 'iproute2', 'e2fsprogs', 'rsync', 'drbd-utils']

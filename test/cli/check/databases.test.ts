@@ -81,5 +81,5 @@ test('a third node without a database is an error on all nodes, until ha.cf says
 
 test('tandem check shows the settings that only this agent has, with the unit of each time', () => {
   const { settings } = check({ agentsIni: `${agentsIni}max_lag = 1500ms\ndrain_timeout = 1m\n` })
-  expect(describeSettings(settings!)).toMatch(/ mysqlrole::main: databases .*, max_lag 1500 ms, drain_timeout 60 s, /)
+  expect(describeSettings(settings!)).toMatch(/ mysqlrole::main: databases .*, max_lag 1\.5 s, drain_timeout 60 s, /)
 })

@@ -110,7 +110,7 @@ describe('takeover', () => {
     await eventually(() =>
       expect(given.result()).toMatchObject({
         code: 5,
-        text: expect.stringContaining('still in progress after 0.001 s'),
+        text: expect.stringContaining('still in progress after 1 ms'),
       }),
     )
   })

@@ -158,7 +158,7 @@ describe('an order', () => {
     await given.look()
     expect(await given.end()).toMatchObject({
       code: 5,
-      text: expect.stringContaining('not confirmed yet by beta after 0.02 s'),
+      text: expect.stringContaining('not confirmed yet by beta after 20 ms'),
     })
   })
 

@@ -23,7 +23,7 @@ test('an operation is ended after the time limit in agents.ini', async () => {
   try {
     const job = { id: 1, group: 'slow' as GroupName, op: 'start', first: 0, last: 0, holdUntilMs: undefined } as const
     const outcome = await machine.perform(job)
-    expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('still running after 0.6 s, killed') })
+    expect(outcome).toMatchObject({ ok: false, why: expect.stringContaining('still running after 600 ms, killed') })
     expect(lapsed).toEqual([['slow', false, false]]) // after each job: no address is missing
   } finally {
     machine.close()

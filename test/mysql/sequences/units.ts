@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { backupHostOf } from '../../../src/agents/mysql/reseed/backupHost.ts'
-import { runProgram } from '../../../src/remote/remote.ts'
+import { runProgram } from '../../../src/system/runProgram.ts'
 import { streamProgram } from '../../../src/system/streaming.ts'
 import { inHost, runIn } from '../../hosts/host.ts'
 import type { Member } from '../member.ts'

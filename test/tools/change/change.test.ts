@@ -103,5 +103,5 @@ test.each([
   ['agents.ini', 'check = http://web/hooks/xSECRET7a/up'],
 ])('the difference of %s shows no secret', async (name, line) => {
   const fileOf = (text: string) => withText({ base64: '', mode: 0o600 }, text)
-  expect(await differenceOf(name, fileOf('old\n'), fileOf(`${line}\n`))).toMatch(/^(?!.*SECRET).+$/s)
+  expect(differenceOf(name, fileOf('old\n'), fileOf(`${line}\n`))).toMatch(/^(?!.*SECRET).+$/s)
 })

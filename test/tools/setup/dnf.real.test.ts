@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type Remote, runProgram } from '../../../src/remote/remote.ts'
+import type { Remote } from '../../../src/remote/remote.ts'
+import { runProgram } from '../../../src/system/runProgram.ts'
 import { packInstalledRpm } from '../../../src/tools/setup/installedRpm.ts'
 import type { Machine } from '../../../src/tools/setup/machine.ts'
 import { findPackage } from '../../../src/tools/setup/ownPackage.ts'
@@ -45,7 +46,7 @@ describe('with the real rpm', needs('root', 'rpm'), () => {
     return root
   }
   async function packAgain(root: string): Promise<string> {
-    writeFileSync(`${root}.rpm`, await packInstalledRpm(remoteWith(), 'tandem', root))
+    await packInstalledRpm(remoteWith(), 'tandem', `${root}.rpm`, root)
     return `${root}.rpm`
   }
 
@@ -60,8 +61,10 @@ describe('with the real rpm', needs('root', 'rpm'), () => {
     writeFileSync(join(root, 'opt/t/a b'), 'edcba')
     expect(rpm('-K', await packAgain(root)).stdout).toContain('NOT OK')
     rmSync(join(root, 'opt/t/empty'))
-    await expect(packInstalledRpm(remoteWith(), 'tandem', root)).rejects.toThrow('opt/t/empty')
-    await expect(packInstalledRpm(remoteWith(), 'other', root)).rejects.toThrow(/^package other is not installed$/)
+    await expect(packInstalledRpm(remoteWith(), 'tandem', `${root}.rpm`, root)).rejects.toThrow('opt/t/empty')
+    await expect(packInstalledRpm(remoteWith(), 'other', `${root}.rpm`, root)).rejects.toThrow(
+      /^package other is not installed$/,
+    )
   })
 
   test('--package takes an RPM for the architecture of the machine', async () => {

@@ -2,11 +2,13 @@
  * Parses an option file as MariaDB and MySQL do: `#` starts a comment anywhere outside quotes, `;` only at the start of a line, and
  * a backslash starts an escape sequence. No message contains text of the file, because any part of it may be a password.
  */
+
 import { oddCharacterOf, openQuote } from '../../../config/agentsIniValues.ts'
 import { oddCharacterIn, sayOdd } from '../../../config/characters.ts'
 import { mostLineCharacters } from '../../../config/limits.ts'
 import { closestWord, type ProblemText } from '../../../config/problem.ts'
-import { decode, linesOf } from '../../../config/text.ts'
+import { linesOf } from '../../../config/text.ts'
+import { decode } from '../../../system/text.ts'
 
 export interface OptionFile {
   /** By name, in lower case and with `-` instead of `_`. The last value counts. An option without `=` is left out. */
@@ -28,9 +30,9 @@ const mostDoubts = 10
 /** @param given the options that agents.ini has, so that this file need not have them. */
 export function readOptionFile(bytes: Buffer, given: readonly string[]): OptionFile | { readonly unreadable: string } {
   const decoded = decode(bytes)
-  if ('unreadable' in decoded) return decoded
+  if ('unreadable' in decoded) return { unreadable: `${decoded.unreadable}; ${decoded.fix}` }
   // One character for each byte of UTF-8, because MariaDB and MySQL parse bytes.
-  const utf8 = decoded.encoding === 'UTF-8' ? bytes : Buffer.from(decoded.text)
+  const utf8 = decoded.encoding === 'utf-8' ? bytes : Buffer.from(decoded.text)
   const lines = linesOf(utf8.toString('latin1').replace(/^\xef\xbb\xbf/, ''))
   const options = new Map<string, string>()
   const doubts: Doubt[] = []

@@ -2,7 +2,7 @@
  * Decides whether a database may become the primary. This depends on the state of all databases, and on what this node last saw
  * of the old primary.
  */
-import { exactSeconds, wholeSeconds } from '../../../common/duration.ts'
+import { exactSpan, seconds } from '../../../common/duration.ts'
 import type { HostPort, MysqlSettings } from '../config/settings.ts'
 import type { Login } from '../server/adviceCommands.ts'
 import { type DatabaseState, hasApplierFailed, type Replica, replicationFailure } from '../server/databaseState.ts'
@@ -323,7 +323,7 @@ function decideWithoutSource(situation: Situation, replica: Replica): Promotion 
 }
 
 const refuseLag = (lagMs: number, maxLagMs: number): Promotion =>
-  refuse('lagging', `the replica was ${wholeSeconds(lagMs)} behind, more than max_lag ${exactSeconds(maxLagMs)}`)
+  refuse('lagging', `the replica was ${seconds(lagMs)} behind, more than max_lag ${exactSpan(maxLagMs)}`)
 
 function errantSince(own: DatabaseState, { has, writer }: Sighting): string | undefined {
   const errant = errantIn(own, parseGtids(own.flavour, has), writer)
@@ -354,7 +354,7 @@ function whyCommitsMayBeMissing(
     return `Tandem was stopped on ${source} while its database ran, and ${node} has not seen that database end, so the last commits may be missing on ${node}`
   const unseenMs = unseenWritableMs(sighting, aliveUntilMs.get(source))
   if (unseenMs > settings.semiSyncTimeoutMs)
-    return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${exactSeconds(settings.semiSyncTimeoutMs)}) commits no longer wait for a replica, so the last commits may be missing on ${node}`
+    return `${source} was alive for up to ${Math.ceil(unseenMs / 1_000)} s after ${node} last reached its database. After semi_sync_timeout (${exactSpan(settings.semiSyncTimeoutMs)}) commits no longer wait for a replica, so the last commits may be missing on ${node}`
   return undefined
 }
 

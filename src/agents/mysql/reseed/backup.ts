@@ -1,4 +1,5 @@
 /** Copies the files of MariaDB: mariadb-backup streams them from the host of the primary, into a folder in the datadir of this node. */
+
 import { posix } from 'node:path'
 import { failIf, failure } from '../../../common/failure.ts'
 import { printable } from '../../../common/untrustedText.ts'
@@ -6,7 +7,7 @@ import { shell } from '../../../system/shellScripts.ts'
 import { withDatabaseOf } from '../pair/pair.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import { lacksOf, lacksText } from '../server/privileges.ts'
-import { statementsFor } from '../sql/statements.ts'
+import { quotedText, statementsFor } from '../sql/statements.ts'
 import { type BackupHost, backupHostOf, type LocalLogin, lastWords, type RootShell, scriptOf } from './backupHost.ts'
 import { isOfUsers, table } from './dumpLimits.ts'
 import { isSameSeries, placedFiles, readsFilesOf, type Side, settingOf } from './fileLimits.ts'
@@ -254,9 +255,8 @@ async function prepare({ pair, primary: [from], sides }: Copying, here: RootShel
   })
   if (ran.code !== 0) throw failure`mariadb-backup cannot prepare the files of ${from}: ${lastWords(ran)}`
   const [file = '', offset = ''] = ran.stdout.trim().split('\t')
-  const name = file.replaceAll('\\', '\\\\').replaceAll("'", "''")
   const [position] = await sides.source.select(
-    `SELECT CONCAT('at ', BINLOG_GTID_POS('${posix.basename(name)}', ${Number(offset) || 0})) AS name`,
+    `SELECT CONCAT('at ', BINLOG_GTID_POS(${quotedText(posix.basename(file))}, ${Number(offset) || 0})) AS name`,
   )
   if (position?.startsWith('at ')) return position.slice(3)
   throw failure`${from} no longer has ${file}, the binary log that ${pair.node} needs after the copy; let it keep its logs longer`

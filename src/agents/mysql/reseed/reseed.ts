@@ -1,6 +1,6 @@
 /** Replaces the data of this node's database by a copy of the primary: `tandem mysql reseed`. */
 
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import { Failure, failIf, failure } from '../../../common/failure.ts'
 import { pause } from '../../../system/clock.ts'
 import type { Progress } from '../../../system/progress.ts'
@@ -435,7 +435,7 @@ async function catchUp(
     if (limitMs === Number.POSITIVE_INFINITY && (replica?.applier !== 'running' || replica.receiver === 'stopped'))
       return 'replication has been stopped'
     if (pair.host.clock.nowMs() >= untilMs)
-      return `this replica has not caught up within ${exactSeconds(limitMs)}; to see how far it is behind, type: tandem status`
+      return `this replica has not caught up within ${exactSpan(limitMs)}; to see how far it is behind, type: tandem status`
     tell({ doing: 'catching up' })
     await pause(pair.host.clock, 200)
   }

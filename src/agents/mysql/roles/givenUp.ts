@@ -1,5 +1,5 @@
 /** What `tandem mysql promote --accept-data-loss` says before it acts. */
-import { wholeSeconds } from '../../../common/duration.ts'
+import { seconds } from '../../../common/duration.ts'
 import { type Pair, readOthers, situationOf, withOwn } from '../pair/pair.ts'
 import { canBeOverridden, decidePromotion, type Situation, whatIsMissing } from '../pair/promotionRule.ts'
 import { hasApplierFailed, readState } from '../server/databaseState.ts'
@@ -22,7 +22,7 @@ export function givenUp(situation: Situation, isLeftOut: boolean): string {
   const isStuck = own.replica !== undefined && hasApplierFailed(own.replica)
   const position = own.replica?.received || own.position || 'the beginning'
   const lastSeen =
-    sighting && nowMs !== undefined && `last saw ${sighting.source} ${wholeSeconds(nowMs - sighting.atMs)} ago`
+    sighting && nowMs !== undefined && `last saw ${sighting.source} ${seconds(nowMs - sighting.atMs)} ago`
   const facts = [
     `${node} has got as far as ${position}${lastSeen ? `, and ${lastSeen}` : ''}`,
     isLeftOut && `by the record, the other node may have confirmed commits without ${node}`,

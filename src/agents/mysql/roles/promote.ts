@@ -1,6 +1,6 @@
 /** Makes the database of this node the primary, or returns why not. */
 import { advise, toType } from '../../../common/advice.ts'
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { NodeId, Outcome } from '../../../common/types.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
@@ -425,5 +425,5 @@ export async function applyRelayLog(pair: Pair, session: Session, target: Target
 
 function explainTimeout({ settings }: Pair, { applied, replica }: DatabaseState, target: Target): string {
   const goal = target === 'received' ? replica!.received : target.to
-  return `the replica needs longer than drain_timeout (${exactSeconds(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal}); no transaction is lost, and it goes on until the next attempt`
+  return `the replica needs longer than drain_timeout (${exactSpan(settings.drainTimeoutMs)}) to apply what it has received (it is at ${applied || 'the beginning'} and must reach ${goal}); no transaction is lost, and it goes on until the next attempt`
 }

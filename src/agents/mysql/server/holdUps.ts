@@ -2,7 +2,7 @@
 import { statfs } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { type AdviceStep, advise, toType } from '../../../common/advice.ts'
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import type { DataProblem } from '../../base/agent.ts'
 import { roomProblem } from '../../base/room.ts'
@@ -208,7 +208,7 @@ function cure(one: HoldUp, settings: MysqlSettings, version: string): readonly (
     toRun(purpose, settings, node, flavour, ...sql)
   if (cause === 'pause')
     return [
-      `Tandem leaves it stopped for ${exactSeconds(settings.pauseLimitMs)} (pause_limit)`,
+      `Tandem leaves it stopped for ${exactSpan(settings.pauseLimitMs)} (pause_limit)`,
       run('to start it now', startApplier[0]),
     ]
   if (cause === 'delay') return [run('to remove the delay', ...removeDelay.map(([text]) => text))]

@@ -4,7 +4,7 @@ import { constants, existsSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import { unlessThrows } from '../../../common/unlessThrows.ts'
 import { againAfterDelay, monotonicClock, ownTime } from '../../../system/clock.ts'
 import { lookUp } from '../../../system/hostNames.ts'
@@ -211,7 +211,7 @@ const logIn: OpenDatabase = async (address, withinMs) => {
       const cancel = after(ms, () => {
         drop()
         reject(
-          new DatabaseError('silent', `the database at ${textOf(address)} does not answer within ${exactSeconds(ms)}`),
+          new DatabaseError('silent', `the database at ${textOf(address)} does not answer within ${exactSpan(ms)}`),
         )
       })
       work((error, value) => {
@@ -222,9 +222,7 @@ const logIn: OpenDatabase = async (address, withinMs) => {
     })
   try {
     await limited<void>(withinMs, end => {
-      const cancel = after(connectMs, () =>
-        end({ message: `its host does not answer within ${exactSeconds(connectMs)}` }),
-      )
+      const cancel = after(connectMs, () => end({ message: `its host does not answer within ${exactSpan(connectMs)}` }))
       streamOf()?.once('connect', cancel)
       connection.connect(error => {
         cancel()

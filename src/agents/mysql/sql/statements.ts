@@ -1,4 +1,5 @@
 /** The SQL statements and client programs for each server: MariaDB 10.11 and later, MySQL 8.0.26 and later. */
+import { escapeId, escape as escapeValue } from 'sql-escaper'
 import type { DatabaseAddress, TlsFiles } from './session.ts'
 
 export type Flavour = 'MariaDB' | 'MySQL'
@@ -17,10 +18,9 @@ export interface SourceTls extends TlsFiles {
   readonly byPassword?: boolean
 }
 
-export const quotedName = (name: unknown): string => `\`${String(name).replaceAll('`', '``')}\``
+export const quotedName = (name: unknown): string => escapeId(String(name), true)
 
-/** Only for words that the server has given, such as the name of a collation. */
-export const quotedText = (text: string): string => `'${text.replace(/\W/g, '')}'`
+export const quotedText = (text: string): string => escapeValue(text)
 
 export interface Statements {
   readonly flavour: Flavour

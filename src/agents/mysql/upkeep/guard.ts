@@ -3,7 +3,7 @@
  * is too slow for that, because it waits for a dead server. One step follows another, so no wait ends during an in-sync check of the replica.
  * Without a record, it tells the node of the replica when commits may be missing there.
  */
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import { ownMs, pause } from '../../../system/clock.ts'
 import type { GroupPresence, Guard } from '../../base/agent.ts'
 import { hasGap } from '../pair/judgeRisks.ts'
@@ -170,7 +170,7 @@ export function newGuard(pair: Pair, stand: () => GroupPresence, watch: Watch): 
 
   const waitMs = (): number => (standingOf(pair) === 'none' ? settings.commitWaitMs : settings.semiSyncTimeoutMs)
 
-  const overdueText = (): string => `it has not answered for semi_sync_timeout (${exactSeconds(waitMs())})`
+  const overdueText = (): string => `it has not answered for semi_sync_timeout (${exactSpan(waitMs())})`
 
   /** Under load a replica is always a moment behind. */
   async function hasReceived(theirs: DatabaseState, own: DatabaseState): Promise<boolean> {

@@ -2,6 +2,7 @@
  * Finds out whether a replica that had stopped went on behind the transaction at which it stood. The settings that make it skip
  * are used up at once, so no check sees them. But its own binary log shows what it has really applied.
  */
+
 import type { ReplicaHalt } from '../pair/missingRows.ts'
 import { type DatabaseState, readState, timeOf } from '../server/databaseState.ts'
 import { ifAllowed, logStatus } from '../server/readInDepth.ts'
@@ -15,6 +16,7 @@ import {
   subtract,
 } from '../sql/gtids.ts'
 import type { Row, Session } from '../sql/session.ts'
+import { quotedText } from '../sql/statements.ts'
 
 export const hasHalted = ({ replica }: DatabaseState): boolean =>
   replica !== undefined && (replica.applier === 'stopped' || (replica.receiver === 'stopped' && replica.idle))
@@ -56,7 +58,7 @@ async function eventsSince(session: Session, { file, offset }: ReplicaHalt): Pro
   const logs = (await session.query('SHOW BINARY LOGS')).map(row => String(row['Log_name']))
   const events: Row[] = []
   for (const log of logs.slice(Math.max(0, logs.indexOf(file)))) {
-    const place = `IN '${log.replace(/['\\]/g, '\\$&')}'${log === file ? ` FROM ${offset}` : ''}`
+    const place = `IN ${quotedText(log)}${log === file ? ` FROM ${offset}` : ''}`
     const more = await ifAllowed(session, `SHOW BINLOG EVENTS ${place} LIMIT ${mostEvents - events.length}`)
     if (more === undefined) return undefined
     events.push(...more)

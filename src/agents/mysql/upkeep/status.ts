@@ -1,6 +1,6 @@
 /** What `tandem status` says about the databases of a resource: their roles, their problems, and which one could take over. */
 import { type Advised, advise, toType } from '../../../common/advice.ts'
-import { exactSeconds } from '../../../common/duration.ts'
+import { exactSpan } from '../../../common/duration.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../../base/agent.ts'
 import { riskProblems, risksFor, rowsGivenUp } from '../pair/judgeRisks.ts'
 import {
@@ -179,7 +179,7 @@ function replicaProblem(situation: Situation, name: string, state: DatabaseState
       }
     if ((replica.behindS ?? 0) * 1_000 <= settings.maxLagMs || excused?.has(name)) return undefined
     return {
-      text: `${name}: its replication is further behind than max_lag (${exactSeconds(settings.maxLagMs)})`,
+      text: `${name}: its replication is further behind than max_lag (${exactSpan(settings.maxLagMs)})`,
       ...advise('wait until it has caught up, give it more threads to apply, or write a longer max_lag in agents.ini'),
     }
   }

@@ -40,7 +40,7 @@ test('a server that gives up on the login during a stall is asked again', async 
 test('a server that hangs is silent', async () => {
   await expect(logIn(200, () => {})).rejects.toMatchObject({
     kind: 'silent',
-    message: expect.stringContaining('0.2 s'),
+    message: expect.stringContaining('200 ms'),
   })
 })
 

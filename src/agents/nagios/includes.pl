@@ -1,14 +1,11 @@
-import { perlModule } from '../base/perl.ts'
-
-/**
- * Perl code for the programs that read the main configuration file. `main_settings(PATH)` returns its settings in the order in which
- * Naemon reads them, with those of `include_file` and `include_dir` in their places. Each is [NAME, VALUE, FOLDER, FILE]; a relative
- * path begins at FOLDER, and `absolute(SETTING, PATH)` completes it.
- *
- * `open_as_owner(PATH)` opens a regular file. If an account can change it, the program first becomes that account, for good.
- */
-export const mainSettings = String.raw`
-${perlModule('Account')} our @files_read;
+# For the programs that read the main configuration file. `main_settings(PATH)` returns its settings in the order in which
+# Naemon reads them, with those of `include_file` and `include_dir` in their places. Each is [NAME, VALUE, FOLDER, FILE]; a relative
+# path begins at FOLDER, and `absolute(SETTING, PATH)` completes it.
+#
+# `open_as_owner(PATH)` opens a regular file. If an account can change it, the program first becomes that account, for good.
+use strict;
+BEGIN { unshift @INC, $ENV{TANDEM_MODULES} } use Account;
+our @files_read;
 sub open_as_owner { Account::become_owner_of($_[0]); stat $_[0] or return; -f _ or ($! = 22, return); open my $file, '<', $_[0] or return; $file }
 sub absolute { my $path = $_[1] // $_[0][1]; $path =~ m{^/} ? $path : "$_[0][2]/$path" }
 sub main_settings {
@@ -32,4 +29,3 @@ sub main_settings {
   $read->($_[0]);
   @found;
 }
-`
