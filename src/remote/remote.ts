@@ -1,6 +1,7 @@
 /** A node on which a command of `tandem` runs programs as root: another node over ssh (connect.ts), or this host. */
 
 import { hostname } from 'node:os'
+import type { Readable } from 'node:stream'
 import { printable } from '../common/untrustedText.ts'
 import { fixedPath } from '../system/program.ts'
 import { notFinished, type Result, runProgram } from '../system/runProgram.ts'
@@ -8,7 +9,7 @@ import { type Streaming, streamProgram } from '../system/streaming.ts'
 
 export interface RunOptions {
   /** The standard input of the program. Secrets belong here, because every user of the node can read a command line. */
-  readonly input?: string | Buffer
+  readonly input?: string | Buffer | Readable
   /** The program is ended after this time. Default: one minute. */
   readonly timeoutMs?: number
 }

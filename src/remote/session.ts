@@ -1,5 +1,5 @@
 /** Runs programs as root over an open ssh connection: directly, with sudo, or with su. */
-import { PassThrough } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
 import { Failure, failure } from '../common/failure.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { ownInstaller, toInstall } from '../system/installAdvice.ts'
@@ -16,6 +16,7 @@ import {
   notFinished,
   type Remote,
   type Result,
+  type RunOptions,
   streamLimitMs,
 } from './remote.ts'
 
@@ -104,8 +105,8 @@ function remoteOf(session: Session, asRoot: (command: string) => string, passwor
   return {
     name: session.node,
     run: async (argv, { input = '', timeoutMs = defaultTimeoutMs } = {}) => {
-      const words = ['/bin/sh', '-c', framed(input.length > 0), 'sh', ...limited(argv, timeoutMs)]
-      const lines = input.length > 0 ? input : undefined
+      const lines = input instanceof Readable || input.length > 0 ? input : undefined
+      const words = ['/bin/sh', '-c', framed(lines !== undefined), 'sh', ...limited(argv, timeoutMs)]
       const result = await execute(session, asRoot(words.map(shellWord).join(' ')), { password, lines, timeoutMs })
       const [stdout, stderr] = [unframed(result.stdout), unframed(result.stderr)]
       const code = stdout.code ?? result.code
@@ -167,7 +168,7 @@ interface Execution {
   /** sudo and su read it as the first line of the input. */
   readonly password?: string | undefined
   /** The rest of the input. After a password it is sent only when the script runs, because sudo-rs 0.2.5 would swallow it. */
-  readonly lines?: string | Buffer | undefined
+  readonly lines?: RunOptions['input'] | undefined
   readonly timeoutMs: number
 }
 
@@ -175,10 +176,12 @@ function execute({ node, link }: Session, script: string, { password, lines, tim
   return new Promise(resolve => {
     const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []]
     let isInputOpen = true
-    const endInput = (data?: string | Buffer): void => {
-      if (isInputOpen && data !== undefined) running.write(`${begins}\n`)
-      if (isInputOpen) running.end(Buffer.isBuffer(data) ? data : Buffer.from(data ?? ''))
+    const endInput = (data?: RunOptions['input']): void => {
+      if (!isInputOpen) return
       isInputOpen = false
+      if (data !== undefined) running.write(`${begins}\n`)
+      if (data instanceof Readable) data.on('error', () => ended(undefined)).pipe(running.input)
+      else running.end(Buffer.isBuffer(data) ? data : Buffer.from(data ?? ''))
     }
     const ended = (code: number | undefined): void => {
       clearTimeout(limit)

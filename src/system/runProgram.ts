@@ -1,4 +1,5 @@
 /** Runs a program for a command of `tandem`, and returns what it has printed. */
+import type { Readable } from 'node:stream'
 
 export interface Result {
   /** The exit code of the program, or one of `notFinished`. 127: the program is not installed. */
@@ -13,7 +14,7 @@ export const notFinished = { timedOut: 124, lost: 255 } as const
 /** Never rejects. `as` gives the program another user and environment. */
 export async function runProgram(
   [file = '', ...args]: readonly string[],
-  input: string | Buffer = '',
+  input: string | Buffer | Readable = '',
   as: { readonly uid?: number; readonly gid?: number; readonly env?: NodeJS.ProcessEnv } = {},
 ): Promise<Result> {
   const { execa } = await import('execa')

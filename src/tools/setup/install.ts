@@ -81,7 +81,7 @@ function withPackages(
   const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
   const byName = own && !own.content ? [nameWithVersion(installer, own.version)] : []
   return printedLines(remote, `${own?.content ? receive : ''}\n${text}`, [...options, ...others, ...byName], {
-    ...(own?.content && { input: own.content }),
+    ...(own?.content && { input: own.content() }),
     timeoutMs: installMs,
   })
 }

@@ -1,7 +1,8 @@
 /** The package of Tandem that a new node gets. */
-import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { createReadStream, fstatSync, mkdtempDisposableSync, openSync, read } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import type { Readable } from 'node:stream'
 import packageJson from '../../../package.json' with { type: 'json' }
 import { caught, type Failure, failure } from '../../common/failure.ts'
 import type { Installer } from '../../common/packages.ts'
@@ -14,8 +15,8 @@ export interface OwnPackage {
   readonly version: string
   /** As the installer calls it. Undefined if the package fits all, as the one without Node.js does. */
   readonly architecture: string | undefined
-  /** Undefined: the new node gets this version from its repository. */
-  readonly content: Buffer | undefined
+  /** Undefined: the new node gets this version from its repository. A stream, because a small server has no room for 150 MB. */
+  readonly content: (() => Readable) | undefined
   /** This host has a repository with Tandem, and the new node has none. */
   readonly lacksRepository?: boolean
 }
@@ -112,18 +113,23 @@ async function packInstalled(here: Machine): Promise<OwnPackage> {
   throw failure`cannot make a package from the Tandem of this host: ${failed.message.split('\n')[0]}\nName the package file with the option: --package FILE`
 }
 
+const staysOpen = (_fd: number, done: () => void): void => done()
+
 async function readPackage(file: string, { remote, installer, architecture: own }: Machine): Promise<OwnPackage> {
   const { show, ending, fileFor } = formats[installer]
   const refuse = (why: string): Failure =>
     failure`${file} is not the package of Tandem (${why})\nGive --package a file such as ${fileFor(own)}, or leave the option out.`
-  let content: Buffer
+  // It stays open until the command ends, and so outlives a temporary folder.
+  let fd: number
   try {
-    content = readFileSync(file)
+    fd = openSync(file, 'r')
   } catch (error) {
     throw refuse((error as Error).message)
   }
-  const read = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
-  const result = await remote.run(['sh', '-ec', read, 'sh', ...show], { input: content, timeoutMs: 600_000 })
+  if (!fstatSync(fd).isFile()) throw refuse('it is not a plain file')
+  const content = (): Readable => createReadStream(file, { fd, start: 0, fs: { read, close: staysOpen } })
+  const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
+  const result = await remote.run(['sh', '-ec', receive, 'sh', ...show], { input: content(), timeoutMs: 600_000 })
   if (result.code !== 0) throw refuse(failureOf(result))
   const [name, version = '', architecture = ''] = result.stdout.trim().split(' ')
   if (name !== 'tandem') throw refuse(`it is the package ${name}`)
