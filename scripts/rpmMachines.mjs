@@ -57,6 +57,7 @@ printf '[Service]\\nExecStart=/usr/bin/python3 -m http.server 80\\n[Install]\\nW
 `,
   ]),
   newer: spec([standIn('nodejs', 'Epoch: 1', '26.0.0')]),
+  old: spec([standIn('tandem', '', '0.4.0')]),
 })
 
 /** Gives the machines their repositories, the os-release, and a login of root from alpha to beta. */

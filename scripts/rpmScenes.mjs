@@ -20,6 +20,11 @@ export async function onMachines(guests, check, hasOwnNode) {
   const traces = () =>
     sh('beta', 'rpm -qa | sort; ls -d /etc/ha.d /var/lib/tandem /usr/lib/tandem /tmp/tmp.*', { allow: true })
 
+  await check('the package refuses to replace a release before 0.5.0', async () => {
+    await sh('alpha', 'rpm -i /lab/share/old/noarch/tandem-0.4.0-1.noarch.rpm')
+    shows(await ended('alpha', 'rpm -U --nodeps /lab/share/tandem.rpm'), /Nothing was changed. Tandem 0.4.0/, /exit 1$/)
+    shows(await sh('alpha', 'rpm -q tandem && rpm -e tandem'), /^tandem-0.4.0-1.noarch$/)
+  })
   await check('dnf installs the package, but not with Node.js 16; nothing is started', async () => {
     const install = 'dnf install -y /lab/share/tandem.rpm'
     if (!hasOwnNode) {
