@@ -71,7 +71,7 @@ export async function otherWays(guests, scene) {
     run('npm', ['install', '-g', '--prefix', prefix, '--prefer-offline', join(work, tarball)])
     run('tar', ['-C', prefix, '-cf', join(share, 'npm.tar'), '.'])
     rmSync(prefix, { recursive: true })
-    await sh('alpha', 'cp /usr/lib/tandem/node/node /usr/local/bin', slowly)
+    await sh('alpha', `cp ${shared(process.execPath)} /usr/local/bin/node`, slowly)
     await formWith({
       alpha: 'tar -C /usr/local --keep-directory-symlink -xf /lab/share/npm.tar && tandem-systemd install',
       beta: `dpkg -i ${former}`,
