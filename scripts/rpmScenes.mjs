@@ -23,7 +23,7 @@ export async function onMachines(guests, check, hasOwnNode) {
   await check('the package refuses to replace a release before 0.5.0', async () => {
     await sh('alpha', 'rpm -i /lab/share/old/noarch/tandem-0.4.0-1.noarch.rpm')
     shows(await ended('alpha', 'rpm -U --nodeps /lab/share/tandem.rpm'), /Nothing was changed. Tandem 0.4.0/, /exit 1$/)
-    shows(await sh('alpha', 'rpm -q tandem && rpm -e tandem'), /^tandem-0.4.0-1.noarch$/)
+    shows(await sh('alpha', 'rpm -q tandem && rpm -e tandem'), /^tandem-0.4.0-1.noarch$/m)
   })
   await check('dnf installs the package, but not with Node.js 16; nothing is started', async () => {
     const install = 'dnf install -y /lab/share/tandem.rpm'
