@@ -18,7 +18,7 @@ export async function onMachines(guests, check, hasOwnNode) {
   }
   const enableNewer = node => sh(node, 'sed -i s/enabled=0/enabled=1/ /etc/yum.repos.d/newer.repo')
   const traces = () =>
-    sh('beta', 'rpm -qa | sort; ls -d /etc/ha.d /var/lib/tandem /usr/lib/tandem /tmp/tmp.*', { allow: true })
+    sh('beta', 'rpm -qa | sort; ls -d /etc/ha.d /var/lib/tandem /usr/lib/tandem /var/tmp/tmp.*', { allow: true })
 
   await check('the package refuses to replace a release before 0.5.0', async () => {
     await sh('alpha', 'rpm -i /lab/share/old/noarch/tandem-0.4.0-1.noarch.rpm')

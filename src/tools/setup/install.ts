@@ -5,7 +5,7 @@ import type { Installer } from '../../common/packages.ts'
 import { listed } from '../../common/words.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
-import { nameWithVersion, type OwnPackage } from './ownPackage.ts'
+import { nameWithVersion, type OwnPackage, roomyFolder } from './ownPackage.ts'
 import { hasState } from './record.ts'
 import { shell } from './shell.ts'
 import { printedLines, type Step, undoneBy, withArgs } from './steps.ts'
@@ -78,7 +78,7 @@ function withPackages(
   options: readonly string[],
 ): Promise<string[]> {
   const file = `"$dir/tandem.${installer === 'apt' ? 'deb' : 'rpm'}"`
-  const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
+  const receive = `dir=$(mktemp -d -p ${roomyFolder}); trap 'rm -r "$dir"' EXIT; chmod 755 "$dir"; cat >${file}; set -- "$@" ${file}`
   const byName = own && !own.content ? [nameWithVersion(installer, own.version)] : []
   return printedLines(remote, `${own?.content ? receive : ''}\n${text}`, [...options, ...others, ...byName], {
     ...(own?.content && { input: own.content() }),

@@ -1,6 +1,5 @@
 /** The package of Tandem that a new node gets. */
 import { createReadStream, fstatSync, mkdtempDisposableSync, openSync, read } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Readable } from 'node:stream'
 import packageJson from '../../../package.json' with { type: 'json' }
@@ -10,6 +9,9 @@ import { failureOf, type Remote } from '../../remote/remote.ts'
 import { packInstalledRpm } from './installedRpm.ts'
 import type { Machine } from './machine.ts'
 import { script } from './steps.ts'
+
+/** /tmp is often in memory, where a small server has no room for the package. */
+export const roomyFolder = '/var/tmp'
 
 export interface OwnPackage {
   readonly version: string
@@ -91,7 +93,7 @@ async function fromRepository(version: string, here: Machine, there: Machine): P
   const offered = await remote.run([...ask, nameWithVersion(installer, version)], { timeoutMs: 600_000 })
   if (offered.code === 0 && offered.stdout.includes(version)) return { version, architecture, content: undefined }
   if (installer !== 'apt' || !(await hasRepository(here))) return undefined
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'tandem-package-'))
+  using folder = mkdtempDisposableSync(join(roomyFolder, 'tandem-package-'))
   const failed = await caught(
     script(here.remote, download, [folder.path, version, architecture], { timeoutMs: 600_000 }),
   )
@@ -107,7 +109,7 @@ async function hasRepository({ remote, installer }: Machine): Promise<boolean> {
 
 async function packInstalled(here: Machine): Promise<OwnPackage> {
   const { repack, ending } = formats[here.installer]
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'tandem-package-'))
+  using folder = mkdtempDisposableSync(join(roomyFolder, 'tandem-package-'))
   const failed = await caught(repack(here.remote, folder.path))
   if (!failed) return await readPackage(join(folder.path, `tandem.${ending}`), here)
   throw failure`cannot make a package from the Tandem of this host: ${failed.message.split('\n')[0]}\nName the package file with the option: --package FILE`
@@ -128,7 +130,7 @@ async function readPackage(file: string, { remote, installer, architecture: own 
   }
   if (!fstatSync(fd).isFile()) throw refuse('it is not a plain file')
   const content = (): Readable => createReadStream(file, { fd, start: 0, fs: { read, close: staysOpen } })
-  const receive = `dir=$(mktemp -d); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
+  const receive = `dir=$(mktemp -d -p ${roomyFolder}); trap 'rm -r "$dir"' EXIT; cd "$dir"; cat >package.${ending}; "$@" package.${ending}`
   const result = await remote.run(['sh', '-ec', receive, 'sh', ...show], { input: content(), timeoutMs: 600_000 })
   if (result.code !== 0) throw refuse(failureOf(result))
   const [name, version = '', architecture = ''] = result.stdout.trim().split(' ')
