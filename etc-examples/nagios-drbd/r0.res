@@ -1,4 +1,4 @@
-# /etc/drbd.d/r0.res on both nodes.
+# /etc/drbd.d/r0.res on both nodes, mode 600.
 resource r0 {
   protocol C;
   device /dev/drbd0;
@@ -15,6 +15,9 @@ resource r0 {
     fence-peer "/usr/bin/tandem-drbd-fence";
   }
   net {
+    # Only a host with this secret may connect. Write what "openssl rand -hex 24" prints, the same on both nodes.
+    cram-hmac-alg sha256;
+    shared-secret YOUR SECRET;
     # For "drbdadm verify", which compares the copies.
     verify-alg crc32c;
     # After a split brain DRBD discards no changes by itself: an administrator decides.

@@ -1,4 +1,4 @@
-# /etc/drbd.d/r0.res on both nodes.
+# /etc/drbd.d/r0.res on both nodes, mode 600.
 resource r0 {
   # A write is confirmed only when both disks have it.
   protocol C;
@@ -16,6 +16,9 @@ resource r0 {
     fence-peer "/usr/bin/tandem-drbd-fence";
   }
   net {
+    # Only a host with this secret may connect. Write what "openssl rand -hex 24" prints, the same on both nodes.
+    cram-hmac-alg sha256;
+    shared-secret YOUR SECRET;
     # For "drbdadm verify", which compares the copies.
     verify-alg crc32c;
     # Notice a dead node soon, but allow a busy one 3 s for its answer. The second number is in tenths of a second.

@@ -24,6 +24,7 @@ const adapted = (text: string): string =>
     .replace(/\b(?:db|lb|nfs)([12])\b/g, 'n$1')
     .replaceAll('10.0.0.', '10.77.0.')
     .replaceAll('10.1.0.', '10.77.1.')
+    .replaceAll('YOUR SECRET', 'ed3a90c1')
     .replaceAll('/dev/vg0/shared', '/dev/ubdb')
     .replaceAll('fence-agents-redfish', suite === 'bookworm' ? 'fence-agents' : '$&')
 

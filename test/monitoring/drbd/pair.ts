@@ -20,6 +20,7 @@ const adapted = (text: string): string =>
     .replace(/\bnag([12])\b/g, 'n$1')
     .replaceAll('10.0.0.', '10.77.0.')
     .replaceAll('10.1.0.', '10.77.1.')
+    .replace('YOUR SECRET', 'ed3a90c1')
     .replace('/dev/vg0/shared', '/dev/ubdb')
     .replace(/^\S+ smtp\b.*$/gm, `${relayAddress} smtp`)
     .replace(/^(fence| +fencing) .*\n/gm, '')
@@ -58,7 +59,7 @@ export async function installRecipe(lab: Lab, objects: string): Promise<void> {
     await lab.write(guest, '/etc/ha.d/authkeys', authkeys, '600')
   }
   await onBoth(lab, `${installPackage(checkout)}\ncp bin/told ${installed}\n${installNullmailer}\n${restoreBootLinks}`)
-  await onBoth(lab, 'cp r0.res /etc/drbd.d/ && cp ha.cf haresources agents.ini /etc/ha.d/')
+  await onBoth(lab, 'cp ha.cf haresources agents.ini /etc/ha.d/')
   for (const { on, commands } of commandSteps()) {
     const script = ['set -e', ...commands.filter(command => !command.startsWith('apt-get '))].join('\n')
     await Promise.all(on.map(guest => lab.sh(guest, script)))
