@@ -6,7 +6,7 @@ export const quick = [['unit'], ['integration']]
 /** Of the tests with real daemons, those for the parts that no unit test can reach: the kernel, the launchers, the release, the manual. */
 const scenes =
   `accounts agents-addresses agents-address-upkeep agents-contract agents-exact-lease agents-filesystem agents-renewer integration/beat
-  launchers last-resort node-causes node-checks node-exact-lease node-failures node-false-witness node-fencing node-hooks node-lease-changes
+  launchers last-resort node-causes node-checks node-closed node-exact-lease node-failures node-false-witness node-fencing node-hooks node-lease-changes
   node-secrets node-sick node-unprotected released-in-place troubleshooting`.split(/\s+/)
 
 /**

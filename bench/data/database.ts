@@ -50,7 +50,7 @@ export function openDatabases(name: string): DataPair {
           : { manage: (testbed, primary, replica) => underPacemaker(testbed, primary, replica, player) }),
         async member(testbed, node, id) {
           if (!('tree' in player)) await prepareHost(node.host, testbed.dir)
-          return newMember(testbed, node, id)
+          return newMember(testbed, node, id, undefined, player.name !== 'this tree')
         },
         address: serviceAddress,
       }),

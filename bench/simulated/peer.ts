@@ -3,12 +3,12 @@
  * its disk are simulated, but its heartbeats and its service addresses are in the real network.
  */
 
+import { serviceAddresses } from '../../src/agents/address/serviceAddress.ts'
 import type { Group, Job, LinkName, NodeId, Report } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
 import type { Effect, Event, Order, Saved } from '../../src/core/events.ts'
 import type { Cluster } from '../../src/core/state.ts'
 import { boot, nextStepMs, stepAll } from '../../src/core/step.ts'
-import { serviceAddresses } from '../../src/daemon/network/interfaces.ts'
 import { takeNext } from '../../src/daemon/state/loop.ts'
 import { coreConfig } from '../../src/daemon/state/settingsFor.ts'
 import { type BeatEffect, type BeatEvent, type BeatState, newBeat } from '../../src/membership/beatState.ts'

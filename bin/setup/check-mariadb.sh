@@ -21,7 +21,7 @@ look() {
     find . -maxdepth 1 -type l -xtype d
   } | sort -u | while read -r path; do on_disk "$path"; done | sort -u
   values 'ssl_(cert|key|ca|crl)|file_key_management_file(name|key)|init_file' | while read -r path; do on_both "$path"; done
-  listens "$(values port)"
+  listens "$(values port)" .
   [ "$(values log_bin)" != ON ] || durable sync_binlog "$(values sync_binlog)" 1
   durable innodb_flush_log_at_trx_commit "$(values innodb_flush_log_at_trx_commit | tr 3 1)" 1
   case $(values innodb_doublewrite) in OFF | fast | DETECT_ONLY)

@@ -17,7 +17,7 @@ look() {
   said=$(sql -c "SELECT DISTINCT 'file', sourcefile FROM pg_file_settings" -c "$query" 2>/dev/null </dev/null) || return
   data=/proc/$server/cwd
   on_disk "$data" "$data/pg_wal" "$data"/pg_tblspc/*
-  listens "$PGPORT"
+  listens "$PGPORT" "$(readlink "$data")"
   echo "$said" | while IFS='|' read -r name value; do
     case $name in
       ssl* | file) on_both "$value" ;;

@@ -3,7 +3,7 @@
 [ -d $work ] || mkdir -m 700 $work
 exec 9>>$work/pid
 flock 9
-if read -r pid <$work/pid && [ "$pid" != "$1" ] && grep -qsxzE 'setup|replace' "/proc/$pid/cmdline"; then
+if read -r pid <$work/pid && [ "$pid" != "$1" ] && grep -qsxzE 'setup|replace|close' "/proc/$pid/cmdline"; then
   echo "another setup runs on this host, as process $pid; wait until it has ended" >&2
   exit 1
 fi

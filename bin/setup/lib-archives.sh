@@ -7,7 +7,11 @@ pack_each() {
   left_out=$1 nth=0; shift
   for path; do
     nth=$((nth + 1))
-    ! is_there "$path" || pack "$path" --exclude="$left_out" >"$archives/$nth.tar"
+    is_there "$path" || continue
+    # An owner without a name gets one, so that no number of this host counts on another.
+    find "$path" -nouser -printf '+%U unowned:65533\n' 2>/dev/null | sort -u >"$archives/users"
+    find "$path" -nogroup -printf '+%G unowned:65533\n' 2>/dev/null | sort -u >"$archives/groups"
+    pack "$path" --exclude="$left_out" --owner-map="$archives/users" --group-map="$archives/groups" >"$archives/$nth.tar"
   done
 }
 

@@ -69,3 +69,12 @@ for way in --defaults-file=/root/.my.cnf --no-defaults --defaults-file=/etc/mysq
     break
   fi
 done
+
+# Prints the value of bind_address that the administrator has chosen, or `none` without a network. The setup of release 0.5.0 has
+# added two lines that open the server in each network; those do not count.
+chosen_addresses() {
+  { server_options; tr '\0' '\n' <"/proc/$server/cmdline"; } | tr '\n' '\t' | sed 's/--skip_networking=OFF\t--bind_address=\*\t//' | tr '\t' '\n' | awk -F= '
+    $1 ~ /^--(loose.)?bind.address$/ { list = $2 }
+    $1 ~ /^--(loose.)?skip.networking$/ { off = toupper($2) !~ /^(0|OFF|FALSE)$/ }
+    END { print off ? "none" : (list == "" ? "*" : list) }'
+}

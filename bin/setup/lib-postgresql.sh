@@ -37,3 +37,12 @@ sql() {
   [ -n "$PGDATABASE" ] || client psql -Xw -c '' postgres </dev/null 2>/dev/null || PGDATABASE=template1
   (export PGDATABASE="${PGDATABASE:-postgres}"; client psql -XqAtw -v ON_ERROR_STOP=1 "$@")
 }
+
+# Prints the value of listen_addresses that the administrator has chosen. The setup of release 0.5.0 has added a line that opens the
+# server in each network; that does not count.
+chosen_addresses() {
+  sql -c "SELECT COALESCE((SELECT setting FROM pg_settings WHERE name = 'listen_addresses' AND source = 'command line'),
+    (SELECT setting FROM pg_file_settings WHERE lower(name) = 'listen_addresses' AND (setting <> '*' OR
+      (string_to_array(encode(pg_read_binary_file(sourcefile), 'escape'), chr(10)))[sourceline - 1] IS DISTINCT FROM '# Added by tandem setup.')
+    ORDER BY seqno DESC LIMIT 1), 'localhost')" </dev/null
+}

@@ -137,10 +137,11 @@ publish_file() { flush "$1" && publish "$@" && flush ..; }
 # After `publish`: with SELinux, a new name has the label of its folder, and not the one that the policy has for it.
 relabel() { ! selinuxenabled 2>/dev/null || restorecon -R -- "$(reached)"; }
 
-# PATH MODE [BYTES]: writes its input, or just so many bytes of it. The file appears whole, or not at all.
+# PATH MODE [BYTES [OWNER]]: writes its input, or just so many bytes of it. The file appears whole, or not at all.
 put_file() (
   reach "$1" make; open_draft
-  if [ -z "$3" ]; then cat >new; else head -c "$3" >new && [ "$(wc -c <new)" = "$3" ]; fi && chmod "$2" new && publish_file new
+  if [ -z "$3" ]; then cat >new; else head -c "$3" >new && [ "$(wc -c <new)" = "$3" ]; fi &&
+    chmod "$2" new && { [ -z "$4" ] || chown -- "$4" new; } && publish_file new
 )
 
 # FILE ENDING COMMAND...: replaces the file, if it exists, by what the command makes of it. With an ending, the former file stays.

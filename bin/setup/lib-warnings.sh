@@ -42,16 +42,32 @@ on_both() {
   if [ ! -f "$1" ] || is_on_disk "$1"; then return 0; fi
   real=$(realpath "$1")
   # shellcheck disable=SC2013
-  for path in $(sed -n 's/^compare *=//p' /etc/ha.d/agents.ini | tr -d '!'); do
+  for path in $(sed -n 's/^compare *=//p' /etc/ha.d/agents.ini | tr -d '!?'); do
     case $1/:$real/ in "$path"/* | *:"$path"/*) return 0 ;; esac
   done
   warn "the service needs $1, which the other node may lack; copy it, and add it to the key compare in agents.ini"
 }
 
-# PORT
+# FOLDER: prints the addresses of this host that haresources has in the line of the disk with that folder.
+service_addresses() {
+  line=$(sed -e :a -e '/\\$/ { N; s/\\\n/ /; ba }' -e 's/#.*//' /etc/ha.d/haresources 2>/dev/null | grep -F "::$(findmnt -no TARGET -T "$1" | tail -n 1)::") || return 0
+  ip -o addr | awk '{ sub("/.*", "", $4); print $4 }' | while read -r one; do
+    case "$line " in *[[:space:]:]"$one"[[:space:]/]*) echo "$one" ;; esac
+  done
+}
+
+# PORT FOLDER: the server with its data in that folder must listen where its clients are, and in no network that nobody has chosen.
 listens() {
-  ss -Htln "sport = :$1" | awk '{ print $4 }' | grep -qxF -e "*:$1" -e "0.0.0.0:$1" -e "[::]:$1" -e "$address:$1" -e "[$address]:$1" ||
-    alarm "the service does not listen on $address, so its clients cannot reach it; let it listen on all addresses"
+  places=$(ss -Htln "sport = :$1" | awk '{ sub(/:[0-9]+$/, "", $4); gsub(/[][]/, "", $4); print $4 }')
+  if printf '%s\n' "$places" | grep -qxF -e '*' -e 0.0.0.0 -e ::; then
+    chosen=$(chosen_addresses 2>/dev/null) || return 0
+    printf '%s\n' "$chosen" | tr -s ', ' '\n' | grep -qxF -e '*' -e 0.0.0.0 -e :: ||
+      alarm "port $1 is open in each network, although the settings of the service had ${chosen:-none} before the setup; to close it, type: tandem close"
+    return 0
+  fi
+  wanted=$(service_addresses "$2")
+  printf '%s\n' "$places" | grep -qxF -e "${wanted:=$address}" ||
+    alarm "the service does not listen on $(echo "$wanted" | head -n 1), so its clients cannot reach it; to add that address, type: tandem close"
 }
 
 # NAME VALUE NEEDED

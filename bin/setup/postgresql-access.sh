@@ -5,7 +5,10 @@ verb=$1
 [ -e "$3" ] || exit 0
 file=$(reported_file "$2" "$3" "$4"); shift 4
 rules() {
-  [ "$verb" = remove ] || echo 'host tandem_drill tandem_drill all md5 # during the test move of tandem setup'
+  [ "$verb" = remove ] || for host in ${hosts?}; do
+    case $host in *:*) bits=128 ;; *) bits=32 ;; esac
+    echo "host tandem_drill tandem_drill $host/$bits md5 # during the test move of tandem setup"
+  done
   sed '/^host tandem_drill tandem_drill /d'
 }
 filter_file "$file" '' rules

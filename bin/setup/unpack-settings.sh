@@ -1,7 +1,9 @@
 # ENDING 'USER...', and PATH RIGHT of each path: takes the output of pack-settings as input. What is there stays, with the ending.
 # The right is `all` for a path that root has named. Any other replaces only what one of the accounts could; with `add`, it may also be new
-# in a folder of root. Prints `kept PATH` for each path that is left as it is, although it differs.
+# in a folder of root. Prints `kept PATH` for each path that is left as it is, although it differs, and `made NAME`
+# for each new account or group.
 . ./lib-archives.sh
+. ./lib-owners.sh
 ending=$1 users=$2; shift 2
 base64 -d | tar -C "$archives" -xzf - --warning=no-timestamp
 
@@ -13,11 +15,23 @@ is_equal() (
   fi
 )
 
+# ARCHIVE: sees that this host knows each owner and each name in an ACL. tar would take the number of the other host for a missing one.
+add_owners() {
+  tar --acls -tvvf "$1" | awk '
+    $1 == "a:" { count = split($2, entries, ","); for (at = 1; at <= count; at++) { sub(/^default:/, "", entries[at]); split(entries[at], part, ":")
+      if (part[2] != "") print (part[1] == "user" ? "passwd" : "group"), part[2] } }
+    $1 != "a:" { split($2, owner, "/"); print "passwd", owner[1]; print "group", owner[2] }' | sort -u | while read -r table name; do
+    case $name in *[!0-9]*) ;; *) distrust "$name" 'has rights in an ACL of the settings, but is no account; remove that entry with setfacl' ;; esac
+    getent "$table" -- "$name" >/dev/null || { number_of "$table" "$name" >/dev/null && say made "$name"; } || exit
+  done
+}
+
 # PATH RIGHT ARCHIVE
 place() (
   if [ "$2" != own ]; then reach "$1" make; elif ! reach "$1"; then say kept "$1"; exit; fi
   # shellcheck disable=SC2086
   [ "$2" = all ] || { [ "$2" = add ] && ! is_there "$leaf"; } || may_replace $users || { is_equal "$1" "$3" || say kept "$1"; exit; }
+  add_owners "$3" || exit
   open_draft
   tar --acls -xpf "$3" --warning=no-timestamp "$leaf"
   # Debian keeps a password of each database server in this file.

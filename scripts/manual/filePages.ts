@@ -122,7 +122,7 @@ export function authKeysPage(version: string, sample: string): string {
     section(
       'DESCRIPTION',
       paragraph(
-        'This file has the keys with which the nodes sign their heartbeats. It must be the same on all nodes, belong to root, and have mode 0600. Create the file on one node, and copy it to the other nodes. To create it, type: tandem key new | install -m 600 /dev/stdin /etc/ha.d/authkeys',
+        'This file has the keys with which the nodes sign their heartbeats. It must be the same on all nodes but a witness, belong to root, and have mode 0600. Create the file on one node, and copy it to the other nodes. To create it, type: tandem key new | install -m 600 /dev/stdin /etc/ha.d/authkeys',
       ),
       tagged(
         bold('auth NUMBER'),
@@ -131,7 +131,7 @@ export function authKeysPage(version: string, sample: string): string {
       tagged(bold('NUMBER sha256 KEY'), 'defines a key. KEY has 64 hexadecimal digits; NUMBER is from 0 to 15'),
       tagged(
         bold('NUMBER witness KEY'),
-        'only on a witness: a key that does not sign for a node. The commands of tandem compute it from key NUMBER of the nodes',
+        'only on a witness: a key that does not sign for a node. The command "tandem key witness NAME" computes it from key NUMBER of the nodes',
       ),
       tagged(
         bold('NUMBER sha1|md5 TEXT'),

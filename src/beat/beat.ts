@@ -2,6 +2,7 @@
  * The heartbeat process. Its logic is in the pure function `beatStep`; this file adds sockets, signatures, timers and the
  * connection to the manager. The process reads no file and starts no program. It goes on sending heartbeats without a manager.
  */
+
 import { randomBytes } from 'node:crypto'
 import { fnv1a } from '../common/digest.ts'
 import { isWitnessKey, keyNumberOf, witnessKeyId } from '../common/keyIds.ts'
@@ -35,6 +36,7 @@ import { listen } from './managerSocket.ts'
 import { readLine } from './readLine.ts'
 import { newRefusals, refusalText } from './refusals.ts'
 import { newStrangers } from './strangers.ts'
+import { newOldPeers, veiledBooks } from './veils.ts'
 import { openWatchdogLink, takenInMs } from './watchdog.ts'
 
 export interface BeatOptions {
@@ -50,6 +52,8 @@ export interface BeatOptions {
 interface Active {
   readonly settings: BeatSettings
   readonly book: Codebook
+  /** By the number of the key. */
+  readonly veiled: ReadonlyMap<number, Codebook>
   readonly keys: SigningKeys
   readonly reportCache: ReportCache
   /** The last datagram sent. A broadcast comes back to its sender, and is recognised by these bytes without being parsed. */
@@ -88,6 +92,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   let ending = false
   /** The witness signs with a key of its own, so it cannot check what is signed with the key of the nodes. */
   let witnessNeedsCopies = false
+  /** The host that has last signed as the witness with a key of the nodes. */
+  let sharesKey: NodeId | undefined
   let lineOf = newLines()
   let queue = newLineQueue()
   /** The last report from the current connection to the manager. */
@@ -97,6 +103,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   const toldUnreadable = new Set<string>()
   const unsigned = newRoom()
   const strangers = newStrangers()
+  const oldPeers = newOldPeers()
   const limitLoad = newLoadLimit()
   const links = newLinks({
     onDatagram: receive,
@@ -133,7 +140,8 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
   }
 
   function send(by: Active, datagram: Datagram): void {
-    const { book, keys } = by
+    const { keys } = by
+    const book = (oldPeers.needPlain(datagram) ? undefined : by.veiled.get(keys.send)) ?? by.book
     const signedWith = (id: number): Buffer => signed({ ...keys, send: id }, encode(book, id, datagram, unsigned))
     by.lastSent = { datagram, bytes: signedWith(keys.send) }
     links.send(by.lastSent.bytes)
@@ -186,13 +194,18 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
     // A new witness starts before the nodes list it, and they cannot know its key without its name.
     const isNewWitness = isByWitnessKey && settings.witness === undefined && keys.secrets.has(keyNumberOf(keyId))
     const bytes = isNewWitness ? unknownNode : verified(keys, datagram)
-    const result = 'refused' in bytes ? bytes : decode(book, bytes, active.reportCache)
+    const result = 'refused' in bytes ? bytes : decode(active.veiled.get(keyId) ?? book, bytes, active.reportCache)
     if (!('refused' in result)) {
       const isOfWitness = result.from === settings.witness
+      if (!isOfWitness) oldPeers.heard(result)
       active.lastRead = { bytes: datagram, datagram: isOfWitness && isByWitnessKey ? withOwnKey(result) : result }
       witnessNeedsCopies ||= isOfWitness && isByWitnessKey
       accept(active.lastRead.datagram, link, address)
-      if (isOfWitness && !isByWitnessKey && isNewest(result)) witnessNeedsCopies = false
+      if (!isOfWitness || !isNewest(result)) return
+      if (!isByWitnessKey) witnessNeedsCopies = false
+      const before = sharesKey
+      sharesKey = isByWitnessKey ? undefined : result.from
+      if (sharesKey !== before) tellStats()
       return
     }
     if (!('refused' in bytes)) tellUnreadable(saidSender(book, bytes))
@@ -336,6 +349,7 @@ export async function startBeat({ runDir, realtime, exit, onActive }: BeatOption
         sources: peer.paths.flatMap(({ link }) => sources.get(peer.node)?.get(link)?.address ?? []),
       })),
       links: links.stats(),
+      ...(sharesKey !== undefined && sharesKey === active?.settings.witness && { isKeyShared: true }),
       watchdog: watchdog.isOpen(),
     }
   }
@@ -369,7 +383,8 @@ function activate(settings: BeatSettings): Active | string {
   if (settings.keys === undefined) return 'tandemd has sent no keys for signing heartbeats'
   const keys = readKeys(settings.keys, settings.witness === settings.self ? undefined : settings.witness)
   const failed = selfTest(keys, encode(book, keys.send, selfTestDatagram(settings)))
-  return failed === undefined ? { settings, book, keys, reportCache: new Map() } : `self-test failed: ${failed}`
+  const veiled = veiledBooks(book, keys, settings.witness === settings.self)
+  return failed === undefined ? { settings, book, veiled, keys, reportCache: new Map() } : `self-test failed: ${failed}`
 }
 
 function configOf(settings: BeatSettings, realtime: boolean): BeatConfig {

@@ -121,6 +121,8 @@ export interface BeatStats {
   readonly links: readonly LinkStats[]
   /** The watchdog device of this host is open. */
   readonly watchdog?: boolean
+  /** The witness signs with a key of the nodes. */
+  readonly isKeyShared?: boolean
 }
 
 export interface LinkStats {

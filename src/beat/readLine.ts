@@ -209,6 +209,7 @@ const isStats = hasFields<BeatStats>({
   refused: areCounts,
   peers: isList(isPeerStats, mostNodes),
   links: isList(isLinkStats, mostLinks),
+  isKeyShared: isMissingOr(isBoolean),
   watchdog: isMissingOr(isBoolean),
 })
 

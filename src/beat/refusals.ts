@@ -1,4 +1,5 @@
 /** Counts datagrams with a wrong signature or format, by reason. Reports those whose cause an operator can correct. */
+import { sameKeys } from '../common/reasons.ts'
 import { wire } from '../membership/datagram.ts'
 import type { RefusedPacket } from '../membership/packet.ts'
 import type { Unverified } from './keys.ts'
@@ -77,7 +78,7 @@ export function refusalText(
     return `heartbeats from ${from} belong to another cluster that also uses UDP port ${port}, and are ignored: give one of the two clusters ${otherPort}`
   switch (mistake) {
     case 'wrong-key':
-      return `heartbeats from ${from} are not signed with a key of this node (the sender signs with its key ${keyId}): compare authkeys on all nodes`
+      return `heartbeats from ${from} are not signed with a key of this node (the sender signs with its key ${keyId}): check that ${sameKeys}`
     case 'wrong-cluster':
       return `heartbeats from ${from} have another cluster name: compare the cluster lines in ha.cf. If they come from another cluster, give that cluster ${otherPort}`
     case 'unknown-node':

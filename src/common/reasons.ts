@@ -223,6 +223,9 @@ export const pushAdvice = advise(toType('to do that in one step', 'tandem push',
 export const confirmAdvice = (node: string): Advised =>
   advise(toType(`once you have checked that ${node} is off`, `tandem fence confirm ${node} --reason WHY`))
 
+/** A witness must not get that file. */
+export const sameKeys = 'authkeys is the same on all nodes but a witness, which gets its own key from "tandem push"'
+
 /** What an operator should check if a node is alive but sends no heartbeats. */
 export const silentAlive =
-  'check the heartbeat links, whether tandemd runs on that node, and whether authkeys is the same on all nodes'
+  'check the heartbeat links, whether tandemd runs on that node, and whether it has the same authkeys as this one'

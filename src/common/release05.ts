@@ -1,6 +1,7 @@
 /**
  * All that a living process of release 0.5.0 needs from this one: a peer, or the other daemon of this node between the two restarts
- * of an upgrade. When 0.5.0 is no longer the release before, delete this file, and the branches that ask it.
+ * of an upgrade. When 0.5.0 is no longer the release before, delete this file, and the branches that ask it;
+ * also `newOldPeers` in beat/veils.ts.
  */
 import type { Report, Suspension, SuspensionDetails } from './types.ts'
 

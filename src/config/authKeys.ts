@@ -209,7 +209,8 @@ function readHex(number: Word, key: Word, diagnostics: Diagnostics): Uint8Array 
   }
   if (key.text.toLowerCase() === exampleKey) {
     const why = 'it is the key of the example file'
-    diagnostics.warning('HA316', key, { text: 'the key is public', why, fix: newKey(number) })
+    const fix = `${newKey(number)}; in a cluster that runs, type: tandem key rotate`
+    diagnostics.warning('HA316', key, { text: 'the key is public', why, fix })
   }
   return Uint8Array.from(key.text.match(/../g)!, digits => Number.parseInt(digits, 16))
 }

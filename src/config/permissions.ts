@@ -98,3 +98,14 @@ export function checkSecretFile({ name, mode, uid }: SourceFile, diagnostics: Di
     })
   }
 }
+
+/** A file that does not stop Tandem if it is open, because tandemd closes it. */
+export function checkClosed({ name, mode }: SourceFile, hasSecrets: boolean, diagnostics: Diagnostics): void {
+  if (!hasSecrets || mode === undefined || (mode & 0o077) === 0) return
+  if (diagnostics.problems.some(({ code }) => code === 'HA411')) return
+  diagnostics.warning('HA411', wholeFile, {
+    text: `the permissions are ${mode.toString(8).padStart(4, '0')}, and the file may contain a password`,
+    why: 'other users can read it until tandemd closes it',
+    fix: `run: chmod 600 ${shellWord(name)}`,
+  })
+}

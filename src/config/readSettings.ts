@@ -1,4 +1,5 @@
 /** Reads all configuration files. Begin here to read this folder: `readSettings` calls the other files. */
+
 import { comparable } from '../common/addresses.ts'
 import { fnv1a } from '../common/digest.ts'
 import { withoutExactLease } from '../common/lease.ts'
@@ -16,7 +17,7 @@ import type { ConfigFiles, HostFacts, SourceFile } from './inputs.ts'
 import { peersOf } from './links.ts'
 import { noDataWord } from './noData.ts'
 import { hasUsualLimits, limitsToCompare, usualOperations } from './operations.ts'
-import { checkWriters } from './permissions.ts'
+import { checkClosed, checkWriters } from './permissions.ts'
 import {
   byPlace,
   type ConfigNote,
@@ -30,6 +31,7 @@ import {
 } from './problem.ts'
 import { reportUnprotected, withProtection } from './protection.ts'
 import { checkWaysToRoot } from './rootPrograms.ts'
+import { hasSecrets } from './secretFiles.ts'
 import type { Keys, Settings } from './settings.ts'
 import { shortNamesOf } from './shortNames.ts'
 import { checkShortTimes } from './shortTimes.ts'
@@ -122,6 +124,13 @@ function readFiles(files: ConfigFiles, host: HostFacts, isStrict: boolean, given
   // `checkKeyFile` has checked authkeys. Skip agents.ini too if its permissions or owner were reported already (HA411, HA412).
   if (diagnostics.agentsIni.problems.every(({ code }) => code !== 'HA411' && code !== 'HA412'))
     check('agentsIni', of => checkWriters(agentsIni?.owned, reported, of))
+  for (const [key, name, file] of [
+    ['haCf', 'ha.cf', files.haCf],
+    ['haResources', 'haresources', files.haResources],
+    ['agentsIni', 'agents.ini', agentsIni],
+  ] as const)
+    if (file && diagnostics[key].problems.every(isWarning))
+      check(key, of => checkClosed(file, file.mode !== undefined && hasSecrets(name, file.text ?? ''), of))
   if (haCf && operations)
     check('haCf', () => checkWaysToRoot({ ...haCf, groups, operations }, files, host, diagnostics))
   const all = [diagnostics.haCf, diagnostics.haResources, diagnostics.authKeys, diagnostics.agentsIni]

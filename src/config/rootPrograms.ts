@@ -11,8 +11,10 @@ import { writableByOthers } from './permissions.ts'
 import { type Code, type Diagnostics, type TextRange, wholeFile } from './problem.ts'
 import type { Settings } from './settings.ts'
 
-/** The status shows these as errors. */
-export const waysToRoot: readonly Code[] = ['HA011', 'HA012']
+/** Strangers can become root, or forge heartbeats. A new cluster does not start with these, and the status shows them as errors. */
+export const unsafeCodes: readonly Code[] = ['HA011', 'HA012', 'HA316']
+
+export const isUnsafe = ({ code }: { readonly code: Code }): boolean => unsafeCodes.includes(code)
 
 type FileKey = keyof ConfigFiles
 

@@ -481,7 +481,7 @@ export function obstacleText(c: Cluster, group: Group, obstacle: Obstacle, words
   // This copy is known to be the worse one, so only the manual names the order.
   if (obstacle.code === 'lacks-data') return text
   if (c.outside.wrongKey && c.members.peers.get(node)?.health === 'dead')
-    return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on all nodes, then type on each: tandem reload`
+    return `${text}; heartbeats with a wrong signature arrive, so ${node} may be alive: make authkeys equal on the nodes that run groups, then type on each: tandem reload`
   if (obstacle.code === 'invalid-copy')
     return `${text}; to give up ${lossText(group, c.config.self)}, type: tandem ${words} --accept-${override} --reason WHY`
   const taken = words === 'takeover all' ? c.config.groups : [group]

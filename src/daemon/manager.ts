@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { withoutExactLease } from '../common/lease.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
-import { waysToRoot } from '../config/rootPrograms.ts'
+import { isUnsafe } from '../config/rootPrograms.ts'
 import type { Settings } from '../config/settings.ts'
 import { staysUnbroken } from '../core/counters.ts'
 import { resumedTrials } from '../core/newLines.ts'
@@ -120,7 +120,7 @@ export async function openManager(
       otherProblems: () => [
         ...[...features, changes].flatMap(one => one.problems?.() ?? []),
         ...present.fileWarnings!.list().map(({ level, code, text, fix }) => ({
-          level: waysToRoot.includes(code) ? 'error' : level,
+          level: isUnsafe({ code }) ? 'error' : level,
           code,
           text,
           fix,

@@ -117,6 +117,7 @@ export function openParts(startup: Startup, options: NodeOptions, core: Core) {
   const operatorFencing: OperatorFencing = openOperatorFencing(fencing)
   const questions = openHolderQuestions({
     clock: monotonicClock,
+    keys: settings.keys,
     state,
     // The answer travels in the heartbeats.
     lookHere: async groups => hiddenIn(await resources.whyNoUmount(groups), startup.secrets.hide()),

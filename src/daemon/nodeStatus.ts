@@ -1,4 +1,6 @@
 /** Puts the status together: from the state of the core, the facts of the parts around it, and the fields of the features. */
+
+import { serviceAddresses } from '../agents/address/serviceAddress.ts'
 import type { NodeId } from '../common/types.ts'
 import { isForBoard } from '../config/fencePrograms.ts'
 import { outlookOf } from '../core/takeover.ts'
@@ -6,7 +8,7 @@ import type { CheckStatus, Status } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { watchdogProblems } from './heartbeat/linkStatus.ts'
 import { version } from './host/options.ts'
-import { deviceFinder, serviceAddresses } from './network/interfaces.ts'
+import { deviceFinder } from './network/interfaces.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
 import type { CheckState } from './resources/checks.ts'
 import { stepsIn } from './resources/failureAdvice.ts'

@@ -1,9 +1,12 @@
 /** What tandemd does before its node starts: it chooses the settings, and opens the state file and the log. */
+
 import { mkdirSync } from 'node:fs'
 import type { Folders } from '../common/folders.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import { renderProblems } from '../config/render.ts'
+import { isUnsafe } from '../config/rootPrograms.ts'
 import type { Settings } from '../config/settings.ts'
+import { fileCloser } from '../files/closeFiles.ts'
 import {
   changedFilesProblem,
   filesCopy,
@@ -30,6 +33,8 @@ export interface Dirs extends Folders {
   readonly heartbeatDir: string
 }
 
+const closeEveryMs = 10_000
+
 export type Startup = Awaited<ReturnType<typeof startUp>>
 
 /** Ends the process if this node cannot start. */
@@ -40,6 +45,8 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
     runDir: options['run-dir'],
     heartbeatDir: options['beat-dir'] ?? options['run-dir'],
   }
+  const closeFiles = fileCloser(dirs.configDir)
+  const closed = closeFiles()
   const first = readPresent(dirs.configDir, options.node)
   if (first.problems.length > 0)
     process.stderr.write(renderProblems(first.problems, first.files, { format: 'text', color: false }))
@@ -48,6 +55,16 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
   const holds = holdsResources(dirs.runDir)
   const initial = settingsAtStart(first, copy, options.node, holds, savedOf(stateFile.kept, clocks()))
   if (initial === undefined) return fail('not started: the files above have errors', 6)
+  // A node that has run before must come back after a boot. Its status has these problems.
+  if (
+    stateFile.kept.generation === 0 &&
+    copy.read() === undefined &&
+    first.problems.some(one => one.isDoubt || isUnsafe(one))
+  )
+    return fail(
+      'not started: this node has never run, and its files have doubtful or unsafe lines; to see them, type: tandem check',
+      6,
+    )
   limitWaitForReader()
 
   const beatProgram = options['beat-dir'] === undefined ? attempt(heartbeatProgram) : undefined
@@ -55,6 +72,11 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
   const secrets = keepSecrets(initial.settings)
   secrets.add([...(first.settings?.groups ?? []), ...(initial.formerGroups ?? [])])
   const journal = openLog(initial.settings, secrets)
+  const sayClosed = (texts: readonly string[]): void => {
+    for (const text of texts) journal.say('WARN', text)
+  }
+  sayClosed(closed)
+  setInterval(() => sayClosed(closeFiles()), closeEveryMs).unref()
   const notInForce = {
     new: () => undefined,
     old: () => oldFilesProblem(first.problems),
@@ -79,6 +101,7 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
     copy,
     /** Reads the files again, or checks these texts, or the files in another folder. */
     async read(isStrict: boolean, texts?: ConfigFiles, configDir = dirs.configDir) {
+      sayClosed(closeFiles())
       const read = await readInChild({ configDir, node: options.node, isStrict, ...(texts && { texts }) })
       if ('settings' in read && read.settings !== undefined) secrets.add(read.settings.groups)
       return read

@@ -104,8 +104,12 @@ export function settingsAtStart(
   const was = older.settings.groups
   // A stop that still holds must be on disk under its new name before the files are used. A reload sees to that.
   const stops = stopsInForce(saved.operatorStops)
+  const hasNewDoubt = problems.some(
+    one => one.isDoubt && !older.problems.some(({ code, text }) => code === one.code && text === one.text),
+  )
   const isHarmless = ({ groups }: Settings): boolean =>
     !holdsResources &&
+    !hasNewDoubt &&
     wouldStart(saved, was, groups, nowMs()) === undefined &&
     carriedStops(stops, was, groups) === stops
   const takenBack = kept.takenBack?.files === filesHash(files) ? kept.takenBack.why : undefined

@@ -2,6 +2,7 @@
  * The settings and packages of the services, in a form that nodes can compare. A file is known by a hash with the
  * key of the cluster, so nobody else can try passwords against it.
  */
+
 import { createHash, createHmac } from 'node:crypto'
 import { constants, type Stats } from 'node:fs'
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises'
@@ -25,6 +26,7 @@ import { shellWord } from '../common/shellWord.ts'
 import { type Group, isService, type NodeId, type Resource } from '../common/types.ts'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { isPrintable, isShellSafe } from '../common/untrustedText.ts'
+import { writableByOthers } from '../config/permissions.ts'
 import type { Settings } from '../config/settings.ts'
 import { hasData, isStorage } from '../resources/safetyClass.ts'
 import { followOwnLinks, inFolderOf, openHeld } from '../system/heldFiles.ts'
@@ -86,8 +88,11 @@ function scopeOf(settings: Compared, groups: readonly Group[], installer: Instal
   const chosen = resources.filter(resource => !wordsOf(resource).includes('off'))
   const units = chosen.flatMap(resource => unitsFor(resource, installer))
   const words = chosen.flatMap(wordsOf).map(word => word.replace(/\/+$/, ''))
+  const named = words.flatMap(word => /^\??(\/.*)/.exec(word)?.[1] ?? [])
   return {
-    paths: [...new Set([...settingsOf(units), ...words.filter(word => word.startsWith('/'))])],
+    paths: [...new Set([...settingsOf(units), ...named])],
+    named,
+    marked: words.flatMap(word => (word.startsWith('?') ? word.slice(1) : [])),
     // What lies on a disk of the group moves with it.
     leftOut: [
       ...words.flatMap(word => (word.startsWith('!') ? word.slice(1) : [])),
@@ -107,6 +112,13 @@ function accountAbove(inventory: Inventory, path: string): string | undefined {
   const folder = dirname(path)
   return inventory.get(`account ${folder}`) ?? (folder === path ? undefined : accountAbove(inventory, folder))
 }
+
+/** An account can change a compared file, and so may have made setup write any path into `compare`. */
+const chosen = 'chosen'
+
+const isOfAccount = (facts: Stats): boolean =>
+  !facts.isSymbolicLink() &&
+  writableByOthers([{ ...facts, path: '', uid: facts.uid === process.geteuid?.() ? 0 : facts.uid }]).length > 0
 
 async function noteAccount(folder: string, into: Map<string, string>): Promise<void> {
   const { uid } = await lstat(folder)
@@ -205,8 +217,9 @@ function partReader(
     const isLeftOut = into.has(`file ${path}`) || isIgnored || leftOut.some(folder => isWithin(path, folder))
     if (isLeftOut || into.size > mostFiles || path.length > longestPath || !isPrintable(path)) return
     try {
-      const facts = await lstat(path)
       if (paths.includes(path)) await noteAccount(dirname(path), into)
+      const facts = await lstat(path)
+      if (isOfAccount(facts)) into.set(chosen, '')
       if (facts.isSymbolicLink()) {
         const to = await readlink(path)
         into.set(`file ${path}`, hash(`link ${to}`))
@@ -241,6 +254,8 @@ function partReader(
   return async () => {
     const inventory = new Map([['key', hash(about)]])
     for (const path of paths) await walk(path, inventory)
+    const isOpen = inventory.delete(chosen) || inventory.keys().some(item => item.startsWith('account '))
+    for (const path of isOpen ? scope.named : scope.marked) inventory.set(`${chosen} ${path}`, '')
     for (const [name, version] of await versions()) inventory.set(`package ${name}`, version)
     return inventory
   }
@@ -310,11 +325,16 @@ function differencesInPart(first: NodeInventory, second: NodeInventory): readonl
     // In its own folder, an account could redirect a copy by root.
     const account = accountAbove(first.inventory, name) ?? accountAbove(second.inventory, name)
     const tar = account !== undefined && isShellSafe(account) ? `runuser -u ${account} -- tar` : 'tar'
+    const isChosen = [first, second].some(({ inventory }) =>
+      inventory.keys().some(one => one.startsWith(`${chosen} `) && isWithin(name, one.slice(chosen.length + 1))),
+    )
     const unpack = isOfSystemd ? `'${tar} -xPf - && systemctl daemon-reload'` : `${tar} -xPf -`
     const copy = `${tar} -cPf - ${shellWord(name)} | ssh ${shellWord(to)} ${unpack}`
     return {
       text: isMissing ? `${name} exists on ${from} but not on ${to}` : `${name} differs between ${from} and ${to}`,
-      ...advise(toType(`if the file of ${from} is the right one`, copy, from)),
+      ...(isChosen && tar === 'tar'
+        ? advise('an account may have chosen that path, so make it equal only if you know that the service needs it')
+        : advise(toType(`if the file of ${from} is the right one`, copy, from))),
     }
   })
 }

@@ -137,7 +137,7 @@ export function scriptFinder(configDir: string): (name: string) => boolean {
 
 const ocfProviders = ['heartbeat', 'linbit', 'pacemaker']
 
-function readSource(name: string): SourceFile {
+export function readSource(name: string): SourceFile {
   const found = readBytes(name, mostFileBytes)
   if (found.is === 'missing') return { name, text: undefined }
   if (found.is !== 'read')

@@ -1,8 +1,10 @@
 /** The files of the configuration folder that all nodes share, in a form that can be compared and sent to another node. */
+
 import { createHash, type Hash } from 'node:crypto'
 import { createReadStream, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { filesWithSettings, modeFor } from '../config/secretFiles.ts'
 import { ownRound } from '../system/clock.ts'
 import { writeDurably } from '../system/durableFiles.ts'
 import { editableText, savedLike } from './editing.ts'
@@ -97,7 +99,13 @@ export async function writeShared(configDir: string, files: FileSet): Promise<vo
     await mkdir(dirname(path), { recursive: true, mode: 0o755 })
     const target = existsSync(path) ? realpathSync(path) : path
     const next = join(dirname(target), `.${basename(target)}.${process.pid}.new`)
-    await writeDurably(target, Buffer.from(file.base64, 'base64'), next, undefined, file.mode)
+    await writeDurably(
+      target,
+      Buffer.from(file.base64, 'base64'),
+      next,
+      undefined,
+      modeFor(name, filesWithSettings.includes(name) ? textOf(file) : '', file.mode),
+    )
   }
 }
 

@@ -14,7 +14,7 @@ import {
   type NodeId,
 } from '../common/types.ts'
 import { flagsIn, type Reader, readByte, readUint, readVarint, type Writer, writeUint, writeVarint } from './bytes.ts'
-import { type Codebook, groupAt, nodeAt } from './codebook.ts'
+import { type Codebook, groupAt, nodeAt, unveiled, veiled } from './codebook.ts'
 
 /**
  * The flags of a claim. The first seven fit into one byte; the others are rarely set. If `stopOrders` or `contents` is set, its value
@@ -109,7 +109,7 @@ export function writeClaims(
     const minter = book.indexOf.get(epoch.minter)
     if (hash === undefined || owner === undefined || minter === undefined) continue
     count += 1
-    writeUint(to, 4, hash)
+    writeUint(to, 4, veiled(book, hash))
     writeUint(to, 1, 16 * owner + minter)
     writeVarint(to, epoch.counter)
     writeUint(to, 1, claimStates.indexOf(state) + 8 * reasonNumber(because))
@@ -117,7 +117,7 @@ export function writeClaims(
     for (const flag of omits) if (claim[flag]) bits -= flagValue[flag]
     writeVarint(to, (bits + failing * failingScale) % flagsBelow)
     if (stopOrders > 0) writeVarint(to, stopOrders)
-    if (contents !== undefined) writeUint(to, 4, contents)
+    if (contents !== undefined) writeUint(to, 4, veiled(book, contents))
   }
   to.bytes[countAt] = count
   if (to.at <= Math.min(mostBytes, to.bytes.length) || form === forms.length - 1) return
@@ -150,7 +150,7 @@ export function readClaims(
   for (let index = 0; index < count && from.fault === undefined; index += 1) {
     const group = groupAt(book, readUint(from, 4))
     const was = before?.get(group)
-    const { claim, maintained } = readClaim(from, nodes, was)
+    const { claim, maintained } = readClaim(from, book, nodes, was)
     isSame &&= claim === was
     claims.set(group, claim)
     if (maintained) inMaintenance.push(group)
@@ -164,6 +164,7 @@ const kept = (was: Claim | undefined, now: Claim): Claim => (was !== undefined &
 
 function readClaim(
   from: Reader,
+  book: Codebook,
   nodes: readonly NodeId[],
   was: Claim | undefined,
 ): { readonly claim: Claim; readonly maintained: boolean } {
@@ -197,7 +198,7 @@ function readClaim(
     state: state ?? 'unknown',
     ...otherFlags,
     stopOrders: stopOrders ? readCounter(from) : 0,
-    contents: contents ? readUint(from, 4) : undefined,
+    contents: contents ? unveiled(book, readUint(from, 4)) : undefined,
     ...(failing > 0 && { failing }),
   }
   return { claim: kept(was, claim), maintained }

@@ -16,7 +16,21 @@ export interface Codebook {
   readonly groupHash: ReadonlyMap<GroupName, number>
   readonly groupOfHash: ReadonlyMap<number, GroupName>
   readonly hash: Hash
+  /** Missing: the hashes travel as they are. */
+  readonly veil?: Veil | undefined
 }
+
+/**
+ * Exchanges the 32-bit numbers under a key of the nodes. A line of haresources, and so the name of a group, may have a password, and
+ * with a plain hash an observer could test guesses. The receiver gets the plain hash back, so equal files look equal under any key.
+ */
+export interface Veil {
+  hide(hash: number): number
+  show(hidden: number): number
+}
+
+export const veiled = ({ veil }: Codebook, hash: number): number => (veil ? veil.hide(hash >>> 0) : hash)
+export const unveiled = ({ veil }: Codebook, number: number): number => (veil ? veil.show(number) : number)
 
 type Hash = (text: string) => number
 
@@ -91,4 +105,8 @@ export function nodeAt(from: Reader, nodes: readonly NodeId[], index: number): N
 export const unlisted = <Name extends string>(hash: number): Name => `#${hash.toString(16).padStart(8, '0')}` as Name
 
 export const nodeOf = (book: Codebook, hash: number): NodeId => book.nodeOfHash.get(hash) ?? unlisted(hash)
-export const groupAt = (book: Codebook, hash: number): GroupName => book.groupOfHash.get(hash) ?? unlisted(hash)
+
+export function groupAt(book: Codebook, number: number): GroupName {
+  const hash = unveiled(book, number)
+  return book.groupOfHash.get(hash) ?? unlisted(hash)
+}

@@ -31,6 +31,7 @@
  *             if flagged in split_policy, from version 2 on: its details, see `suspension.ts`
  *     claims  their number; for each: hash of the group, owner and minter, epoch counter varint, state and reason, flags;
  *             if flagged: number of stop and start orders, varint; hash of the resources
+ *             the groups digest and the hashes of groups and resources are veiled if the highest flag of the report is set
  *     request a peer request, rarely: its length, 2 bytes, and its text
  */
 

@@ -16,12 +16,14 @@ import {
   writeVarint,
 } from './bytes.ts'
 import { readClaims, sameClaim, writeClaims } from './claims.ts'
-import { type Codebook, nodeAt } from './codebook.ts'
+import { type Codebook, nodeAt, unveiled, veiled } from './codebook.ts'
 import { readCounters, sameCounters, writeCounters } from './counters.ts'
 import { readRecords, sameRecord, writeRecords } from './records.ts'
 import { readSuspension, sameSuspension, writeSuspension } from './suspension.ts'
 
 const flags = ['suspension', ...nodeFlags] as const
+/** The highest of the 32 bits for flags: the hashes of groups and lines are behind the `Veil`. */
+const veiledFlag = 2 ** 31
 /** `fenceTurnMs` is written above the 32 bits for flags, in the same number. */
 const turnScale = 2 ** 32
 const turnValues = 2 ** 15
@@ -57,7 +59,7 @@ export function writeReport(to: Writer, book: Codebook, report: Report): void {
 function writeFields(to: Writer, book: Codebook, report: Report): void {
   const { suspension } = report
   const suspendedBy = suspension && book.indexOf.get(suspension.epoch.minter)
-  const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined })
+  const bits = bitsOf(flags, { ...report, suspension: suspendedBy !== undefined }) + (book.veil ? veiledFlag : 0)
   writeVarint(to, bits + (report.fenceTurnMs ?? 0) * turnScale + (report.release ?? 0) * releaseScale)
   const pledgedTo = new Set(report.pledgedTo)
   const parts =
@@ -67,7 +69,7 @@ function writeFields(to: Writer, book: Codebook, report: Report): void {
     (suspendedBy !== undefined && suspension?.details ? detailsFlag : 0)
   writeUint(to, 1, splitPolicies.indexOf(report.splitPolicy) + parts)
   writeUint(to, 4, report.configDigest)
-  writeUint(to, 4, report.groupsDigest)
+  writeUint(to, 4, veiled(book, report.groupsDigest))
   writeUint(to, 2, maskOf(book, report.dead))
   writeUint(to, 2, maskOf(book, report.idle))
   if (pledgedTo.size > 0) writeUint(to, 2, maskOf(book, pledgedTo))
@@ -129,8 +131,9 @@ export function readReport(
 const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
   a.length === b.length && a.every((byte, at) => byte === b[at])
 
-function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], before: Report | undefined): Report {
+function readFields(from: Reader, own: Codebook, nodes: readonly NodeId[], before: Report | undefined): Report {
   const bits = readVarint(from)
+  const book = Math.floor(bits / veiledFlag) % 2 === 1 ? own : { ...own, veil: undefined }
   const { suspension: isSuspended, ...states } = flagsIn(bits, flags)
   const fenceTurnMs = Math.floor(bits / turnScale) % turnValues
   const release = Math.floor(bits / releaseScale) % releaseValues
@@ -138,7 +141,7 @@ function readFields(from: Reader, book: Codebook, nodes: readonly NodeId[], befo
   const splitPolicy = splitPolicies[policy % pledgeFlag]
   if (splitPolicy === undefined) from.fault ??= 'malformed'
   const configDigest = readUint(from, 4)
-  const groupsDigest = readUint(from, 4)
+  const groupsDigest = unveiled(book, readUint(from, 4))
   const dead = readNodes(from, nodes)
   const idle = readNodes(from, nodes)
   const pledgedTo = policy & pledgeFlag ? { pledgedTo: [...readNodes(from, nodes)] } : {}

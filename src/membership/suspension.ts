@@ -19,7 +19,7 @@ import {
 } from '../common/types.ts'
 import { type Reader, readByte, readUint, readVarint, type Writer, writeUint, writeVarint } from './bytes.ts'
 import { readCounter } from './claims.ts'
-import { type Codebook, groupAt, nodeAt } from './codebook.ts'
+import { type Codebook, groupAt, nodeAt, veiled } from './codebook.ts'
 
 const epochBytes = 7 + 1
 export const longestDetailsBytes = 3 + mostNodes * epochBytes + (mostGroups + 1) * (epochBytes + 5 + 1 + 4)
@@ -44,7 +44,8 @@ export function writeSuspension(to: Writer, book: Codebook, suspension: Suspensi
   const seen = details.seen.filter(isListed)
   writeUint(to, 1, seen.length)
   for (const one of seen) writeEpoch(one)
-  const hashesOf = ({ groups }: SuspendingOrder): number[] => groups.flatMap(group => book.groupHash.get(group) ?? [])
+  const hashesOf = ({ groups }: SuspendingOrder): number[] =>
+    groups.flatMap(group => book.groupHash.get(group) ?? []).map(hash => veiled(book, hash))
   const orders = details.orders.filter(order => isDisarm(order) || hashesOf(order).length > 0)
   const [largest] = orders.filter(order => !isDisarm(order)).toSorted((a, b) => b.groups.length - a.groups.length)
   writeUint(to, 1, orders.length)

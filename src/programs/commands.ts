@@ -1,4 +1,5 @@
 /** The commands of `tandem`. Each defines itself in its folder. */
+
 import type { Command } from 'commander'
 import { addAgents } from '../cli/agent/commands.ts'
 import { addCheck } from '../cli/check/commands.ts'
@@ -18,6 +19,7 @@ import { addSimulate } from '../features/simulate/command.ts'
 import { addTiming } from '../features/timing/command.ts'
 import type { Terminal } from '../system/terminal.ts'
 import { addChanges } from '../tools/change/commands.ts'
+import { addClose } from '../tools/close/command.ts'
 import { addExport } from '../tools/export/command.ts'
 import { addImport } from '../tools/import/command.ts'
 import { addMigrate } from '../tools/migrate/commands.ts'
@@ -29,7 +31,7 @@ const list: CommandList = {
   Groups: [addOrders],
   'Fencing (STONITH)': [addFence],
   'Planned work': [addSuspensions, addSimulate, addDrill],
-  Configuration: [addCheck, addTiming, addReload, addChanges, addAlerts, addAgents, addExport],
+  Configuration: [addCheck, addTiming, addReload, addChanges, addClose, addAlerts, addAgents, addExport],
   'Kept folders': [addKeep],
   'Replicated databases': [addMysql],
 }

@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os'
 import type { Readable } from 'node:stream'
+import { withoutSecrets } from '../common/secretText.ts'
 import { printable } from '../common/untrustedText.ts'
 import { fixedPath } from '../system/program.ts'
 import { notFinished, type Result, runProgram } from '../system/runProgram.ts'
@@ -42,7 +43,13 @@ export const limited = (argv: readonly string[], timeoutMs: number): string[] =>
 /** Says in one line why a program has failed: the last line that it printed, or its exit code. */
 export function failureOf({ code, stdout, stderr }: Result): string {
   if (code === notFinished.timedOut) return 'it did not finish in time, or was killed'
-  return printable((stderr.trim() || stdout.trim()).split('\n').at(-1)!) || `exit code ${code}`
+  return (
+    printable(
+      withoutSecrets(stderr.trim() || stdout.trim())
+        .split('\n')
+        .at(-1)!,
+    ) || `exit code ${code}`
+  )
 }
 
 /** This host. The caller must be root. */

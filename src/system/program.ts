@@ -13,6 +13,7 @@ import { accessSync, constants, existsSync, readSync, statSync } from 'node:fs'
 import { getPriority, setPriority } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSpan } from '../common/duration.ts'
+import { withoutSecrets } from '../common/secretText.ts'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { monotonicClock, ownTime } from './clock.ts'
 import { readIfThere, readOpened } from './optionalFiles.ts'
@@ -65,7 +66,7 @@ export function runBriefly(
       child.kill('SIGKILL')
       child.unref() // a process that hangs in the kernel cannot be killed, and must not delay the answer
       const end = signal.aborted ? `${file} did not end within ${exactSpan(limitMs)}` : error.message.trim()
-      resolve({ output: '', failure: said.trim() || end })
+      resolve({ output: '', failure: withoutSecrets(said.trim() || end) })
     })
     child.stdin?.on('error', () => undefined).end(input) // the program may end without reading
   })

@@ -1,7 +1,8 @@
 /** How a program has ended, and that as a sentence. */
 import { exactSpan } from '../common/duration.ts'
 import type { Package } from '../common/packages.ts'
-import { cutBetweenWords } from '../common/untrustedText.ts'
+import { withoutSecrets } from '../common/secretText.ts'
+import { cutBetweenWords, printable } from '../common/untrustedText.ts'
 import { notInstalled } from './installAdvice.ts'
 
 /** A program that has ended. */
@@ -40,8 +41,10 @@ export function explain({ command, end, output, fault }: Ran): string {
   }
 }
 
-/** The last non-empty line of an output, cut to 200 characters. */
+/** The last non-empty line of an output, without secrets, and cut to 200 characters. */
 export function lastLine(output: string): string {
-  const lines = output.split('\n').map(line => line.replace(/[^\x20-\x7e\u00a0-\uffff]/g, ' ').trim())
+  const lines = withoutSecrets(output)
+    .split('\n')
+    .map(line => printable(line.replaceAll('\t', ' '), ' ').trim())
   return cutBetweenWords(lines.findLast(line => line !== '') ?? '', 200)
 }

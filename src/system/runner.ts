@@ -1,9 +1,11 @@
 /** Runs a program to its end, within a time limit and with limited output. */
+
 import { randomUUID } from 'node:crypto'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Package } from '../common/packages.ts'
+import { withoutSecrets } from '../common/secretText.ts'
 import { unlessThrows } from '../common/unlessThrows.ts'
 import { atDeadline, type Clock, ownRound, ownTime, pause } from './clock.ts'
 import { fileName, logName, type OutputLog, openLog } from './logs.ts'
@@ -77,7 +79,10 @@ export function runner(logDir: string, clock: Clock, isCommand = false): RunProg
       const fault = ok || end.by === 'timeout' ? undefined : faultOf()
       // Such an exit code comes from a shell or from `env`, and says nothing about the resource.
       if (fault?.isFatal) return refused(sayFault(fault))
-      return { command, ok, end, output: log.read(), ...(fault && { fault: sayFault(fault) }) }
+      // What Tandem parses stays exact. People see it only through `lastLine`.
+      const isParsed = request.isParsed ?? (isTool && request.action !== 'log')
+      const output = isParsed ? log.read() : withoutSecrets(log.read())
+      return { command, ok, end, output, ...(fault && { fault: sayFault(fault) }) }
     } finally {
       if (changes) running.delete(runningFile)
       inUse.delete(path)
@@ -286,6 +291,8 @@ export interface RunRequest {
   readonly args: readonly string[]
   /** Environment variables besides PATH and LC_ALL=C. The program inherits no others. */
   readonly env?: Readonly<Record<string, string>>
+  /** Its output keeps what looks like a secret. Default: only that of a tool of the system, unless it prints a log. */
+  readonly isParsed?: boolean
   /** Text for the standard input of the program. Without it, the input is empty. */
   readonly input?: string
   /** The time in which this process stands still is not counted. */

@@ -16,15 +16,19 @@ type Found = Omit<Cause, 'node'>
 /** These errors say more about a silent node than its state does. */
 const ofSilence = ['SILENT', 'SILENCE', 'VERSION', 'CUT', 'ONE-WAY']
 
-function otherKey({ node, nodes, groups }: Status): Found {
+function otherKey({ node, nodes, groups }: Status, witness: string | undefined): Found {
   const silent = nodes.filter(({ state }) => state === 'dead' || state === 'unseen').map(({ name }) => name)
+  const others = silent.filter(name => name !== witness)
   // A node that serves nothing cannot tell whether the other one does.
-  const isSource = silent.length === 1 && groups.some(group => isServing(group) && group.on.includes(node))
-  const [from, to] = isSource ? [node, silent[0]!] : ['the node that serves', 'the other node']
+  const isSource = others.length === 1 && groups.some(group => isServing(group) && group.on.includes(node))
+  const [from, to] = isSource ? [node, others[0]!] : ['the node that serves', 'the other node']
+  const ofNodes = [`copy /etc/ha.d/authkeys from ${from} to ${to}`, toType('then', 'systemctl restart tandemd', to)]
+  // The file of the nodes would let it give orders.
+  const ofWitness = toType(`to give the witness ${witness} the present key of its own, on a node`, 'tandem push')
   return {
     code: 'KEY',
     text: `heartbeats arrive that are signed with another key, so this node does not hear ${listed(silent)}`,
-    ...advise(`copy /etc/ha.d/authkeys from ${from} to ${to}`, toType('then', 'systemctl restart tandemd', to)),
+    ...advise(...(node === witness || others.length === 0 ? [ofWitness] : ofNodes)),
   }
 }
 
@@ -42,7 +46,7 @@ export function causesHere(c: Cluster, status: Status): readonly Cause[] {
   const quoted = (cause: Found) => errors.find(({ text }) => cause.text.includes(text.replace(/^.*? here: /, '')))
   return [
     ...ofGroups.map(cause => ({ ...adviceIn(quoted(cause)), ...cause })),
-    ...(isOtherKey ? [otherKey(status)] : []),
+    ...(isOtherKey ? [otherKey(status, c.config.witness)] : []),
     ...status.nodes.flatMap(node => nodeCauses(node, isExplained(node))),
     ...errors.filter(error => !ofGroups.some(cause => cause.code !== 'ALONE' && quoted(cause) === error)),
   ].map(cause => ({ ...cause, node: status.node }))

@@ -44,8 +44,12 @@ const subjects = {
       ...['src/agents/mysql/', 'src/features/mysql/', theList, programs, packages, serviceFiles],
       'src/agents/ocf/needs.ts', // the names of OCF agents
       'src/common/model.ts', // the released model has no flag for its data
-      ...inSetup('dataAnswers dataPlan database firstSync mariadb recipes setup trial wayOfCopy'),
+      ...inSetup(
+        'dataAnswers dataPlan database databaseAccounts databaseTls firstSync mariadb recipes setup trial wayOfCopy',
+      ),
       replace,
+      'src/tools/close/',
+      'src/common/listening.ts', // what a wildcard means to it
     ],
   },
   nagios: {

@@ -19,6 +19,7 @@ import {
   type TestNode,
   untilStatus,
   well,
+  wellButOpen,
 } from '../integration/nodeTestbed.ts'
 import { latestRelease, withRelease } from '../released/releases.ts'
 
@@ -43,7 +44,7 @@ export interface RunningCluster {
    * Switches all hosts off and wipes them. Then starts the nodes that this ha.cf lists, with the group on alpha.
    * @param earlier these hosts get the last release.
    */
-  reset(haCf: string, earlier?: readonly string[]): Promise<void>
+  reset(haCf: string, earlier?: readonly string[], authkeys?: string): Promise<void>
   /** Gives a host the last release, or the present code. That takes effect at its next boot. */
   install(name: string, release: 'earlier' | 'present'): void
   /** Switches a host on. tandemd starts if it is enabled. */
@@ -137,17 +138,17 @@ export async function openCluster(): Promise<RunningCluster> {
     observer,
     boot,
     install: (name, release) => void withEarlier[release === 'earlier' ? 'add' : 'delete'](name),
-    async reset(haCf, earlier = []) {
+    async reset(haCf, earlier = [], authkeys) {
       withEarlier = new Set(earlier)
       await Promise.all(nodes.map(wipe))
       const members = nodes.filter(({ name }) => haCf.includes(name))
       for (const node of members) {
-        configure(node, { haCf, haresources })
+        configure(node, { haCf, haresources, authkeys })
         appendFileSync(join(node.host.dir, 'enabled'), '')
       }
       await Promise.all(names.map(boot))
       await untilStatus(testbed.node('alpha'), 'the start', runs('web', 'alpha'), 60_000)
-      await cluster.untilWell(...members.map(({ name }) => name))
+      for (const node of members) await untilStatus(node, 'all well', wellButOpen, 60_000)
       await cluster.untilServed()
       observer.forget()
     },

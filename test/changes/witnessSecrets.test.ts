@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { exampleKey } from '../../src/config/authKeys.ts'
 import { put, shell } from '../hosts/ownSystem.ts'
-import { calls, outlast, powerLoss, runs, untilStatus } from '../integration/nodeTestbed.ts'
+import { calls, key, outlast, powerLoss, runs, untilStatus } from '../integration/nodeTestbed.ts'
 import { needs } from '../needs.ts'
 import { history, latestRelease } from '../released/releases.ts'
 import { forCluster, openCluster, pair, type RunningCluster } from './runningCluster.ts'
@@ -140,7 +140,8 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
   })
 
   test('gets a key of its own from a rotation, loses no answer, and can go back to the last release', async () => {
-    await cluster.reset(withWitness)
+    await cluster.reset(withWitness, [], key('5'))
+    expect(await type('alpha', 'tandem status', 1)).toMatch(/gamma has the key of the nodes.*tandem key rotate/s)
     expect(await type('alpha', 'tandem push --yes')).toMatch(/keeps one key.*type: tandem key rotate/)
     for (const name of ['beta', 'alpha']) {
       expect(await type(name, 'tandem key rotate --yes')).toContain('gamma has a key of its own')
@@ -168,13 +169,29 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
   test.for(['gamma', 'beta'])(
     'gets a key of its own while %s has the last release, and no answer is lost',
     async name => {
-      await cluster.reset(withWitness, [name])
+      await cluster.reset(withWitness, [name], key('5'))
       expect(await type('alpha', 'tandem key rotate --yes')).toContain('gamma has a key of its own')
       expect(await filesWith(keyOfNodes())).toBe('')
       await expectUndisturbed()
       await expectVote()
     },
   )
+
+  test('that was restored from before a rotation gets its own key from the command that status names', async () => {
+    await cluster.reset(withWitness)
+    const old = cluster.read('gamma', 'authkeys')
+    await type('alpha', 'tandem key rotate --yes')
+    const now = cluster.read('gamma', 'authkeys')
+    expect(await type('alpha', 'tandem key witness gamma')).toBe(now)
+    cluster.edit('gamma', 'authkeys', () => old)
+    await rebootWith('gamma', 'present')
+    const { causes } = await untilStatus(node('alpha'), 'the cause', seen =>
+      seen.causes!.some(({ code }) => code === 'KEY'),
+    )
+    await type('alpha', `${causes!.find(({ code }) => code === 'KEY')!.commands![0]!.command} --yes`)
+    await expectUndisturbed()
+    expect(await filesWith(keyOfNodes())).toBe('')
+  })
 
   test('that is lost during a rotation is heard when it returns, and the command goes on', async () => {
     await cluster.reset(withWitness)
@@ -207,7 +224,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
 
   test('with a long text key is found among many clusters, and gets no hash that signs like it', async () => {
     const long = 'kQ'.repeat(44)
-    await cluster.reset(withWitness)
+    await cluster.reset(withWitness, [], key('5'))
     for (const name of all) cluster.edit(name, 'authkeys', text => `${text}2 sha1 ${long}\n`)
     for (const name of all) await type(name, 'tandem reload')
     for (const name of all) cluster.edit(name, 'authkeys', () => `auth 2\n2 sha1 ${long}\n`)

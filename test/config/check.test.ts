@@ -88,8 +88,10 @@ describe('a check', () => {
   test('with a password needs a file that only root reads', () => {
     const problems = (url: string) =>
       briefly(read({ agentsIni: `[apache2]\ncheck = ${url}\n` }, {}, {}, { mode: 0o644, uid: 0 }))
-    expect(problems('http://u:secret@web/')).toEqual([expect.stringContaining('HA411')])
-    expect(problems('http://web:80/@')).toEqual([])
+    expect(problems('http://u:secret@web/')).toEqual([expect.stringContaining('error HA411')])
+    // "80/" may be a password, so tandemd closes the file.
+    expect(problems('http://web:80/@')).toEqual([expect.stringContaining('warning HA411')])
+    expect(problems('http://web:80/')).toEqual([])
   })
 
   test('whose program is missing is refused by a reload, but does not prevent a start', () => {

@@ -56,6 +56,8 @@ describe('etc-examples', () => {
     try {
       cpSync(join(examples, recipe), dir, { recursive: true })
       cpSync(join(examples, 'authkeys'), join(dir, 'authkeys'))
+      const logins = readFileSync(join(examples, 'mysql-pair/tandem.cnf'), 'utf8')
+      writeFileSync(join(dir, 'tandem.cnf'), logins.replace(/\/etc\/mysql\/.*\.pem/g, join(dir, 'fence.key')))
       for (const name of ['authkeys', 'agents.ini', 'tandem.cnf'])
         if (existsSync(join(dir, name))) chmodSync(join(dir, name), 0o600)
       const ini = join(dir, 'agents.ini')

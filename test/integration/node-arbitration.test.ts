@@ -81,7 +81,7 @@ test('a node that was started with another key takes nothing, and names the key 
   )
   const refused = await type(beta, 'takeover')
   expect(refused.code).not.toBe(0)
-  expect(refused.err).toContain('make authkeys equal on all nodes')
+  expect(refused.err).toContain('make authkeys equal on the nodes that run groups')
   expect(`${refused.err}${(await type(beta, 'status', '-v')).out}`).not.toContain('--accept')
   expect([await holders(), serves(alpha, 'web')]).toEqual([['alpha'], true])
 })

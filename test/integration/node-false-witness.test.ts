@@ -16,7 +16,6 @@ import {
 } from '../../src/common/types.ts'
 import { heartbeatSettings } from '../../src/daemon/state/settingsFor.ts'
 import { readPresent } from '../../src/files/configuration.ts'
-import { witnessAuthKeys } from '../../src/files/witnessKeys.ts'
 import { nowMs, signal } from '../hosts/shell.ts'
 import { needs } from '../needs.ts'
 import {
@@ -25,6 +24,7 @@ import {
   ended,
   group,
   hasAddress,
+  key,
   leased,
   log,
   logFromNow,
@@ -37,7 +37,7 @@ import {
   status,
   type,
   untilStatus,
-  well,
+  wellButOpen,
 } from './nodeTestbed.ts'
 import { alpha, beta, gamma, testbed, useNodes } from './useNodes.ts'
 
@@ -56,9 +56,9 @@ let logged = (): string => ''
 async function start(keys: 'one key' | 'a key of its own', link = 'bcast eth0'): Promise<void> {
   const haCf = haCfWith(link)
   for (const node of [alpha, beta]) configure(node, { haCf, haresources })
-  configure(gamma, { haCf, ...(keys !== 'one key' && { authkeys: witnessAuthKeys(settingsOn(alpha).keys, 'gamma') }) })
+  configure(gamma, { haCf, ...(keys === 'one key' && { authkeys: key('5') }) })
   for (const node of [alpha, beta, gamma]) startDaemon(testbed, node)
-  for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', well, 60_000)
+  for (const node of [alpha, beta, gamma]) await untilStatus(node, 'the start', wellButOpen, 60_000)
   const logs = [alpha, beta].map(logFromNow)
   logged = () => logs.map(read => read()).join('')
   // A new witness begins with pledges to both nodes.

@@ -149,12 +149,14 @@ describe('datagrams', () => {
     configure(beta, { authkeys: key('6') })
     startDaemon(testbed, beta)
     await until('the reason in the log', patienceMs, () =>
-      since().includes('are not signed with a key of this node (the sender signs with its key 1): compare authkeys'),
+      since().includes('are not signed with a key of this node (the sender signs with its key 1): check that authkeys'),
     )
     expect((await status(alpha))!.problems).toContainEqual({
       level: 'warning',
       code: 'HEARTBEAT',
-      text: expect.stringMatching(/^heartbeats from 10\.77\.0\.2 .* compare authkeys on all nodes$/),
+      text: expect.stringMatching(
+        /^heartbeats from 10\.77\.0\.2 .* check that authkeys is the same on all nodes but a witness/,
+      ),
     })
     configure(beta, { authkeys: key('5') })
     expect((await type(beta, 'reload')).code).toBe(0)

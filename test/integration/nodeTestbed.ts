@@ -1,4 +1,5 @@
 /** Whole Tandem nodes for tests: manager, heartbeat process, configuration files and state folder. Each host consists of namespaces. */
+
 import type { ChildProcess } from 'node:child_process'
 import {
   appendFileSync,
@@ -14,7 +15,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ask } from '../../src/cli/frame/client.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../src/protocol/status.ts'
+import { readText } from '../../src/system/optionalFiles.ts'
+import { isWell } from '../../src/views/verdicts.ts'
 import { type Shown as Said, type as typeWords } from '../cli/fake.ts'
+import { keyOfWitness } from '../files/witnessKey.ts'
 import { daemonsAmong, daemonsOf, startTandemd } from '../hosts/daemons.ts'
 import { boot, closeHost, type Host, newHost, powerOff, processesOf, runIn, waitUntilDark } from '../hosts/host.ts'
 import { asUnit, copyPrograms, launcher } from '../hosts/installed.ts'
@@ -179,14 +183,16 @@ export interface Files {
 }
 
 /** Writes the given files and the resource script `svc`. An agents.ini that is not given is removed. */
-export function configure(node: TestNode, { haCf, haresources, authkeys = key('5'), agentsIni }: Files): void {
+export function configure(node: TestNode, { haCf, haresources, authkeys, agentsIni }: Files): void {
   const write = (file: string, text: string, mode: number): void => {
     writeFileSync(join(node.configDir, file), text)
     chmodSync(join(node.configDir, file), mode)
   }
   if (haCf !== undefined) write('ha.cf', haCf, 0o644)
   if (haresources !== undefined) write('haresources', haresources, 0o644)
-  write('authkeys', authkeys, 0o600)
+  const present = haCf ?? readText(join(node.configDir, 'ha.cf'))
+  const isWitness = new RegExp(`^witness ${node.name}\\b`, 'm').test(present)
+  write('authkeys', authkeys ?? (isWitness ? keyOfWitness(key('5'), node.name) : key('5')), 0o600)
   if (agentsIni === undefined) rmSync(join(node.configDir, 'agents.ini'), { force: true })
   else write('agents.ini', agentsIni, 0o600)
   write('resource.d/svc', svcScript, 0o755)
@@ -408,6 +414,12 @@ export const runs = (name: string, on: string) => (status: Status) => {
   return ['running', 'alone'].includes(state) && holders.length === 1 && holders[0] === on && isComplete
 }
 export const well = (status: Status): boolean => status.state === 'ok'
+/** For a witness that has the key of the nodes on purpose. */
+export const wellButOpen = (status: Status): boolean =>
+  well(status) ||
+  (status.groups.every(isWell) &&
+    status.nodes.every(({ state }) => state === 'up') &&
+    status.problems.map(({ code }) => code).join() === 'OPEN')
 
 /** Runs a `tandem` command in this process, for the daemon of that node. */
 export const type = (node: TestNode, ...words: string[]): Promise<Said> =>

@@ -1,9 +1,11 @@
 /** Installs Tandem in the guests with the systemd units of the package, and with one of two ways to protect the data. */
+
 import { execFile } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { keyOfWitness } from '../files/witnessKey.ts'
 import { type Need, ofHost, program } from '../needs.ts'
 import { authkeys, group, mountPoint, secondGroup } from './files.ts'
 import { type GuestName, guests, hasNine, type Lab } from './lab.ts'
@@ -116,7 +118,9 @@ export function startWitness(
   rmSync(folder, { recursive: true, force: true })
   for (const name of ['config', 'state']) mkdirSync(join(folder, name), { recursive: true })
   writeFileSync(join(folder, 'config/ha.cf'), ownHaCf)
-  writeFileSync(join(folder, 'config/authkeys'), authkeys, { mode: 0o600 })
+  writeFileSync(join(folder, 'config/authkeys'), keyOfWitness(authkeys, /^witness (\S+)/m.exec(ownHaCf)![1]!), {
+    mode: 0o600,
+  })
   return bootWitness(lab, checkout, onLine)
 }
 

@@ -1,10 +1,12 @@
 /** What an administrator may do to a running pair. */
+
 import { spawn } from 'node:child_process'
 import { chance, pick, type Random } from '../../src/forecast/hosts/random.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { changePassword, writePassword } from './administration.ts'
 import { until } from './course.ts'
 import type { Member } from './member.ts'
+import { ownAccounts } from './member.ts'
 import { isMysql } from './products.ts'
 import { newServer, type Server } from './server.ts'
 import { connectAsRoot } from './variations.ts'
@@ -75,7 +77,7 @@ export const acts: Readonly<Record<string, (site: Site, random: Random) => Promi
       await changePassword(pair, old, now)
       return { what: 'password (by the manual)' }
     }
-    await pair.primary.server.run(`ALTER USER tandem@'%' IDENTIFIED BY '${now}'`)
+    await pair.primary.server.run(`ALTER USER ${ownAccounts.map(one => `${one} IDENTIFIED BY '${now}'`)}`)
     async function end(): Promise<void> {
       for (const one of pair.members) {
         writePassword(one, old, now)
@@ -110,7 +112,7 @@ export const acts: Readonly<Record<string, (site: Site, random: Random) => Promi
       reset,
       `SET GLOBAL ${isMysql() ? 'gtid_purged' : 'gtid_slave_pos'} = '${position}'`,
       `SET GLOBAL rpl_semi_sync_slave_enabled = ${confirms ? 'ON' : 'OFF'}`,
-      `CHANGE MASTER TO MASTER_HOST = '${serviceAddress}', MASTER_USER = 'repl', MASTER_PASSWORD = 'repl-secret', ${isMysql() ? 'SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1' : 'MASTER_USE_GTID = slave_pos'}`,
+      `CHANGE MASTER TO MASTER_HOST = '${serviceAddress}', MASTER_USER = 'reader', MASTER_PASSWORD = 'looker-secret', MASTER_SSL = 1, ${isMysql() ? 'SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1' : 'MASTER_USE_GTID = slave_pos'}`,
       'START SLAVE IO_THREAD',
     )
     const dumps =

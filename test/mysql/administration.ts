@@ -1,4 +1,5 @@
 /** What an administrator does and reads, on whole nodes. Each scene types the commands that `status` gives, and ends with all well. */
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -16,8 +17,7 @@ import {
   untilStatus,
 } from '../integration/nodeTestbed.ts'
 import { until } from './course.ts'
-import { type Member, name, startServer } from './member.ts'
-import { recipeBlock } from './optionFile.ts'
+import { type Member, name, ownAccounts, startServer, statements } from './member.ts'
 import { isMysql } from './products.ts'
 import { newServer } from './server.ts'
 import { connectAsRoot } from './variations.ts'
@@ -57,7 +57,8 @@ export async function changePassword(pair: WholePair, old: string, now: string):
   const [both, only] = manual
     .filter(line => line.startsWith(`   | ${isMysql() ? 'MySQL' : 'MariaDB'} | \`ALTER USER`))
     .map(line => /`(.*)`/.exec(line)![1]!.replace("'OLD'", `'${old}'`).replace("'NEW'", `'${now}'`))
-  await pair.primary.server.run(both!)
+  const forEach = (statement: string) => ownAccounts.map(one => statement.replace('ACCOUNT', one))
+  await pair.primary.server.run(...forEach(both!))
   const position = await pair.primary.server.value('SELECT MAX(id) FROM app.t')
   await until(
     'the replica',
@@ -67,7 +68,7 @@ export async function changePassword(pair: WholePair, old: string, now: string):
     writePassword(one, old, now)
     await typeOk(pair, one.node.name, 'tandem reload')
   }
-  await pair.primary.server.run(only!)
+  await pair.primary.server.run(...forEach(only!))
 }
 
 /** The replica writes by itself, as when somebody has logged in to the wrong server. */
@@ -96,7 +97,7 @@ export const scenes: readonly Scene[] = [
     keys: 'monitor_interval = 500ms',
     async run(pair) {
       const logs = pair.members.map(({ node }) => logFromNow(node))
-      await pair.primary.server.run("ALTER USER tandem@'%' IDENTIFIED BY 'second'")
+      await pair.primary.server.run(`ALTER USER ${ownAccounts.map(one => `${one} IDENTIFIED BY 'second'`)}`)
       for (const one of pair.members) assert.match((await untilProblem(one, /Access denied/)).fix!, /tandem\.cnf/)
       for (const { node } of pair.members) await restartManager(pair.testbed, node)
       for (const one of pair.members) await untilProblem(one, /Access denied/)
@@ -249,10 +250,7 @@ export const scenes: readonly Scene[] = [
           ),
         )
         await third.start()
-        const lines = recipeBlock(isMysql() ? 'CHANGE REPLICATION SOURCE' : 'CHANGE MASTER').join(' ')
-        await third.run(
-          ...lines.replace('10.0.0.', '10.77.0.').replace('OTHER SECRET', 'repl-secret').split(';').filter(Boolean),
-        )
+        await third.run(...statements(pair.testbed, isMysql() ? 'CHANGE REPLICATION SOURCE' : 'CHANGE MASTER'))
         const untilFollowed = async (): Promise<void> => {
           const { id } = pair.confirmed.at(-1)!
           const has = () => third.value(`SELECT COUNT(*) FROM app.t WHERE id = ${id}`).catch(() => '0')

@@ -608,7 +608,7 @@ export const cases: readonly Case[] = [
     run: onPair(async ({ agentPair, primary }) => {
       const path = join(agentPair.dir, 'tandem.cnf')
       const text = readFileSync('etc-examples/mysql-pair/tandem.cnf', 'utf8').replace('"SECRET"', '"tandem-secret"')
-      writeFileSync(path, text.replace('[client]', '[Client]'), { mode: 0o600 })
+      writeFileSync(path, text.replace('[client]', '[Client]').replace(/^ssl-.*\n/gm, ''), { mode: 0o600 })
       const args = [`--defaults-file=${path}`, `--socket=${primary.server.socket}`, '-Ne', 'SELECT CURRENT_USER()']
       assert.equal(
         execFileSync(programOf(product(), isMysql() ? 'mysql' : 'mariadb'), args, { encoding: 'utf8' }),

@@ -1,6 +1,8 @@
 /** A host with a database server and Tandem, with the files of a recipe in etc-examples. Only addresses, passwords, paths and one time differ. */
+
 import assert from 'node:assert/strict'
-import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import { processesOf, runIn, spawnIn } from '../hosts/host.ts'
@@ -14,6 +16,7 @@ import {
   type TestNode,
   untilStatus,
 } from '../integration/nodeTestbed.ts'
+import { recipeBlock } from './optionFile.ts'
 import { accounts } from './pair.ts'
 import { connectBoard, withBoards } from './powerSwitch.ts'
 import { product } from './products.ts'
@@ -26,29 +29,66 @@ export interface Member {
   readonly server: Server
 }
 
-export const recipe = (path: string): string =>
-  readFileSync(join(process.cwd(), 'etc-examples', path), 'utf8')
+const adapted = (text: string): string =>
+  text
     .replaceAll('10.0.0.254', '10.78.0.254')
     .replaceAll('10.0.0.', '10.77.0.')
-    .replace('"SECRET"', '"tandem-secret"')
-    .replace('"OTHER SECRET"', '"repl-secret"')
-    .replace('"THIRD SECRET"', '"looker-secret"')
+    .replace(/(?<=["'])SECRET/g, 'tandem-secret')
+    .replaceAll('OTHER SECRET', 'repl-secret')
+    .replaceAll('THIRD SECRET', 'looker-secret')
 
-/** Starts the server and creates the accounts. Tandem is not started yet. */
+export const recipe = (path: string): string => adapted(readFileSync(join(process.cwd(), 'etc-examples', path), 'utf8'))
+
+const withCertificate = ({ dir }: NodeTestbed, text: string): string =>
+  text
+    .replaceAll('/etc/mysql/pair.pem', `${dir}/tandem-tls/trusted.pem`)
+    .replaceAll('/etc/mysql/tandem-tls', `${dir}/tandem-tls`)
+
+const block = (testbed: NodeTestbed, first: string, folder?: string): string[] =>
+  recipeBlock(first, folder).map(line => withCertificate(testbed, adapted(line)))
+
+/** Those of a block of the recipe. */
+export const statements = (testbed: NodeTestbed, first: string, folder?: string): string[] =>
+  block(testbed, first, folder).join(' ').split(';').filter(Boolean)
+
+/** The accounts that the recipe makes for Tandem. */
+export const ownAccounts = ['localhost', '10.77.0.1', '10.77.0.2'].map(host => `tandem@'${host}'`)
+
+/** Takes the steps of the recipe for the certificate and the addresses. Returns its accounts. */
+function closeServer(testbed: NodeTestbed, node: TestNode, server: Server): string[] {
+  const making = block(testbed, 'mkdir /etc/mysql').filter(line => !line.startsWith('scp'))
+  if (!existsSync(`${testbed.dir}/tandem-tls`))
+    execFileSync('sh', ['-ec', [...making, `chmod 644 ${testbed.dir}/tandem-tls/*`].join('\n')], { stdio: 'pipe' })
+  const lines = block(testbed, 'bind_address').join('\n').replace('10.77.0.1', node.host.address)
+  server.configure(text => `${text}${lines}\n`)
+  return [
+    ...statements(testbed, 'SET SESSION'),
+    ...statements(testbed, 'CREATE USER reader'),
+    ...statements(testbed, 'CREATE USER looker', 'four-nodes'),
+  ]
+}
+
+/**
+ * Starts the server and creates the accounts. Tandem is not started yet.
+ * @param isOpen without TLS, and with accounts for any host: for the rivals in a benchmark.
+ */
 export async function newMember(
   testbed: NodeTestbed,
   node: TestNode,
   id: number,
   prepare?: (server: Server) => void,
+  isOpen = false,
 ): Promise<Member> {
   for (const dir of [testbed.dir, node.host.dir]) chmodSync(dir, 0o755) // the servers run as another user
   await writeHosts(testbed, node)
   const server = newServer(testbed.dir, `${node.name}-db`, id, node.host.address, 3306, (file, args) =>
     spawnIn(node.host, [file, ...args], 'database.log'),
   )
+  if (isOpen) server.configure(text => `${text}bind_address = 0.0.0.0\n`)
+  const ofTandem = isOpen ? undefined : closeServer(testbed, node, server)
   prepare?.(server)
   await startServer({ node, server })
-  await server.force(...accounts())
+  await server.force(...accounts(ofTandem))
   return { node, server }
 }
 
@@ -69,8 +109,10 @@ export async function writeHosts(testbed: NodeTestbed, node: TestNode): Promise<
   await runIn(host, ['mount', '--bind', programs, '/usr/local/sbin'])
 }
 
-/** Starts the server on all addresses, because clients use the service address. */
-export const startServer = ({ server }: Member): Promise<void> => server.start(['--bind-address=0.0.0.0'])
+export async function startServer({ node, server }: Member): Promise<void> {
+  await runIn(node.host, ['sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind'])
+  await server.start()
+}
 
 /**
  * Writes the files of the recipe and starts Tandem.
@@ -90,7 +132,9 @@ export function startTandem(
     .replace(`[${name}]\n`, `[${name}]\nsocket = ${join(server.dir, 's.sock')}\n${keys}\n`)
     .replace('/etc/mysql/tandem.cnf', options)
     .replace('semi_sync_timeout = 30s', 'semi_sync_timeout = 10s') // several tests wait for its end
-  if (agentsIni.includes(options)) writeFileSync(options, recipe(`${folder}/tandem.cnf`), { mode: 0o600 })
+  const logins = withCertificate(testbed, recipe('mysql-pair/tandem.cnf'))
+  const isOpen = !existsSync(`${testbed.dir}/tandem-tls`)
+  writeFileSync(options, isOpen ? logins.replace(/^ssl-.*\n/gm, '') : logins, { mode: 0o600 })
   configure(node, { haCf: withBoards(testbed, edit(haCf)), haresources, agentsIni: edit(agentsIni) })
   startDaemon(testbed, node)
 }

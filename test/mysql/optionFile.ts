@@ -36,8 +36,8 @@ export const ofSomeTests: Reasons = {
 export const namesIn = (reasons: Reasons): string[] => Object.values(reasons).flatMap(names => names.split(/\s+/))
 
 /** The indented block of the recipe that begins with `first`. */
-export function recipeBlock(first: string): string[] {
-  const blocks = readFileSync('etc-examples/mysql-pair/README.md', 'utf8').split('\n\n')
+export function recipeBlock(first: string, recipe = 'mysql-pair'): string[] {
+  const blocks = readFileSync(`etc-examples/${recipe}/README.md`, 'utf8').split('\n\n')
   const block = blocks.find(text => text.startsWith(`        ${first}`))
   if (block === undefined) throw new Error(`the recipe has no block that begins with ${first}`)
   return block.split('\n').map(line => line.trim())
@@ -49,7 +49,7 @@ export function linesOfUsers(origin: Origin, { flavour }: Pick<Product, 'flavour
   if (origin === 'recipe')
     return recipeBlock(isMysql ? '[mysqld]' : '[mariadbd]').map(line => line.replace(/(?<=^server_id = ).*/, `${id}`))
   // As installed, MySQL has a binary log, and MariaDB has none.
-  const server = { version: flavour, serverId: 1, otherId: id, hasBinlog: isMysql, lastFile: '' }
+  const server = { version: flavour, serverId: 1, otherId: id, hasBinlog: isMysql, lastFile: '', addresses: ['::1'] }
   return settingsFile(server, id === 1 ? 0 : 1)
     .text.trim()
     .split('\n')

@@ -13,7 +13,6 @@ import type { Pair } from '../../src/agents/mysql/pair/pair.ts'
 import { type Rebuilt, type ReseedOptions, reseed } from '../../src/agents/mysql/reseed/reseed.ts'
 import type { GroupName, NodeId, Outcome } from '../../src/common/types.ts'
 import { type KeyValue, operationsWith } from '../../src/config/operations.ts'
-import { recipeBlock } from './optionFile.ts'
 import { isMysql, type Product, product, withProduct } from './products.ts'
 import { newServer, type Server } from './server.ts'
 
@@ -94,17 +93,24 @@ export async function openAgentPair(
   }
 }
 
-/** The accounts of the recipe, and two for the tests. */
-export const accounts = (): string[] => [
-  ...recipeBlock('SET SESSION')
-    .flatMap(line => line.split(';').filter(Boolean))
-    .map(statement => statement.replace('OTHER SECRET', 'repl-secret').replace('SECRET', 'tandem-secret')),
+/** For any host, so that a test can change an account with one statement. `member.ts` has those of the recipe. */
+const openAccounts = [
+  "CREATE USER tandem@'%' IDENTIFIED BY 'tandem-secret' PASSWORD EXPIRE NEVER",
+  "GRANT ALL ON *.* TO tandem@'%' WITH GRANT OPTION",
+  "CREATE USER repl@'%' IDENTIFIED BY 'repl-secret' PASSWORD EXPIRE NEVER",
+  "GRANT REPLICATION SLAVE ON *.* TO repl@'%'",
+  "CREATE USER looker@'%' IDENTIFIED BY 'looker-secret'", // may only log in
+]
+
+/** The accounts of Tandem, and one for the application. */
+export const accounts = (ofTandem: readonly string[] = openAccounts): string[] => [
+  'SET SESSION sql_log_bin = 0',
+  ...ofTandem,
   // The packages make only root@localhost.
   ...(isMysql()
     ? []
     : ["DELETE FROM mysql.global_priv WHERE User = 'root' AND Host <> 'localhost'", 'FLUSH PRIVILEGES']),
   "CREATE USER app@'%' IDENTIFIED BY 'app-secret'",
-  "CREATE USER looker@'%' IDENTIFIED BY 'looker-secret'", // may only log in
   "GRANT SELECT, INSERT, CREATE, DELETE ON *.* TO app@'%'",
 ]
 

@@ -1,4 +1,4 @@
-/** Builds the Debian package once for all recipes. */
+/** Builds the Debian package once for all recipes, unless TANDEM_DEB names one. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,6 +15,8 @@ declare module 'vitest' {
 
 export default function buildPackage(project: TestProject): (() => void) | undefined {
   if (!has(...forRecipes)) return undefined
+  const given = process.env['TANDEM_DEB']
+  if (given !== undefined) return void project.provide('deb', given)
   const folder = mkdtempSync(join(tmpdir(), 'tandem-recipes-deb-'))
   run(process.execPath, ['scripts/deb.mjs', '--out', folder])
   project.provide('deb', join(folder, readdirSync(folder).find(name => /^tandem_.*\.deb$/.test(name))!))

@@ -82,7 +82,7 @@ describe('tandem setup --database', {
     await containers.sh('n1', hasLived)
     await sql(
       'n1',
-      `CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567); CREATE USER ''@'192.0.2.%'`,
+      `CREATE TABLE shop.sizes (bytes FLOAT); INSERT INTO shop.sizes VALUES (1234567); CREATE USER ''@'192.0.2.%', ''@alpha, ''@'10.77.0.0/255.255.255.252'`,
     )
     // As on a server that was installed long ago.
     await sql('n1', `GRANT ALL ON *.* TO 'debian-sys-maint'@localhost IDENTIFIED BY 'old'`)
@@ -149,15 +149,6 @@ describe('tandem setup --database', {
       'rm /etc/mysql/conf.d/filter.cnf',
       /binlog-do-db=shop/,
     ],
-    ...['alpha', '10.77.0.%', '10.77.0.0/255.255.255.0'].map(
-      host =>
-        [
-          `an account without a name for ${host}`,
-          `mariadb -e "CREATE USER ''@'${host}'"`,
-          `mariadb -e "DROP USER ''@'${host}'"`,
-          new RegExp(`hides the account of Tandem.*DROP USER ''@'${host}'`, 's'),
-        ] as const,
-    ),
   ] as const)('refuses %s, with which the replica would be of no use', async ([, cause, cure, why]) => {
     await containers.sh('n1', cause)
     expect(await type(command)).toMatchObject({ code: 4, said: expect.stringMatching(why) })

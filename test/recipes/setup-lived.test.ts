@@ -84,10 +84,7 @@ describe('one trait', { ...forServers, timeout: roundLimitMs }, () => {
 })
 
 describe('refused before any change', { ...forServers, timeout: roundLimitMs }, () => {
-  test.for([
-    ['mariadb on a disk', 'a tail of a log in the datadir'],
-    ['mariadb', 'an account without a name for the network'],
-  ] as const)('%s: %s', async ([kind, trait]) => {
+  test.for([['mariadb on a disk', 'a tail of a log in the datadir']] as const)('%s: %s', async ([kind, trait]) => {
     const server = serverWith(kind, 'installed', trait)
     expect(await on(server, pair => play(server, pair))).toMatch(/^refused/)
   })

@@ -1,4 +1,5 @@
 /** Service addresses: how haresources writes them, and on which interface and with which mask they are configured. */
+
 import { canonicalIpv6, isIpv4, prefixLength } from '../../common/addresses.ts'
 import {
   addressesOn,
@@ -12,6 +13,7 @@ import {
   scoped,
   subnetOf,
 } from '../../common/hostNetwork.ts'
+import type { Group } from '../../common/types.ts'
 import type { ServiceAddress } from '../base/addresses.ts'
 import { isProblem, type ResourceProblem } from '../base/results.ts'
 
@@ -153,3 +155,11 @@ export const ownAddressText = ({ address, prefix, device }: ShownAddress): strin
 
 export const otherInterfaceText = (address: string, device: string, written: string | undefined): string =>
   `${address} is on ${device} instead of ${written}`
+
+/** The service addresses of a group, as written in haresources. */
+export function serviceAddresses({ resources }: Pick<Group, 'resources'>): readonly ServiceAddress[] {
+  return resources
+    .filter(({ address }) => address)
+    .map(({ args }) => parseServiceAddress(args.join('::')))
+    .filter((one): one is ServiceAddress => !isProblem(one))
+}

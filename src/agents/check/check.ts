@@ -1,7 +1,8 @@
 /** Runs the check that agents.ini has for a resource: once, or after a start until the resource works. */
 import { exactSpan, seconds } from '../../common/duration.ts'
+import { withoutSecrets } from '../../common/secretText.ts'
 import type { Outcome } from '../../common/types.ts'
-import { clean, withoutKeys } from '../../common/untrustedText.ts'
+import { clean } from '../../common/untrustedText.ts'
 import type { Check, CheckCommand } from '../../config/check.ts'
 import { withoutArguments } from '../../config/hider.ts'
 import type { Operations } from '../../config/operations.ts'
@@ -35,7 +36,7 @@ export async function tryCheck(
   const answer = await ask(check, resource, host, cancel)
   onRemarks?.('remarks' in answer ? (answer.remarks as Remark[]) : undefined)
   if (!('failure' in answer)) return undefined
-  const why = withoutKeys(clean(`${check.target.shown}: ${answer.failure}`))
+  const why = withoutSecrets(clean(`${check.target.shown}: ${answer.failure}`))
   if (!('isRefusal' in answer)) return why
   const ofCommand = thenCheck('let the check in at the service, or correct the check')
   return { why, advice: check.target.by === 'command' ? ofCommand : letInAdvice('agents.ini') }
@@ -74,6 +75,7 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
       graceMs: 0,
       cancel: ended.signal,
       leavesNothing: true,
+      isParsed: true, // its own arguments are hidden first, and whole
       user,
     })
     if (!ran.ok) return { failure: whyFailed(target, ran, resource) }
@@ -81,7 +83,9 @@ async function ask(check: Check, resource: string, host: Host, cancel?: AbortSig
     if (refusal !== undefined) return { failure: withoutArguments(refusal, target.args, resource), isRefusal: true }
     const lines = [...withoutArguments(ran.output, target.args, resource).matchAll(/^tandem-(warning|error): (.+)$/gm)]
     return {
-      remarks: lines.slice(0, mostRemarks).map(([, level, text = '']) => ({ level, text: withoutKeys(clean(text)) })),
+      remarks: lines
+        .slice(0, mostRemarks)
+        .map(([, level, text = '']) => ({ level, text: withoutSecrets(clean(text)) })),
     }
   }
   return inTime(run, timeoutMs, `no end within ${exactSpan(timeoutMs)}`, cancel)

@@ -6,7 +6,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { type CopyVerdict, hasDiverged, isNewer, judgeCopy, type Stamp } from '../../resources/keptCopy.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
-import { findProgram } from '../../system/program.ts'
+import { findProgram, ownProgram } from '../../system/program.ts'
 import type { Kept } from './folder.ts'
 import type { KeepAnswer } from './requests.ts'
 import { hasNewerCopy } from './sender.ts'
@@ -50,7 +50,8 @@ gid = 0
 read only = no
 write only = yes
 list = no
-numeric ids = yes
+numeric ids = no
+name converter = cd ${shellWord(ownProgram('setup'))} && exec sh convert-names.sh
 munge symlinks = no
 incoming chmod = Fu-s,Fg-s
 refuse options = D devices specials copy-devices write-devices xattrs

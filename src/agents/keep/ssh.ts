@@ -13,8 +13,8 @@ import { whyTorn } from './sqlite.ts'
 export const keyFile = (keyDir: string): string => join(keyDir, 'id_ed25519')
 export const knownHostsFile = (keyDir: string): string => join(keyDir, 'known_hosts')
 
-/** What a copy preserves: links, hard links, owners by number, modes, ACLs and times. No sockets or pipes. */
-export const rsyncOptions = ['-rlHogpAt', '--numeric-ids', '--delete', '--fsync', '--modify-window=-1', '--quiet']
+/** What a copy preserves: links, hard links, owners by name, modes, ACLs and times. No sockets or pipes. */
+export const rsyncOptions = ['-rlHogpAt', '--delete', '--fsync', '--modify-window=-1', '--quiet']
 
 /** Exit code 24 of rsync: a file was removed during the copy. That is normal while a service runs, and the next copy follows. */
 export const isCopied = ({ ok, end }: Ran): boolean => ok || (end.by === 'exit' && end.code === 24)

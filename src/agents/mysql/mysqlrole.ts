@@ -1,9 +1,11 @@
 /** The agent mysqlrole. A database server runs on every node; the agent makes one the primary, and the others replicate from it. */
+
 import { advise } from '../../common/advice.ts'
 import { exactSpan } from '../../common/duration.ts'
 import type { Outcome } from '../../common/types.ts'
 import { pause } from '../../system/clock.ts'
 import { findProgram } from '../../system/program.ts'
+import { serviceAddresses as addressesIn } from '../address/serviceAddress.ts'
 import {
   type Agent,
   type BindContext,
@@ -97,9 +99,10 @@ export const mysqlrole: Agent = {
 function bound(settings: MysqlSettings | undefined, context: BindContext): Bound {
   const { resource, node, group } = context
   const watch = newWatch()
+  const serviceAddresses = addressesIn({ resources: context.line ?? [] }).map(({ address }) => address)
   const pairOn = (host: Host): Pair => {
     if (settings === undefined) throw new Error(`${resource} cannot run without its settings from agents.ini`)
-    return { host, resource, group, node, settings, memory: memoryFiles(host, settings.name) }
+    return { host, resource, group, serviceAddresses, node, settings, memory: memoryFiles(host, settings.name) }
   }
   return {
     resource,

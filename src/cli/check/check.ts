@@ -18,6 +18,7 @@ import { sayOperations, usualOperations } from '../../config/operations.ts'
 import { unprotectedNames } from '../../config/protection.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
 import { exitCodeOf, renderProblems } from '../../config/render.ts'
+import { isUnsafe } from '../../config/rootPrograms.ts'
 import { type FenceDevice, isUnfenced, type Settings } from '../../config/settings.ts'
 import { loneWaitMs } from '../../core/loneStart.ts'
 import { hostFacts, readFiles } from '../../files/readFiles.ts'
@@ -32,6 +33,8 @@ export interface CheckOptions {
   readonly color: boolean
   /** Doubtful lines are only warnings, as for a start of tandemd. */
   readonly isLenient?: boolean
+  /** The files are to start a new cluster, so each unsafe line is an error. */
+  readonly isNew?: boolean
 }
 
 export interface CheckResult {
@@ -42,9 +45,19 @@ export interface CheckResult {
   readonly settings: Settings | undefined
 }
 
-export async function runCheck({ configDir, node, format, color, isLenient }: CheckOptions): Promise<CheckResult> {
+export async function runCheck({
+  configDir,
+  node,
+  format,
+  color,
+  isLenient,
+  isNew,
+}: CheckOptions): Promise<CheckResult> {
   const files = readFiles(configDir)
-  const { settings, problems, notes } = (isLenient ? readSettings : checkSettings)(files, factsFor(configDir, node))
+  const read = (isLenient ? readSettings : checkSettings)(files, factsFor(configDir, node))
+  const problems = read.problems.map(one => (isNew && isUnsafe(one) ? ({ ...one, level: 'error' } as const) : one))
+  const { notes } = read
+  const settings = problems.some(({ level }) => level === 'error') ? undefined : read.settings
   const rendered = renderProblems(problems, files, { format, color, notes })
   const exitCode = exitCodeOf(problems)
   if (format !== 'text') return { output: rendered, exitCode, settings }

@@ -115,6 +115,22 @@ export function addFence(program: Command, terminal: Terminal, finish: (code: nu
       finish(await carryOut({ verb: 'fence-test', ...(node !== undefined && { node }) })),
     )
   fence
+    .command('trust')
+    .description('Show the certificate of the management board of a node, and let this node accept it from now on')
+    .argument('<node>', 'the node whose board has a new certificate')
+    .option('-y, --yes', 'do not ask for a confirmation', false)
+    .action(async (node: string, { yes }: { yes: boolean }) => {
+      const code = await (await import('./trustBoards.ts')).trustBoards(node, yes, terminal)
+      finish(code === exit.done ? await carryOut({ verb: 'fence-test', node }) : code)
+    })
+  fence
+    .command('certificate', { hidden: true })
+    .argument('<host>')
+    .argument('<port>')
+    .action(async (host: string, port: string) =>
+      finish(await (await import('./trustBoards.ts')).printCertificate({ host, port: Number(port) }, terminal)),
+    )
+  fence
     .command('prove')
     .description('Prove that fencing works: switch other nodes off and on again')
     .argument('[node]', 'the node to test (default: all other nodes, one after the other)')

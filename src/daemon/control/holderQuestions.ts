@@ -4,22 +4,26 @@
  * as long as the other side needs it, usually a fraction of a second. In the same way, the node that gets a group is asked to
  * prepare its start. Meanwhile the shared facts and the notices, which use the same part of the report, have to wait.
  */
+
 import { randomInt } from 'node:crypto'
-import * as v from 'valibot'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { fnv1a } from '../../common/digest.ts'
 import { exactSpan } from '../../common/duration.ts'
 import type { Group, GroupName, NodeId, Report } from '../../common/types.ts'
+import type { Keys } from '../../config/settings.ts'
 import { holders } from '../../core/claims.ts'
+import { release06, releaseOf } from '../../core/releases.ts'
 import type { Cluster } from '../../core/state.ts'
 import { holderSearchMs as limitMs } from '../../protocol/requests.ts'
 import type { Clock } from '../../system/clock.ts'
-import { parseJson } from '../../system/storedFile.ts'
-import { type Notices, NoticesNote, openNotices } from './notices.ts'
-import { FactsNote, openFactsExchange, type SharedFacts } from './sharedFacts.ts'
+import { type Notices, openNotices } from './notices.ts'
+import { type PeerRequest, readRequest, writeRequest } from './peerRequests.ts'
+import { sealOf } from './seal.ts'
+import { openFactsExchange, type SharedFacts } from './sharedFacts.ts'
 
 export interface HolderQuestionOptions {
   readonly clock: Clock
+  readonly keys: Keys
   state(): Cluster
   /** Why these groups, which run here, could not be stopped now; undefined: no reason was found. Never rejects. */
   lookHere(groups: readonly Group[]): Promise<string | undefined>
@@ -53,21 +57,6 @@ export interface HolderQuestions {
 
 type Tell = (text: string) => void
 
-const PeerRequest = v.object({
-  question: v.optional(
-    v.object({
-      id: v.number(),
-      groups: v.array(v.string()),
-      /** For each node, the groups that are about to move there. */
-      coming: v.optional(v.record(v.string(), v.array(v.string()))),
-    }),
-  ),
-  answers: v.optional(v.array(v.object({ id: v.number(), why: v.optional(v.string()) })), []),
-  facts: v.optional(FactsNote),
-  causes: v.optional(FactsNote),
-  notices: v.optional(NoticesNote),
-})
-type PeerRequest = v.InferOutput<typeof PeerRequest>
 type HolderAnswer = PeerRequest['answers'][number]
 
 const pollMs = 10
@@ -76,6 +65,7 @@ const longestAnswer = 600
 
 export function openHolderQuestions(options: HolderQuestionOptions): HolderQuestions {
   const { clock, state } = options
+  const seal = sealOf(options.keys)
   let report: Report | undefined
   let sent: string | undefined
   let isClosed = false
@@ -91,7 +81,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     update()
   }
   const [facts, causes] = [openFactsExchange(onShare), openFactsExchange(onShare, true)]
-  const notices = openNotices(state, node => lastRequestOf(state(), node)?.notices, update)
+  const notices = openNotices(state, node => lastRequestOf(node)?.notices, update)
 
   function peerRequestNow(): string | undefined {
     const ready = [...answers.values()].filter(answer => answer !== undefined)
@@ -109,10 +99,23 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
           notices: isHeard ? notices.note() : undefined,
         }
       : { question, answers: ready }
-    if (Object.values(request).every(part => part === undefined)) return undefined
-    const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
-    return JSON.stringify(request).replace(/[^ -~]/g, escaped)
+    const { nodes, witness } = state().config
+    const canAllOpen = nodes.every(node => node === witness || releaseOf(state(), node) >= release06)
+    return writeRequest(request, canAllOpen ? seal : undefined)
   }
+
+  /** The last one of each node, because each notice is looked up in it. */
+  const lastRead = new Map<NodeId, { readonly text: string; readonly request: PeerRequest | undefined }>()
+
+  function lastRequestOf(node: NodeId): PeerRequest | undefined {
+    const text = state().members.peers.get(node)?.report?.peerRequest
+    if (text === undefined) return undefined
+    if (lastRead.get(node)?.text !== text) lastRead.set(node, { text, request: readRequest(text, seal) })
+    return lastRead.get(node)!.request
+  }
+
+  const peerRequestOf = (node: NodeId): PeerRequest | undefined =>
+    state().members.peers.get(node)?.health === 'dead' ? undefined : lastRequestOf(node)
 
   function publish(next: Report): void {
     report = next
@@ -155,11 +158,11 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
   function look(): void {
     let now = ''
     for (const { health, report } of state().members.peers.values())
-      now += `${health} ${report !== undefined} ${report?.peerRequest}\n`
+      now += `${health} ${report !== undefined} ${report?.release} ${report?.peerRequest}\n`
     if (now === seen) return
     seen = now
     const living = [...state().members.peers.values()].filter(({ health }) => health !== 'dead')
-    const requests = new Map(living.map(({ node }) => [node, peerRequestOf(state(), node)]))
+    const requests = new Map(living.map(({ node }) => [node, peerRequestOf(node)]))
     facts.hear(new Map([...requests].map(([node, request]) => [node, request?.facts])))
     causes.hear(new Map([...requests].flatMap(([node, request]) => (request?.causes ? [[node, request.causes]] : []))))
     const asked = [...requests.values()].flatMap(request => request?.question ?? [])
@@ -182,8 +185,7 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
     untilMs: number,
   ): Promise<string | undefined> {
     const id = randomInt(2 ** 32)
-    const answerOf = (node: NodeId): HolderAnswer | undefined =>
-      peerRequestOf(state(), node)?.answers.find(one => one.id === id)
+    const answerOf = (node: NodeId): HolderAnswer | undefined => peerRequestOf(node)?.answers.find(one => one.id === id)
     question = { id, ...what }
     update()
     const isAwaited = (node: NodeId): boolean => !answerOf(node) && state().members.peers.get(node)?.health !== 'dead'
@@ -256,14 +258,6 @@ export function openHolderQuestions(options: HolderQuestionOptions): HolderQuest
 }
 
 const keyOf = ({ name }: Group): string => fnv1a(name).toString(36)
-
-function lastRequestOf({ members }: Cluster, node: NodeId): PeerRequest | undefined {
-  const text = members.peers.get(node)?.report?.peerRequest
-  return text === undefined ? undefined : parseJson(PeerRequest, text) // a later version may use peer requests for something else
-}
-
-const peerRequestOf = (c: Cluster, node: NodeId): PeerRequest | undefined =>
-  c.members.peers.get(node)?.health === 'dead' ? undefined : lastRequestOf(c, node)
 
 /** Returns a function that runs the work that it is given, one piece after the other. */
 function newQueue(): <T>(work: () => Promise<T>) => Promise<T> {

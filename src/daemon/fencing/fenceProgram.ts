@@ -11,6 +11,7 @@ import { logName } from '../../system/logs.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { endEarlier, type RunProgram, runner } from '../../system/runner.ts'
 import { decode } from '../../system/text.ts'
+import type { boardProxies } from './boardProxy.ts'
 
 export interface CallOptions {
   readonly timeoutMs: number
@@ -25,6 +26,8 @@ export interface Called {
   readonly code: number | undefined
   /** What happened, for operators. It contains no password. */
   readonly text: string
+  /** The board has a certificate that this node does not trust. */
+  readonly isStranger?: boolean
 }
 
 /** Runs the program of a power switch with one action. Never rejects. */
@@ -33,7 +36,11 @@ export type CallDevice = (device: FenceDevice, action: 'status' | 'off' | 'on', 
 const readLimitMs = 2_000
 const graceMs = 1_000
 
-export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
+export function openFencePrograms(
+  logDir: string,
+  clock: Clock,
+  proxyFor?: ReturnType<typeof boardProxies>,
+): CallDevice {
   let run: RunProgram | undefined
   // End the fence programs that an earlier tandemd has left running. One might still wait for a slow device, and switch the node
   // off after it has booted again.
@@ -47,14 +54,30 @@ export function openFencePrograms(logDir: string, clock: Clock): CallDevice {
       // Label a status query as `monitor`: the runner lets that action run in parallel with others, so it need not wait for an
       // "off".
       const request = { resource: command, action: action === 'status' ? 'monitor' : action }
-      const input = inputFor(parameters, action)
+      using proxy = await proxyFor?.(device)
+      // The proxy has checked the board, and has no certificate that the program could check.
+      const ofProxy = proxy ? ([['ssl_insecure', '1']] as const) : []
+      const input = inputFor(new Map([...parameters, ...ofProxy]), action)
       const limits = { timeoutMs, isDeadline, graceMs, ...(cancel && { cancel }) } as const
       // On a busy host, the usual priority would let the turn end before the program has answered.
       const keeps = isDeadline ? 'priority' : undefined
-      const ran = await run({ ...request, file: device.program, args: [], input, keeps, ...limits })
+      const ran = await run({
+        ...request,
+        file: device.program,
+        args: [],
+        input,
+        keeps,
+        isParsed: true,
+        ...limits,
+        ...(proxy && { env: proxy.env }),
+      })
       rmSync(join(logDir, logName(request.resource, request.action)), { force: true }) // it may contain the password
-      const output = withoutNoise(withoutSecrets(ran.output, device, parameters))
-      return { code: codeOf(ran), text: explain({ ...ran, command, output }) }
+      const output = withoutNoise(withoutValues(ran.output, device, parameters))
+      const failure = proxy?.failure()
+      if (failure && (failure.isStranger || codeOf(ran) === 1))
+        return { ...failure, code: undefined, text: `${command}: ${failure.text}` }
+      const isStranger = !ran.ok && ran.output.includes('CERTIFICATE_VERIFY_FAILED')
+      return { code: codeOf(ran), text: explain({ ...ran, command, output }), ...(isStranger && { isStranger }) }
     } catch (error) {
       return { code: undefined, text: `${command}: ${(error as Error).message}` }
     }
@@ -100,7 +123,7 @@ const inputFor = (parameters: ReadonlyMap<string, string>, action: string): stri
 /** Quotes a value that would otherwise be changed: fence programs strip blanks around a value, and then one pair of quotes. */
 const quoted = (value: string): string => (/^\s|\s$|^".*"$/.test(value) ? `"${value}"` : value)
 
-function withoutSecrets(output: string, { parameters }: FenceDevice, values: ReadonlyMap<string, string>): string {
+function withoutValues(output: string, { parameters }: FenceDevice, values: ReadonlyMap<string, string>): string {
   const secrets = [...parameters].filter(([name, value]) => isSecret(name, value)).map(([name]) => values.get(name)!)
   return secrets
     .filter(secret => secret !== '')

@@ -12,6 +12,7 @@ import type { Heard } from '../../membership/membership.ts'
 import type { FenceStatus, NodeStatus, StatusProblem } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { type FenceAttempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
+import { boardProxies } from './boardProxy.ts'
 import { openFencePrograms } from './fenceProgram.ts'
 import {
   nextOff,
@@ -301,7 +302,11 @@ export function openFencer(options: FencerOptions): Fencer {
 }
 
 const realTools = ({ dirs, say }: FencerOptions): PowerSwitchTools => ({
-  call: openFencePrograms(join(dirs.runDir, 'fencing'), monotonicClock),
+  call: openFencePrograms(
+    join(dirs.runDir, 'fencing'),
+    monotonicClock,
+    boardProxies(dirs.stateDir, text => say('WARN', text)),
+  ),
   proven: openProvenFile(provenPath(dirs.stateDir), text => say('WARN', text)),
   clock: monotonicClock,
 })

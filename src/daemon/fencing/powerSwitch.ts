@@ -20,6 +20,8 @@ export interface DeviceAnswer {
   /** Why `power` is unknown. */
   readonly text: string
   readonly tookMs: number
+  /** See `Called`. */
+  readonly isStranger?: boolean
 }
 
 export interface PowerAnswer {
@@ -80,9 +82,9 @@ export function openPowerSwitch(node: NodeId, way: FenceWay, { call, proven, clo
     const answers: DeviceAnswer[] = []
     for (const device of way) {
       const startMs = clock.nowMs()
-      const { code, text } = await callWithin(device, 'status', limits)
+      const { code, ...said } = await callWithin(device, 'status', limits)
       const power = code === 0 ? 'on' : code === 2 ? 'off' : 'unknown' // rule: only-exit-2-is-off
-      answers.push({ device: sayDevice(device), power, text, tookMs: clock.nowMs() - startMs })
+      answers.push({ device: sayDevice(device), power, ...said, tookMs: clock.nowMs() - startMs })
     }
     return answers
   }

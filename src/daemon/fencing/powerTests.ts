@@ -3,7 +3,7 @@
  * names and dead devices before a node has to be fenced. Also, the "off" of a power switch is believed only if it has said "on"
  * before.
  */
-import { type Advised, advise } from '../../common/advice.ts'
+import { type Advised, advise, toType } from '../../common/advice.ts'
 import { tenths } from '../../common/duration.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
@@ -149,7 +149,8 @@ export const isHeard = ({ health, left }: Peer): boolean => (health === 'up' || 
 const isWell = ({ answers }: Test): boolean => answers.every(({ power }) => power === 'on')
 
 function resultText(node: NodeId, device: DeviceAnswer, isOn: boolean): string {
-  if (device.power === 'unknown') return `FAILED, ${device.text}`
+  if (device.power === 'unknown')
+    return `FAILED, ${device.text}${device.isStranger ? `; to see the certificate, type: tandem fence trust ${node}` : ''}`
   return device.power === 'off' && isOn ? `WRONG, ${wrongText(node, device)}` : `${device.device} says ${device.power}`
 }
 
@@ -160,7 +161,11 @@ const troubleText = (node: NodeId, device: DeviceAnswer): string =>
     ? `the power switch of ${node} is not reliable: ${wrongText(node, device)}`
     : `the power switch of ${node} does not answer: ${device.text}`
 
-const adviceFor = (node: NodeId, { power }: DeviceAnswer): Advised => {
+const adviceFor = (node: NodeId, { power, isStranger }: DeviceAnswer): Advised => {
+  if (isStranger)
+    return advise(
+      toType('after an update of its firmware, to see the certificate and accept it', `tandem fence trust ${node}`),
+    )
   const what = power === 'off' ? 'address and plug' : 'the device, and the address, user and password'
   return advise({
     text: `check ${what} in the fence line of ${node} in ha.cf, then type`,

@@ -1,4 +1,5 @@
 /** The connection of tandemd to the heartbeat process. Lines that arrive become events; settings and reports are sent. */
+
 import {
   type BeatSettings,
   type BeatStats,
@@ -32,6 +33,7 @@ import {
   listeningOn,
   newHeartbeatTroubles,
   processStatus,
+  sharedKeyProblems,
 } from './linkStatus.ts'
 import { readablePeers } from './readablePeers.ts'
 import { newSkipping } from './readMarkSkipping.ts'
@@ -336,7 +338,7 @@ export function openHeartbeatClient(options: HeartbeatClientOptions): HeartbeatC
       isBehind: nowMs() - Math.max(readMarkAtMs, skipping.untilMs()) > 2 * settings.timing.keepaliveMs,
     }),
     closedLinks: () => closedLinks(stats),
-    troubles: troubles.problems,
+    troubles: () => [...troubles.problems(), ...sharedKeyProblems(settings, stats)],
     hearing: () => (heard !== undefined && nowMs() - heard.atMs < hearingLastsMs ? heard.hearing : undefined),
     refresh,
     placeLinks: interfaces => inForce && linkWatch.place(inForce.links, interfaces),

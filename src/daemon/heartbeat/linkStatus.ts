@@ -1,7 +1,7 @@
 /** Pure functions that turn the statistics of the heartbeat process into the status of links and refused datagrams. */
 
 import type { BeatStats, FromBeat } from '../../beat/lines.ts'
-import { advise } from '../../common/advice.ts'
+import { advise, toType } from '../../common/advice.ts'
 import type { LinkName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { PeerStats } from '../../membership/beatStats.ts'
@@ -174,3 +174,15 @@ export interface Listening {
   /** tandemd has not read the recent messages of the heartbeat process. */
   readonly isBehind?: boolean
 }
+
+export const sharedKeyProblems = ({ witness }: Settings, stats: BeatStats | undefined): StatusProblem[] =>
+  stats?.isKeyShared && witness !== undefined
+    ? [
+        {
+          level: 'error',
+          code: 'OPEN',
+          text: `the witness ${witness} has the key of the nodes, so it can give orders, and read what they tell each other`,
+          ...advise(toType('to give it a key of its own', 'tandem key rotate')),
+        },
+      ]
+    : []

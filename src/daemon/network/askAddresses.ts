@@ -1,5 +1,6 @@
 /** The waiting node as a client: it asks the addresses of the groups that other nodes run, and tells the core of a silence. */
 import * as v from 'valibot'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, interfaceOf, isMine, scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { holdersChanged } from '../../core/claims.ts'
@@ -30,7 +31,7 @@ import {
   slowEveryMs,
   unclearEveryMs,
 } from './addressAnswers.ts'
-import { isRunning, serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
+import { isRunning, serviceTest, sourceAddress } from './interfaces.ts'
 import type { Prober, Reply } from './prober.ts'
 import { wayTo } from './questions.ts'
 

@@ -1,12 +1,12 @@
 /** Watches whether the interfaces of the service addresses can carry them. Which interfaces those are is found anew after each change. */
 import { readEvent } from '../../agents/address/ipOutput.ts'
-import { find } from '../../agents/address/serviceAddress.ts'
+import { find, serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, type Interface, interfaceNamed, interfaceOf, portText } from '../../common/hostNetwork.ts'
 import type { Group, GroupName } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { type Clock, monotonicClock } from '../../system/clock.ts'
 import { realProbe, type StartProbe } from '../../system/probe.ts'
-import { isRunning, listNetwork, noNetwork, serviceAddresses, serviceTest } from './interfaces.ts'
+import { isRunning, listNetwork, noNetwork, serviceTest } from './interfaces.ts'
 
 /** Posted when the carrier of an interface changes. Before the first event the interface counts as up. */
 export type CarrierEvent = Extract<Event, { type: 'carrier' }>

@@ -11,13 +11,14 @@
  */
 
 import * as v from 'valibot'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, interfaceOf, isMine } from '../../common/hostNetwork.ts'
 import type { Claim, Group, NodeId } from '../../common/types.ts'
 import type { Peer } from '../../membership/membership.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import { serviceAddresses, serviceTest, sourceAddress } from './interfaces.ts'
+import { serviceTest, sourceAddress } from './interfaces.ts'
 import type { Prober } from './prober.ts'
 import { wayTo } from './questions.ts'
 

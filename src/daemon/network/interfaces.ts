@@ -1,8 +1,6 @@
 /** Takes snapshots of the network of this host for the rules of `hostNetwork.ts`. */
 import { networkInterfaces } from 'node:os'
-import { parseServiceAddress } from '../../agents/address/serviceAddress.ts'
-import type { ServiceAddress } from '../../agents/base/addresses.ts'
-import { isProblem } from '../../agents/base/results.ts'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import {
   fromActiveInterfaces,
   type HostNetwork,
@@ -90,14 +88,6 @@ export function networkUpdater(
       return updated(listed, [])
     }
   }
-}
-
-/** The service addresses of a group, as written in haresources. */
-export function serviceAddresses({ resources }: Group): readonly ServiceAddress[] {
-  return resources
-    .filter(({ address }) => address)
-    .map(({ args }) => parseServiceAddress(args.join('::')))
-    .filter((one): one is ServiceAddress => !isProblem(one))
 }
 
 export function serviceTest(groups: readonly Group[]): IsService {

@@ -2,6 +2,8 @@
  * When another node gets no answer from an address that is served here, this node looks at the wire: do the requests arrive, and do
  * answers leave? A packet socket sees both outside the firewall, so this finds every cause on this host alike.
  */
+
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { ipv4Number, ipv6Words } from '../../common/addresses.ts'
 import type { Group, GroupName } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
@@ -10,7 +12,6 @@ import type { Cluster } from '../../core/state.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { Probe, StartProbe } from '../../system/probe.ts'
 import { ownProgram } from '../../system/program.ts'
-import { serviceAddresses } from './interfaces.ts'
 
 type Found = Extract<Event, { type: 'looked' }>['found']
 

@@ -4,6 +4,7 @@
  */
 
 import { isIP } from 'node:net'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { interfaceNamed, isMine, routesTo, subnetOf } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -11,7 +12,7 @@ import { longestRoundMs } from '../../core/silence.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
 import { ownTime } from '../../system/clock.ts'
 import { comesBack } from '../../system/probe.ts'
-import { isRunning, serviceAddresses, sourceAddress } from './interfaces.ts'
+import { isRunning, sourceAddress } from './interfaces.ts'
 import { isOwnAnswer, judge, type QuestionTools, startQuestion, unfinished } from './peerQuestions.ts'
 import { type Asked, askedAs, deviceOf, type PeerQuestion, type ProbeResult, wayTo } from './questions.ts'
 import type { Knowledge, PeerCheck } from './silentPeer.ts'

@@ -3,6 +3,7 @@
  * for these checks and gets their results.
  */
 import { isIP, isIPv4 } from 'node:net'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { canonicalIpv6 } from '../../common/addresses.ts'
 import { type HostNetwork, interfaceOf, isLinkLocal, isMine } from '../../common/hostNetwork.ts'
 import type { GroupName, NodeId } from '../../common/types.ts'
@@ -11,7 +12,7 @@ import type { Event } from '../../core/events.ts'
 import { longestRoundMs, shortestRoundMs } from '../../core/silence.ts'
 import { type Clock, ownMs } from '../../system/clock.ts'
 import { type Probe, type StartProbe, sparingly } from '../../system/probe.ts'
-import { listNetwork, noNetwork, serviceAddresses, serviceTest, sourceAddress, updated } from './interfaces.ts'
+import { listNetwork, noNetwork, serviceTest, sourceAddress, updated } from './interfaces.ts'
 import { askAll, type QuestionTools } from './peerQuestions.ts'
 import {
   decisive,

@@ -2,13 +2,12 @@
  * Finds other hosts that answer for an address of this node. A host does not answer its own request, so each answer is evidence,
  * whatever the policy for take-overs is, and however many nodes there are.
  */
-import { find } from '../../agents/address/serviceAddress.ts'
+import { find, serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { type HostNetwork, scoped } from '../../common/hostNetwork.ts'
 import type { GroupName } from '../../common/types.ts'
 import type { Event } from '../../core/events.ts'
 import { type Stranger, strangerText } from '../../views/addresses.ts'
 import type { AskAddressOptions } from './askAddresses.ts'
-import { serviceAddresses } from './interfaces.ts'
 import type { Reply } from './prober.ts'
 
 export interface StrangerOptions

@@ -239,7 +239,7 @@ const oneNodeAlone =
 const overlapLinks =
   'add the new link to ha.cf on all nodes, keep the old one, and type "tandem reload" on each; then remove the old one in the same way'
 const overlapKeys =
-  'write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then write its number in the line "auth" on all nodes, and reload each again; remove the old key last'
+  'type "tandem key rotate". Without ssh and without a witness, write the new key as another line of authkeys on all nodes and type "tandem reload" on each; then write its number in the line "auth" on all nodes, and reload each again; remove the old key last'
 
 /**
  * Stops resources that the new configuration files no longer list, or list in another place. Until the new files are in force, nothing else starts or stops

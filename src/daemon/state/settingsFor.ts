@@ -1,11 +1,11 @@
 /** The parts of the settings that the core, the heartbeat process and `cl_status hbparameter` need. */
 
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import type { BeatSettings } from '../../beat/lines.ts'
 import { coverSettings, withoutLengths } from '../../config/coveredLines.ts'
 import type { Keys, Settings } from '../../config/settings.ts'
 import type { ClusterConfig } from '../../core/events.ts'
 import { version } from '../host/options.ts'
-import { serviceAddresses } from '../network/interfaces.ts'
 
 export const coreConfig = (settings: Settings, oldFiles = false): ClusterConfig => ({
   self: settings.self,

@@ -4,13 +4,14 @@
  * That takes a pair whose heartbeats all use one interface: with a second link the node tells its peer, and with a third node a
  * quorum decides.
  */
+
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { type Settings, waitsForOperator } from '../../config/settings.ts'
 import type { StatusProblem } from '../../protocol/status.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
-import { serviceAddresses } from '../network/interfaces.ts'
 
 type Wiring = Pick<Settings, 'nodes' | 'links' | 'pings' | 'groups' | 'fences' | 'splitPolicy' | 'unfencedTakeover'>
 

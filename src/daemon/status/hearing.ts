@@ -5,7 +5,9 @@
  * A node that is not heard might be dead, and a death must not be shown as a network fault. So a fault is shown only if one node
  * has not heard it for a deadtime, while another node has heard it recently.
  */
+
 import { type Advised, advise, adviseIn, onEach, typed } from '../../common/advice.ts'
+import { sameKeys } from '../../common/reasons.ts'
 import type { NodeId, Timing } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -226,7 +228,7 @@ export function noPeerHeard(
     text: `no heartbeat from ${names} has arrived since tandemd started; ${where}; ${received}`,
     ...advise(
       ...(reasons.length > 0
-        ? ['check that authkeys is the same on all nodes']
+        ? [`check that ${sameKeys}`]
         : [
             `switch ${names} on`,
             ...onEach(

@@ -49,6 +49,7 @@ export const errorRules: Readonly<Record<string, ErrorRule>> = {
   'MOUNT-LINK': { what: 'a link of an account on the way to a mount point' },
   NOT_OFF: { what: 'a power switch that has not switched off', toldAs: ['fence'] },
   'ONE-WAY': { what: 'heartbeats that pass in one direction only', toldAs: ['dead'], ...tested },
+  OPEN: { what: 'passwords or data that strangers can reach' },
   PING: { what: 'a silent ping node' },
   READY: { what: 'a group that might fail to start', ...ofService },
   'OTHER-DATA': { what: 'settings that would start old data', toldAs: ['alone', 'down'] },

@@ -30,6 +30,7 @@ export function openSend(logDir: string, clock: Clock): Send {
           ...program,
           file: pathOf(program.file),
           timeoutMs: wayLimitMs,
+          isParsed: true, // its own arguments are hidden first, and whole
         })
         if (ran.ok) return undefined
         const output = withoutArguments(ran.output, way.kind === 'mail' ? [] : way.args)

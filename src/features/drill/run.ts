@@ -7,6 +7,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { seconds } from '../../common/duration.ts'
 import { scoped } from '../../common/hostNetwork.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
@@ -16,7 +17,6 @@ import type { Order } from '../../core/events.ts'
 import { ownerOf } from '../../core/state.ts'
 import type { Fencer } from '../../daemon/fencing/fencer.ts'
 import { moveMs, type OrderTarget, type Proofs, type TellLine } from '../../daemon/fencing/proofs.ts'
-import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import type { DrillRecord } from '../../protocol/drill.ts'
 import { holds } from '../../resources/run.ts'
 import { nowMs } from '../../system/clock.ts'

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { whyFailed } from '../../agents/check/check.ts'
 import { advise, toType } from '../../common/advice.ts'
 import { type Group, type GroupName, isHook } from '../../common/types.ts'
-import { clean, withoutKeys } from '../../common/untrustedText.ts'
+import { clean } from '../../common/untrustedText.ts'
 import { type HookState, hookKeyOn, readCommand } from '../../config/hooks.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Cluster } from '../../core/state.ts'
@@ -52,12 +52,13 @@ export function hooksFeature({ dirs, say }: Daemon): Feature {
         timeoutMs: Number(operations.own.get('timeout')),
         graceMs: 1_000,
         mayStay: true,
+        isParsed: true, // its own arguments are hidden first, and whole
         user: operations.own.get('user') as string | undefined,
       })
       calls.failures.delete(what)
       if (ran.ok) continue
-      const text = withoutKeys(
-        clean(`${what} has failed for ${group.name}: ${command.shown}: ${whyFailed(command, ran, group.name)}`),
+      const text = clean(
+        `${what} has failed for ${group.name}: ${command.shown}: ${whyFailed(command, ran, group.name)}`,
       )
       const advice = advise(toType('correct the command; to end this warning before its next call', 'tandem reload'))
       calls.failures.set(what, { level: 'warning', code: 'HOOK', text, ...advice })

@@ -56,8 +56,8 @@ packages, accounts, settings, the files of the cluster, and a copy of each disk 
 addresses and disks are written into the files of all nodes. At the end it offers a test move.
 
 The copy comes from the node that serves, and the command refuses unless that one has every
-confirmed write. It never changes data or accounts there. A copy that is whole stays. One that
-may have writes of its own is overwritten only with --accept-data-loss.
+confirmed write. It changes no data there, and of the accounts only those of Tandem. A copy that
+is whole stays. One that may have writes of its own is overwritten only with --accept-data-loss.
 
   tandem node replace beta
   tandem node replace beta --disk /dev/vdb
@@ -72,36 +72,54 @@ which does not sign for a node.
 
 type Work = (session: ChangeSession) => Promise<void>
 
-export function addChanges(program: Command, terminal: Terminal, finish: (code: number) => void): void {
-  const folders = (): Folders => ({ ...usualFolders, runDir: program.opts<{ runDir: string }>().runDir })
+const foldersOf = (program: Command): Folders => ({
+  ...usualFolders,
+  runDir: program.opts<{ runDir: string }>().runDir,
+})
 
-  async function run(files: readonly string[], flags: ChangeFlags, work: Work): Promise<void> {
-    const { openSession } = await import('./session.ts')
-    try {
-      const session = await openSession(folders(), files, flags, terminal)
-      await work(session).finally(session.close)
-      finish(exit.done)
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error
-      finish(failOn(terminal)(error.code, error.message))
-    }
+/** Runs the work of such a command, and returns its exit code. */
+export async function runChange(
+  program: Command,
+  files: readonly string[],
+  flags: ChangeFlags,
+  terminal: Terminal,
+  work: Work,
+): Promise<number> {
+  const { openSession } = await import('./session.ts')
+  try {
+    const session = await openSession(foldersOf(program), files, flags, terminal)
+    await work(session).finally(session.close)
+    return exit.done
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    return failOn(terminal)(error.code, error.message)
   }
+}
 
-  const add = (parent: Command, name: string, description: string, about: string): Command =>
-    addRemoteOptions(parent.command(name).description(description))
-      .option('-n, --dry-run', 'only show what would be done', false)
-      .addHelpText('after', `${about}${aboutAll}`)
+export const addChange = (parent: Command, name: string, description: string, about: string): Command =>
+  addRemoteOptions(parent.command(name).description(description))
+    .option('-n, --dry-run', 'only show what would be done', false)
+    .addHelpText('after', `${about}${aboutAll}`)
+
+export function addChanges(program: Command, terminal: Terminal, finish: (code: number) => void): void {
+  const run = async (files: readonly string[], flags: ChangeFlags, work: Work): Promise<void> =>
+    finish(await runChange(program, files, flags, terminal, work))
   const overwrite = ['--overwrite', 'also replace files that were changed on another node'] as const
   const files = ['[file...]', 'more files of /etc/ha.d to copy, such as agents.ini'] as const
   const host = ['--host <address>', 'where ssh finds the new machine, if its name does not lead there'] as const
 
-  add(program, 'push', 'Copy changed configuration files to all nodes, check them there, and reload them', aboutPush)
+  addChange(
+    program,
+    'push',
+    'Copy changed configuration files to all nodes, check them there, and reload them',
+    aboutPush,
+  )
     .argument(...files)
     .option(...overwrite)
     .action(async (named: string[], flags: ChangeFlags) => run(named, flags, (await import('./push.ts')).push))
 
   const node = program.command('node').description('Add, remove or replace a node of the running cluster')
-  addPrepareOptions(add(node, 'add', 'Add a machine to the cluster', aboutAdd))
+  addPrepareOptions(addChange(node, 'add', 'Add a machine to the cluster', aboutAdd))
     .argument('<name>', 'the host name of the new node')
     .argument(...files)
     .option('--witness', 'the node only votes, and runs no groups; for a pair')
@@ -111,14 +129,14 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .action((name: string, named: string[], flags: ChangeFlags & JoinFlags) =>
       run(named, flags, async session => (await import('./joinNode.ts')).addNode(name, flags, session)),
     )
-  add(node, 'remove', 'Take a node out of the cluster', aboutRemove)
+  addChange(node, 'remove', 'Take a node out of the cluster', aboutRemove)
     .argument('<name>', 'a node of the cluster')
     .option(...overwrite)
     .action((name: string, flags: ChangeFlags) =>
       run([], flags, async session => (await import('./removeNode.ts')).removeNode(name, session)),
     )
   addPrepareOptions(
-    add(
+    addChange(
       node,
       'replace',
       'Make a node anew: on a new machine, with a new disk, or with a new copy of the data',
@@ -158,7 +176,14 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .command('new')
     .description('Print an authkeys file with a new random key')
     .action(() => terminal.out(`auth 1\n1 sha256 ${randomBytes(32).toString('hex')}\n`))
-  add(key, 'rotate', 'Replace the key on all nodes while the cluster runs', aboutRotate).action(
+  key
+    .command('witness')
+    .description('Print the authkeys file for a witness: a key of its own, which does not sign for a node')
+    .argument('<name>', 'the witness, as ha.cf names it')
+    .action(async (name: string) =>
+      finish((await import('./witnessKey.ts')).printWitnessKey(name, foldersOf(program), terminal)),
+    )
+  addChange(key, 'rotate', 'Replace the key on all nodes while the cluster runs', aboutRotate).action(
     async (flags: ChangeFlags) => run([], flags, (await import('./rotateKey.ts')).rotateKey),
   )
 
@@ -169,7 +194,7 @@ export function addChanges(program: Command, terminal: Terminal, finish: (code: 
     .action(async (verb: NodeVerb, { instance }: { instance?: string }) => {
       if (process.getuid?.() !== 0) return finish(failOn(terminal)(exit.refused, 'only root can change the cluster'))
       const { perform } = await import('./nodeSide.ts')
-      const place = instance === undefined ? folders() : { ...instanceFolders(instance), instance }
+      const place = instance === undefined ? foldersOf(program) : { ...instanceFolders(instance), instance }
       const outcome = await perform(place, verb, JSON.parse(await text(process.stdin)))
       // Output to a pipe may be delayed, and the program exits when this function returns.
       await new Promise(resolve => process.stdout.write(`${JSON.stringify(outcome)}\n`, resolve))

@@ -1,9 +1,11 @@
 /** Runs `tandem import keepalived`: reads the arguments, prints the findings, and writes all files or none. */
+
 import { lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isIpv4, isIpv6 } from '../../common/addresses.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { listed } from '../../common/words.ts'
+import { modeFor } from '../../config/secretFiles.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
 import { localReader } from './localReader.ts'
 import type { Both, ImportedTexts } from './model.ts'
@@ -76,7 +78,7 @@ function write(folder: string, texts: ImportedTexts, mayReplace: boolean): strin
     undo.push(() => rmSync(temporary, { recursive: true }))
     for (const name of names)
       writeFileSync(join(temporary, name), contents[name], {
-        mode: name === 'agents.ini' && texts.hasSecrets ? 0o600 : 0o644,
+        mode: modeFor(name, contents[name], name === 'agents.ini' && texts.hasSecrets ? 0o600 : 0o644),
       })
     const move = (from: string, to: string): void => {
       renameSync(from, to)

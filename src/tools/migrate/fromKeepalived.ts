@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs'
 import { type ExitCode, exit } from '../../common/exitCodes.ts'
 import { allInOrder, attempt, caught, Failure, failure, onFailure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
-import { withoutKeys } from '../../common/untrustedText.ts'
 import { connect } from '../../remote/connect.ts'
 import { askText, confirm } from '../../remote/questions.ts'
 import { type Remote, thisHost } from '../../remote/remote.ts'
@@ -17,7 +16,7 @@ import { hostsSteps } from '../setup/hosts.ts'
 import { inspect, type Machine } from '../setup/machine.ts'
 import { planInstall } from '../setup/prepare.ts'
 import { programsOn } from '../setup/programs.ts'
-import { filesStep, type NewFile, renderSteps, runOrUndo, type Step } from '../setup/steps.ts'
+import { configFile, filesStep, type NewFile, renderFiles, renderSteps, runOrUndo, type Step } from '../setup/steps.ts'
 import { type Choices, choose, loginsFor, vrrpNetworks } from './keepalivedNetwork.ts'
 import { type AskKeepalived, askHere, askOn, type KeepalivedReport, newAuthKeys, readerOf } from './keepalivedNode.ts'
 import { toKeepalived, toTandem } from './keepalivedOrder.ts'
@@ -255,9 +254,9 @@ async function proposeTandem(
   const plan = planToTandem(imported, reports, await each(members, ({ ask }) => ask('tryFiles', texts)))
   if ('refusals' in plan) throw new Refused(...plan.refusals)
   const files: readonly NewFile[] = [
-    { path: `${configDir}/ha.cf`, text: texts.haCf, mode: '644' },
-    { path: `${configDir}/haresources`, text: texts.haResources, mode: '644' },
-    { path: `${configDir}/agents.ini`, text: texts.agentsIni, mode: texts.hasSecrets ? '600' : '644' },
+    configFile('ha.cf', texts.haCf),
+    configFile('haresources', texts.haResources),
+    configFile('agents.ini', texts.agentsIni, texts.hasSecrets ? 0o600 : 0o644),
     { path: `${configDir}/authkeys`, text: newAuthKeys(), mode: '600' },
   ]
   const writes: Step[] = []
@@ -266,12 +265,12 @@ async function proposeTandem(
     const other = links[0]?.[1 - at]
     writes.push(step, ...(other === undefined ? [] : hostsSteps(machine, members[1 - at]!.machine.name, other.address)))
   }
-  const shown = files.filter(({ mode, text }) => mode === '644' && text.trim() !== '')
   const remarks = imported.findings.filter(({ level, kind }) => level !== 'idle' && kind !== 'virtual-server')
   const text = [
     `keepalived runs on ${reports[0].name} and ${reports[1].name}, as its files say.\n\n`,
     `${renderFindings(remarks, width)}\n`,
-    ...shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`),
+    // The arguments of a command from a closed file may all be secret.
+    renderFiles(files.filter(({ path }) => !texts.hasSecrets || !path.endsWith('/agents.ini'))),
     `\n${item('', aboutTimes, width)}\n`,
     forwardText(
       plan,

@@ -1,4 +1,5 @@
 /** What `tandem migrate` asks a node of a keepalived pair before it changes anything. Each node answers for itself. */
+
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -13,6 +14,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import { isHealthCheck } from '../../common/types.ts'
 import { writableByOthers } from '../../config/permissions.ts'
 import { checkSettings, readSettings } from '../../config/readSettings.ts'
+import { isUnsafe } from '../../config/rootPrograms.ts'
 import { hostFacts, readFiles, scriptFinder } from '../../files/readFiles.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
@@ -167,7 +169,7 @@ async function tryFiles({ haCf, haResources, agentsIni }: ImportedTexts): Promis
   const { settings, problems } = checkSettings(files, factsHere())
   const texts = (level: 'error' | 'warning'): string[] =>
     problems
-      .filter(one => one.level === level && (level === 'error' || one.code !== misleading))
+      .filter(one => (isUnsafe(one) ? 'error' : one.level) === level && (level === 'error' || one.code !== misleading))
       .map(({ file, text, why, fix }) => `${file}: ${text}: ${why}; ${fix}`)
   const names = new Set(
     settings?.groups.flatMap(({ resources }) => resources.filter(isHealthCheck).map(({ name }) => name)),

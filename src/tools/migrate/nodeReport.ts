@@ -64,7 +64,13 @@ const settleMs = 15_000
 
 export async function reportNode(): Promise<NodeReport> {
   const { configDir } = usualFolders
-  const { settings, output, exitCode } = await runCheck({ configDir, format: 'text', color: false })
+  const manager = await managerHere()
+  const { settings, output, exitCode } = await runCheck({
+    configDir,
+    format: 'text',
+    color: false,
+    isNew: manager !== 'Tandem',
+  })
   const files = readFiles(configDir)
   const haCf = files.haCf.text ?? ''
   const master = heartbeatPid()
@@ -74,7 +80,7 @@ export async function reportNode(): Promise<NodeReport> {
   )
   const report = {
     version: about.version,
-    manager: await managerHere(),
+    manager,
     hasSystemd: runsSystemd(filesHere),
     usesPacemaker: hasCrmLine || (master !== undefined && processTree(master).some(({ name }) => name === 'crmd')),
     checked: exitCode === 0 ? '' : output.slice(0, output.lastIndexOf(`\n${configDir}: `)),

@@ -1,7 +1,8 @@
 /** The steps that replace Heartbeat on one node. orders.ts describes them. */
+
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import type { Group } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
-import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import type { Status } from '../../protocol/status.ts'
 import { heartbeatPid } from '../../system/otherManagers.ts'
 import { endHeartbeat, makeHaCfReadable, startHeartbeat } from './heartbeatService.ts'

@@ -1,8 +1,11 @@
 /** Gives the machine its replica of one `mysqlrole` resource: a server that fits the primary, and a copy of the databases. */
+
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { isProblem } from '../../agents/base/results.ts'
 import { type MysqlSettings, readMysqlSettings } from '../../agents/mysql/config/settings.ts'
 import { allInOrder, failIf, failure, orElse } from '../../common/failure.ts'
-import { isMine } from '../../common/hostNetwork.ts'
+import { canonical, isMine } from '../../common/hostNetwork.ts'
+import { isWildcard } from '../../common/listening.ts'
 import type { Group, Resource } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { usualOperations } from '../../config/operations.ts'
@@ -23,15 +26,18 @@ import {
   serverUnit,
   startServerStep,
 } from '../setup/database.ts'
+import { accountName, hostsOf, passwordsIn, readAccounts } from '../setup/databaseAccounts.ts'
+import { certificateSteps, hasPairCertificate } from '../setup/databaseTls.ts'
 import { databaseCopyStep } from '../setup/firstSync.ts'
+import { freeBindSteps } from '../setup/freeBind.ts'
 import type { Machine } from '../setup/machine.ts'
-import { query } from '../setup/mariadb.ts'
+import { askServer, query } from '../setup/mariadb.ts'
 import { type Pair, sharedNetworks } from '../setup/networks.ts'
 import { whyPortIsClosed } from '../setup/probes.ts'
 import { mariadb } from '../setup/recipes.ts'
 import { ownDataOn } from '../setup/secondNode.ts'
 import { editSteps, missingOn } from '../setup/serviceSettings.ts'
-import { shell } from '../setup/shell.ts'
+import { shell, withTrust } from '../setup/shell.ts'
 import { patient, printedLines, type Step, script, valuesOf, type WhyNot } from '../setup/steps.ts'
 import { wayOfCopyStep } from '../setup/wayOfCopy.ts'
 import { groupIn } from './proof.ts'
@@ -81,10 +87,15 @@ export async function inspectDatabase(site: Site, group: Group, resource: Resour
   const ownData = erases || (isPrepared && has('record')) ? [] : await ownDataOn(there, [mariadb])
   if (ownData.length > 0)
     throw failure`${there.name} has databases of its own: ${listed(ownData.slice(0, 5))}\nThe data of ${here.name} would take their place. To give them up, add the option: --erase ${there.name}=databases`
+  const moved = await newAddress(site, known)
+  const places = await allInOrder(pair.map(one => addressOf(here, known.addresses.get(one.name)?.host ?? one.name)))
+  if (moved) places[1] = moved[1]
+  const needed = [...places, ...serviceAddresses(group).map(({ address }) => address)]
   const server = isPrepared
     ? undefined
-    : await inspectServer(here, unit, flags.roundFloats === true, { isInPair: true })
-  const moved = await newAddress(site, known)
+    : await inspectServer(here, unit, flags.roundFloats === true, needed, { isInPair: true })
+  const hosts = server ? await hostsOf(pair, places) : []
+  const move = moved && unit ? await planMove(pair, unit, known, moved, needed, server === undefined) : undefined
   const { invalidOn, surplusOn } = groupIn(site.status, group.name) ?? {}
   const isInvalid = invalidOn?.includes(there.name) === true
   const isBegun = theirs.record.includes('rebuilding')
@@ -108,7 +119,11 @@ export async function inspectDatabase(site: Site, group: Group, resource: Resour
     const ofPrepared = unit === undefined || has('process') ? [] : [start]
     return {
       early: server ? [startServerStep(there, server, has('process'))] : ofPrepared,
-      prepare: server ? await serverSteps(site, server, known, folders, isDamaged) : [],
+      prepare: [
+        ...(move?.before ?? []),
+        ...(server ? await serverSteps(site, server, known, hosts, folders, isDamaged) : []),
+        ...(move?.after ?? []),
+      ],
       copy: [
         ...(isNew ? [databaseCopyStep(pair, order, tools.bar)] : []),
         ...(logins.length > 0 ? [loginFilesStep(pair, logins)] : []),
@@ -127,6 +142,7 @@ async function serverSteps(
   site: Site,
   found: Server,
   known: MysqlSettings,
+  hosts: readonly string[],
   folders: readonly string[],
   isDamaged: boolean,
 ): Promise<Step[]> {
@@ -134,8 +150,6 @@ async function serverSteps(
   const [, there] = pair
   // The first setup has given a server without a binary log one more line, which its replica needs too.
   const server = { ...found, hasBinlog: found.variables.get('log_bin_trust_function_creators') !== 'ON' }
-  const users = { own: known.user, replication: known.replicationUser }
-  const passwords = { own: known.password ?? '', replication: known.replicationPassword, users }
   // The settings that the machine gets include Tandem's file already, if the other node has one.
   const isIncluded = (await missingOn(pair[0], [server.lastFile])).length === 0
   const includes = await allInOrder(
@@ -153,15 +167,70 @@ async function serverSteps(
       ),
   }
   return [
+    ...(server.listener.bindsFreely ? [] : await freeBindSteps(there, server.addresses)),
     ...firstSettingsSteps(there, server, 1),
     ...includes.flat(),
     ...(isDamaged ? [aside] : []),
     ownFilesStep(there, server, folders, ending),
-    accountsStep(there, server, passwords),
+    accountsStep(there, server, passwordsIn(known), hosts),
     restartStep(there, server, 1),
     wayOfCopyStep(pair, server.version, site.flags.roundFloats === true, site.tools.warn),
     awaitCopyStep(there, server, mayErase(site, 'databases'), known.name),
   ]
+}
+
+async function addressOf({ remote }: Machine, host: string): Promise<string> {
+  const [found] = await printedLines(remote, 'getent ahosts "$1" | cut -d " " -f 1', [host])
+  if (isAddress(host) || found !== undefined) return isAddress(host) ? host : found!
+  throw failure`${remote.name} does not know the host ${host} of agents.ini; write its address there`
+}
+
+/**
+ * Lets the machine in at its new address: the certificate names it, its accounts come from there, and its server listens there.
+ * @param keepsServer its server stays, with its settings.
+ */
+async function planMove(
+  pair: Pair,
+  unit: string,
+  known: MysqlSettings,
+  [old, now]: readonly [string, string],
+  needed: readonly string[],
+  keepsServer: boolean,
+): Promise<{ readonly before: Step[]; readonly after: Step[] }> {
+  const [here, there] = pair
+  const primary = await askServer(here, unit)
+  const accounts = await readAccounts(here.remote, passwordsIn(known))
+  const renames = accounts.flatMap(one =>
+    one.host === canonical(old) && !accounts.some(({ user, host }) => user === one.user && host === canonical(now))
+      ? `${accountName(one)} TO ${accountName({ ...one, host: canonical(now) })}`
+      : [],
+  )
+  const rename: Step = {
+    node: here.name,
+    says: `let the accounts of Tandem come from ${now}, and no longer from ${old}`,
+    run: async () => void (await query(here.remote, `SET NAMES utf8mb4; RENAME USER ${renames.join(', ')}`)),
+  }
+  const isOurs = hasPairCertificate(primary)
+  const list = await primary.listener.widened(primary.listener.running, needed)
+  const { sed } = primary.listener.edit(list)
+  const listen: Step = {
+    node: there.name,
+    says: `let ${unit} listen on ${now}, and restart it`,
+    run: () =>
+      script(
+        there.remote,
+        withTrust(`filter_file "$1" '' sed -e "$2"; systemctl restart "$3"`),
+        [primary.lastFile, sed, unit],
+        patient,
+      ),
+  }
+  return {
+    before: [
+      ...(isOurs ? await certificateSteps(pair, primary, needed, [here]) : []),
+      ...(renames.length > 0 ? [rename] : []),
+    ],
+    after: keepsServer && (isOurs || !list.some(isWildcard)) ? [listen] : [],
+  }
 }
 
 /** Undefined if agents.ini has a name, or the right address. An address outside the common networks may be translated. */

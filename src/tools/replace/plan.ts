@@ -2,33 +2,36 @@
  * Plans all that makes a machine equal to the node that serves, with the steps that `tandem setup` has for its second node. The plan
  * rests only on what the two machines have now, and each step may be repeated. So after a break, the next plan has what is left.
  */
+
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { failIf, failure } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
+import { copyPinsSteps } from '../setup/boards.ts'
 import { isDatabase } from '../setup/database.ts'
 import { foldersOfServer, sortsDifferently } from '../setup/dataPlan.ts'
 import { type Moved, moveAsideStep } from '../setup/diskSteps.ts'
 import { measureFolders } from '../setup/folders.ts'
+import { freeBindSteps } from '../setup/freeBind.ts'
 import { hostsSteps, movedHostSteps } from '../setup/hosts.ts'
 import type { Machine } from '../setup/machine.ts'
-import { findNeeds, surveyPaths } from '../setup/needs.ts'
+import { findNeeds, rightsTo, surveyPaths } from '../setup/needs.ts'
 import { type Pair, sharedNetworks } from '../setup/networks.ts'
 import { ownersSteps } from '../setup/owners.ts'
 import type { OwnPackage } from '../setup/ownPackage.ts'
 import { fencePackages } from '../setup/plan.ts'
 import { planPackages } from '../setup/prepare.ts'
 import { type Program, programsOn } from '../setup/programs.ts'
-import { recipesOf, surveyServices } from '../setup/recipes.ts'
+import { recipesOf, surveyServices, surveySites } from '../setup/recipes.ts'
 import { planSettings } from '../setup/secondNode.ts'
 import { checkNoPipes, copySettingsSteps, missingOn } from '../setup/serviceSettings.ts'
 import { findInstalled, handOverStep, unitOfWord } from '../setup/services.ts'
 import { shell } from '../setup/shell.ts'
 import { askStatus } from '../setup/start.ts'
 import { endless, patient, printedLines, readTexts, type Step, script, type WhyNot } from '../setup/steps.ts'
-import { joinSurveys, type Survey, surveyUnits } from '../setup/survey.ts'
+import { accountsOf, joinSurveys, type Survey, surveyUnits } from '../setup/survey.ts'
 import { compareVersions } from '../setup/versions.ts'
 import { inspectDatabase, whyOtherSeries, withDatabaseAt } from './database.ts'
 import { namedDisks, planDisk } from './disk.ts'
@@ -84,12 +87,12 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   const units = [...moving, ...servers.map(({ unit }) => unit)]
   for (const machine of pair)
     await checkNoPipes(machine, settingsOf(units.filter(unit => recipesOf([unit]).length > 0)))
-  const survey = joinSurveys([
+  const asked = joinSurveys([
     ...(await inTurn(onDisk, group => surveyServices(here, unitsOf([group]), group.name))),
     await surveyUnits(here, units),
     ...servers.map(server => server.survey),
-    comparedFiles(site, groups),
   ])
+  const survey = joinSurveys([asked, await comparedFiles(site, groups, units, asked)])
   const paths = await surveyPaths(here, survey, [])
   const mounts = await inTurn(
     onDisk.flatMap(({ resources }) => resources.flatMap(resource => mountOf(resource) ?? [])),
@@ -118,6 +121,11 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
   const stopsDaemon = owners.length + aside.length + ofCopies.length > 0
   const handOver = await planHandOver(there, moving, stopsDaemon || install.length > 0)
   const files = await clusterFilesSteps(site)
+  const ofMoving = survey.listeners.filter(one => !one.bindsFreely && !servers.some(({ listener }) => listener === one))
+  const binds = await freeBindSteps(
+    there,
+    ofMoving.flatMap(({ running }) => running),
+  )
   const early = copies.flatMap(plan => plan.early)
   const isWhole =
     !stopsDaemon && !settings.isCopied && install.length + needs.steps.length === 0 && site.theirStatus !== undefined
@@ -127,10 +135,12 @@ export async function planNode(site: Site, { groups, copied, own }: Wishes): Pro
     ...(stopsDaemon && there.nodes !== undefined ? [stopStep(pair, copied)] : []),
     ...owners,
     ...install,
+    ...binds,
     ...early,
     ...handOver,
     ...(isWhole ? [] : settings.steps),
     ...files,
+    ...(site.hasState || site.settings.fences.size === 0 ? [] : await copyPinsSteps(pair)),
     ...planHosts(pair, site.theirStatus === undefined),
     ...aside,
     ...ofCopies,
@@ -166,12 +176,28 @@ async function findUnits(machine: Machine): Promise<(groups: readonly Group[]) =
       .filter((unit, at, all) => installed.units.has(unit.replace(/@.*/, '@')) && all.indexOf(unit) === at)
 }
 
-/** The files that agents.ini wants equal on the nodes. */
-function comparedFiles({ settings }: Site, groups: readonly Group[]): Partial<Survey> {
-  const named = groups
-    .flatMap(({ resources }) => resources.flatMap(({ name }) => settings.operations.get(name)?.compare ?? []))
-    .filter(word => word.startsWith('/'))
-  return { named, ofRoot: named }
+/**
+ * The files that agents.ini wants equal on the nodes. The setup of release 0.5.0 has not marked those that an account has chosen. So if
+ * an account can change the settings, a path that it can read counts as root's only if a file of root names it.
+ */
+async function comparedFiles(
+  { pair: [here], settings }: Site,
+  groups: readonly Group[],
+  units: readonly string[],
+  asked: Survey,
+): Promise<Partial<Survey>> {
+  const words = groups.flatMap(({ resources }) =>
+    resources.flatMap(({ name }) => settings.operations.get(name)?.compare ?? []),
+  )
+  const named = words.flatMap(word => /^\??(\/.*)/.exec(word)?.[1] ?? [])
+  const unmarked = words.filter(word => word.startsWith('/'))
+  const isOpen =
+    unmarked.length > 0 &&
+    (await printedLines(here.remote, shell('open-settings'), [...settingsOf(units), ...named], patient)).length > 0
+  if (!isOpen) return { named, ofRoot: unmarked }
+  const all = joinSurveys([asked, await surveySites(here, units)])
+  const [paths, readable] = [await surveyPaths(here, all, []), await rightsTo(here, accountsOf(all), unmarked)]
+  return { named, ofRoot: unmarked.filter(path => paths.isOfRoot(path) || !readable.has(path)) }
 }
 
 const fencesIn = ({ settings }: Site): string[] => [...settings.fences.values()].flat(2).map(({ program }) => program)

@@ -219,8 +219,7 @@ async function askFencing(pair: Pair, flags: AnswerFlags, ask: Ask, terminal: Te
         given: flags.fenceUser,
         read: matching(/^[^\s#]+$/, 'write a name without blanks'),
       })
-  // A board usually has a certificate that it has signed itself.
-  const board = (ip: string) => `fence_redfish ip=${ip} username=${user} password=@${usualKeyFile} ssl_insecure=1`
+  const board = (ip: string) => `fence_redfish ip=${ip} username=${user} password=@${usualKeyFile}`
   const devices = typed.map(text => (isProgram(text) ? text : board(text)))
   if (devices.every(device => !device.includes(`=@${usualKeyFile}`))) return { devices }
   const password = await findPassword(flags, terminal)

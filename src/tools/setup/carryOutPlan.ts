@@ -35,7 +35,14 @@ const again = 'type the same command again'
 export async function carryOutPlan(pair: Pair, plan: Plan, record: SetupRecord, run: GuardedRun): Promise<void> {
   const { terminal, interrupt } = run
   const here = pair[0].remote
-  const runAll = (steps: readonly Step[]) => caught(runSteps(recorded(steps, record, here), terminal, interrupt))
+  const runAll = (steps: readonly Step[]) =>
+    caught(
+      runSteps(
+        recorded(steps, record, () => saveRecord(here, record)),
+        terminal,
+        interrupt,
+      ),
+    )
   let failed = await runAll(plan.before)
   const stoppedMs = performance.now()
   failed ??= await runAll(plan.stopped)
@@ -123,13 +130,13 @@ const onDiskStep = ([here, there]: Pair, mount: string): Step => ({
 })
 
 /** The files have said the same before the hand-over. But only the running service knows. */
-const readBackStep = ([here]: Pair, { units, group }: Outline, mount: string): Step => ({
+const readBackStep = ([here]: Pair, { units, group, address }: Outline, mount: string): Step => ({
   node: here.name,
   says: 'ask the service where its data are, and whether it has its new settings',
   async run() {
     // After a crash during the setup, the other node may have the disk.
     if (!(await isTrue(here.remote, 'mountpoint -q "$1"', [mount]))) return
-    const survey = await surveyServices(here, units, group)
+    const survey = await surveyServices(here, units, group, [address])
     const real = await printedLines(here.remote, 'for path; do realpath -m -- "$path"; done', survey.data)
     const outside = real.find(path => !isWithin(path, mount))
     if (outside !== undefined) throw failure`the service keeps data in ${outside}, which is not on the replicated disk`

@@ -9,6 +9,7 @@ import { span } from '../../common/duration.ts'
 import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { isWildcard } from '../../common/listening.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { listed } from '../../common/words.ts'
@@ -20,7 +21,6 @@ import { type DataAnswers, whyNoMount } from './dataAnswers.ts'
 import {
   accountsStep,
   awaitCopyStep,
-  checkNotHidden,
   checkServer,
   credentialsFile,
   databaseResource,
@@ -38,6 +38,8 @@ import {
   settingsFile,
   startServerStep,
 } from './database.ts'
+import { hostsOf } from './databaseAccounts.ts'
+import { certificateSteps } from './databaseTls.ts'
 import {
   diskBootSteps,
   fileSystemStep,
@@ -53,6 +55,7 @@ import { chooseDisks } from './disks.ts'
 import { chooseResource, deviceOf, fileOf, loadModule, resourceText } from './drbdResource.ts'
 import type { Storage } from './files.ts'
 import { findFolders, hasRoom, isWithin, nameOnDisk, ofSystem, outermost } from './folders.ts'
+import { freeBindSteps } from './freeBind.ts'
 import type { Machine } from './machine.ts'
 import { findNeeds, type Paths, surveyPaths } from './needs.ts'
 import type { Network, Pair } from './networks.ts'
@@ -62,7 +65,7 @@ import { whyPortIsClosed } from './probes.ts'
 import type { Program } from './programs.ts'
 import { mariadb, type Recipe, recipesOf, surveyServices } from './recipes.ts'
 import type { Outline } from './record.ts'
-import { comparable, newEnding, ownDataOn, planSettings, type SettingsTools } from './secondNode.ts'
+import { comparable, newEnding, ownDataOn, planSettings, type SettingsPlan, type SettingsTools } from './secondNode.ts'
 import { checkNoPipes, type Edit, editSteps } from './serviceSettings.ts'
 import { dependentsOf } from './services.ts'
 import { shell } from './shell.ts'
@@ -128,6 +131,12 @@ interface Asked {
   readonly paths: Paths
 }
 
+/** A database listens there too, besides where it did before. All lie in the network of the clients. */
+const neededAddresses = ({ address }: SetupAnswers): string[] => [
+  ...address.network.map(one => one.address),
+  address.address,
+]
+
 async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const [here] = pair
   const { units } = answers.services
@@ -135,8 +144,9 @@ async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const databases = [...units, unit ?? ''].filter(one => recipesOf([one]).some(({ ownData }) => ownData))
   const settings = settingsOf(databases)
   await allInOrder(pair.map(machine => checkNoPipes(machine, settings)))
-  const moved = data.disk ? await surveyServices(here, units, answers.group) : await surveyUnits(here, units)
-  const server = unit === undefined ? undefined : await inspectServer(here, unit, data.roundFloats)
+  const needed = neededAddresses(answers)
+  const moved = data.disk ? await surveyServices(here, units, answers.group, needed) : await surveyUnits(here, units)
+  const server = unit === undefined ? undefined : await inspectServer(here, unit, data.roundFloats, needed)
   const ofUnit = server ? await surveyUnits(here, [server.unit]) : {}
   const all = joinSurveys([moved, server?.survey ?? {}, ofUnit])
   failIf(all.obstacles[0])
@@ -170,6 +180,11 @@ export async function planData(
   await checkEmpty(pair, recipes, data.erased)
   const settings = await planSettings(pair, { survey: asked.all, needs, units, moving, ending }, tools)
   const changes = disk ? await planChanges(site, asked.moved, disk.folders) : []
+  const listening = await allInOrder(
+    asked.all.listeners.map(async one => ({ ...one, list: await one.widened(one.running, neededAddresses(answers)) })),
+  )
+  const unbound = listening.flatMap(({ bindsFreely, list }) => (bindsFreely ? [] : list))
+  const binds = await allInOrder(pair.toReversed().map(machine => freeBindSteps(machine, unbound)))
   const others = await sayOtherUsers(pair, {
     units,
     programs: recipes.flatMap(({ programs }) => programs ?? []),
@@ -196,7 +211,7 @@ export async function planData(
   }
   const restartMs = 5_000 + 25 * (await startOfProgramMs(here)) + (database ? 5_000 : 0)
   const stopped = listed([...services.units, ...(database ? ['the database'] : [])]) || disk!.folders.mount
-  const sections = sectionsFor(site, asked.moved, settings.further, database?.section)
+  const sections = sectionsFor(site, asked.moved, settings, database?.section)
   const hasLogins = recipes.includes(mariadb)
   return {
     programs: all('programs'),
@@ -207,7 +222,7 @@ export async function planData(
     storage: { resources, section: sections.text, files: [...sections.files, ...(database?.files ?? [])] },
     packages: [...new Set([...versions.missing, ...needs.locales])],
     checks: [check, ...pair.map(guardStep).reverse(), ...(database?.checks ?? [])],
-    settings: [...settings.steps, ...changes],
+    settings: [...binds.flat(), ...settings.steps, ...changes],
     outline: {
       group,
       address: address.address,
@@ -224,6 +239,12 @@ export async function planData(
     mayUndo: disk?.mayUndo,
     about: [
       ...others,
+      ...listening.map(({ title, list }) =>
+        list.some(isWildcard)
+          ? `As before, ${title} will listen in each network.`
+          : `On both machines, ${title} will listen only on ${listed(list)}. That shuts out no client of ${here.name}.`,
+      ),
+      ...(database?.about ?? []),
       `Clients cannot use ${stopped} for about ${roughly(restartMs + (disk?.copyMs ?? 0))}, plus the time that a restart usually takes. The long copies run before and after that pause.`,
       sayTrial(there.name, tools.trial, restartMs),
     ],
@@ -241,7 +262,7 @@ function sayTrial(other: string, trial: DataTools['trial'], restartMs: number): 
  * The sections of agents.ini, and the scripts of their checks. Those lie in resource.d, because `tandem push` and `tandem node replace`
  * copy that folder, and only call the check in the package. A check is patient, because its failure restarts the service.
  */
-function sectionsFor({ answers }: Site, survey: Survey, compared: readonly string[], ofDatabase: string | undefined) {
+function sectionsFor({ answers }: Site, survey: Survey, settings: SettingsPlan, ofDatabase: string | undefined) {
   const { words, units } = answers.services
   const wordOf = (unit: string): string | undefined => words.find(word => serviceOf(word) === unit)
   const own = survey.checks.flatMap(one => {
@@ -258,7 +279,7 @@ function sectionsFor({ answers }: Site, survey: Survey, compared: readonly strin
     ]),
   )
   if (ofDatabase !== undefined) sections.set(databaseResource, ofDatabase.trimEnd())
-  const paths = comparable(compared, survey)
+  const paths = comparable(settings, survey)
   const owner = [...sections.keys()].at(0) ?? units.map(wordOf).find(word => word !== answers.check?.resource)
   if (owner !== undefined && paths.length > 0)
     sections.set(owner, `${sections.get(owner) ?? `[${owner}]`}\ncompare = ${paths.join(' ')}`)
@@ -475,10 +496,11 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
   // The clients use this network too, so a cable that fails does not stop the replication.
   const { network } = answers.address
   if (runsThere) await checkServer(there)
-  await checkNotHidden(
+  const hosts = await hostsOf(
     pair,
     network.map(({ address }) => address),
   )
+  const certificate = server.getsCertificate ? await certificateSteps(pair, server, neededAddresses(answers)) : []
   failIf(await whyPortIsClosed(pair, network, server.port, 'the database'))
   const passwords = newPasswords()
   const places = network.map(
@@ -498,17 +520,23 @@ async function planDatabase(site: Site, server: Server, paths: Paths, moving: re
     first: [],
     checks: [startServerStep(there, server, runsThere)],
     prepare: [
+      ...certificate,
       ...first(there, 1),
       ownFilesStep(there, server, folders, ending),
-      accountsStep(there, server, passwords),
+      accountsStep(there, server, passwords, hosts),
       restartStep(there, server, 1),
       wayOfCopyStep(pair, server.version, data.roundFloats, site.tools.warn),
       awaitCopyStep(there, server, data.erased.includes(`${there.name}=databases`)),
-      accountsStep(here, server, passwords),
+      accountsStep(here, server, passwords, hosts),
     ],
     stopped: [...first(here, 0), restartStep(here, server, 0), reachStep(pair, server, network[0].address)],
     folders,
     section: databaseSection(server, places, servesMs),
-    files: [credentialsFile(passwords)],
+    files: [credentialsFile(passwords, server)],
+    about: [
+      server.getsCertificate
+        ? `The servers get one new certificate, and check it at each login of Tandem.${server.variables.has('super_read_only') ? ' It takes the place of the one that MySQL has made, so a client that checks ca.pem needs the new one.' : ''}`
+        : 'The servers keep their own certificate. The replication is encrypted, but does not check it, so that it may be renewed or expire.',
+    ],
   }
 }

@@ -1,5 +1,6 @@
 /** The steps that make a replicating pair of two MariaDB or MySQL servers. The data of this host stay where they are. */
 
+import { credentialsOfSetup } from '../../agents/mysql/config/credentials.ts'
 import { memoryFiles } from '../../agents/mysql/pair/memory.ts'
 import { scriptOf } from '../../agents/mysql/reseed/backupHost.ts'
 import { tablesWithoutTransactions, toConvert } from '../../agents/mysql/reseed/dumpLimits.ts'
@@ -7,13 +8,12 @@ import { riskyNames } from '../../agents/mysql/sql/riskySettings.ts'
 import {
   flavourOf,
   quotedName,
-  quotedText,
   type Statement,
   statementsFor,
   systemSchemas,
   unsupported,
 } from '../../agents/mysql/sql/statements.ts'
-import { allInOrder, caught, failIf, failure, orElse, reworded } from '../../common/failure.ts'
+import { caught, failIf, failure, orElse, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { printable } from '../../common/untrustedText.ts'
@@ -21,6 +21,16 @@ import { listed } from '../../common/words.ts'
 import { failureOf } from '../../remote/remote.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import type { TextFiles } from '../../system/durableFiles.ts'
+import {
+  type Account,
+  accountName,
+  type Passwords,
+  readAccounts,
+  toChangeAccounts,
+  usualUsers,
+  wantedAccounts,
+} from './databaseAccounts.ts'
+import { hasOwnCertificate, hasPairCertificate, tlsLines } from './databaseTls.ts'
 import type { Machine } from './machine.ts'
 import {
   askServer,
@@ -58,10 +68,6 @@ export const isDatabase = ({ agent }: { readonly agent: string }): boolean => ag
 /** The server that a host gets if it has none. */
 export const usualServer = { package: 'mariadb-server', unit: 'mariadb' } as const
 
-const accounts = { own: 'tandem', replication: 'tandem_repl' } as const
-
-const credentialsPath = '/etc/ha.d/database.cnf'
-
 /** The server of this host. */
 export interface Server extends RunningServer {
   readonly version: string
@@ -75,6 +81,10 @@ export interface Server extends RunningServer {
   readonly hasInitFile?: boolean
   /** It is the primary of a pair already. */
   readonly isInPair?: boolean
+  /** Where both servers will listen. */
+  readonly addresses: readonly string[]
+  /** Both will have the certificate of the pair. */
+  readonly getsCertificate: boolean
 }
 
 /** The unit of the installed server; undefined if there is none. */
@@ -84,34 +94,9 @@ export async function serverUnit({ remote }: Machine): Promise<string | undefine
   return (await printedLines(remote, find))[0]
 }
 
-/** The server takes the account with the most specific host, even if that has no name. */
-const hidingAccounts = (where: string): string =>
-  `SELECT CONCAT('its account without a name hides the account of Tandem; type in its client: DROP USER ''''@''', Host, '''')
-  FROM mysql.user WHERE User = '' AND ${where};`
-
-/** Each query prints a row only if the server cannot become a part of a new pair. */
+/** It prints a row only if the server cannot become a part of a new pair. */
 const obstacles = `SELECT CONCAT('it has an account ', User, ' already; drop or rename that account') FROM mysql.user
-  WHERE User IN ('${accounts.own}', '${accounts.replication}');
-${hidingAccounts("Host <> '%' AND 'localhost' LIKE Host")}`
-
-/**
- * The accounts of this server will count on both. So Tandem must be able to log in to it from each machine, also from its own.
- * @param addresses of the two machines, in the network of the replication.
- */
-export async function checkNotHidden(pair: Pair, addresses: readonly string[]): Promise<void> {
-  const [{ remote, name }] = pair
-  const namesOf = 'for one; do echo "$one"; getent hosts "$one" | awk "{ print \\$2 }"; done'
-  const hosts = await allInOrder(pair.map(one => printedLines(one.remote, namesOf, addresses)))
-  const [resolves] = await query(remote, 'SELECT 1 FROM DUAL WHERE NOT @@skip_name_resolve')
-  const matches = [...new Set(resolves ? hosts.flat() : addresses)].map(host => `${quotedText(host)} LIKE Host`)
-  const mask = "SUBSTRING_INDEX(Host, '/', -1)"
-  const bits = `IF(${mask} LIKE '%.%', INET_ATON(${mask}), 4294967296 - POW(2, 32 - ${mask}))`
-  const inNetwork = addresses.map(
-    one => `Host LIKE '%/%' AND INET_ATON(${quotedText(one)}) & ${bits} = INET_ATON(SUBSTRING_INDEX(Host, '/', 1))`,
-  )
-  const [why] = await query(remote, hidingAccounts(`Host <> '%' AND (${[...matches, ...inNetwork].join(' OR ')})`))
-  if (why) throw failure`the database server of ${name} cannot be used: ${why}`
-}
+  WHERE User IN ('${usualUsers.own}', '${usualUsers.replication}');`
 
 /** Throws if the running server of a machine cannot be used. */
 export async function checkServer({ remote, name }: Machine, isInPair = false): Promise<void> {
@@ -180,10 +165,12 @@ const zoneOfEvents: Survey['alike'][number] = {
   isObstacle: true,
 }
 
+/** @param needed the addresses of the two databases, and the service addresses. */
 export async function inspectServer(
   here: Machine,
   unit: string,
   roundFloats: boolean,
+  needed: readonly string[],
   { isInPair = false } = {},
 ): Promise<Server> {
   await checkServer(here, isInPair)
@@ -225,6 +212,8 @@ export async function inspectServer(
     hasBinlog: setting('log_bin') === 'ON',
     hasInitFile: !['', `${startOfReplica}.sql`].includes(setting('init_file')),
     isInPair,
+    addresses: await running.listener.widened(running.listener.running, needed),
+    getsCertificate: isInPair ? hasPairCertificate(running) : !(await hasOwnCertificate(running)),
   }
   // The other machine gets the same command line, and needs another server_id.
   failIf(whyOverridden(running, [...settingsLines(server, 1), ...(isInPair ? [] : settingsLines(server, 0))]))
@@ -258,17 +247,24 @@ const newBinlog = ['log_bin = mysql-bin', 'binlog_expire_logs_seconds = 864000']
 /** The files of the package by which MariaDB refuses the writes of privileged accounts from its start on. */
 const startOfReplica = '/usr/lib/tandem/mariadb-start'
 
-type Settled = Pick<Server, 'version' | 'serverId' | 'otherId' | 'hasBinlog' | 'hasInitFile' | 'lastFile'>
+type Settled = Pick<
+  Server,
+  'version' | 'serverId' | 'otherId' | 'hasBinlog' | 'hasInitFile' | 'lastFile' | 'addresses' | 'getsCertificate'
+>
 
 /** @param at 0 for this host, 1 for the other machine. */
-const settingsLines = ({ version, serverId, otherId, hasBinlog }: Settled, at: number): string[] => [
+const settingsLines = (
+  { version, serverId, otherId, hasBinlog, addresses, getsCertificate }: Settled,
+  at: number,
+): string[] => [
   `server_id = ${at === 0 ? serverId : otherId}`,
   ...(hasBinlog && at === 0 ? [] : newBinlog),
   // Otherwise the new binary log would forbid an application to create its triggers and functions.
   ...(hasBinlog ? [] : ['log_bin_trust_function_creators = ON']),
   ...settingsOfFlavour[flavourOf(version)],
   'sync_relay_log = 1',
-  ...neededLines,
+  ...neededLines(addresses),
+  ...(getsCertificate ? tlsLines('_') : []),
 ]
 
 export function settingsFile(server: Settled, at: number): NewFile {
@@ -281,25 +277,22 @@ export function settingsFile(server: Settled, at: number): NewFile {
   return { path: server.lastFile, text: `${lines.join('\n')}\n`, mode: '644' }
 }
 
-type OfAccounts = Readonly<Record<keyof typeof accounts, string>>
-
-/** `users`: the names of the accounts, if a person has chosen them. */
-export type Passwords = OfAccounts & { readonly users?: OfAccounts }
-
 export const newPasswords = (): Passwords => ({ own: newPassword(), replication: newPassword() })
 
-export const credentialsFile = ({ own, replication }: Passwords): NewFile => ({
-  path: credentialsPath,
-  mode: '600',
-  text: `[client]\nuser = ${accounts.own}\npassword = "${own}"\n\n[tandem]\nreplication_user = ${accounts.replication}\nreplication_password = "${replication}"\n`,
-})
+export function credentialsFile({ own, replication }: Passwords, { getsCertificate }: Settled): NewFile {
+  const lines = [
+    ...['[client]', `user = ${usualUsers.own}`, `password = "${own}"`, ...(getsCertificate ? tlsLines('-') : [])],
+    ...['', '[tandem]', `replication_user = ${usualUsers.replication}`, `replication_password = "${replication}"`],
+  ]
+  return { path: credentialsOfSetup, mode: '600', text: `${lines.join('\n')}\n` }
+}
 
 /** The section of agents.ini. `places` has NODE=ADDRESS of each node. */
 export function databaseSection({ port, socket }: Server, places: readonly string[], semiSyncMs: number): string {
   return `[${databaseResource}]
 databases = ${places.map(place => `${place}:${port}`).join(', ')}
 socket = ${socket}
-credentials = ${credentialsPath}
+credentials = ${credentialsOfSetup}
 # A primary that is cut off must confirm no commit before the other node can take over.
 ${semiSyncLine(semiSyncMs)}
 `
@@ -309,23 +302,25 @@ ${semiSyncLine(semiSyncMs)}
 export const semiSyncLine = (servesMs: number): string => `semi_sync_timeout = ${Math.floor(servesMs / 1_000) + 1}s`
 
 /** Outside the binary log, so that the two servers do not diverge. */
-export function accountsStep(machine: Machine, { unit, isInPair }: Server, passwords: Passwords): Step {
+export function accountsStep(machine: Machine, server: Server, passwords: Passwords, hosts: readonly string[]): Step {
   const { remote, name } = machine
-  const { users = accounts } = passwords
-  const [own, replication] = [users.own, users.replication].map(user => `${quotedText(user)}@'%'`)
+  const { unit, isInPair, getsCertificate } = server
+  const { users = usualUsers } = passwords
+  // In a pair that exists, the copy soon brings the accounts of the other server.
+  const wanted = wantedAccounts(passwords, hosts, getsCertificate ? 'X509' : isInPair ? 'NONE' : 'SSL')
   // The settings of a pair close MySQL to root too. MariaDB skips a comment with that version.
   const unlogged = `SET NAMES utf8mb4, SESSION sql_log_bin = 0;${isInPair ? ' /*!80000 SET GLOBAL super_read_only = OFF */;' : ''}`
-  const make = (user: string | undefined, password: string): string =>
-    `DROP USER IF EXISTS ${user}; CREATE USER ${user} IDENTIFIED BY ${quotedText(password)} PASSWORD EXPIRE NEVER;`
-  const create = `${unlogged}
-${make(own, passwords.own)} GRANT ALL PRIVILEGES ON *.* TO ${own} WITH GRANT OPTION;
-${replication === own ? '' : make(replication, passwords.replication)} GRANT REPLICATION SLAVE ON *.* TO ${replication};`
+  const dropping = (some: readonly Account[]): string =>
+    `${unlogged}${some.map(one => `DROP USER IF EXISTS ${accountName(one)};`).join('')}`
   const drop = `systemctl start "$1"\necho "$2" | (${shell('mariadb-sql')})`
   return {
     node: name,
-    says: `create the database accounts ${users.own} and ${users.replication}, with ${isInPair ? 'the passwords of the pair' : 'new random passwords'}`,
-    run: async () => void (await query(remote, create)),
-    ...undoneBy(remote, drop, [unit, `${unlogged} DROP USER IF EXISTS ${own}, ${replication}`]),
+    says: `create the database accounts ${users.own} and ${users.replication}, only for ${listed(hosts)}, with ${isInPair ? 'the passwords of the pair' : 'new random passwords'}`,
+    async run() {
+      const create = await toChangeAccounts({ machine, variables: await variablesOf(machine) }, passwords, [], wanted)
+      await query(remote, `${dropping(await readAccounts(remote, passwords))}\n${create}`)
+    },
+    ...undoneBy(remote, drop, [unit, dropping([...wanted, ...wanted.map(one => ({ ...one, user: 'tandem_draft' }))])]),
   }
 }
 
@@ -335,8 +330,8 @@ const restart = `systemctl -q enable "$1"; systemctl restart "$1" || { journalct
  * What the file of the settings has before `restartStep`. A server cannot start while it is told to include a file that is missing. And that
  * of the other machine must start with the settings of this host, which may name an address of this host.
  */
-function firstSettings({ include }: Server, at: number): string | undefined {
-  if (at === 1) return `${['[mysqld]', ...neededLines].join('\n')}\n`
+function firstSettings({ include, addresses }: Server, at: number): string | undefined {
+  if (at === 1) return `${['[mysqld]', ...neededLines(addresses)].join('\n')}\n`
   return include.length > 0 ? '' : undefined
 }
 
@@ -441,14 +436,14 @@ export function ownFilesStep(there: Machine, server: Server, folders: readonly s
 }
 
 /** The copy logs in like this, but only when no undo is possible any more. */
-export const reachStep = ([here, there]: Pair, { port }: Server, address: string): Step => ({
+export const reachStep = ([here, there]: Pair, { port, getsCertificate }: Server, address: string): Step => ({
   node: there.name,
   says: `see that it can log in to the database of ${here.name}`,
   run: () =>
     script(
       there.remote,
       withTrust(`client=$(roots_program mariadb mysql)
-"$client" --defaults-file=${credentialsPath} --local-infile=0 --loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key --connect-timeout=20 --host="$1" --port="$2" -e 'DO 1'`),
+"$client" --defaults-file=${credentialsOfSetup} --local-infile=0 --loose-ssl --loose-${getsCertificate ? '' : 'skip-'}ssl-verify-server-cert --loose-get-server-public-key --connect-timeout=20 --host="$1" --port="$2" -e 'DO 1'`),
       [address, `${port}`],
     ),
 })

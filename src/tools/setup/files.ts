@@ -8,7 +8,7 @@ import { renderProblems } from '../../config/render.ts'
 import type { SetupAnswers } from './answers.ts'
 import type { Network, Pair } from './networks.ts'
 import { isService } from './services.ts'
-import type { NewFile, WhyNot } from './steps.ts'
+import { configFile, type NewFile, type WhyNot } from './steps.ts'
 import { type ProtectionLines, textsFor } from './texts.ts'
 import type { Pace } from './times.ts'
 
@@ -55,12 +55,11 @@ export function filesFor(
     ...(compared.length > 0 && { compare: { resource: services.words.findLast(isService)!, paths: compared } }),
   })
   const agentsIni = [texts.agentsIni, storage?.section].filter(Boolean).join('\n') || undefined
-  const hasPassword = /:\/\/[^/]*@/.test(check?.text ?? '')
   return [
-    { path: `${configDir}/ha.cf`, text: haCf, mode: '644' },
-    { path: `${configDir}/haresources`, text: haResources, mode: '644' },
+    configFile('ha.cf', haCf),
+    configFile('haresources', haResources),
     { path: `${configDir}/authkeys`, text: `auth 1\n1 sha256 ${key.toString('hex')}\n`, mode: '600' },
-    ...(agentsIni === undefined ? [] : [{ path: agentsIniPath, text: agentsIni, mode: hasPassword ? '600' : '644' }]),
+    ...(agentsIni === undefined ? [] : [configFile('agents.ini', agentsIni)]),
     ...(fencing.password === undefined ? [] : [{ path: usualKeyFile, text: `${fencing.password}\n`, mode: '600' }]),
     ...(storage?.files ?? []),
   ]

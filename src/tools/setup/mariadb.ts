@@ -1,15 +1,18 @@
 /** Asks the running server of MariaDB or MySQL, and gives it settings that count last. */
+
 import { posix } from 'node:path'
 import { type Select, tablesWithoutTransactions } from '../../agents/mysql/reseed/dumpLimits.ts'
 import { flavourOf, statementsFor } from '../../agents/mysql/sql/statements.ts'
 import { attempt, caught, Failure, failure, reworded } from '../../common/failure.ts'
+import { isMine } from '../../common/hostNetwork.ts'
+import { boundAddresses, isHostName, isWildcard, withAddresses } from '../../common/listening.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Remote } from '../../remote/remote.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
 import { patient, printedLines, valuesOf, type WhyNot } from './steps.ts'
-import { type Client, joinSurveys, notRunning, pathsIn, type Survey, timeZone } from './survey.ts'
+import { type Client, joinSurveys, type Listener, notRunning, pathsIn, type Survey, timeZone } from './survey.ts'
 
 /** Runs statements as the administrator of the local server. Returns the rows, with tabs between their fields. */
 export const query = (remote: Remote, statements: string): Promise<string[]> =>
@@ -48,6 +51,7 @@ export interface RunningServer {
   /** Where a file counts after all others, and the edit that makes the server read it, if it would not. */
   readonly lastFile: string
   readonly include: readonly Edit[]
+  readonly listener: Listener
   /** The folders with its data, and what it needs besides. */
   readonly survey: Survey
 }
@@ -103,6 +107,7 @@ function whyNotPlain(variables: Variables, port: number): WhyNot {
   const forms = {
     datadir: /^\/[^\\]*$/,
     server_id: /^\d+$/,
+    bind_address: /^[\w.:*%, -]*$/,
     socket: /^[\w./+@~-]*$/,
     log_bin_basename: /^[^\\#'"]*$/,
     log_bin_index: /^[^\\#'"]*$/,
@@ -181,7 +186,9 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       cure: `type in its client: RESET PERSIST ${nameIn(line)}`,
     })),
   ]
-  const server = { machine, unit, variables, user, program, fixed, survey, ...placeOfSettings(lines) }
+  const place = placeOfSettings(lines)
+  const listener = listenerOf(machine, variables, place.lastFile, survey)
+  const server = { machine, unit, variables, user, program, fixed, listener, ...place }
   const kept = ['datadir', 'socket', ...(setting('port') === '0' ? [] : ['port'])].map(
     name => `${name} = ${setting(name)}`,
   )
@@ -201,7 +208,42 @@ export async function askServer(machine: Machine, unit: string): Promise<Running
       ? []
       : [`${changed.message}\nIts option files have changed since it started. Correct them, and restart ${unit}.`]),
   ]
-  return { ...server, survey: { ...survey, obstacles } }
+  return { ...server, survey: { ...survey, obstacles, listeners: [listener] } }
+}
+
+export const bindLine = (addresses: readonly string[]): string => `bind_address = ${addresses.join(',')}`
+
+function listenerOf(machine: Machine, variables: Variables, lastFile: string, survey: Survey): Listener {
+  const isMysql = flavourOf(variables.get('version') ?? '') === 'MySQL'
+  const isOff = plain(variables.get('skip_networking') ?? '') === 'ON'
+  return {
+    title: 'the database server',
+    port: survey.ports[0]!,
+    running: isOff ? [] : boundAddresses(variables.get('bind_address') ?? '', isMysql),
+    bindsFreely: !isMysql,
+    clientNames: survey.clientNames,
+    async chosen() {
+      const [value = ''] = await printedLines(machine.remote, shell('mariadb-addresses'))
+      return value === 'none' ? [] : boundAddresses(value, isMysql)
+    },
+    // The server does not start if a name and an address of its list mean the same.
+    async widened(former, needed) {
+      const resolve = 'for name; do getent ahosts "$name" | cut -d " " -f 1; done'
+      const named = await printedLines(machine.remote, resolve, former.filter(isHostName))
+      const own = named.filter(one => one.startsWith('127.') || isMine(one, machine.interfaces))
+      const list = withAddresses(
+        former.filter(word => !isHostName(word)),
+        [...own, ...needed],
+      )
+      if (list.length === 1 || !list.some(isWildcard)) return list
+      throw failure`the database server of ${machine.name} listens on ${list[0]}, and cannot listen on ${list.at(-1)} besides\nWrite its addresses one by one into bind_address, or *, and restart it.`
+    },
+    edit: list => ({
+      files: [lastFile],
+      says: `write "${bindLine(list)}" into`,
+      sed: `s/^bind_address *=.*/${bindLine(list)}/`,
+    }),
+  }
 }
 
 /** Why these lines of an option file would have no effect. */
@@ -226,8 +268,9 @@ export const linesNotIn = (variables: Variables, lines: readonly string[]): stri
   lines.filter(line => {
     const [name, wanted] = [nameIn(line), valueIn(line)]
     const found = variables.get(name)?.replace(/(.)\/$/, '$1')
-    // MariaDB shows no address if it listens on all.
-    if (found === undefined || (name === 'bind_address' && found === '')) return false
+    if (found === undefined) return false
+    if (name === 'bind_address')
+      return boundAddresses(found, false).join(',') !== wanted && !(found === '::' && wanted === '*')
     return name === 'log_bin' ? plain(found) === 'OFF' : plain(found) !== plain(wanted.replace(/(.)\/$/, '$1'))
   })
 
@@ -249,29 +292,32 @@ async function checkNextStart(machine: Machine, lines: readonly string[]): Promi
 /** It uses an ordinary account, because a privileged one could write to a read-only server. */
 function clientOf(address: string, port: number, user: string): Client {
   const sql = (statements: string): string => `(${shell('mariadb-sql')}) <<END\n${statements}\nEND`
-  const drop = `DROP USER IF EXISTS tandem_drill@'%'; DROP DATABASE IF EXISTS tandem_drill;`
+  const dropUsers = `SELECT CONCAT('DROP USER tandem_drill@', QUOTE(Host), ';') FROM mysql.user WHERE User = 'tandem_drill'`
+  const drop = `drops=$( ${sql(dropUsers)}\n)\n${sql('$drops DROP DATABASE IF EXISTS tandem_drill;')}`
   // Each of the two clients ignores the options of the other.
   const anyServer = '--loose-ssl --loose-skip-ssl-verify-server-cert --loose-get-server-public-key'
   return {
     where: 'to the database',
     isRemote: true,
-    prepare: sql(`${drop}
-CREATE DATABASE tandem_drill; CREATE TABLE tandem_drill.writes (id BIGINT PRIMARY KEY) ENGINE = InnoDB;
-CREATE USER tandem_drill@'%' IDENTIFIED BY '$password'; GRANT INSERT ON tandem_drill.writes TO tandem_drill@'%';`),
+    prepare: `${drop}
+accounts=$(for host in $hosts; do
+  echo "CREATE USER tandem_drill@'$host' IDENTIFIED BY '$password'; GRANT INSERT ON tandem_drill.writes TO tandem_drill@'$host';"
+done)
+${sql('CREATE DATABASE tandem_drill; CREATE TABLE tandem_drill.writes (id BIGINT PRIMARY KEY) ENGINE = InnoDB; $accounts')}`,
     write: withTrust(`export MYSQL_PWD="$password"
 as_account ${shellWord(user)} "$(command -v mariadb || command -v mysql)" --no-defaults ${anyServer} --protocol=tcp --host=${address} --port=${port} --connect-timeout=3 --user=tandem_drill -e "INSERT INTO tandem_drill.writes VALUES ($1); COMMIT"`),
     read: sql('SELECT id FROM tandem_drill.writes'),
-    remove: sql(drop),
+    remove: drop,
   }
 }
 
-/** A commit is on the disk before it is confirmed, and a half-written page can be mended. The service address comes after the start, so it cannot be named. */
-export const neededLines: readonly string[] = [
+/** A commit is on the disk before it is confirmed, and a half-written page can be mended. */
+export const neededLines = (addresses: readonly string[]): string[] => [
   'sync_binlog = 1',
   'innodb_flush_log_at_trx_commit = 1',
   'innodb_doublewrite = ON',
   'skip_networking = OFF',
-  'bind_address = *',
+  bindLine(addresses),
 ]
 
 export async function whyReplica(remote: Remote, version: string): Promise<WhyNot> {
@@ -294,17 +340,23 @@ function binlogLines(variables: Variables): string[] {
 }
 
 /** For a server whose data move to the replicated disk. */
-export async function surveyMariadb(machine: Machine, [unit = '']: readonly string[]): Promise<Survey> {
+export async function surveyMariadb(
+  machine: Machine,
+  [unit = '']: readonly string[],
+  _group: string,
+  addresses: readonly string[],
+): Promise<Survey> {
   const server = await askServer(machine, unit)
   const { variables, lastFile } = server
   const binlog = binlogLines(variables)
+  const needed = neededLines(await server.listener.widened(server.listener.running, addresses))
   const replica = await whyReplica(machine.remote, variables.get('version') ?? '')
   const isGalera = plain(variables.get('wsrep_on') ?? '') === 'ON'
   const obstacle = isGalera
     ? `the database server of ${machine.name} is a node of a Galera cluster`
     : replica
       ? `the database server of ${machine.name} cannot be used: ${replica}`
-      : whyOverridden(server, [...neededLines, ...binlog])
+      : whyOverridden(server, [...needed, ...binlog])
   const tables = await query(machine.remote, `${tablesWithoutTransactions} AND ENGINE <> 'MEMORY'`)
   // Otherwise MariaDB takes each folder beside its databases for one more, and a dump fails on it. fsck may make lost+found again.
   const ignoring = (names: readonly string[]): string[] =>
@@ -328,13 +380,11 @@ export async function surveyMariadb(machine: Machine, [unit = '']: readonly stri
         (_, onDisk) => ({
           path: lastFile,
           mode: '644',
-          text: `${[...header, ...neededLines, ...binlog, ...ignoring(onDisk)].join('\n')}\n`,
+          text: `${[...header, ...needed, ...binlog, ...ignoring(onDisk)].join('\n')}\n`,
         }),
       ],
-      readBack: [() => checkNextStart(machine, neededLines)],
-      lacks: linesNotIn(variables, neededLines).map(
-        line => `the database server of ${machine.name} runs without ${line}`,
-      ),
+      readBack: [() => checkNextStart(machine, needed)],
+      lacks: linesNotIn(variables, needed).map(line => `the database server of ${machine.name} runs without ${line}`),
       checks: [
         {
           unit,

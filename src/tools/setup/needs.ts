@@ -182,7 +182,7 @@ export async function findNeeds(pair: Pair, survey: Survey, paths: Paths, moving
 }
 
 /** Only the paths that one of the accounts can read or find on this host get a right. */
-async function rightsTo(
+export async function rightsTo(
   { remote }: Machine,
   accounts: readonly string[],
   paths: readonly string[],

@@ -55,7 +55,7 @@ export async function planPlainServices(
   return {
     packages: [...missing, ...needs.locales],
     steps: settings.steps,
-    compared: comparable(settings.further, survey).filter(path => !large.includes(path)),
+    compared: comparable(settings, survey).filter(path => !large.includes(path)),
   }
 }
 
@@ -81,7 +81,10 @@ async function sitesOf([here, there]: Pair, { sites }: Survey, paths: Paths, war
       .join()
       .split(' ')
       .map(Number)
-    if (!paths.isOfRoot(path)) byHand(path, 'another account than root can choose that folder')
+    if (!paths.isOfRoot(path))
+      warn(
+        `the site in ${path} is not copied, because another account than root can choose that folder. If ${there.name} needs it, let its owner copy it`,
+      )
     else if (bytes > room) byHand(path, `it has ${megabytes(bytes)}`)
     else {
       room -= bytes

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { allInOrder, failIf } from '../../common/failure.ts'
 import { packagesOf } from '../../config/fencePrograms.ts'
 import type { SetupAnswers } from './answers.ts'
+import { planPins } from './boards.ts'
 import { databaseResource } from './database.ts'
 import { type DataPlan, type DataTools, planData } from './dataPlan.ts'
 import { filesFor, mistakesIn } from './files.ts'
@@ -32,6 +33,8 @@ export interface Plan {
   readonly before: readonly Step[]
   /** From their stop on. A failure of these still undoes all steps. With data, more follow that cannot be undone. */
   readonly stopped: readonly Step[]
+  /** Those of the boards that will be pinned, as lines. */
+  readonly certificates: string
   /** Says which times the files have, and why. */
   readonly aboutTimes: string
   /** Paragraphs for the end of the plan. */
@@ -76,6 +79,7 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
         })
       : checkStep(machine.remote, warn)
   const hasSwitches = fencing.devices.length > 0
+  const pins = await planPins(pair, fencing.devices)
   // The machine that may serve clients already is this one, so each change reaches it last.
   const before = data
     ? [
@@ -97,8 +101,9 @@ export async function makePlan(pair: Pair, answers: SetupAnswers, flags: PlanFla
   ]
   return {
     files: [...filesNow(), ...(data?.shown ?? [])],
-    before: [...before, check(there), ...ofWitness],
+    before: [...before, ...pins.steps, check(there), ...ofWitness],
     stopped: [...usual.handOver[0]!, ...(data?.stopped ?? []), check(here), ...(data ? [] : start)],
+    certificates: pins.shown,
     aboutTimes: pace.now().says,
     about: data?.about ?? (hasSwitches ? [] : aboutUnfenced(answers, there.name)),
     outline: data?.outline ?? { group, address: address.address, units: [...services.units], hasSwitches },

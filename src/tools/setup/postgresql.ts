@@ -1,14 +1,16 @@
 /** Asks the running servers of PostgreSQL. */
+
 import { posix } from 'node:path'
 import * as v from 'valibot'
 import { attempt, Failure, failIf, failure, reworded } from '../../common/failure.ts'
+import { addressesIn, withAddresses } from '../../common/listening.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { printable } from '../../common/untrustedText.ts'
 import type { Machine } from './machine.ts'
 import { append, type Edit } from './serviceSettings.ts'
 import { shell, withTrust } from './shell.ts'
 import { patient, printedLines, type WhyNot, withArgs } from './steps.ts'
-import { type Client, joinSurveys, notRunning, pathsIn, type Survey } from './survey.ts'
+import { type Client, joinSurveys, type Listener, notRunning, pathsIn, type Survey } from './survey.ts'
 
 interface Server {
   readonly machine: Machine
@@ -18,25 +20,25 @@ interface Server {
   readonly program: string
 }
 
-/** The service address comes after the start, so it cannot be named. The others are defaults that a power loss needs. */
-const needed: Readonly<Record<string, string>> = {
-  listen_addresses: '*',
-  fsync: 'on',
-  synchronous_commit: 'on',
-  full_page_writes: 'on',
-}
+type Needed = Readonly<Record<string, string>>
+
+/** Defaults that a power loss needs. */
+const durable: Needed = { fsync: 'on', synchronous_commit: 'on', full_page_writes: 'on' }
+
+const listening = (facts: Facts): string[] =>
+  addressesIn(facts.settings.find(({ name }) => name === 'listen_addresses')?.setting ?? '')
+
+const neededFor = (addresses: readonly string[]): Needed => ({ listen_addresses: addresses.join(','), ...durable })
 
 /** NAME=VALUE of a role or database. PostgreSQL stores the value as it was typed, and reads each unique prefix. */
 const quickCommits = /^synchronous_commit=(off?|f.*|no?|0)$/i
 
 const forCheck = {
-  durable_names: Object.keys(needed)
-    .filter(name => needed[name] === 'on')
-    .join('|'),
+  durable_names: Object.keys(durable).join('|'),
   quick_commits: quickCommits.source,
 }
 
-const lineOf = (name: string): string => `${name} = ${needed[name] === '*' ? "'*'" : needed[name]}`
+const lineOf = (needed: Needed, name: string): string => `${name} = ${name in durable ? 'on' : `'${needed[name]}'`}`
 
 /** Any role may have chosen a name or a value. */
 const Text = v.pipe(
@@ -108,15 +110,17 @@ async function factsOf(server: Server): Promise<Facts> {
 /** The settings on which the plan depends. */
 const decisive = /^(port|data_directory|\w+_file|unix_socket_directories|shared_preload_libraries|logging_collector)$/
 
-function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts): WhyNot {
+function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: Facts, needed: Needed): WhyNot {
   const current = (name: string): string => settings.find(one => one.name === name)?.setting ?? ''
   if (isStandby) return 'is the standby of another server; make the pair of that server'
   if (current('synchronous_standby_names') !== '')
     return 'waits for the standbys of synchronous_standby_names, which would not follow a move; let them connect to the service address later, and empty that setting until then'
   if (ofRoles.some(one => quickCommits.test(one)))
     return 'has a role or database with synchronous_commit = off, so a crash would lose confirmed writes\nFind it with \\drds in psql, and type there: ALTER ROLE NAME RESET synchronous_commit, or the same with ALTER DATABASE.'
+  if (!/^[\w.:*%, -]*$/.test(current('listen_addresses')))
+    return 'has other words in listen_addresses than names and addresses; correct that, and restart it'
   const fixed = settings.find(
-    ({ name, setting, source }) => source === 'command line' && (needed[name] ?? setting) !== setting,
+    ({ name, setting, source }) => source === 'command line' && name in needed && !isAsNeeded(needed, name, setting),
   )
   if (fixed)
     return `is started with ${fixed.name}=${fixed.setting}, which no file can change; remove that from its command line, and restart it`
@@ -140,18 +144,18 @@ function obstacleIn({ settings, lines, rules, ofRoles, isStandby, accessFile }: 
 
 const isOn = (text: string): boolean => /^(on|true|yes|1)$/i.test(text)
 
-const isAsNeeded = (name: string, text: string): boolean =>
-  text === needed[name] || (needed[name] === 'on' && isOn(text))
+const isAsNeeded = (needed: Needed, name: string, text: string): boolean =>
+  name in durable ? isOn(text) : addressesIn(text).join(',') === needed[name]
 
 /** The server reads its files again for this. */
-async function checkNextStart(server: Server): Promise<void> {
+async function checkNextStart(server: Server, needed: Needed): Promise<void> {
   const facts = await factsOf(server)
   for (const name of Object.keys(needed)) {
     const last = facts.lines.findLast(line => line.name.toLowerCase() === name)
-    if (last === undefined || !isAsNeeded(name, last.setting))
-      throw failure`PostgreSQL would not start with "${lineOf(name)}"${last ? `, because of line ${last.sourceline} of ${last.sourcefile}` : ''}`
+    if (last === undefined || !isAsNeeded(needed, name, last.setting))
+      throw failure`PostgreSQL would not start with "${lineOf(needed, name)}"${last ? `, because of line ${last.sourceline} of ${last.sourcefile}` : ''}`
   }
-  failIf(obstacleIn(facts))
+  failIf(obstacleIn(facts, needed))
 }
 
 /** On Debian. Root may own the files there. */
@@ -180,10 +184,11 @@ as_account ${shellWord(server.user)} ${psql} -Xqw -h ${address} -p ${server.port
   }
 }
 
-async function surveyServer(server: Server): Promise<Partial<Survey>> {
+async function surveyServer(server: Server, addresses: readonly string[]): Promise<Partial<Survey>> {
   const facts = await factsOf(server)
   const title = `PostgreSQL on port ${server.port} of ${server.machine.name}`
-  const obstacle = obstacleIn(facts)
+  const needed = neededFor(withAddresses(listening(facts), addresses))
+  const obstacle = obstacleIn(facts, needed)
   const ofDatabases: v.InferOutput<typeof OfDatabase>[] = []
   for (const { datname } of facts.databases.filter(one => one.datallowconn)) {
     const answer = await query(server, databaseQuery, datname)
@@ -214,7 +219,7 @@ async function surveyServer(server: Server): Promise<Partial<Survey>> {
   const automatic = `${data}/postgresql.auto.conf`
   const overridden = Object.keys(needed).filter(name =>
     facts.lines.some(
-      one => one.sourcefile === automatic && one.name.toLowerCase() === name && !isAsNeeded(name, one.setting),
+      one => one.sourcefile === automatic && one.name.toLowerCase() === name && !isAsNeeded(needed, name, one.setting),
     ),
   )
   const archives = current('archive_mode') !== 'off'
@@ -224,10 +229,35 @@ async function surveyServer(server: Server): Promise<Partial<Survey>> {
     : []
   const ofArchivers = await printedLines(server.machine.remote, 'for name; do command -v "$name" || :; done', archivers)
   const told = (key: keyof (typeof ofDatabases)[number]): string[] => ofDatabases.flatMap(one => one[key])
-  const edit = (file: string, names: readonly string[]): Edit => ({
-    ...append([file], names.map(lineOf)),
-    reported: { user: server.user, usual: usualSettings },
+  const reported = { user: server.user, usual: usualSettings }
+  const edit = (file: string, names: readonly string[], values = needed): Edit => ({
+    ...append(
+      [file],
+      names.map(name => lineOf(values, name)),
+    ),
+    reported,
   })
+  const clientNames = facts.rules.map(({ address }) => address.replace(/^\./, '*.'))
+  const listener: Listener = {
+    title: `PostgreSQL on port ${server.port}`,
+    port: server.port,
+    running: listening(facts),
+    bindsFreely: false,
+    clientNames,
+    chosen: async () =>
+      addressesIn(
+        (
+          await printedLines(server.machine.remote, shell('postgresql-addresses'), [`${server.port}`, ...server.units])
+        ).join(),
+      ),
+    widened: async (former, more) => withAddresses(former, more),
+    edit(list) {
+      const last = facts.lines.findLast(({ name }) => name.toLowerCase() === 'listen_addresses')
+      const added = edit(last?.sourcefile ?? current('config_file'), ['listen_addresses'], neededFor(list))
+      // The line that an earlier call has added goes.
+      return { ...added, sed: `/^# Added by tandem setup\\.$/ { N; s/\\nlisten_addresses = .*// }\n${added.sed}` }
+    },
+  }
   return {
     data: [data, `${data}/pg_wal`, ...facts.tablespaces.filter(Boolean).map(inData)],
     named: [
@@ -252,7 +282,8 @@ async function surveyServer(server: Server): Promise<Partial<Survey>> {
       ...told('locales'),
     ],
     users: [server.user],
-    clientNames: facts.rules.map(({ address }) => address.replace(/^\./, '*.')),
+    clientNames,
+    listeners: [listener],
     ports: [server.port],
     logs: [...logs, '/var/log/postgresql'],
     obstacles: obstacle === undefined ? [] : [`${title} ${obstacle}`],
@@ -274,15 +305,20 @@ async function surveyServer(server: Server): Promise<Partial<Survey>> {
       edit(current('config_file'), Object.keys(needed)),
       ...(overridden.length > 0 ? [edit(automatic, overridden)] : []),
     ],
-    readBack: [() => checkNextStart(server)],
+    readBack: [() => checkNextStart(server, needed)],
     lacks: Object.keys(needed)
-      .filter(name => !isAsNeeded(name, current(name)))
-      .map(name => `${title} runs with ${name} = ${current(name)}, and needs ${lineOf(name)}`),
+      .filter(name => !isAsNeeded(needed, name, current(name)))
+      .map(name => `${title} runs with ${name} = ${current(name)}, and needs ${lineOf(needed, name)}`),
     clients: [address => clientOf(server, facts.accessFile, address)],
   }
 }
 
-export async function surveyPostgresql(machine: Machine, units: readonly string[]): Promise<Survey> {
+export async function surveyPostgresql(
+  machine: Machine,
+  units: readonly string[],
+  _group: string,
+  addresses: readonly string[],
+): Promise<Survey> {
   const lines = await printedLines(machine.remote, shell('ask-postgresql'), units, patient)
   if (lines.length === 0) throw notRunning(units[0]!, machine)
   const parts: Partial<Survey>[] = [
@@ -290,7 +326,7 @@ export async function surveyPostgresql(machine: Machine, units: readonly string[
   ]
   for (const line of lines) {
     const [port = '', user = '', ...program] = line.split(' ')
-    parts.push(await surveyServer({ machine, units, port: Number(port), user, program: program.join(' ') }))
+    parts.push(await surveyServer({ machine, units, port: Number(port), user, program: program.join(' ') }, addresses))
   }
   return joinSurveys(parts)
 }

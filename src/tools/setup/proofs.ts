@@ -16,7 +16,7 @@ import type { Terminal } from '../../system/terminal.ts'
 import { type GuardedRun, undoAll } from './carryOutPlan.ts'
 import { semiSyncLine } from './database.ts'
 import type { Pair } from './networks.ts'
-import { recorded, type SetupRecord } from './record.ts'
+import { recorded, type SetupRecord, saveRecord } from './record.ts'
 import { dependentsOf, startAgain } from './services.ts'
 import { waitStep } from './start.ts'
 import { readTexts, runOrUndo, runSteps, type Step, script, writeStep } from './steps.ts'
@@ -92,7 +92,13 @@ function whileWriting(
     const [nodes, password] = [[here.remote, remote], newPassword()]
     const clients = survey.clients.map(client => client(address))
     const steps = clients.flatMap(client => clientSteps(nodes, address, client, password))
-    const unprepared = await caught(runSteps(recorded(steps, record, here.remote), terminal, interrupt))
+    const unprepared = await caught(
+      runSteps(
+        recorded(steps, record, () => saveRecord(here.remote, record)),
+        terminal,
+        interrupt,
+      ),
+    )
     const writers = unprepared === undefined ? clients.map(client => keepWriting(nodes, address, client, password)) : []
     const trial: TestMove = { pair: [here, { ...known, remote }], record, survey, writers }
     // The writers must be ended, and their account removed, whatever has failed.

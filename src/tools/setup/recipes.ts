@@ -17,7 +17,12 @@ export interface Recipe {
   /** Those of these folders that exist move to the disk, also if they are not below the mount point. */
   readonly folders?: readonly string[]
   /** Asks the service, or reads its files if it cannot be asked. Throws if it cannot become a part of a pair. */
-  readonly survey?: (machine: Machine, units: readonly string[], group: string) => Promise<Partial<Survey>>
+  readonly survey?: (
+    machine: Machine,
+    units: readonly string[],
+    group: string,
+    addresses: readonly string[],
+  ) => Promise<Partial<Survey>>
   /** A script of bin/setup that prints something if a user has stored data in this installation. */
   readonly ownData?: string
   /** Its files can be read only on the same kind of processor. */
@@ -192,8 +197,16 @@ const recipes: readonly Recipe[] = [postgresql, mariadb, nagios, ...webServers, 
 export const recipesOf = (units: readonly string[]): Recipe[] =>
   recipes.filter(recipe => units.some(unit => recipe.units.test(unit)))
 
-/** Asks systemd and each service that has a recipe. Returns all that they say. */
-export async function surveyServices(machine: Machine, units: readonly string[], group: string): Promise<Survey> {
+/**
+ * Asks systemd and each service that has a recipe. Returns all that they say.
+ * @param addresses where a database must listen, besides where it does now.
+ */
+export async function surveyServices(
+  machine: Machine,
+  units: readonly string[],
+  group: string,
+  addresses: readonly string[] = [],
+): Promise<Survey> {
   const parts = await allInOrder([
     ...recipesOf(units).map(
       recipe =>
@@ -201,6 +214,7 @@ export async function surveyServices(machine: Machine, units: readonly string[],
           machine,
           units.filter(unit => recipe.units.test(unit)),
           group,
+          addresses,
         ) ?? {},
     ),
     surveyUnits(machine, units),
@@ -212,7 +226,7 @@ export async function surveyServices(machine: Machine, units: readonly string[],
 export async function surveySites(machine: Machine, units: readonly string[]): Promise<Survey> {
   const asked = recipesOf(units).filter(recipe => webServers.includes(recipe))
   return joinSurveys(
-    await allInOrder([...asked.map(recipe => recipe.survey!(machine, units, '')), surveyUnits(machine, units)]),
+    await allInOrder([...asked.map(recipe => recipe.survey!(machine, units, '', [])), surveyUnits(machine, units)]),
   )
 }
 

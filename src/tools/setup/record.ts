@@ -10,7 +10,7 @@ import type { Remote } from '../../remote/remote.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import type { Terminal } from '../../system/terminal.ts'
 import { shell } from './shell.ts'
-import { patient, readTexts, type Step, script, writeFiles } from './steps.ts'
+import { readTexts, type Step, script, secretScript, writeFiles } from './steps.ts'
 
 /** For files that must be gone after a boot. */
 export const workDir = '/run/tandem-setup'
@@ -38,6 +38,9 @@ export type Outline = v.InferOutput<typeof Outline>
 
 export const hasData = ({ disk, database }: Outline): boolean => disk !== undefined || database !== undefined
 
+/** For the steps that have begun, oldest first. */
+export const Undos = v.array(v.object({ node: v.string(), says: v.string(), script: v.string() }))
+
 const SetupRecord = v.object({
   /** Version 1 has only pairs with data, and no trial. */
   version: v.picklist([1, 2]),
@@ -50,8 +53,7 @@ const SetupRecord = v.object({
   isOnTrial: v.optional(v.boolean()),
   /** A script for this host that prints why an undo would lose data. If it fails, that is unknown. */
   mayUndo: v.optional(v.string()),
-  /** For the steps that have begun, oldest first. */
-  undo: v.array(v.object({ node: v.string(), says: v.string(), script: v.string() })),
+  undo: Undos,
 })
 
 export type SetupRecord = v.InferOutput<typeof SetupRecord>
@@ -73,13 +75,18 @@ export const removeRecord = (here: Remote): Promise<void> =>
 
 /** Whether Tandem has run on the node before. In doubt it has. */
 export const hasState = async (remote: Remote, stateDir: string): Promise<boolean> =>
-  (await remote.run(['sh', '-c', 'ls -A "$1" 2>/dev/null | grep -qvx setup.json', 'sh', stateDir])).code !== 1
+  (await remote.run(['sh', '-c', 'ls -A "$1" 2>/dev/null | grep -qvx -e setup.json -e boards', 'sh', stateDir]))
+    .code !== 1
 
 /** A second command would take the steps of a running one for leftovers, and undo them. */
 export const claimHost = (here: Remote): Promise<void> => script(here, shell('claim-host'), [`${process.pid}`])
 
 /** The same steps, but each adds its undo to `record`, and saves that before it begins. */
-export const recorded = (steps: readonly Step[], record: SetupRecord, here: Remote): Step[] =>
+export const recorded = (
+  steps: readonly Step[],
+  record: Pick<SetupRecord, 'undo'>,
+  save: () => Promise<void>,
+): Step[] =>
   steps.map(({ node, says, undo, run }) => ({
     node,
     says,
@@ -87,13 +94,20 @@ export const recorded = (steps: readonly Step[], record: SetupRecord, here: Remo
       if (undo === undefined) return run(interrupt)
       const entry = { node, says, script: undo.script() }
       record.undo.push(entry)
-      const failed = await caught(saveRecord(here, record).then(() => run(interrupt)))
+      const failed = await caught(save().then(() => run(interrupt)))
       const knowsMore = undo.script() !== entry.script
       entry.script = undo.script()
-      const unsaved = knowsMore ? await caught(saveRecord(here, record)) : undefined
+      const unsaved = knowsMore ? await caught(save()) : undefined
       if (failed || unsaved) throw failed ?? unsaved
     },
   }))
+
+export async function runUndo(remote: Remote, step: SetupRecord['undo'][number], terminal: Terminal): Promise<void> {
+  terminal.out(`${remote.name}: undo: ${step.says}\n`)
+  // Without sync, a power cut could bring back a step that the record no longer has.
+  const failed = await caught(secretScript(remote, `(${step.script}\n); sync`))
+  if (failed) throw failure`this undo has failed on ${remote.name}: ${step.says}\n${failed.message}`
+}
 
 /**
  * Undoes the steps of one host, the newest first, and takes each out of `record`. It ends at the first failure, because an older
@@ -103,10 +117,7 @@ export const recorded = (steps: readonly Step[], record: SetupRecord, here: Remo
 export async function undoOn(remote: Remote, here: Remote, record: SetupRecord, terminal: Terminal, from = 0) {
   const steps = record.undo.slice(from).filter(({ node }) => node === remote.name)
   for (const step of steps.toReversed()) {
-    terminal.out(`${step.node}: undo: ${step.says}\n`)
-    // Without sync, a power cut could bring back a step that the record no longer has.
-    const failed = await caught(script(remote, `(${step.script}\n); sync`, [], patient))
-    if (failed) throw failure`this undo has failed on ${step.node}: ${step.says}\n${failed.message}`
+    await runUndo(remote, step, terminal)
     record.undo = record.undo.filter(one => one !== step)
     const unsaved = await caught(saveRecord(here, record))
     // A full disk must not keep the service down. Each undo may be repeated.

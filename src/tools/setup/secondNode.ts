@@ -40,6 +40,8 @@ export interface SettingsPlan {
   readonly isCopied: boolean
   /** The files besides the usual settings of the units. */
   readonly further: readonly string[]
+  /** See `Needs`. */
+  readonly reported: Needs['reported']
 }
 
 /** Gives the other machine all that the services need outside their data and packages. */
@@ -61,12 +63,17 @@ export async function planSettings(
     reported: new Map([...needs.reported].filter(([path]) => further.includes(path))),
   })
   const isCopied = copy.length > 0
-  return { steps: [...needs.steps, ...copy, ...(isCopied ? needs.check : []), ...needs.sameData], isCopied, further }
+  return {
+    steps: [...needs.steps, ...copy, ...(isCopied ? needs.check : []), ...needs.sameData],
+    isCopied,
+    further,
+    reported: needs.reported,
+  }
 }
 
 /** Blanks separate the paths of `compare`. The many files of a server that is in no package would make the line unreadable. */
-export function comparable(paths: readonly string[], { named, sites }: Survey): readonly string[] {
+export function comparable({ further: paths, reported }: SettingsPlan, { named, sites }: Survey): readonly string[] {
   const plain = paths.filter(path => /^[\w./+@-]+$/.test(path))
   const isMain = (path: string): boolean => path.startsWith('/etc/') || [...named, ...sites].includes(path)
-  return plain.length > 20 ? plain.filter(isMain) : plain
+  return (plain.length > 20 ? plain.filter(isMain) : plain).map(path => (reported.has(path) ? `?${path}` : path))
 }

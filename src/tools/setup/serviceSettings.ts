@@ -94,9 +94,14 @@ function copyStep(
         ...patient,
         input: packed.stdout,
       })
+      const made = [...new Set(valuesOf(lines, 'made'))]
+      if (made.length > 0)
+        warn(
+          `${there.name} has lacked ${listed(made)}, to whom copied files belong; it has that account or group now, without a login`,
+        )
       for (const path of valuesOf(lines, 'kept'))
         warn(
-          `${path} is not copied to ${there.name}: only the service names it, and ${listed(accounts)} could not replace it there. If the service needs it, copy it yourself`,
+          `${path} is not copied to ${there.name}: only the service names it, and its account (${listed(accounts)}) could not replace it there. If the service needs it, copy it yourself`,
         )
     },
     ...undoneBy(there.remote, () => withArgs(shell('put-settings-back'), [ending, ...paths, '--', ...added])),

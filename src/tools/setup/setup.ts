@@ -3,7 +3,6 @@
 import { exit } from '../../common/exitCodes.ts'
 import { attempt, Failure, failIf, failure, onFailure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
-import { withoutKeys } from '../../common/untrustedText.ts'
 import { confirm } from '../../remote/questions.ts'
 import { thisHost } from '../../remote/remote.ts'
 import type { ProgressBar } from '../../system/progress.ts'
@@ -19,7 +18,7 @@ import { whyUnfit } from './prepare.ts'
 import { asker } from './questions.ts'
 import { claimHost, hasData, readRecord } from './record.ts'
 import { barOn, openLogins, refuseOn, type SetupFlags, type SetupSession, showStatus } from './session.ts'
-import { readTexts, renderSteps } from './steps.ts'
+import { readTexts, renderFiles, renderSteps } from './steps.ts'
 import { outlineOf } from './trial.ts'
 import { asWitness } from './witnessHost.ts'
 
@@ -109,16 +108,14 @@ async function makePair(pair: Pair, session: SetupSession): Promise<number> {
 
 function renderPlan(
   pair: Pair,
-  { files, before, stopped, aboutTimes, about, outline }: Plan,
+  { files, before, stopped, certificates, aboutTimes, about, outline }: Plan,
   bar: ProgressBar,
 ): string {
-  const shown = files.filter(({ mode }) => mode === '644')
-  const texts = shown.map(({ path, text }) => `${path}\n${withoutKeys(text).replace(/^(?=.)/gm, '    ')}`)
   const paragraph = (text: string): string => `${wrap(text, 96).join('\n')}\n\n`
   const later = hasData(outline) ? [...startSteps(pair, outline), ...lastSteps(pair, outline, bar)] : []
   const brokenOff = 'If a power cut or a lost connection breaks this command off, type it again. No data are lost.'
   const end = [...about, ...(hasData(outline) ? [brokenOff] : [])].map(paragraph).join('')
-  return `\n${texts.join('')}\n${paragraph(aboutTimes)}${renderSteps([...before, ...stopped, ...later])}\n${end}`
+  return `\n${renderFiles(files)}\n${certificates}${paragraph(aboutTimes)}${renderSteps([...before, ...stopped, ...later])}\n${end}`
 }
 
 /** This host is in a cluster with the other machine already. Only `--prove` does something; otherwise the command says what to type. */

@@ -1,8 +1,10 @@
 /** The last steps of `tandem setup`: check the written files on each node, start the daemons, and see that the pair works. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LiveFinding } from '../../cli/check/differences.ts'
 import { attempt, Failure, failIf, orElse } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { unsafeCodes } from '../../config/rootPrograms.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
 import { isWell } from '../../views/verdicts.ts'
@@ -50,7 +52,7 @@ export const checkStep = (
     const checked = await askJson<Checked>(remote, ['check', '--live', '--no-ssh', '--format', 'json'])
     const findings = [
       ...checked.problems.map(({ level, code, text, why, fix }) => ({
-        level: errors.includes(code) ? 'error' : level,
+        level: [...errors, ...unsafeCodes].includes(code) ? 'error' : level,
         text: `${text}: ${why}; ${fix}`,
       })),
       ...(checked.live?.resources.flatMap(one => (one.resource === unready ? [] : one.findings)) ?? []),
@@ -123,15 +125,17 @@ function sayUnwell({ headline, causes = [], groups, problems }: Status): string 
   return [headline, ...new Set(lines)].join('\n')
 }
 
+type Progress = 'done' | 'not yet' | 'goes on' | 'failed'
+
 /** Waits until the status is `done`. The time limit begins anew each time that something `goes on`. */
 export async function untilStatus(
   remote: Remote,
-  judge: (status: Status) => 'done' | 'not yet' | 'goes on' | 'failed',
+  judge: (status: Status) => Progress | Promise<Progress>,
   interrupt?: AbortSignal,
 ): Promise<void> {
   for (let end = performance.now() + settleMs; !interrupt?.aborted; await sleep(1000)) {
     const status = await attempt(statusOn(remote))
-    const verdict = status instanceof Failure ? 'not yet' : judge(status)
+    const verdict = status instanceof Failure ? 'not yet' : await judge(status)
     if (verdict === 'done') break
     if (verdict === 'goes on') end = performance.now() + settleMs
     if (verdict === 'failed' || performance.now() > end)

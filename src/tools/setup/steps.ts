@@ -1,10 +1,16 @@
 /** Changes on nodes that can be shown before they are made, and that are undone if a later one fails. */
+
 import { basename, dirname } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { caught, Failure, failure } from '../../common/failure.ts'
+import { usualFolders } from '../../common/folders.ts'
+import { withoutSecrets } from '../../common/secretText.ts'
 import { shellWord } from '../../common/shellWord.ts'
-import { printable } from '../../common/untrustedText.ts'
+import { printable, withoutKeys } from '../../common/untrustedText.ts'
 import { listed } from '../../common/words.ts'
+import { withoutCheckSecrets } from '../../config/checkSecrets.ts'
+import { filesWithSettings, hasSecrets, modeFor } from '../../config/secretFiles.ts'
+import { shownName } from '../../config/secretParts.ts'
 import { failureOf, notFinished, type Remote, type Result, type RunOptions } from '../../remote/remote.ts'
 import { type Terminal, wrap } from '../../system/terminal.ts'
 import { shell, withTrust } from './shell.ts'
@@ -53,7 +59,7 @@ export function undoneBy(
   args: readonly string[] = [],
 ): { readonly undo: Undo } {
   const now = (): string => withArgs(typeof text === 'function' ? text() : text, args)
-  return { undo: Object.assign(() => script(remote, now(), [], patient), { script: now }) }
+  return { undo: Object.assign(() => secretScript(remote, now()), { script: now }) }
 }
 
 /** Runs a shell script on the node, with `args` as $1, $2 and so on. */
@@ -71,11 +77,17 @@ export const printedLines: Script<string[]> = async (...call) => {
   const linesOf = (said: string): string[] => said.split('\n').map(line => printable(line.replace(/\r$/, '')))
   if (result.code === 0) return linesOf(result.stdout).filter(line => line !== '')
   const isComplete = result.code !== notFinished.timedOut && result.stderr.trim() !== ''
-  throw new Failure(isComplete ? linesOf(result.stderr.trim()).slice(-5).join('\n') : printable(failureOf(result)))
+  throw new Failure(
+    isComplete ? linesOf(withoutSecrets(result.stderr.trim())).slice(-5).join('\n') : printable(failureOf(result)),
+  )
 }
 
 /** The same, where the lines do not matter. */
 export const script: Script<void> = async (...call) => void (await printedLines(...call))
+
+/** For a script that may have a password, as an undo with the former text of a file. Each user of the node can read a command line. */
+export const secretScript = (remote: Remote, text: string): Promise<void> =>
+  script(remote, 'text=$(cat); eval "$text"', [], { ...patient, input: text })
 
 /** Runs a program whose failure is an answer. A lost connection is none, so that throws. */
 export async function resultIfReached(remote: Remote, argv: readonly string[], options?: RunOptions): Promise<Result> {
@@ -166,10 +178,32 @@ export interface NewFile {
   readonly text: string
   /** Octal, as in `600`. */
   readonly mode: string
+  /** Default: root. */
+  readonly owner?: string
 }
 
+/** A file of /etc/ha.d, which only root can read if it has a secret. */
+export const configFile = (name: string, text: string, mode = 0o644): NewFile => ({
+  path: `${usualFolders.configDir}/${name}`,
+  text,
+  mode: modeFor(name, text, mode).toString(8),
+})
+
+/** The files for a plan: those with settings, and those that all may read. */
+export const renderFiles = (files: readonly NewFile[]): string =>
+  files
+    .filter(
+      ({ path, mode, text }) => text.trim() !== '' && (mode === '644' || filesWithSettings.includes(basename(path))),
+    )
+    .map(({ path, text }) => {
+      const hide = (line: string): string => withoutSecrets(withoutCheckSecrets(line).replace(/\S+/g, shownName))
+      const shown = hasSecrets(basename(path), text) ? text.replace(/.+/g, hide) : withoutKeys(text)
+      return `${path}\n${shown.replace(/^(?=.)/gm, '    ')}`
+    })
+    .join('')
+
 export function writeFiles(remote: Remote, files: readonly NewFile[]): Promise<void> {
-  const args = files.flatMap(({ path, mode, text }) => [path, mode, `${Buffer.byteLength(text)}`])
+  const args = files.flatMap(({ path, mode, text, owner = '' }) => [path, mode, `${Buffer.byteLength(text)}`, owner])
   return script(remote, shell('write-files'), args, { input: files.map(({ text }) => text).join('') })
 }
 

@@ -1,6 +1,8 @@
 /** What a running service says about itself. `recipes.ts` lists the services that can be asked. */
+
 import { type Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
+import { bindFile } from './freeBind.ts'
 import type { Machine } from './machine.ts'
 import type { Edit } from './serviceSettings.ts'
 import { shell } from './shell.ts'
@@ -12,7 +14,7 @@ export interface Client {
   readonly where: string
   /** It uses the service address, so it works from each node. Otherwise it works only on the node that serves. */
   readonly isRemote: boolean
-  /** On the node that serves. It may find what an earlier call has left. */
+  /** On the node that serves. It may find what an earlier call has left. This and `access.add` get the addresses of the nodes as $hosts. */
   readonly prepare: string
   /** For each node: lets the client in, and takes that back. */
   readonly access?: { readonly add: string; readonly remove: string }
@@ -21,6 +23,24 @@ export interface Client {
   /** These two run on the node that serves. */
   readonly read: string
   readonly remove: string
+}
+
+/** A database server, which must be told where to listen. */
+export interface Listener {
+  /** As in `PostgreSQL on port 5432`. */
+  readonly title: string
+  readonly port: number
+  /** Its addresses now. */
+  readonly running: readonly string[]
+  /** Those in its files, but for a wildcard that only the setup of release 0.5.0 has written. */
+  chosen(): Promise<readonly string[]>
+  /** It can bind an address that its host lacks, without the help of the kernel. */
+  readonly bindsFreely: boolean
+  /** The list that it needs, as its settings take it. */
+  widened(former: readonly string[], needed: readonly string[]): Promise<readonly string[]>
+  edit(addresses: readonly string[]): Edit
+  /** As `Survey.clientNames`. */
+  readonly clientNames: readonly string[]
 }
 
 /** A script of bin/setup that asks the unit as a client would. */
@@ -83,6 +103,7 @@ export interface Survey {
   readonly readBack: readonly (() => Promise<void>)[]
   /** Those of the changes that the running server lacks, as sentences. */
   readonly lacks: readonly string[]
+  readonly listeners: readonly Listener[]
   readonly checks: readonly UnitCheck[]
   readonly clients: readonly ((address: string) => Client)[]
 }
@@ -103,6 +124,7 @@ const nothing: Survey = {
     profiles: [],
     domains: [],
     listens: [],
+    listeners: [],
     ports: [],
   },
   ...{ logs: [], obstacles: [], warnings: [], edits: [], files: [], readBack: [], lacks: [], checks: [], clients: [] },
@@ -134,7 +156,7 @@ export const timeZone: Survey['alike'][number] = {
 
 /** A server may not start without these, as PostgreSQL with `huge_pages = on`. */
 const kernelLimits: Survey['alike'][number] = {
-  script: `cat /etc/sysctl.conf /etc/sysctl.d/*.conf 2>/dev/null | tr -d ' \\t' | sed -nE 's/=0$//; /^(vm.(nr_.*hugepages|hugetlb_shm_group|max_map_count)|kernel.shm(max|all|mni)|fs.(aio-max-nr|nr_open)|net.ipv[46].ip_nonlocal_bind)=/p' | sort -u | paste -sd ' '`,
+  script: `for file in /etc/sysctl.conf /etc/sysctl.d/*.conf; do [ "$file" = ${bindFile} ] || cat "$file" || :; done 2>/dev/null | tr -d ' \\t' | sed -nE 's/=0$//; /^(vm.(nr_.*hugepages|hugetlb_shm_group|max_map_count)|kernel.shm(max|all|mni)|fs.(aio-max-nr|nr_open)|net.ipv[46].ip_nonlocal_bind)=/p' | sort -u | paste -sd ' '`,
   warning: (lines, other) =>
     `the boot of ${other} does not set ${lines}; if the service needs that, write it into a file of /etc/sysctl.d there, and type: sysctl --system`,
 }

@@ -1,11 +1,13 @@
 /** The trial of a pair with data: the service moves to the other node and back, and a client writes to it on both. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
+import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
 import { mountOf } from '../../agents/filesystem/line.ts'
 import { allInOrder, attempt, caught, Failure, failure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { withoutSecrets } from '../../common/secretText.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
-import { serviceAddresses } from '../../daemon/network/interfaces.ts'
 import { readPresent } from '../../files/configuration.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
@@ -184,7 +186,9 @@ export async function runTrial(
 async function lastWords({ remote, name }: Machine, args: readonly string[]): Promise<string[]> {
   const words = await attempt(printedLines(remote, shell('last-words'), args))
   if (words instanceof Failure) return [`The logs on ${name} cannot be read: ${words.message}`]
-  return words.length === 0 ? [] : [`The service has said on ${name}:`, ...words.map(line => `  ${clean(line)}`)]
+  return words.length === 0
+    ? []
+    : [`The service has said on ${name}:`, ...words.map(line => `  ${withoutSecrets(clean(line))}`)]
 }
 
 /** The administrator has corrected what an earlier trial has found. */

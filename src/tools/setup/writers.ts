@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { tenths } from '../../common/duration.ts'
-import { attempt, Failure, failure } from '../../common/failure.ts'
+import { allInOrder, attempt, Failure, failure } from '../../common/failure.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { longestGapMs } from '../../features/drill/clientProbe.ts'
@@ -32,14 +32,19 @@ const withPassword = (text: string): string => `read -r password\n${text}`
 /** The ending satisfies the usual rules for passwords. MySQL takes at most 32 bytes for replication. */
 export const newPassword = (): string => `${randomBytes(18).toString('base64url')}-Aa1`
 
+const globalAddresses = `ip -o addr show scope global | awk '{ sub("/.*", "", $4); print $4 }'`
+
 /** The steps that let the client write. Each node has the undo, because the service may be on either by then. */
 export const clientSteps = (nodes: readonly Remote[], address: string, client: Client, password: string): Step[] =>
   nodes.map((remote, at) => ({
     node: remote.name,
     says: `prepare a test client that writes ${client.where}`,
     async run() {
-      if (at === 0) await script(remote, withPassword(client.prepare), [], { ...patient, input: `${password}\n` })
-      if (client.access) await script(remote, client.access.add)
+      const own = await allInOrder(nodes.map(node => printedLines(node, globalAddresses)))
+      const hosts = `hosts=${shellWord([...new Set([address, ...own.flat()])].join(' '))}\n`
+      if (at === 0)
+        await script(remote, hosts + withPassword(client.prepare), [], { ...patient, input: `${password}\n` })
+      if (client.access) await script(remote, hosts + client.access.add)
     },
     ...undoneBy(remote, `(${client.access?.remove ?? ':'}\n)\n${serves(address)} || exit 0\n${client.remove}`),
   }))

@@ -22,13 +22,15 @@ let expected: (node: Name, groups: readonly string[]) => Promise<unknown>
 /** alpha runs all groups. */
 const reportOf = (name: Name): Report =>
   ({
+    release: 6,
     claims: new Map([db, files, web].map(one => [one.name, { state: name === 'alpha' ? 'running' : 'stopped' }])),
   }) as unknown as Report
 
 const stateOf = (self: Name): Cluster =>
   ({
-    config: { self, groups: [db, files, web] },
+    config: { self, nodes: names, groups: [db, files, web] },
     groups: new Map([db, files, web].map(one => [one.name, { run: { known: true, live: self === 'alpha' ? 1 : 0 } }])),
+    disk: { saved: {} },
     members: {
       peers: new Map(
         names.filter(node => node !== self).map(node => [node, { node, health: health[node], report: reports[node] }]),
@@ -45,6 +47,7 @@ beforeEach(() => {
   const open = (name: Name): HolderQuestions =>
     openHolderQuestions({
       clock,
+      keys: { send: 1, secrets: new Map([[1, Buffer.alloc(32, 5)]]) },
       state: () => stateOf(name),
       lookHere: groups => look(groups),
       expectHere: groups => expected(name, groups),
@@ -116,7 +119,7 @@ test('an answer expires if the manager that has asked is gone', async () => {
   await clock.advance(0)
   nodes.beta.close()
   await after(100, Promise.resolve())
-  expect(reports.alpha?.peerRequest).toContain('is held')
+  expect(reports.alpha?.peerRequest).toContain('sealed')
   await after(31_000, Promise.resolve())
   expect(reports.alpha?.peerRequest).toBeUndefined()
 })

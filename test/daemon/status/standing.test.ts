@@ -84,7 +84,7 @@ test('a silent peer is shown with the consequence, unless there is none', () => 
       outside: { pings: new Map(), noCarrier: new Map(), inquiries: new Map([[beta, inquiry]]), wrongKey: false },
     })
   expect(texts(silent('answers'))).toEqual([
-    'SILENT: beta is silent, but it is alive: 10.0.0.2 answered ping; check the heartbeat links, whether tandemd runs on that node, and whether authkeys is the same on all nodes',
+    'SILENT: beta is silent, but it is alive: 10.0.0.2 answered ping; check the heartbeat links, whether tandemd runs on that node, and whether it has the same authkeys as this one',
   ])
   expect(texts(silent('free'))).toEqual([])
 })

@@ -196,7 +196,7 @@ describe('what a group waits for', () => {
     expect(why()).toContain('--accept-lost-nodes')
     core.post({ type: 'wrong-key', is: true })
     expect(why()).toBe(
-      'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on all nodes, then type on each: tandem reload',
+      'beta is silent, and "split_policy wait" forbids an automatic take-over; heartbeats with a wrong signature arrive, so beta may be alive: make authkeys equal on the nodes that run groups, then type on each: tandem reload',
     )
     core.post({ type: 'wrong-key', is: false })
     expect(why()).toContain('--accept-lost-nodes')

@@ -25,7 +25,7 @@ printf '#!/bin/sh\\necho 8.4.11\\n' >modinfo; printf '#!/bin/sh\\n' >modprobe; c
 echo 'version: 8.4.11 (api:1/proto:86-101)' >/etc/proc-drbd; cp /stand-in/proc.cjs /etc/proc-drbd.cjs
 cat >preload-drbd <<'END'
 file=/usr/lib/tandem/bin/modules/find-node.sh
-[ ! -e $file ] || grep -q proc-drbd $file || echo 'export NODE_OPTIONS=--require=/etc/proc-drbd.cjs' >>$file
+[ ! -e $file ] || grep -q proc-drbd $file || echo '[ ! -e /etc/proc-drbd.cjs ] || export NODE_OPTIONS=--require=/etc/proc-drbd.cjs' >>$file
 END
 sh preload-drbd; echo 'post-invoke=sh /usr/local/sbin/preload-drbd' >/etc/dpkg/dpkg.cfg.d/preload-drbd
 # The last release runs on the Node.js of Debian.

@@ -365,9 +365,7 @@ const ofBoth: (Omit<Trait, 'kinds'> & Partial<Trait>)[] = [
   {
     name: 'an account without a name for the network',
     kinds: ['mariadb', 'mysql'],
-    isRare: true,
-    script: `q "CREATE USER ''@'10.77.0.%'"`,
-    named: /10\.77\.0\.%/,
+    script: `q "CREATE USER ''@'192.0.2.%', ''@'10.77.0.0/255.255.255.252'"`,
   },
   {
     name: 'a backslash in the name of a table with FLOAT',

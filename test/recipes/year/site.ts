@@ -1,8 +1,10 @@
 /** A pair, perhaps with a witness, on containers with systemd and the package: an address and the unit `shop`, and a client at the switch. */
+
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { onTestFinished } from 'vitest'
 import { ask } from '../../../src/cli/frame/client.ts'
+import { keyOfWitness } from '../../files/witnessKey.ts'
 import { type Holders, watchHolders } from '../../hosts/holders.ts'
 import { nowMs } from '../../hosts/shell.ts'
 import { type GuestName, guests } from '../../lab/lab.ts'
@@ -33,6 +35,8 @@ const services = {
   ends: 'sleep 2',
 }
 
+const authkeys = `auth 1\n1 sha256 ${'5c0e'.repeat(16)}`
+
 const install = `set -e
 dpkg --install /share/tandem_*.deb >/dev/null
 ${Object.entries(services)
@@ -46,7 +50,7 @@ chmod 755 /usr/local/bin/note-alert; touch /var/log/alerts
 # An administrator exempts the clustered service.
 echo '$nrconf{override_rc}{qr(^(shop|cache|mail))} = 0;' >/etc/needrestart/conf.d/shop.conf
 [ $(hostname) = gamma ] || echo 'alpha name=web data=none 10.77.0.100/24/eth0 shop' >/etc/ha.d/haresources
-(umask 077; printf 'auth 1\\n1 sha256 ${'5c0e'.repeat(16)}\\n' >/etc/ha.d/authkeys)`
+(umask 077; if [ $(hostname) = gamma ]; then echo '${keyOfWitness(authkeys, 'gamma')}'; else echo '${authkeys}'; fi >/etc/ha.d/authkeys)`
 
 const dropIn = (names: readonly string[], seconds: number) => `for unit in ${names.join(' ')}; do
   mkdir -p /etc/systemd/system/$unit.service.d; cd /etc/systemd/system/$unit.service.d

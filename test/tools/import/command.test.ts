@@ -115,7 +115,10 @@ test.each([
   ['644', '750', 0o600],
 ])('a command in a file with the mode %s, in a folder with %s, gets no wider rights', async (file, above, mode) => {
   mkdirSync(at('d'))
-  writeFileSync(at('d/x'), script('', '"/usr/bin/curl 127.0.0.1 6379 Geheim"'))
+  writeFileSync(
+    at('d/x'),
+    script('', `"/usr/bin/curl ${mode === 0o644 ? 'http://127.0.0.1/' : '127.0.0.1 6379 Geheim'}"`),
+  )
   chmodSync(at('d/x'), file)
   chmodSync(at('d'), above)
   expect((await run(`include d/x\n${instance(track)}`)).out).not.toContain('Geheim')

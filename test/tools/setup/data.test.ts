@@ -176,8 +176,11 @@ test.each([
   ['10.11.6-MariaDB', '[mariadbd]'],
   ['8.4.2', '[mysqld]'],
 ])('a server %s gets each setting of the recipe', (version, section) => {
-  const { text } = settingsFile({ version, serverId: 1, lastFile: '/etc/my.cnf' }, 0)
-  const wanted = recipeBlock(section).filter(line => !/^(\[|bind_address|skip_name_resolve)/.test(line))
+  const addresses = ['127.0.0.1', '10.0.0.1', '10.0.0.50']
+  const { text } = settingsFile({ version, serverId: 1, lastFile: '/etc/my.cnf', addresses, getsCertificate: true }, 0)
+  const wanted = [...recipeBlock(section), ...recipeBlock('bind_address')].filter(
+    line => !/^(\[|skip_name_resolve)/.test(line),
+  )
   // These keep an application working: its logins as NAME@localhost over TCP, and its triggers and functions.
   expect(text).not.toContain('skip_name_resolve')
   expect(text).toContain('log_bin_trust_function_creators = ON')

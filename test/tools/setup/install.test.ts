@@ -15,8 +15,8 @@ test('each call of apt-get suspends needrestart: the trial, the installation and
   writeFileSync(join(folder, 'apt-get'), `#!/bin/sh\necho "$NEEDRESTART_SUSPEND $*" >>${log}\n`, { mode: 0o755 })
   const listings = ['', 'nginx installed\n']
   const env = { PATH: `${folder}:${process.env['PATH']}` }
-  const run = async ([file, ...args]) => {
-    const stdout = file === 'dpkg-query' ? listings.shift() : execFileSync(file, args, { env, encoding: 'utf8' })
+  const run = async ([file, ...args], { input } = {}) => {
+    const stdout = file === 'dpkg-query' ? listings.shift() : execFileSync(file, args, { env, input, encoding: 'utf8' })
     return { code: 0, stdout, stderr: '' }
   }
   const machine = { installer: 'apt', remote: { name: 'alpha', run } }

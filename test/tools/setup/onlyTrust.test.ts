@@ -59,7 +59,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'lib-mounts.sh': [/^grep -sH " \$device " "\$@"/, 'files in /proc'],
   'lib-release.sh': [/^soon\(\)/, 'the tools that `release` names'],
   'lib-volumes.sh': [/mount "\$2"$/, 'after roots_alone'],
-  'lib-warnings.sh': [/^keep\(\)|<"\$kept/, 'in /run/tandem-checks'],
+  'lib-warnings.sh': [/^keep\(\)|<"\$kept|\/etc\/ha\.d\/haresources/, 'in /run/tandem-checks and /etc/ha.d'],
   'look-at-disk.sh': [/^sed 's\/#\.\*\/\/' "\$file"/, 'fstab and other files of the system'],
   'make-file-system.sh': inWork,
   'mariadb-first-rows.sh': asServer,
@@ -69,12 +69,18 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   'remove-resource.sh': [/^rm "\$file"$/, 'in /etc/drbd.d'],
   'renumber-account.sh': [/^ch(own -h|mod) .* -- "\$path"$/, 'a plain file, in a folder that root alone can change'],
   'search-settings.sh': [/^look\(\)/, 'in the copy of look_at_each'],
-  'unpack-settings.sh': [/\$archives\b|"\$leaf"/, 'in a folder from mktemp, and after open_draft'],
+  'unpack-settings.sh': [
+    /\$archives\b|"\$leaf"|^tar --acls -tvvf "\$1"/,
+    'in a folder from mktemp, and after open_draft',
+  ],
+  'boards.ts': [/rmdir \$\{boardsFolder/, 'in the state folder'],
   'database.ts': [
     /\[recordsDir\b|'"\$@"; sync', argv|^"\$client" --defaults-file/,
     'in the state folder, and from roots_program',
   ],
+  'databaseTls.ts': [/`rmdir \$\{folder\}/, 'it removes only an empty folder, and no link'],
   'diskSteps.ts': inWork,
+  'freeBind.ts': [/for (\(const )?path\b/, 'files in /proc/sys'],
   'hosts.ts': [/>\/etc\/hosts/, 'a file of the system'],
   'install.ts': [/mktemp -d|usualFolders\.stateDir/, 'a folder from mktemp, and the state folder'],
   'ownPackage.ts': [/mktemp -d|DEBIAN|dpkg-query -L|^mv tandem_\*\.deb tandem\.deb/, 'a folder from mktemp'],
@@ -84,6 +90,7 @@ const safe: Readonly<Record<string, readonly [RegExp, string]>> = {
   ],
   'record.ts': [/\[setupRecordPath\]/, 'in the state folder'],
   'start.ts': [/^const forget/, 'the state folder'],
+  'survey.ts': [/\/etc\/sysctl\.d\/\*/, 'files of the system'],
 }
 
 const isComment = (line: string): boolean => /^\s*(#|\/\/|\/?\*)/.test(line)

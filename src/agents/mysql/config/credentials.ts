@@ -18,6 +18,9 @@ export const credentialsKey: AgentKey = {
     'path of an option file of MariaDB or MySQL that has user and password in its section [client]; with such a file, agents.ini needs no passwords; ssl-ca, ssl-cert and ssl-key in it name files for TLS',
 }
 
+/** The option file that `tandem setup` writes. */
+export const credentialsOfSetup = '/etc/ha.d/database.cnf'
+
 export interface Credentials {
   readonly user: string
   readonly password: string | undefined

@@ -25,6 +25,8 @@ export interface Pair {
   readonly resource: string
   /** Only in the daemon. */
   readonly group?: GroupName
+  /** Those of the group; also only in the daemon. */
+  readonly serviceAddresses?: readonly string[]
   /** The name of this node. */
   readonly node: string
   readonly settings: MysqlSettings

@@ -3,7 +3,7 @@ import type { MysqlSettings } from '../config/settings.ts'
 import type { DatabaseState } from '../server/databaseState.ts'
 import type { Watch } from '../server/holdUps.ts'
 import { unlessRefused } from '../server/processList.ts'
-import { DatabaseError, databaseClient } from '../sql/session.ts'
+import { DatabaseError, databaseClient, isPinned } from '../sql/session.ts'
 import { isAtLeast, type SourceAddress, statementsFor } from '../sql/statements.ts'
 import type { Pair } from './pair.ts'
 
@@ -17,7 +17,9 @@ export function sourceAddress(
   [node, source]: readonly [string, DatabaseState],
 ): SourceAddress {
   const byPassword = source.tls === 'generated' && password !== '' && isAtLeast(own.version, [11, 4])
-  return { ...addresses.get(node)!, user, password, tls: source.tls === 'none' ? undefined : { ...tls, byPassword } }
+  const place = addresses.get(node)!
+  const checksServer = byPassword || isPinned(tls, place.host)
+  return { ...place, user, password, tls: source.tls === 'none' ? undefined : { ...tls, checksServer } }
 }
 
 /** A server accepts a long password for a login, but not as a setting of replication. */

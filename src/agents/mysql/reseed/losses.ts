@@ -36,7 +36,7 @@ export interface Holdings {
  * A server has this table while it lacks parts of its data. The mark in the state folder ends with an order that promotes the
  * server, and no other node can read it.
  */
-const halfMadeTable = 'tandem_half_made'
+export const halfMadeTable = 'tandem_half_made'
 export const markHalfMade: Statement = [`CREATE TABLE IF NOT EXISTS mysql.${halfMadeTable} (id INT PRIMARY KEY)`]
 export const markWhole: Statement = [`DROP TABLE IF EXISTS mysql.${halfMadeTable}`]
 

@@ -1,6 +1,8 @@
 /** How Tandem calls the client and the dump program of a database server. */
+
 import { notInstalled } from '../../../system/installAdvice.ts'
 import type { HostPort, MysqlSettings } from '../config/settings.ts'
+import { isPinned } from '../sql/session.ts'
 import { liftProtection, statementsFor } from '../sql/statements.ts'
 import type { DatabaseState } from './databaseState.ts'
 
@@ -14,7 +16,7 @@ export function accountOptions(
   place: HostPort | { readonly socket: string },
 ): string[] {
   const isLocal = 'socket' in place
-  const files = { ...tls, ca: isLocal ? undefined : tls?.ca }
+  const files = isLocal ? { ...tls, ca: undefined } : { ...tls, checksServer: isPinned(tls, place.host) }
   return [
     '--no-defaults',
     ...(isLocal ? [`--socket=${place.socket}`] : [`--host=${place.host}`, `--port=${place.port}`, '--protocol=tcp']),

@@ -1,4 +1,5 @@
 /** The state that one database reports: version, read-only or not, transactions, replication and semi-sync. */
+import { withoutSecrets } from '../../../common/secretText.ts'
 import { monotonicClock, pause } from '../../../system/clock.ts'
 import { type Gtids, parseGtids, union } from '../sql/gtids.ts'
 import { riskyNames } from '../sql/riskySettings.ts'
@@ -44,6 +45,8 @@ export interface DatabaseState {
   readonly applied: string
   /** Only from the regular checks: what Tandem's account lacks there for a change of roles. */
   readonly lacksPrivileges?: readonly string[]
+  /** Only from the regular checks of the own server: those of Tandem's accounts that may come from any host. */
+  readonly openAccounts?: readonly string[]
   /** The state of semi-synchronous replication; undefined if its plugin is not installed. */
   readonly semiSync: SemiSync | undefined
   /** Settings of the server that prevent a change of roles, each with what to write in my.cnf. */
@@ -125,6 +128,8 @@ export interface Replica {
   readonly delayS: number
   /** The pause between its attempts to connect. Tandem sets one second. */
   readonly retryS: number
+  /** The file with which it checks the certificate of its source; empty if it does not. */
+  readonly authority?: string
   /** MariaDB: the name of the connection. The statements of Tandem reach only the one without a name. */
   readonly connection: string
 }
@@ -152,7 +157,7 @@ const variableNames = [
   ...['rpl_semi_sync_source_enabled', 'rpl_semi_sync_replica_enabled'],
   goodbyeTimeout,
   ...['datadir', 'init_slave', 'slave_parallel_threads'],
-  ...['hostname', 'socket', 'performance_schema', ...riskyNames, ...closingNames],
+  ...['hostname', 'socket', 'bind_address', 'performance_schema', ...riskyNames, ...closingNames],
 ]
 
 /** Asks a database for its state. Throws a DatabaseError if that fails. */
@@ -335,10 +340,10 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
     applier: text('Slave_SQL_Running', 'Replica_SQL_Running') === 'Yes' ? 'running' : 'stopped',
     idle: /^(Slave|Replica) has read all relay log/.test(state),
     receiverErrno: number('Last_IO_Errno'),
-    receiverError: text('Last_IO_Error'),
+    receiverError: withoutSecrets(text('Last_IO_Error')),
     applierErrno: number('Last_SQL_Errno'),
     // The server quotes the statement that has failed, with its password.
-    applierError: text('Last_SQL_Error').replace(/\b(IDENTIFIED|SET PASSWORD)\b.*/is, '$1 ...'),
+    applierError: withoutSecrets(text('Last_SQL_Error')).replace(/\b(IDENTIFIED|SET PASSWORD)\b.*/is, '$1 ...'),
     usesGtid: usesGtid(flavour, row),
     readTo: {
       file: text('Master_Log_File', 'Source_Log_File'),
@@ -352,6 +357,10 @@ function replicaOf(flavour: Flavour, row: Row): Replica {
     behindS: behind === null || behind === undefined ? undefined : Number(behind),
     delayS: number('SQL_Delay'),
     retryS: number('Connect_Retry'),
+    authority:
+      text('Master_SSL_Allowed', 'Source_SSL_Allowed') === 'Yes'
+        ? text('Master_SSL_CA_File', 'Source_SSL_CA_File')
+        : '',
     connection: text('Connection_name'),
   }
 }

@@ -5,7 +5,9 @@ import { connect, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { exactSpan } from '../../../common/duration.ts'
+import { withoutSecrets } from '../../../common/secretText.ts'
 import { unlessThrows } from '../../../common/unlessThrows.ts'
+import { certificatesIn } from '../../../system/certificates.ts'
 import { againAfterDelay, monotonicClock, ownTime } from '../../../system/clock.ts'
 import { lookUp } from '../../../system/hostNames.ts'
 import { isOfUser, listenersOn } from '../../../system/processes.ts'
@@ -113,12 +115,21 @@ function pemIn(path: string): string {
   return file.bytes.toString()
 }
 
+/** Whether `ca` has a certificate of the server itself, with this address. A server that an authority has signed may lack the name. */
+export const isPinned = ({ ca }: TlsFiles = {}, address: string): boolean =>
+  ca !== undefined && unlessThrows(() => certificatesIn(pemIn(ca)).some(one => one.checkIP(address))) === true
+
+/** By their text, for the same reason as `anyCertificate`. */
+const knownOptions = new Map<string, TlsOptions>()
+
 function tlsOptions({ tls = {}, socket }: DatabaseAddress): TlsOptions {
   const files = Object.entries(tls).filter((entry): entry is [string, string] => entry[1] !== undefined)
   if (files.length === 0) return anyCertificate
   try {
     const contents = Object.fromEntries(files.map(([name, path]) => [name, pemIn(path)]))
-    return { ...contents, rejectUnauthorized: tls.ca !== undefined && socket === undefined }
+    const options = { ...contents, rejectUnauthorized: tls.ca !== undefined && socket === undefined }
+    if (knownOptions.size > 8) knownOptions.clear()
+    return knownOptions.getOrInsert(JSON.stringify(options), options)
   } catch (error) {
     // Not `silent`: this says nothing about the server, which may be alive.
     throw new DatabaseError('error', `a file for TLS cannot be read: ${(error as Error).message}`)
@@ -261,7 +272,8 @@ function toDatabaseError(
   const place = textOf(address)
   if (code === 'ECONNREFUSED' || code === 'ENOENT')
     return new DatabaseError('not-running', `no database listens at ${place}`)
-  if (sqlMessage !== undefined) return new DatabaseError('error', `the database at ${place}: ${sqlMessage}`, errno)
+  if (sqlMessage !== undefined)
+    return new DatabaseError('error', `the database at ${place}: ${withoutSecrets(sqlMessage)}`, errno)
   // These arise after the greeting of the server.
   if (/^HANDSHAKE_|AUTH/.test(code))
     return new DatabaseError('error', `the database at ${place} answers, but the login fails: ${message}`)

@@ -14,8 +14,11 @@ export interface SourceAddress extends Pick<DatabaseAddress, 'host' | 'port' | '
 }
 
 export interface SourceTls extends TlsFiles {
-  /** The replica checks the certificate with the password of its account. Only MariaDB 11.4 and later can. */
-  readonly byPassword?: boolean
+  /**
+   * The client checks whose certificate it is: by its address, or with MariaDB 11.4 and later by the password of the account. Only
+   * then does MariaDB refuse a server that offers no TLS.
+   */
+  readonly checksServer?: boolean
 }
 
 export const quotedName = (name: unknown): string => escapeId(String(name), true)
@@ -58,7 +61,7 @@ export interface Statements {
   /** The dump begins with a global lock. While the lock waits for running statements, no client can write. */
   readonly dumpLocks: boolean
   /** Options of the client and the dump program for a connection with these files; undefined: one without TLS. */
-  tlsOptions(tls: TlsFiles | undefined): readonly string[]
+  tlsOptions(tls: SourceTls | undefined): readonly string[]
   /** The longest password with which a replica can log in. */
   readonly mostPasswordBytes: number
   /** Frees a session from the server's time limit for statements. */
@@ -131,15 +134,15 @@ const filesOf = ({ ca, cert, key }: TlsFiles = {}): (readonly [string, string])[
 
 const fileOptions = (tls: TlsFiles): string[] => filesOf(tls).map(([name, path]) => `--ssl-${name}=${path}`)
 
-/** The part of the statement that sets address, account and TLS. TLS is always named, because the default differs by version. */
+/** The part of the statement that sets address, account and TLS. All of TLS is named: defaults differ, and MariaDB keeps former files. */
 function changeSource(start: string, word: string, source: SourceAddress, more: readonly string[]): Statement {
   const { host, port, user, password, tls } = source
-  const files = filesOf(tls)
+  const files = filesOf({ ca: tls?.ca ?? '', cert: tls?.cert ?? '', key: tls?.key ?? '' })
   const asked = ['HOST', 'PORT', 'USER', 'PASSWORD', ...files.map(([name]) => `SSL_${name.toUpperCase()}`)]
   const parts = [
     ...asked.map(name => `${word}_${name}=?`),
     `${word}_SSL=${tls === undefined ? 0 : 1}`,
-    `${word}_SSL_VERIFY_SERVER_CERT=${tls?.byPassword ? 1 : 0}`,
+    `${word}_SSL_VERIFY_SERVER_CERT=${tls?.checksServer ? 1 : 0}`,
     `${word}_CONNECT_RETRY=1`,
     ...more,
   ]
@@ -170,7 +173,9 @@ const mariadb: Statements = {
   dumpOptions: [...dumpAll, '--gtid', '--master-data=1', dumpHistory],
   dumpLocks: false,
   tlsOptions: tls =>
-    tls === undefined ? ['--skip-ssl'] : ['--ssl', '--skip-ssl-verify-server-cert', ...fileOptions(tls)],
+    tls === undefined
+      ? ['--skip-ssl']
+      : ['--ssl', `--${tls.checksServer ? '' : 'skip-'}ssl-verify-server-cert`, ...fileOptions(tls)],
   mostPasswordBytes: 96,
   noTimeLimit: 'SET SESSION max_statement_time=0',
   setHistory: state => [['SET GLOBAL gtid_binlog_state=?', state]],

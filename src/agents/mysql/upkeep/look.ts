@@ -1,4 +1,5 @@
 /** One regular check of the databases. Besides their states it reads what holds them up, and their scheduled events. */
+
 import type { DataReport } from '../../base/agent.ts'
 import type { Pair } from '../pair/pair.ts'
 import { readWithAbort } from '../roles/aborts.ts'
@@ -19,6 +20,7 @@ import { lacksForRoles } from '../server/privileges.ts'
 import { findLargeTransaction, isLock, unlessRefused } from '../server/processList.ts'
 import { DatabaseError, type Session } from '../sql/session.ts'
 import { flavourOf } from '../sql/statements.ts'
+import { readOpenAccounts } from './access.ts'
 
 export interface Look {
   read(session: Session, node: string): Promise<DatabaseState>
@@ -66,7 +68,8 @@ export function newLook(pair: Pair, watch: Watch): Look {
     const large = state.readOnly ? undefined : await findLargeTransaction(session)
     if (large !== undefined)
       ofRollback = `clients would wait for the rollback of ${large} on ${node}; wait for its end, or end it with KILL`
-    return { ...state, lacksPrivileges: await lacksForRoles(session, version) }
+    const openAccounts = node === pair.node ? await readOpenAccounts(session, settings) : []
+    return { ...state, openAccounts, lacksPrivileges: await lacksForRoles(session, version) }
   }
 
   function addTo(told: DataReport): DataReport {

@@ -2,6 +2,7 @@
  * What each node does regularly with its own database. If the database is not the primary, the node keeps it read-only and
  * replicating, and records the state of the primary.
  */
+
 import { advise, toType } from '../../../common/advice.ts'
 import type { NodeId } from '../../../common/types.ts'
 import type { DataProblem, DataReport, GroupPresence } from '../../base/agent.ts'
@@ -42,6 +43,7 @@ import { causeText, findFullFolder, stopsAllCommits, type Watch } from '../serve
 import { formatGtids, type Gtids, hasReached, parseGtids, subtract } from '../sql/gtids.ts'
 import { DatabaseError, ifDatabaseFails, type Session } from '../sql/session.ts'
 import { type Statement, statementsFor } from '../sql/statements.ts'
+import { accessProblems } from './access.ts'
 import { saveErrant } from './errant.ts'
 import { ownToSkip } from './goneBack.ts'
 import { type Look, newLook } from './look.ts'
@@ -110,7 +112,8 @@ function taskOfReplica(situation: Situation, source: string, primary: DatabaseSt
   const { own, memory } = situation
   const hasSource = own.replica !== undefined && sourceNode(situation, own.replica) === source
   if (memory.isHalfMade || memory.isRestored || memory.damaged !== undefined) return nothing
-  const isRefused = hasSource && (isLoginRefused(own.replica!) || isSlowToConnect(own.replica!))
+  const isRefused =
+    hasSource && (isLoginRefused(own.replica!) || isSlowToConnect(own.replica!) || lacksAuthority(situation))
   // The primary was read first, so its replica can seem to be ahead of it.
   const errant = hasSource ? errantIn(own, primary.gtids, primary.server) : subtract(own.gtids, primary.gtids)
   if (hasSource && !isRefused && own.replica!.receiver !== 'stopped' && own.replica!.applier === 'running')
@@ -128,6 +131,14 @@ const loginErrors = new Set([1045, 1129, 1698, 1862, 2026, 2061, 3118, 3159, 415
 
 const isLoginRefused = (replica: Replica): boolean =>
   replica.receiver !== 'running' && loginErrors.has(replica.receiverErrno) && !hasApplierFailed(replica)
+
+/** Only once it is stopped anyway, as after a restart of its server: new settings delete the relay log. */
+const lacksAuthority = ({ own: { replica }, settings: { tls } }: Situation): boolean =>
+  replica?.receiver === 'stopped' &&
+  replica.applier === 'stopped' &&
+  tls?.ca !== undefined &&
+  replica.authority !== tls.ca &&
+  reportedFailure(replica) === undefined
 
 /** A replica that was set up by hand tries once a minute, and meanwhile commits wait for it. */
 const isSlowToConnect = (replica: Replica): boolean =>
@@ -263,7 +274,14 @@ export async function tend(pair: Pair, stand: () => GroupPresence, watch: Watch)
       const delaysMove = told.delaysMove ?? (noReturn.length < replicas.length ? undefined : noReturn[0])
       const ofCopies = now === 'held' && !own.readOnly ? await missingCopies(pair, situation) : []
       const warnings = [...ofReturn, ...undoneWarning(pair), ...ofWriters]
-      const problems = [...failures, ...told.problems, ...ofCopies, ...ofEvents, ...warnings]
+      const problems = [
+        ...failures,
+        ...told.problems,
+        ...ofCopies,
+        ...ofEvents,
+        ...accessProblems(pair, own),
+        ...warnings,
+      ]
       return look.addTo({ ...told, problems, ...(delaysMove && { delaysMove }) })
     })
   } catch (error) {

@@ -54,7 +54,7 @@ describe('statements', () => {
     for (const version of [mariadb, '8.4.3'])
       for (const [text, ...values] of statementsFor(version).replicateFrom(source, true)) {
         expect(text).not.toContain(source.password)
-        expect(values).toEqual([source.host, source.port, source.user, source.password])
+        expect(values).toEqual([source.host, source.port, source.user, source.password, '', '', ''])
         expect(text.split('?')).toHaveLength(values.length + 1)
       }
   })

@@ -21,7 +21,10 @@
   vars:
     _tandem_found: |
       {% for name, file in _tandem_files.items() %}
-      {% if '0 %s %s  /etc/ha.d/%s' % (file.mode, file.text | hash('sha1'), name) not in _tandem_there.stdout_lines %}
+      {% set rest = '%s  /etc/ha.d/%s' % (file.text | hash('sha1'), name) %}
+      {# tandemd closes a file in which it suspects a password. #}
+      {% set closed = '0600' if file.mode == '0644' else file.mode %}
+      {% if '0 %s %s' % (file.mode, rest) not in _tandem_there.stdout_lines and '0 %s %s' % (closed, rest) not in _tandem_there.stdout_lines %}
       - {{ name | to_json }}
       {% endif %}
       {% endfor %}
