@@ -3,12 +3,14 @@
 import { copyFileSync, readFileSync } from 'node:fs'
 import { execa } from 'execa'
 import { afterEach, describe, expect, inject, test } from 'vitest'
+import { inNetwork } from '../hosts/place.ts'
 import { until } from '../hosts/shell.ts'
 import { type GuestName, guests } from '../lab/lab.ts'
 import { needs } from '../needs.ts'
 import { history, latestRelease, packageOf } from '../released/releases.ts'
 import { isLong } from '../size.ts'
 import { breakOff } from './breakOff.ts'
+import type { Containers, Host } from './containers.ts'
 import { type Product, products } from './lived/products.ts'
 import { network, openSite, type Site } from './lived/site.ts'
 import { addWitness } from './secondYear/hosts.ts'
@@ -27,6 +29,23 @@ const names = Object.keys(kinds) as (keyof typeof kinds)[]
 
 const markedRow = 'MarkedRow4711'
 const writeMarkedRow = `q "CREATE TABLE IF NOT EXISTS \${folder:+shop.}marked (name TEXT); INSERT INTO \${folder:+shop.}marked VALUES ('${markedRow}')"`
+
+/** Returns the function that ends the capture, and gives all that has passed the switch. */
+async function watchSwitch({ share, lan }: Containers) {
+  const file = `${share}/../switch.pcap`
+  const [program, ...words] = inNetwork(lan, ['tcpdump', '-Z', 'root', '-U', '-i', 'any', '-w', file, 'not port 22'])
+  const child = execa(program!, words, { reject: false, timeout: 1_800_000 })
+  await new Promise(resolve => child.stderr.once('data', resolve))
+  return async () => {
+    child.kill('SIGINT')
+    await child
+    return readFileSync(file, 'latin1')
+  }
+}
+
+/** The files with one of these words. */
+const search = (words: readonly string[]): string =>
+  `grep -rlsF -D skip ${words.map(one => `-e '${one}'`).join(' ')} /etc /run /tmp /var/lib /var/log /var/tmp || :`
 
 describe('closed by default', {
   ...needs('root', 'mmdebstrap', 'systemd-container', 'tcpdump'),
@@ -47,19 +66,6 @@ describe('closed by default', {
   async function open(product: Product, deb: string): Promise<void> {
     site = await openSite(product, deb, false, { hasThird: true })
     await addWitness(site)
-  }
-
-  /** Returns the function that ends the capture, and gives all that has passed the switch. */
-  async function watchSwitch() {
-    const file = `${site.share}/../switch.pcap`
-    const [program, ...words] = site.outside(['tcpdump', '-Z', 'root', '-U', '-i', 'any', '-w', file, 'not port 22'])
-    const child = execa(program!, words, { reject: false, timeout: 1_800_000 })
-    await new Promise(resolve => child.stderr.once('data', resolve))
-    return async () => {
-      child.kill('SIGINT')
-      await child
-      return readFileSync(file, 'latin1')
-    }
   }
 
   async function reaches(address: string, port: number): Promise<boolean> {
@@ -97,7 +103,7 @@ describe('closed by default', {
   test.for(names)('%s: setup opens only what the pair needs', async name => {
     const [product, options] = kinds[name]
     await open(product, inject('deb'))
-    const seen = await watchSwitch()
+    const seen = await watchSwitch(site.containers!)
     pair = await makePair(site, product, { options: `${options} --witness gamma --prove` })
     await pair.untilAble('alpha')
     await pair.sh('n1', writeMarkedRow)
@@ -114,9 +120,9 @@ describe('closed by default', {
       await pair.sh('n2', `${late}; ip route replace default via 10.77.0.254; systemctl start tandemd`)
       await pair.untilAble('alpha')
     }
-    const search = `runuser -u nobody -- grep -rlsF -D skip ${[markedRow, ...secrets].map(one => `-e '${one}'`).join(' ')} /etc /run /tmp /var/lib /var/log /var/tmp || :`
-    for (const host of guests) expect(await site.sh(host, search)).toBe('')
-    expect(await site.containers!.sh('n3', search.replace('runuser -u nobody -- ', ''))).toBe('')
+    const found = search([markedRow, ...secrets])
+    for (const host of guests) expect(await site.sh(host, `runuser -u nobody -- ${found}`)).toBe('')
+    expect(await site.containers!.sh('n3', found)).toBe('')
     await site.cutPower('n1')
     await pair.noticed('a power loss')
     await pair.expectAllWrites('n2')
@@ -133,7 +139,7 @@ describe('closed by default', {
     const before = `${issue('')}; conf 'ssl_cert = /etc/mysql/own.pem'; conf 'ssl_key = /etc/mysql/own.key'; stop`
     pair = await makePair(site, mariadb, { options: '--database --witness gamma', before })
     await pair.untilAble('alpha')
-    const seen = await watchSwitch()
+    const seen = await watchSwitch(site.containers!)
     for (const host of guests) {
       expect(await pair.sh(host, `q 'SELECT @@ssl_cert'`)).toBe('/etc/mysql/own.pem')
       await pair.sh(host, `${issue('-not_before 20200101000000Z -not_after 20210101000000Z')}; q 'FLUSH LOCAL SSL'`)
@@ -254,6 +260,43 @@ describe('closed by default', {
     expect((await reachedInSecondNetwork(product))[0]).toBe(true)
     await pair.noticed('the undo')
     await pair.expectAllWrites('n1')
+  })
+})
+
+describe('a plain service', {
+  ...needs('root', 'mmdebstrap', 'systemd-container', 'tcpdump'),
+  timeout: 900_000,
+}, () => {
+  const app = `set -e; install -m 700 /dev/stdin /usr/local/bin/shop <<'END'
+#!/bin/sh
+[ ! -e /run/broken ] || { echo "cannot connect to mysql://shop:MarkedWords@db/shop" >&2; exit 1; }
+END
+mkdir -p /etc/systemd/system/nginx.service.d; printf '[Service]\\nExecStartPre=/usr/local/bin/shop\\n' >/etc/systemd/system/nginx.service.d/shop.conf
+systemctl daemon-reload`
+
+  test('gives no password away, neither that of its check nor that in its last words', async ({ onTestFinished }) => {
+    const containers = await openServers(['nginx', 'rsync'], [], true)
+    onTestFinished(() => containers.close())
+    const sh = (host: Host, line: string) => containers.sh(host, `(${line}) 2>&1`)
+    const seen = await watchSwitch(containers)
+    for (const host of guests) await sh(host, app)
+    await sh('n1', 'systemctl restart nginx; dpkg --install /share/tandem_*.deb')
+    const check = 'command /usr/bin/test --password=MarkedCheck'
+    const setup = `tandem setup beta --address 10.77.0.100 --service nginx --data none --check '${check}' --witness gamma`
+    expect(await sh('n1', `${setup} --prove --yes`)).not.toContain('Marked')
+    const onAlpha = () => sh('n1', 'tandem status || :')
+    await sh('n1', 'tandem move nginx --to beta')
+    await sh('n2', 'touch /run/broken; systemctl kill -s KILL nginx')
+    await expect.poll(onAlpha, { timeout: patienceMs, interval: 1_000 }).toMatch(/mysql:\/\/shop:\*+@db/)
+    const found = search(['MarkedCheck', 'MarkedWords'])
+    for (const host of guests) {
+      expect(await sh(host, `runuser -u nobody -- ${found}`)).toBe('')
+      expect(await sh(host, 'tandem status -v; tandem history; journalctl -u tandemd')).not.toContain('Marked')
+    }
+    expect(await sh('n3', found)).toBe('')
+    const wire = await seen()
+    expect(wire, 'the capture has the requests of the drill').toContain('HTTP/1')
+    expect(wire).not.toMatch(/Marked|cannot connect/)
   })
 })
 
