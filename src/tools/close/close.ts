@@ -2,6 +2,7 @@
  * `tandem close`: lets the databases of a pair listen, and lets Tandem's accounts in, only where the pair needs that. The plan rests on
  * what the nodes have now, so the same command goes on after a break. Each undo is saved before its step runs.
  */
+
 import { isIP } from 'node:net'
 import * as v from 'valibot'
 import { serviceAddresses } from '../../agents/address/serviceAddress.ts'
@@ -17,9 +18,9 @@ import { thisHost } from '../../remote/remote.ts'
 import { holdSignals } from '../../system/holdSignals.ts'
 import { parseJson } from '../../system/storedFile.ts'
 import { wrap } from '../../system/terminal.ts'
+import { isWell } from '../../views/verdicts.ts'
 import { notConfirmed, wrongHost } from '../change/member.ts'
 import type { ChangeSession } from '../change/session.ts'
-import { canTakeOver } from '../replace/finish.ts'
 import { isDatabase } from '../setup/database.ts'
 import { inspect, type Machine } from '../setup/machine.ts'
 import { recipesOf } from '../setup/recipes.ts'
@@ -125,7 +126,7 @@ async function planGroup(
     run: interrupt =>
       untilStatus(
         remote,
-        status => (pair.every(({ name }) => canTakeOver(status, name, [group])) ? 'done' : 'not yet'),
+        status => (status.groups.some(one => one.name === group.name && isWell(one)) ? 'done' : 'not yet'),
         interrupt,
       ),
   }
