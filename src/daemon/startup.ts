@@ -2,6 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import type { Folders } from '../common/folders.ts'
+import { listed } from '../common/words.ts'
 import type { ConfigFiles } from '../config/inputs.ts'
 import { renderProblems } from '../config/render.ts'
 import { isUnsafe } from '../config/rootPrograms.ts'
@@ -56,15 +57,15 @@ export async function startUp(options: ReturnType<typeof readOptions>) {
   const initial = settingsAtStart(first, copy, options.node, holds, savedOf(stateFile.kept, clocks()))
   if (initial === undefined) return fail('not started: the files above have errors', 6)
   // A node that has run before must come back after a boot. Its status has these problems.
-  if (
-    stateFile.kept.generation === 0 &&
-    copy.read() === undefined &&
-    first.problems.some(one => one.isDoubt || isUnsafe(one))
-  )
+  const isNew = stateFile.kept.generation === 0 && copy.read() === undefined
+  const refused = isNew ? first.problems.filter(one => one.isDoubt || isUnsafe(one)) : []
+  if (refused.length > 0) {
+    const codes = listed([...new Set(refused.map(({ code }) => code))])
     return fail(
-      'not started: this node has never run, and its files have doubtful or unsafe lines; to see them, type: tandem check',
+      `not started: this node has never run, and its files have doubtful or unsafe lines; correct ${codes}, which "tandem check" shows`,
       6,
     )
+  }
   limitWaitForReader()
 
   const beatProgram = options['beat-dir'] === undefined ? attempt(heartbeatProgram) : undefined

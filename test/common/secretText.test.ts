@@ -41,6 +41,48 @@ test.each([
   'mysqld is running as pid 7',
 ])('keeps %j', said => expect(withoutSecrets(said)).toBe(said))
 
+test.each(
+  String.raw`Command '['false', '--password', 'zq9x']' returned non-zero exit status 1.
+Command '['mysql', '-u', 'root', '-pzq9x']' returned non-zero exit status 1.
+connect failed ${'\x1b'}[36mpassword${'\x1b'}[0m=zq9x
+{"level":"fatal","msg":"bad config {\"password\":\"zq9x\"}"}
+[password] => zq9x
+$db['password'] = 'zq9x';
+define('DB_PASSWORD', 'zq9x');
+<password>zq9x</password>
+SET PASSWORD FOR 'a'@'b' = PASSWORD('zq9x')
+machine x login bob password zq9x
++ /usr/bin/mysqladmin -uroot '-pzq9x!' ping
+curl -su admin:zq9x http://a/
+{"Authorization":"Basic zq9xzq9x=="}
+proxy_set_header Authorization "Basic zq9xzq9x==";
+https://ghp_zq9xzq9x@example.com/a/b.git/
+https://example.com/a?key=zq9x&sig=zq9x
+https://hooks.slack.com/services/T000/B000/zq9xzq9x
+https://example.com/bot123456:zq9xzq9x/sendMessage
+>>> 'requirepass zq9x extra'
+masterauth zq9x
+stats auth admin:zq9x
+wsrep_sst_auth=sst:zq9x
+APP_KEY=base64:zq9x DB_PW=zq9x REDISCLI_AUTH=zq9x
+ldapsearch -x -w zq9x
+smbclient //fs/share -U bob%zq9x
+mongosh -u admin -p zq9x
+docker login -p zq9x
+snmpget -v2c -c zq9x db
+sqlplus -L scott/zq9x@orcl
+#0 db.php(12): PDO->__construct('mysql:host=db;d...', 'shop', 'zq9x')`.split('\n'),
+)('hides the secret in %s', said => expect(withoutSecrets(said)).not.toContain('zq9x'))
+
+test.each([
+  "syntax error near unexpected token 'fi'",
+  'proxy_pass "http://app:8080"',
+  'error loading private_key: /etc/ssl/private/a.key',
+  'docker run -u 1000:1000 shop',
+  "Unknown device identified as 'sdb1'",
+  'credentials = /etc/ha.d/database.cnf',
+])('keeps %j too', said => expect(withoutSecrets(said)).toBe(said))
+
 test('the last words have neither a secret that their cut would split, nor a mark that turns the text', () => {
   expect(lastLine(`${'x'.repeat(180)},mysql://shop:zq${'z'.repeat(30)}@db`)).not.toContain('zq')
   expect(lastLine('a\u202eb')).toBe('a b')

@@ -12,6 +12,11 @@ test.each([
   ['agents.ini', '[web]\ncheck = command /usr/bin/probe --password=zq'],
   ['agents.ini', '[notify::a]\non_active.alpha = command /usr/bin/mysql -pzq1'],
   ['agents.ini', '[mysqlrole]\nreplication_password = zq'],
+  ['ha.cf', '#stonith_host * baytech 10.0.0.3 admin zq'],
+  ['ha.cf', 'alert program /usr/bin/snmptrap -v2c -c Zq9x nms'],
+  ['agents.ini', '[web]\n#check = command /usr/bin/mysqladmin -uroot -pZq9x ping'],
+  ['agents.ini', '[mysqlrole]\n; password = zq'],
+  ['agents.ini', '[web]\ncheck = command /usr/bin/curl -su admin:Zq9x http://localhost/'],
   ['agents.ini', '[web]\ncheck = http://me:zq@127.0.0.1/'],
 ])('%s with %j is closed', (name, text) => expect(modeFor(name, text)).toBe(0o600))
 

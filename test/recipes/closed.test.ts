@@ -282,8 +282,9 @@ systemctl daemon-reload`
     for (const host of guests) await sh(host, app)
     await sh('n1', 'systemctl restart nginx; dpkg --install /share/tandem_*.deb')
     const check = 'command /usr/bin/test --password=MarkedCheck'
-    const setup = `tandem setup beta --address 10.77.0.100 --service nginx --data none --check '${check}' --witness gamma`
+    const setup = `tandem setup beta --address 10.77.0.100 --service nginx --data none --check '${check}'`
     expect(await sh('n1', `${setup} --prove --yes`)).not.toContain('Marked')
+    await sh('n1', 'tandem node add gamma --witness --yes')
     const onAlpha = () => sh('n1', 'tandem status || :')
     await sh('n1', 'tandem move nginx --to beta')
     await sh('n2', 'touch /run/broken; systemctl kill -s KILL nginx')

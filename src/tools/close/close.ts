@@ -10,6 +10,7 @@ import { mountOf } from '../../agents/filesystem/line.ts'
 import { exit } from '../../common/exitCodes.ts'
 import { allInOrder, caught, Failure, failure, reworded } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { isMine } from '../../common/hostNetwork.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import type { Group } from '../../common/types.ts'
 import { usualOperations } from '../../config/operations.ts'
@@ -130,7 +131,10 @@ async function planGroup(
         interrupt,
       ),
   }
-  return plan.steps.length === 0 ? [] : [{ ...plan, steps: [...plan.steps, wait] }]
+  const strange = listen
+    .filter(address => !pair.some(({ interfaces }) => isMine(address, interfaces)))
+    .map(address => `No node has ${address}. Unless it is to become a service address, it is probably mistyped.`)
+  return plan.steps.length === 0 ? [] : [{ steps: [...plan.steps, wait], about: [...plan.about, ...strange] }]
 }
 
 async function planAndRun(run: Run, listen: readonly string[]): Promise<void> {

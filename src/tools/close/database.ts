@@ -214,7 +214,7 @@ export async function planDatabase(site: Site, resource: Resource, operations: O
   const { remote, name } = last.server.machine
   const reload: Step = {
     node: name,
-    says: `add the certificate to ${known.place}, and reload`,
+    says: last.credentials.length > 0 ? `add the certificate to ${known.place}, and reload` : 'reload',
     run: () => writeFiles(remote, last.credentials).then(() => script(remote, 'tandem reload', [], patient)),
     ...undoneBy(remote, `(${restoring(last.credentials)}\n)\ntandem reload`),
   }

@@ -9,6 +9,7 @@ import { span } from '../../common/duration.ts'
 import { allInOrder, failIf, failure } from '../../common/failure.ts'
 import { servesUnheardMs } from '../../common/fenceTurn.ts'
 import { usualFolders } from '../../common/folders.ts'
+import { isMine } from '../../common/hostNetwork.ts'
 import { isWildcard } from '../../common/listening.ts'
 import { settingsOf } from '../../common/serviceFiles.ts'
 import { shellWord } from '../../common/shellWord.ts'
@@ -137,6 +138,9 @@ const neededAddresses = ({ address }: SetupAnswers): string[] => [
   address.address,
 ]
 
+const isOnlyOfFirst = ([here, there]: Pair, address: string): boolean =>
+  !address.startsWith('127.') && isMine(address, here.interfaces) && !isMine(address, there.interfaces)
+
 async function askServices({ pair, answers, data }: Site): Promise<Asked> {
   const [here] = pair
   const { units } = answers.services
@@ -183,6 +187,11 @@ export async function planData(
   const listening = await allInOrder(
     asked.all.listeners.map(async one => ({ ...one, list: await one.widened(one.running, neededAddresses(answers)) })),
   )
+  for (const { title, list } of listening)
+    for (const own of list.filter(one => isOnlyOfFirst(pair, one) && !neededAddresses(answers).includes(one)))
+      tools.warn(
+        `${title} listens on ${own}, which does not move. To let its clients reach ${pair[1].name} in that network, type later: tandem close --listen ADDRESS`,
+      )
   const unbound = listening.flatMap(({ bindsFreely, list }) => (bindsFreely ? [] : list))
   const binds = await allInOrder(pair.toReversed().map(machine => freeBindSteps(machine, unbound)))
   const others = await sayOtherUsers(pair, {

@@ -196,8 +196,10 @@ export const renderFiles = (files: readonly NewFile[]): string =>
       ({ path, mode, text }) => text.trim() !== '' && (mode === '644' || filesWithSettings.includes(basename(path))),
     )
     .map(({ path, text }) => {
-      const hide = (line: string): string => withoutSecrets(withoutCheckSecrets(line).replace(/\S+/g, shownName))
-      const shown = hasSecrets(basename(path), text) ? text.replace(/.+/g, hide) : withoutKeys(text)
+      const hide = (line: string): string => withoutCheckSecrets(line).replace(/[^\s[\]]+/g, shownName)
+      const shown = hasSecrets(basename(path), text)
+        ? text.replace(/.+/g, line => withoutSecrets(hide(line)))
+        : withoutKeys(text)
       return `${path}\n${shown.replace(/^(?=.)/gm, '    ')}`
     })
     .join('')
