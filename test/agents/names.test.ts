@@ -50,6 +50,7 @@ const subjects = {
       replace,
       'src/tools/close/',
       'src/common/listening.ts', // what a wildcard means to it
+      'src/common/secretText.ts', // where its client takes a password
     ],
   },
   nagios: {
