@@ -146,6 +146,8 @@ describe('closed by default', {
     }
     await pair.must('n1', 'tandem move main --to beta')
     await pair.untilAble('beta')
+    // The client of MariaDB refuses an expired certificate.
+    for (const host of guests) await pair.sh(host, `${issue('')}; mariadb --skip-ssl -e 'FLUSH LOCAL SSL'`)
     await pair.sh('n2', writeMarkedRow)
     await until('the row on alpha', patienceMs, () =>
       pair!.sh('n1', `q 'SELECT name FROM shop.marked'`).then(Boolean, () => false),
