@@ -1,8 +1,11 @@
 /** What a stranger gets from a pair that `tandem setup` has made, or that `tandem close` has closed. The test is the switch, and has both networks. */
 
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { copyFileSync, readFileSync } from 'node:fs'
 import { execa } from 'execa'
 import { afterEach, describe, expect, inject, test } from 'vitest'
+import { newCertificate, newPrivateKey } from '../../src/system/certificates.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { until } from '../hosts/shell.ts'
 import { type GuestName, guests } from '../lab/lab.ts'
@@ -300,6 +303,54 @@ systemctl daemon-reload`
     const wire = await seen()
     expect(wire, 'the capture has the requests of the drill').toContain('HTTP/1')
     expect(wire).not.toMatch(/Marked|cannot connect/)
+  })
+})
+
+describe('a management board', { ...needs('root', 'mmdebstrap', 'systemd-container'), timeout: 900_000 }, () => {
+  /** Answers for both servers, and prints each login. */
+  const board = `require('https').createServer(JSON.parse(process.argv[1]), ({ headers, url }, answer) => {
+    console.log(atob(headers.authorization?.slice(6) ?? ''))
+    answer.end(JSON.stringify({ Systems: { '@odata.id': '/s' }, Members: [{ '@odata.id': '/s/1' }], PowerState: 'On' }))
+  }).listen(443, () => console.log('listens'))`
+
+  test('gets no password after an update of its firmware, until one command has accepted it', async ({
+    onTestFinished,
+  }) => {
+    const containers = await openServers(['nginx', 'rsync', 'fence-agents-redfish'])
+    const sh = (host: GuestName, line: string) => containers.sh(host, `(${line}) 2>&1`)
+    let running: ChildProcess | undefined
+    let said = ''
+    onTestFinished(() => containers.close().finally(() => running?.kill()))
+    async function newFirmware(): Promise<void> {
+      if (running?.kill()) await once(running, 'exit')
+      const key = newPrivateKey()
+      const tls = JSON.stringify({ key, cert: newCertificate(key, ['another-name']) })
+      const [program, ...words] = inNetwork(containers.lan, [process.execPath, '-e', board, tls])
+      running = spawn(program!, words)
+      await once(running.stdout!, 'data')
+      said = ''
+      running.stdout!.on('data', text => (said += text))
+    }
+    await newFirmware()
+    await sh('n1', 'dpkg --install /share/tandem_*.deb; echo Marked >/root/password')
+    const switches =
+      '--fence alpha=10.77.0.254 --fence beta=10.77.1.254 --fence-user ha --fence-password-file /root/password'
+    const setup = await sh(
+      'n1',
+      `tandem setup beta --address 10.77.0.100 --service nginx --data none ${switches} --yes`,
+    )
+    expect(setup).toMatch(/No authority vouches for the board 10.77.0.254.*(\w\w:){15}/s)
+    expect(await sh('n2', 'cat /etc/ha.d/ha.cf')).not.toContain('ssl_insecure')
+    expect(said).toContain('ha:Marked')
+
+    await newFirmware()
+    for (const host of guests) expect(await sh(host, 'tandem fence test || :')).toContain('tandem fence trust')
+    expect(said).toBe('')
+    const status = async () => (await sh('n2', 'tandem status || :')).replace(/\s+/g, ' ')
+    await expect.poll(status, { timeout: 90_000, interval: 1_000 }).toMatch(/tandem fence trust alpha.* NOT start/)
+    await sh('n1', 'tandem fence trust beta --yes')
+    await sh('n2', 'tandem fence trust alpha --yes')
+    await expect.poll(status, { timeout: 90_000, interval: 1_000 }).toContain('all well')
   })
 })
 
