@@ -288,10 +288,10 @@ systemctl daemon-reload`
     await sh('n1', 'systemctl restart nginx; dpkg --install /share/tandem_*.deb')
     const check = 'command /usr/bin/test --password=MarkedCheck'
     const setup = `tandem setup beta --address 10.77.0.100 --service nginx --data none --check '${check}'`
-    expect(await sh('n1', `${setup} --prove --yes`)).not.toContain('Marked')
+    expect(await sh('n1', `${setup} --yes && tandem drill --yes`)).not.toContain('Marked')
     await sh('n1', 'tandem node add gamma --witness --yes')
     const onAlpha = () => sh('n1', 'tandem status || :')
-    await sh('n1', 'tandem move nginx --to beta')
+    await sh('n1', 'tandem takeover all --on beta')
     await sh('n2', 'touch /run/broken; systemctl kill -s KILL nginx')
     await expect.poll(onAlpha, { timeout: patienceMs, interval: 1_000 }).toMatch(/mysql:\/\/shop:\*+@db/)
     const found = search(['MarkedCheck', 'MarkedWords'])

@@ -78,7 +78,7 @@ describe('tandem setup --database', {
       `CREATE DATABASE shop; USE shop; CREATE TABLE orders (id SERIAL); INSERT INTO orders SELECT seq FROM seq_1_to_${rows};
       CREATE FUNCTION seven() RETURNS INT RETURN 7; CREATE USER app@localhost IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO app@localhost`,
     )
-    await sql('n1', `GRANT ALL ON *.* TO boss@'%' IDENTIFIED BY 'secret'`)
+    await sql('n1', `GRANT ALL ON *.* TO boss@'%' IDENTIFIED BY 'secret', boss@'10.77.0.2' IDENTIFIED BY 'secret'`)
     await containers.sh('n1', hasLived)
     await sql(
       'n1',
