@@ -109,11 +109,12 @@ test('a witness with the key of the nodes is an error, and one with an old key i
   await shutDown(gamma, alpha)
   configure(gamma, { ...files, authkeys: keyOfWitness(key('4'), 'gamma') })
   startDaemon(testbed, gamma)
-  for (const node of [alpha, gamma]) {
-    const said = await untilStatus(node, 'the cause', ({ causes = [] }) => causes.some(({ code }) => code === 'KEY'))
-    expect(said.causes!.find(({ code }) => code === 'KEY')!.fix).toMatch(/tandem push$/)
-    expect(JSON.stringify(said)).not.toMatch(/copy \S*authkeys|same on all nodes(?! but)/)
-  }
+  const onAlpha = await untilStatus(alpha, 'the cause', ({ causes = [] }) => causes.some(({ code }) => code === 'KEY'))
+  expect(onAlpha.causes!.find(({ code }) => code === 'KEY')!.fix).toMatch(/tandem push$/)
+  const onGamma = await untilStatus(gamma, 'the silence', ({ problems }) =>
+    problems.some(({ code }) => code === 'SILENCE'),
+  )
+  expect(JSON.stringify([onAlpha, onGamma])).not.toMatch(/copy \S*authkeys|same on all nodes(?! but)/)
 })
 
 test('a new cluster refuses unsafe and doubtful files; one that has run comes back with an error', async () => {

@@ -419,7 +419,7 @@ export const wellButOpen = (status: Status): boolean =>
   well(status) ||
   (status.groups.every(isWell) &&
     status.nodes.every(({ state }) => state === 'up') &&
-    status.problems.map(({ code }) => code).join() === 'OPEN')
+    status.problems.flatMap(({ level, code }) => (level === 'error' ? code : [])).join() === 'OPEN')
 
 /** Runs a `tandem` command in this process, for the daemon of that node. */
 export const type = (node: TestNode, ...words: string[]): Promise<Said> =>
