@@ -1,7 +1,7 @@
 /** `tandem mysql reseed` between two containers, beside the bare tool of the server and beside an older Tandem. */
 import { spawn } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { execa } from 'execa'
 import { inNetwork } from '../test/hosts/place.ts'
@@ -22,7 +22,7 @@ export interface CopyPlan {
   readonly runs: number
   /** The size of the large database; 1 for none. */
   readonly gigabytes: number
-  /** The built tree of another commit. */
+  /** The package of another commit, which makes a pair of its own. */
   readonly older: string | undefined
   readonly say: (text: string) => void
 }
@@ -38,10 +38,9 @@ async function shOn(containers: Containers, host: 'n1' | 'n2', script: string): 
 }
 
 /** A pair that `tandem setup` has made. Each datadir is a folder on a real disk, because the containers are in memory. */
-async function makePair(containers: Containers, { root, older }: CopyPlan, server: ServerName): Promise<void> {
-  const deb = readdirSync(join(root, 'dist/deb')).find(name => /^tandem_.*\.deb$/.test(name))!
-  copyFileSync(join(root, 'dist/deb', deb), join(containers.share, deb))
-  if (older !== undefined) await execa('cp', ['-a', older, join(containers.share, 'older')])
+async function makePair(containers: Containers, path: string, server: ServerName): Promise<void> {
+  const deb = basename(path)
+  copyFileSync(path, join(containers.share, deb))
   const product = server === 'mysql' ? getProduct('mysql-8.4') : undefined
   if (typeof product === 'string') throw new Error(product)
   if (product) await execa('cp', ['-a', product.home!, join(containers.share, 'mysql')])
@@ -82,12 +81,14 @@ const bareTool: Readonly<Record<ServerName, string>> = {
   mariadb: `mkdir /var/lib/mysql/.bare; cd /var/lib/mysql/.bare
     ssh alpha mariadb-backup --backup --stream=xbstream 2>/dev/null | mbstream -x; mariadb-backup --prepare --target-dir=. 2>/dev/null`,
   mysql: `password=$(sed -n 's/^password = "\\(.*\\)"/\\1/p' /etc/ha.d/database.cnf)
+    tls=/etc/mysql/tandem-tls
+    [ ! -d $tls ] || q "SET GLOBAL clone_ssl_ca = '$tls/trusted.pem', GLOBAL clone_ssl_cert = '$tls/cert.pem', GLOBAL clone_ssl_key = '$tls/key.pem'"
     q "SET GLOBAL clone_valid_donor_list = '10.77.0.1:3306';
       CLONE INSTANCE FROM tandem@'10.77.0.1':3306 IDENTIFIED BY '$password' DATA DIRECTORY = '/var/lib/bare/copy'"`,
 }
 
 /** Prints the peak memory of the command in kB last. */
-const watched = (command: string): string => `${command} mysql reseed >/run/reseed.log 2>&1 </dev/null & pid=$!
+const watched = `tandem mysql reseed >/run/reseed.log 2>&1 </dev/null & pid=$!
 while now=$(awk '$1 == "VmHWM:" { print $2 }' /proc/$pid/status 2>/dev/null) && [ -n "$now" ]; do peak=$now; sleep 0.2; done
 wait $pid || { cat /run/reseed.log >&2; exit 1; }
 cat /run/reseed.log; echo $peak`
@@ -130,7 +131,7 @@ async function measureOn(containers: Containers, plan: CopyPlan, server: ServerN
     }
   }
   async function byTandem(what: string): Promise<Copied> {
-    const { said, ...figures } = await timed(what, watched('tandem'))
+    const { said, ...figures } = await timed(what, watched)
     if (!said.includes('copied as files')) throw new Error(`that was no copy of files: ${said}`)
     return figures
   }
@@ -151,9 +152,8 @@ async function measureOn(containers: Containers, plan: CopyPlan, server: ServerN
     await on('n2', 'rm -rf /var/lib/mysql/.bare /var/lib/bare/copy')
   }
   const small = { megabytes: await megabytes(), isExact: await isExact(1), ...median(tandem!) }
-  const older = plan.older === undefined ? undefined : await timed('1 GB, older', watched('/share/older/bin/tandem'))
   const version = await on('n1', 'q "SELECT @@version"')
-  const all = { server, version, small, bare: median(bare!), older: older && median([older]) }
+  const all = { server, version, small, bare: median(bare!) }
   if (plan.gigabytes === 1) return { ...all, large: undefined }
   await on('n1', moreTables(plan.gigabytes - 1))
   // Without a checkpoint, mariadb-backup leaves these tables out, and Tandem copies twice.
@@ -169,7 +169,7 @@ const median = (all: readonly Copied[]): Copied => ({
   waitS: Math.max(...all.map(one => one.waitS)),
 })
 
-async function measure(plan: CopyPlan, server: ServerName) {
+async function measure(plan: CopyPlan, server: ServerName, deb: string) {
   const { debianWith } = await loadDebianTools()
   const { openContainers } = await import('../test/recipes/containers.ts')
   const disk = mkdtempSync('/var/tmp/tandem-copy-')
@@ -187,7 +187,7 @@ async function measure(plan: CopyPlan, server: ServerName) {
   }
   process.once('exit', abandon)
   try {
-    await makePair(containers, plan, server)
+    await makePair(containers, deb, server)
     return await measureOn(containers, plan, server)
   } finally {
     process.off('exit', abandon)
@@ -198,8 +198,13 @@ async function measure(plan: CopyPlan, server: ServerName) {
 
 export async function databaseCopy(plan: CopyPlan): Promise<Study> {
   await execa(process.execPath, ['scripts/deb.mjs'], { cwd: plan.root })
-  const rows: Awaited<ReturnType<typeof measure>>[] = []
-  for (const server of plan.servers) rows.push(await measure(plan, server))
+  const folder = join(plan.root, 'dist/deb')
+  const deb = join(folder, readdirSync(folder).find(name => /^tandem_.*\.deb$/.test(name))!)
+  const rows: (Awaited<ReturnType<typeof measure>> & { readonly older: Copied | undefined })[] = []
+  for (const server of plan.servers) {
+    const older = plan.older === undefined ? undefined : await measure({ ...plan, gigabytes: 1 }, server, plan.older)
+    rows.push({ ...(await measure(plan, server, deb)), older: older?.small })
+  }
   const failures = rows.flatMap(({ server, small, bare, large }) =>
     [
       (!small.isExact || large?.isExact === false) && 'the copy is not exact',
@@ -216,7 +221,7 @@ export async function databaseCopy(plan: CopyPlan): Promise<Study> {
     ...rows.flatMap(({ version, small, bare, older, large }) => [
       line(version, `${small.megabytes} MB, median of ${plan.runs}`, small),
       line(version, 'the same with the bare tool', bare),
-      ...(older ? [line(version, 'the same with the older Tandem, once', older)] : []),
+      ...(older ? [line(version, 'the same with the older Tandem', older)] : []),
       ...(large ? [line(version, `${large.megabytes} MB, once`, large)] : []),
     ]),
     ...failures.map(one => `FAILED ${one}`),

@@ -1,5 +1,5 @@
 /** Cases that build their own testbed and decide themselves what is a failure. They run only if `--cases` names them. */
-import { builtRelease, latestRelease } from '../test/released/releases.ts'
+import { builtRelease, latestRelease, packageOf } from '../test/released/releases.ts'
 import { compare } from './againstRelease.ts'
 import { besideBusyLoops, losePower, reloads } from './busy.ts'
 import { coreStart } from './coreStart.ts'
@@ -12,7 +12,7 @@ import { troubles } from './harm/troubles.ts'
 import { idleCost } from './idleCost.ts'
 import { runManyAddresses, whySlow, wrongOf } from './manyAddresses.ts'
 import { manyGroups } from './manyGroups.ts'
-import { builtCommit } from './olderCommit.ts'
+import { builtCommit, commitOf } from './olderCommit.ts'
 import { type Part, parts, runOneOfMany } from './oneOfMany.ts'
 import { missesOf, oneOfManyText } from './oneOfManyReport.ts'
 import { compareProducts } from './products/compare.ts'
@@ -127,7 +127,7 @@ async function copyStudy(root: string, values: Values): Promise<Study> {
   const wanted = String(values['pairs'] ?? copiedServers.join()).split(',')
   const servers = copiedServers.filter(name => wanted.includes(name))
   if (servers.length !== wanted.length) throw new Error(`--pairs ${wanted}: write some of ${copiedServers.join()}`)
-  const older = typeof values['older'] === 'string' ? await builtCommit(root, values['older']) : undefined
+  const older = typeof values['older'] === 'string' ? packageOf(await commitOf(root, values['older'])) : undefined
   const runs = positive({ runs: '3', ...values }, 'runs', 100)
   return databaseCopy({ root, servers, runs, gigabytes: positive(values, 'gigabytes', 100), older, say })
 }
