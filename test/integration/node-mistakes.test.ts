@@ -1,6 +1,6 @@
 /** Typical mistakes at the first start. Each error message says what to do. */
 import { type ExecFileException, execFile } from 'node:child_process'
-import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { folderOptions } from '../hosts/daemons.ts'
@@ -83,7 +83,7 @@ test('without root the daemon exits with one clear message', async () => {
 test('a missing program file is reported with the command that builds it', async () => {
   const bin = join(testbed.dir, 'checkout', 'bin')
   mkdirSync(bin, { recursive: true })
-  copyFileSync('bin/tandemd', join(bin, 'tandemd'))
+  cpSync('bin', bin, { recursive: true })
   const unbuilt = await start([join(bin, 'tandemd')])
   expect(unbuilt.code).toBe(1)
   expect(unbuilt.err).toMatch(/^tandemd: .*dist\/tandemd\.cjs is missing; .*run "npm ci && npm run build"\n$/)
