@@ -113,6 +113,18 @@ groups:
           description: Group {{ $labels.group }} of cluster {{ $labels.cluster }} runs on {{ $value }} nodes at the same time.
           runbook_url: /usr/share/doc/tandem/runbook/TandemGroupTwice.md
 
+      # All that no other rule of this file tells of. Each node reports the same findings, so one trouble gives one alert.
+      - alert: TandemFinding
+        expr: |
+          max by (cluster, code, severity, group, node) (
+            tandem_finding{runbook="TandemFinding", severity!="notice"} and on (instance) instance:tandem_age_seconds < 120
+          )
+        for: 2m
+        annotations:
+          summary: Tandem reports {{ $labels.code }} on {{ $labels.node }}
+          description: '"tandem status" on any node of cluster {{ $labels.cluster }} says what is wrong, and what helps.'
+          runbook_url: /usr/share/doc/tandem/runbook/TandemFinding.md
+
       - alert: TandemTakeover
         expr: increase(tandem_takeover_seconds_count[10m]) > 0
         labels:

@@ -4,7 +4,7 @@
  */
 import { exactSpan } from '../common/duration.ts'
 import type { Outcome } from '../common/types.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { ownMs, pause } from '../system/clock.ts'
 import { fileName } from '../system/logs.ts'
 import type { Host } from './base/host.ts'
@@ -21,7 +21,7 @@ export interface CheckedStop {
   isBelieved(): boolean
   /** Returns the outcome of a stop that the agent has called a success. */
   check(outcome: Outcome, ask: () => Promise<Seen>): Promise<Outcome>
-  troubles(): readonly StatusProblem[]
+  troubles(): readonly Finding[]
 }
 
 export function checkedStop(resource: string, host: Host): CheckedStop {

@@ -5,7 +5,7 @@ import { advise, toType } from '../common/advice.ts'
 import type { Outcome } from '../common/types.ts'
 import { clean } from '../common/untrustedText.ts'
 import { listed } from '../common/words.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { ownMs, pause } from '../system/clock.ts'
 import { fileName } from '../system/logs.ts'
 import { processStat } from '../system/processes.ts'
@@ -37,7 +37,7 @@ export interface LeftProcesses {
   /** After a failure of the service. A daemon that has lost its pid file, or the workers of a dead one, would run beside the next start. */
   end(): Promise<Outcome>
   /** For a stopped resource. After an orderly stop they may be helpers that others use too, so Tandem only names them. */
-  troubles(): readonly StatusProblem[]
+  troubles(): readonly Finding[]
 }
 
 export function leftProcesses(context: BindContext, host: Host): LeftProcesses {

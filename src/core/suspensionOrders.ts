@@ -4,6 +4,7 @@ import { longSpan, seconds } from '../common/duration.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { disarmOf, maintenancesOf } from '../common/suspension.ts'
 import type { GroupName, Next, NodeId, SuspendingOrder } from '../common/types.ts'
+import { listedAre } from '../common/words.ts'
 import type { Effect, Order, OrderAnswer, OwnSuspension, SuspensionOrder, Typed } from './events.ts'
 import type { Note } from './note.ts'
 import { noGroup } from './refusals.ts'
@@ -116,7 +117,7 @@ function lastsText({ members }: Cluster, { epoch, endMs, why }: SuspendingOrder)
 export function maintenanceText(c: Cluster, groups: readonly GroupName[] = [...c.standing.maintained]): string {
   const texts = maintenancesOf(c.suspension, 0).flatMap(order => {
     const its = order.groups.filter(group => groups.includes(group))
-    return its.length === 0 ? [] : `${its.join(', ')} is in maintenance ${lastsText(c, order)}`
+    return its.length === 0 ? [] : `${listedAre(its)} in maintenance ${lastsText(c, order)}`
   })
   return texts.join('; ')
 }

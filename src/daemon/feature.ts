@@ -10,7 +10,7 @@ import type { Event } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import type { Cluster } from '../core/state.ts'
 import type { RequestHandlers } from '../protocol/requests.ts'
-import type { Status, StatusProblem } from '../protocol/status.ts'
+import type { Finding, Status } from '../protocol/status.ts'
 import type { Notices } from './control/notices.ts'
 import type { SharedFacts } from './control/sharedFacts.ts'
 import type { Fencer } from './fencing/fencer.ts'
@@ -45,7 +45,7 @@ export interface Feature {
   /** Called when tandemd has started or reloaded, with a sentence that says so. */
   milestone?(code: 'manager-started' | 'old-files' | 'reloaded', text: string): void
   /** Listed in the status, after the problems of the cluster and its resources. */
-  problems?(): readonly StatusProblem[]
+  problems?(): readonly Finding[]
   /** Called at a shutdown, when the other nodes may take over. tandemd waits for the result, which must have a time limit. */
   left?(): Promise<void>
   /** tandemd waits at most a second for the result, and then exits. */

@@ -9,7 +9,7 @@ import { staysUnbroken } from '../core/counters.ts'
 import { resumedTrials } from '../core/newLines.ts'
 import { type BesideFiles, lineOf, notCopiedText, takenBackProblem } from '../files/configuration.ts'
 import { stillHeld } from '../files/openTrial.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { clocks, monotonicClock } from '../system/clock.ts'
 import { runner } from '../system/runner.ts'
 import { ownAnswers, responder } from './answers.ts'
@@ -86,7 +86,7 @@ export async function openManager(
   service.watch(() => present.node?.poke())
   const showAlive = (): void => present.node && service.alive(hangLimitMs(present.node.state().config.timing))
   const tellMemory = memoryTeller(journal.say)
-  let lostLease: StatusProblem | undefined
+  let lostLease: Finding | undefined
   let copying: Promise<void> | undefined
   let changesLease: Present['node']
 

@@ -137,15 +137,17 @@ export function startNode(startup: Startup, options: NodeOptions): Node {
     say: text => journal.say('WARN', text),
   })
 
+  /** The result of the last test write. */
+  let unwritable: string | undefined
   const node: Node = {
     ...nodeOrders(parts, checks),
     clock: monotonicClock,
     state,
     async status() {
-      const [unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh(), resources.leases.refresh()])
+      ;[unwritable] = await Promise.all([stateFile.test(), heartbeat.refresh(), resources.leases.refresh()])
       return nodeStatus(options, parts, checks, unwritable)
     },
-    quickStatus: () => nodeStatus(options, parts, checks),
+    quickStatus: () => nodeStatus(options, parts, checks, unwritable),
     fence: parts.operatorFencing.answer,
     fencingUnderWay: parts.busy,
     fenceMs: fencer.tookMs,

@@ -9,7 +9,7 @@ import type { ClusterConfig, Event, Saved } from '../core/events.ts'
 import type { Note } from '../core/note.ts'
 import { type Cluster, routineSaveMs } from '../core/state.ts'
 import { isInMaintenance } from '../core/suspension.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { clocks, monotonicClock, nowMs } from '../system/clock.ts'
 import { textFiles } from '../system/durableFiles.ts'
 import { openHolderQuestions } from './control/holderQuestions.ts'
@@ -47,9 +47,9 @@ export interface NodeOptions {
   readonly saved: Saved
   readonly features: readonly Feature[]
   readonly groupHistory: GroupHistory
-  readonly notInForce: () => StatusProblem | undefined
+  readonly notInForce: () => Finding | undefined
   /** The problems of the features and of the configuration files. */
-  readonly otherProblems: () => readonly StatusProblem[]
+  readonly otherProblems: () => readonly Finding[]
   /** Called each time the core has processed all waiting events. */
   readonly onRound: () => void
   /** Called when the set of groups that run (or might still run) on this node may have changed. */

@@ -11,7 +11,7 @@ import { version } from './host/options.ts'
 import { deviceFinder } from './network/interfaces.ts'
 import type { NodeOptions, NodeParts } from './nodeParts.ts'
 import type { CheckState } from './resources/checks.ts'
-import { stepsIn } from './resources/failureAdvice.ts'
+import { stepsAfter } from './resources/failureAdvice.ts'
 import type { PeriodicChecks } from './resources/periodicChecks.ts'
 import { cableProblems } from './status/cables.ts'
 import { statusOf } from './status/status.ts'
@@ -54,7 +54,7 @@ export function nodeStatus(
     shortNames: settings.logging.shortNames,
     noteOf: resources.copies.noteOf,
     checksOf: group => results.filter(one => one.group === group).map(checkStatus),
-    stepsIn,
+    stepsAfter,
     leaseS: resources.leaseS,
     lowestLeaseS: resources.lowestLeaseS(),
     lockedKiB: resources.leases.lockedMemory()?.lockedKiB,

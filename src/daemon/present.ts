@@ -1,7 +1,7 @@
 /** All that a reload replaces, and the view of it that the features get. */
 import type { ConfigFiles } from '../config/inputs.ts'
 import type { Settings } from '../config/settings.ts'
-import type { Status, StatusProblem } from '../protocol/status.ts'
+import type { Finding, Status } from '../protocol/status.ts'
 import type { Daemon } from './feature.ts'
 import type { Node } from './node.ts'
 import type { FileWarnings } from './reload/fileWarnings.ts'
@@ -15,7 +15,7 @@ export interface Present {
   files?: ConfigFiles | undefined
   fileWarnings?: FileWarnings
   /** Why tandemd does not use the present configuration files; undefined: it uses them. */
-  notInForce: StatusProblem | undefined
+  notInForce: Finding | undefined
   isEnding?: true
 }
 

@@ -11,7 +11,7 @@ import type { Folders } from '../common/folders.ts'
 import { keyNumberOf } from '../common/keyIds.ts'
 import { listed } from '../common/words.ts'
 import type { Keys } from '../config/settings.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { textFiles } from '../system/durableFiles.ts'
 import { readStoredNow, type Say } from '../system/storedFile.ts'
 import { type FileSet, isScript, type Versions, writeShared } from './sharedFiles.ts'
@@ -103,7 +103,7 @@ export interface ChangeFacts {
 }
 
 /** What `tandem status` says about the change. */
-export function changeProblem(change: FileChange, facts: ChangeFacts): StatusProblem {
+export function changeProblem(change: FileChange, facts: ChangeFacts): Finding {
   const state = change.key === undefined ? filesState(change, facts) : keyState(change.key, facts)
   const [words, ...command] = change.advice.split(': ')
   return {

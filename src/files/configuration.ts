@@ -15,7 +15,7 @@ import type { Saved } from '../core/events.ts'
 import { carriedStops, stopsInForce, wouldStart } from '../core/newFiles.ts'
 import { carriedFailures } from '../core/newLines.ts'
 import type { Level } from '../core/noteText.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { nowMs } from '../system/clock.ts'
 import { syncFolder, writeAndSync } from '../system/durableFiles.ts'
 import { readText } from '../system/optionalFiles.ts'
@@ -138,14 +138,14 @@ const filesHash = ({ haCf, haResources, agentsIni }: ConfigFiles): string =>
     .digest('hex')
 
 /** The problem that `tandem status` shows after a change has been taken back. */
-export const takenBackProblem = (why: string): StatusProblem => ({
+export const takenBackProblem = (why: string): Finding => ({
   level: 'error',
   code: 'FILES',
   text: `the changed configuration files are not in force on this node: ${why}`,
   ...adviseIn`correct haresources or write the former line again, then type "${typed('tandem push')}", or on each node "${typed('tandem reload')}"`,
 })
 
-export const heldBackProblem = (why: string): StatusProblem => ({
+export const heldBackProblem = (why: string): Finding => ({
   level: 'error',
   code: 'FILES',
   text: `the changed configuration files take effect by themselves, but not yet, because ${why}`,
@@ -160,7 +160,7 @@ const sameFiles = (a: ConfigFiles, b: ConfigFiles): boolean =>
  *
  * @param problems the problems of the present files; at least one is an error.
  */
-export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProblem {
+export function oldFilesProblem(problems: readonly ConfigProblem[]): Finding {
   const [first, ...more] = problems.filter(({ level }) => level === 'error')
   const rest = more.length === 0 ? '' : ` (and ${more.length} more)`
   return {
@@ -176,7 +176,7 @@ export function oldFilesProblem(problems: readonly ConfigProblem[]): StatusProbl
  *
  * @param why the reason why the new files were refused; undefined: they have not been checked yet.
  */
-export function changedFilesProblem(why?: string): StatusProblem {
+export function changedFilesProblem(why?: string): Finding {
   if (why === undefined)
     return {
       level: 'warning',
@@ -200,7 +200,7 @@ export const problemPlace = ({ file, line, column }: Pick<ConfigProblem, 'file' 
   [file, ...(line > 0 ? [line, column] : [])].join(':')
 
 /** Converts a problem that `tandem status` shows into the level and text of a log line. */
-export const lineOf = ({ level, text, fix }: StatusProblem): [Level, string] => [
+export const lineOf = ({ level, text, fix }: Finding): [Level, string] => [
   level === 'error' ? 'ERROR' : 'WARN',
   fix === undefined ? text : `${text}; ${fix}`,
 ]

@@ -2,9 +2,11 @@
  * `tandem status --json`. This schema gives the status its types and its check, and docs/status.schema.json is made from it (see
  * test/protocol/status.test.ts). Later releases may only add fields.
  */
+
 import * as v from 'valibot'
 import { DrillStatusSchema } from './drill.ts'
 import { flag, list, number, object, oneOf, onlyTrue, optional, record, type TypeOf, text, time } from './fields.ts'
+import type { FindingCode } from './findings.ts'
 
 const names = (about?: string) => list(text(), about)
 
@@ -23,22 +25,30 @@ const commands = list(
   'The steps of fix, or of the advice in text, in order. May be absent if there is no command.',
 )
 
-const problem = object({
-  level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
-  code: text('The kind of the problem, such as LINK. Programs should use this, because the texts can change.'),
+const finding = {
+  code: text(
+    'Its kind, such as LINK. Programs should use this, because the texts can change.',
+  ) as v.GenericSchema<FindingCode>,
+  group: optional(text()),
+  about: optional(text('The node that it is about.')),
+  subject: optional(text('The resource, link, address or the like that it is about.')),
+  summary: optional(text('Its words for a headline. If the text is no more, another cause explains it.')),
   text: text(),
   fix: optional(text('What to do, often with a command.')),
   commands: optional(commands),
+}
+
+const problem = object({
+  level: oneOf(['error', 'warning'], 'An error makes the cluster degraded; a warning does not.'),
+  ...finding,
+  isPlanned: optional(onlyTrue('Planned work has probably caused it.')),
 })
 
 export const CauseSchema = object({
-  code: text('That of a problem; or FAILED, BLOCKED, HALTED, DOWN, TWICE or ALONE of a group; or NODE.'),
+  ...finding,
   node: text('The node that has told it.'),
-  group: optional(text()),
-  about: optional(text('With the code NODE: that node.')),
-  text: text(),
-  fix: optional(text('What to do, often with a command.')),
-  commands: optional(commands),
+  severity: optional(oneOf(['critical', 'warning'])),
+  since: optional(time('When that node has first seen it.')),
 })
 
 const node = object({
@@ -50,6 +60,7 @@ const node = object({
   here: flag('This node has written the status.'),
   witness: optional(onlyTrue('The node only votes, and runs no groups.')),
   why: optional(text('Why the node is in this state. Absent if it is fine.')),
+  fault: optional(oneOf(['unresponsive', 'unwritable', 'old-files'], 'Why it is sick.')),
   sickFor: optional(names('The groups with a healthy:: check that fails on it. That does not change its state.')),
   death: optional(
     oneOf(
@@ -188,6 +199,7 @@ const group = object({
         node: optional(text('The node that would start it.')),
         afterS: optional(number('The time from the death until that start begins, fencing included.')),
         why: optional(text('Why the take-over is not promised.')),
+        lastResort: optional(text('A node that would try it, although the group has failed there.')),
         untried: optional(flag('The group has data, and has never run on that node.')),
       },
       'Whether another node starts it when its node dies. Absent: it runs nowhere.',
@@ -280,10 +292,17 @@ export const StatusSchema = v.object({
     ['ok', 'degraded', 'down'],
     'down: clients of a group have no service, or it runs on a sick node. degraded: something else is wrong.',
   ),
+  severity: optional(oneOf(['ok', 'warning', 'critical'], 'critical: service or data are at risk now.')),
+  ready: optional(
+    flag('Work can go on: all is well, but for causes that last until a person acts, and keep no group from moving.'),
+  ),
   headline: text('The first line of "tandem status".'),
   problems: list(problem),
   causes: optional(
-    list(CauseSchema, 'What is wrong on this node and on those that it hears: each cause once, the worst first.'),
+    list(
+      CauseSchema,
+      'What is wrong on this node and on those that it hears: each cause once, the worst first. The verdict follows from them.',
+    ),
   ),
   timing: object({ keepaliveS: number(), warntimeS: number(), deadtimeS: number(), initdeadS: number() }),
   autoFailback: flag(),
@@ -386,7 +405,7 @@ export const StatusSchema = v.object({
 })
 
 export type Status = TypeOf<typeof StatusSchema>
-export type StatusProblem = TypeOf<typeof problem>
+export type Finding = TypeOf<typeof problem>
 export type Cause = TypeOf<typeof CauseSchema>
 export type ManagerStatus = NonNullable<Status['manager']>
 export type NodeStatus = TypeOf<typeof node>

@@ -6,14 +6,16 @@ import type { Group, NodeId } from '../common/types.ts'
 import { listed } from '../common/words.ts'
 import { claimOf } from '../core/claims.ts'
 import { isUp, neverAnsweredOn, nodesThatFound, unansweredOn } from '../core/silentAddresses.ts'
-import type { Cluster } from '../core/state.ts'
-import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+import { type Cluster, ownerOf } from '../core/state.ts'
+import type { Finding, GroupStatus } from '../protocol/status.ts'
 
 /** Why a node that asks an address cannot confirm it. */
 const doubts = {
   new: 'it has only just been asked',
   never: 'it has never answered',
   'no-pings': 'it answers on the link, but its node answers no pings at all',
+  'not-routed':
+    'it answers on the link, but not through the router; unless its clients are in its own subnet, it may be mistyped',
   'not-pinged': 'it answers on the link, but this node sends it no pings: it has no route to it, or too many addresses',
 } as const
 
@@ -105,8 +107,14 @@ function answerOfGroup(
 export const strangerText = ({ address, hardware, device }: Stranger): string =>
   `${address} is also used by a host that is not a node of this cluster (hardware address ${hardware}, on ${device})`
 
-function strangerProblems(c: Cluster, group: Group, { strangers, asked }: AddressKnowledge): StatusProblem[] {
-  const error = { level: 'error', code: 'STRANGER', ...advise('remove the address from that host') } as const
+function strangerProblems(c: Cluster, group: Group, { strangers, asked }: AddressKnowledge): Finding[] {
+  const error = {
+    level: 'error',
+    code: 'STRANGER',
+    group: group.name,
+    about: ownerOf(c, group),
+    ...advise('remove the address from that host'),
+  } as const
   if (strangers.length > 0) return strangers.slice(0, mostNamed).map(one => ({ ...error, text: strangerText(one) }))
   return nodesThatFound(c, group, 'stranger').map(node => {
     const [twice] = asked.filter(({ others }) => others.length > 0).sort((a, b) => b.others.length - a.others.length)
@@ -120,7 +128,7 @@ function strangerProblems(c: Cluster, group: Group, { strangers, asked }: Addres
 
 const mostNamed = 3
 
-function neverProblems(c: Cluster, group: Group, { all, asked }: AddressKnowledge): StatusProblem[] {
+function neverProblems(c: Cluster, group: Group, { all, asked }: AddressKnowledge): Finding[] {
   const asking = neverAnsweredOn(c, group)
   // In maintenance, an operator may have removed the address.
   if (asking.length === 0 || c.standing.maintained.has(group.name)) return []
@@ -134,7 +142,7 @@ function neverProblems(c: Cluster, group: Group, { all, asked }: AddressKnowledg
   return [{ level: 'warning', code: 'UNCONFIRMED', text, ...advice }]
 }
 
-const repairProblems = (c: Cluster, group: Group, { repair }: AddressKnowledge): StatusProblem[] =>
+const repairProblems = (c: Cluster, group: Group, { repair }: AddressKnowledge): Finding[] =>
   nodesThatFound(c, group, 'repairs').map(node => ({
     level: 'warning',
     code: 'REPAIRS',
@@ -142,7 +150,7 @@ const repairProblems = (c: Cluster, group: Group, { repair }: AddressKnowledge):
     ...advise(`stop a former keepalived on ${node}, or take the address out of the settings of its network manager`),
   }))
 
-function filterProblems(c: Cluster, group: Group): StatusProblem[] {
+function filterProblems(c: Cluster, group: Group): Finding[] {
   const strict = nodesThatFound(c, group, 'strictFilter')
   const { owner } = c.groups.get(group.name)!.assignment
   const loose = strict.length === 0 ? [] : nodesThatFound(c, group, 'looseFilter').filter(one => !strict.includes(one))
@@ -154,5 +162,5 @@ function filterProblems(c: Cluster, group: Group): StatusProblem[] {
   }))
 }
 
-export const addressProblems = (c: Cluster, group: Group, facts: AddressKnowledge): readonly StatusProblem[] =>
+export const addressProblems = (c: Cluster, group: Group, facts: AddressKnowledge): readonly Finding[] =>
   [strangerProblems, neverProblems, repairProblems, filterProblems].flatMap(find => find(c, group, facts))

@@ -7,8 +7,8 @@ import { clean } from '../common/untrustedText.ts'
 import { listed } from '../common/words.ts'
 import type { GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
 import { lastDrillText, measuredText } from './drillTexts.ts'
+import { isDown, isServing, runsSick } from './groupStates.ts'
 import { clockOf, shortDay } from './localTime.ts'
-import { isDown, isServing, runsSick } from './verdicts.ts'
 
 /** One line, in the three parts that the page shows as columns. Each part can be empty. */
 export interface StatusAnswer {
@@ -50,7 +50,7 @@ export const answersOf = (status: Status): readonly StatusAnswer[] => [
 export const someOf = (names: readonly string[]): string =>
   names.length > 4 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : listed(names)
 
-function placeAnswer({ groups, nodes }: Status): readonly StatusAnswer[] {
+function placeAnswer({ groups, nodes, suspended }: Status): readonly StatusAnswer[] {
   const [first] = groups
   if (first === undefined) return []
   const trouble =
@@ -59,7 +59,7 @@ function placeAnswer({ groups, nodes }: Status): readonly StatusAnswer[] {
     const isMoved = isServing(first) && (first.owner !== first.home || first.by === 'operator')
     const detail =
       `${first.sinceS === undefined ? '' : `for ${span(first.sinceS)}`} ${isMoved ? `(${first.because})` : ''}`.trim()
-    return [{ ...placeOf(first), detail, ...trouble }]
+    return [{ ...placeOf(first, suspended?.maintenance?.groups.includes(first.name)), detail, ...trouble }]
   }
   const serving = groups.filter(isServing)
   const others = groups.filter(one => !isServing(one)).map(({ name }) => name)
@@ -77,12 +77,17 @@ function placeAnswer({ groups, nodes }: Status): readonly StatusAnswer[] {
   return [{ question: 'groups:', answer, detail: `(${detail.join('; ')})`, ...trouble }]
 }
 
-function placeOf(group: GroupStatus): Pick<StatusAnswer, 'question' | 'answer'> {
+function placeOf(group: GroupStatus, isMaintained = false): Pick<StatusAnswer, 'question' | 'answer'> {
   const { name, state, on } = group
   if (group.frozen) return { question: `${name} is`, answer: `frozen on ${listed(on)}` }
   if (isServing(group))
     return { question: `${name} runs on`, answer: `${listed(on)}${runsSick(group) ? ' (sick)' : ''}` }
-  if (state === 'unknown') return { question: `${name} is`, answer: 'in an unknown state' }
+  if (state === 'unknown')
+    return {
+      question: `${name} is`,
+      answer:
+        isMaintained && on.length > 0 ? `in maintenance on ${listed(on)}, and not checked` : 'in an unknown state',
+    }
   if (on.length === 0) return { question: `${name} runs`, answer: 'nowhere' }
   return { question: `${name} is`, answer: `${state} on ${listed(on)}` }
 }
@@ -90,10 +95,10 @@ function placeOf(group: GroupStatus): Pick<StatusAnswer, 'question' | 'answer'> 
 const ifDies = /^if (.+?) dies now: (.+)$/
 
 /** The node that would start the group if its present node died, and after how many seconds. */
-export function successorOf(group: GroupStatus): { readonly node: string; readonly afterS: number } | undefined {
-  const [, node, afterS] = / starts on (\S+) about ([\d.]+) s later/.exec(group.ifDies) ?? []
-  return node === undefined ? undefined : { node, afterS: Number(afterS) }
-}
+export const successorOf = ({
+  takeover,
+}: GroupStatus): { readonly node: string; readonly afterS: number } | undefined =>
+  takeover?.promised ? { node: takeover.node!, afterS: takeover.afterS! } : undefined
 
 /** What happens if a node dies. Groups with the same result share a sentence: "if alpha dies now: web and db start on beta". */
 function deathAnswers(status: Status): readonly StatusAnswer[] {

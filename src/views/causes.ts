@@ -1,23 +1,64 @@
-/**
- * What is wrong and what helps, as this node knows it: the causes with which `tandem status` begins. The nodes tell each other
- * theirs, and `commonCauses.ts` makes one list of them. Pure.
- */
+/** What is wrong and what helps, as this node knows it: its errors, and the states of nodes and groups that are not well. Pure. */
 import { type Advised, advise, toType } from '../common/advice.ts'
 import { span } from '../common/duration.ts'
-import type { GroupName } from '../common/types.ts'
 import { listed } from '../common/words.ts'
-import { type Cluster, groupState } from '../core/state.ts'
-import type { Cause, GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
+import { rowOf } from '../protocol/findings.ts'
+import type { Cause, Finding, GroupStatus, NodeStatus, Status } from '../protocol/status.ts'
+import { downText, isDown, isFailed, isServing, runsSick } from './groupStates.ts'
 import { nodeAdvice } from './nodeAdvice.ts'
-import { isDown, isServing } from './verdicts.ts'
+import { commonCauses, type Verdict, verdictOf } from './verdict.ts'
 
-type Found = Omit<Cause, 'node'>
+type Found = Omit<Finding, 'level'>
+type Seen = Omit<Status, keyof Verdict>
 
-/** These errors say more about a silent node than its state does. */
-const ofSilence = ['SILENT', 'SILENCE', 'VERSION', 'CUT', 'ONE-WAY']
+/** What this node knows beyond its status. */
+export interface OwnKnowledge {
+  /** Heartbeats arrive that are signed with another key. */
+  readonly wrongKey?: boolean
+  /** Why the group has failed here, what keeps this node from a new attempt, and why a stop has failed. */
+  readonly runOf?: (group: string) => { failed?: string | undefined; waits: string; blocked?: string | undefined }
+}
 
-function otherKey({ node, nodes, groups }: Status, witness: string | undefined): Found {
-  const silent = nodes.filter(({ state }) => state === 'dead' || state === 'unseen').map(({ name }) => name)
+/** The status with the verdict that this node gives alone. */
+export function withVerdict(status: Seen, { wrongKey, runOf }: OwnKnowledge = {}): Status {
+  const errors = status.problems.flatMap(({ level, ...error }) => (level === 'error' ? error : []))
+  const ofGroups = status.groups
+    .toSorted((a, b) => downRank(a) - downRank(b))
+    .flatMap(group => groupCauses(status, group, runOf?.(group.name) ?? { waits: '' }))
+  // The reason of a group that waits for a silent node has the words of that error.
+  const isQuoted = ({ code, about }: Found): boolean =>
+    code === 'SILENT' && ofGroups.some(one => one.code === 'DOWN' && one.about === about && one.text !== one.summary)
+  // Another cluster on the network may have sent them, so a dead node is still named.
+  const isOtherKey = wrongKey && status.nodes.some(isSilent)
+  const causes = [
+    ...ofGroups,
+    ...(isOtherKey ? [otherKey(status)] : []),
+    ...status.nodes.flatMap(node => nodeCauses(status, node)),
+    ...errors.filter(error => !isQuoted(error)),
+  ].map(({ isPlanned, ...found }): Cause => {
+    const { severity, advice } = rowOf(found.code)
+    const needsAdvice = (found.fix ?? found.commands) === undefined && found.text !== found.summary
+    const isCritical = severity === 'critical' && !isPlanned
+    return {
+      ...found,
+      ...(needsAdvice && advise(advice)),
+      node: status.node,
+      severity: isCritical ? 'critical' : 'warning',
+    }
+  })
+  const verdict = verdictOf(commonCauses(status.node, new Map([[status.node, causes]])))
+  const { schema, version, cluster, node, time, ...rest } = status
+  return { schema, version, cluster, node, time, ...verdict, ...rest, ...verdict }
+}
+
+const downRank = (group: GroupStatus): number =>
+  isFailed(group) ? 0 : isDown(group) ? Math.min(group.on.length + 1, 2) : 3
+
+const isSilent = ({ state }: NodeStatus): boolean => state === 'dead' || state === 'unseen'
+
+function otherKey({ node, nodes, groups }: Seen): Found {
+  const witness = nodes.find(one => one.witness)?.name
+  const silent = nodes.filter(isSilent).map(({ name }) => name)
   const others = silent.filter(name => name !== witness)
   // A node that serves nothing cannot tell whether the other one does.
   const isSource = others.length === 1 && groups.some(group => isServing(group) && group.on.includes(node))
@@ -32,27 +73,7 @@ function otherKey({ node, nodes, groups }: Status, witness: string | undefined):
   }
 }
 
-export function causesHere(c: Cluster, status: Status): readonly Cause[] {
-  const errors = status.problems.flatMap(({ level, ...error }) => (level === 'error' ? error : []))
-  const isExplained = ({ name, here }: NodeStatus): boolean =>
-    errors.some(({ code, text }) => (here ? code === 'FILES' : ofSilence.includes(code) && text.includes(name)))
-  // Right after a start, a take-over is not yet checked. That is no trouble.
-  const ofGroups = status.groups
-    .flatMap(group => groupCauses(c, group))
-    .filter(({ code }) => code !== 'ALONE' || status.state !== 'ok')
-  // Another cluster on the network may have sent them, so a dead node is still named.
-  const isOtherKey = c.outside.wrongKey && status.nodes.some(({ state }) => state === 'dead' || state === 'unseen')
-  // The reason of a group often quotes an error, which has the better advice.
-  const quoted = (cause: Found) => errors.find(({ text }) => cause.text.includes(text.replace(/^.*? here: /, '')))
-  return [
-    ...ofGroups.map(cause => ({ ...adviceIn(quoted(cause)), ...cause })),
-    ...(isOtherKey ? [otherKey(status, c.config.witness)] : []),
-    ...status.nodes.flatMap(node => nodeCauses(node, isExplained(node))),
-    ...errors.filter(error => !ofGroups.some(cause => cause.code !== 'ALONE' && quoted(cause) === error)),
-  ].map(cause => ({ ...cause, node: status.node }))
-}
-
-const adviceIn = ({ fix, commands }: Partial<Pick<Cause, 'fix' | 'commands'>> = {}): Partial<Advised> => ({
+const adviceIn = ({ fix, commands }: Pick<Found, 'fix' | 'commands'> = {}): Partial<Advised> => ({
   ...(fix !== undefined && { fix }),
   ...(commands !== undefined && { commands }),
 })
@@ -60,47 +81,106 @@ const adviceIn = ({ fix, commands }: Partial<Pick<Cause, 'fix' | 'commands'>> = 
 /** A start or a stop that lasts longer is worth a word. */
 const slowS = 10
 
-function groupCauses(c: Cluster, group: GroupStatus): readonly Found[] {
-  const { name, state, on, why, failedOn } = group
-  const { self } = c.config
-  if (c.standing.maintained.has(name as GroupName)) return []
-  const cause = (code: string, text: string, advice = adviceIn(group)): Found => ({
+function groupCauses(
+  { node: self, suspended, problems }: Seen,
+  group: GroupStatus,
+  { failed, waits, blocked }: ReturnType<NonNullable<OwnKnowledge['runOf']>>,
+): readonly Found[] {
+  const { name, state, on, why, failedOn, owner } = group
+  const isMaintained = suspended?.maintenance?.groups.includes(name) === true
+  /** Without a text, another cause explains it. */
+  const cause = (
+    code: Found['code'],
+    about: string,
+    summary?: string,
+    text?: string,
+    advice = adviceIn(group),
+  ): Found => ({
     code,
     group: name,
-    text,
-    ...advice,
+    about,
+    ...(summary !== undefined && { summary }),
+    ...(code === 'DOWN' && isMaintained && { isPlanned: true }),
+    ...(text === undefined || (isMaintained && summary) ? { text: summary! } : { text, ...advice }),
   })
-  const { failed, blocked } = groupState(c, name as GroupName).run
-  if (state === 'halted') return [cause('HALTED', why!)]
-  if (state === 'blocked')
-    return [cause('BLOCKED', blocked === undefined ? why! : `a stop of ${name} has failed on ${self}: ${blocked}`)]
   const hasFailedHere = failed !== undefined && (failedOn.includes(self) || on.includes(self))
-  // What keeps this node from a new attempt follows the failure.
-  const rest = hasFailedHere && !isServing(group) ? (why?.split(failed)[1] ?? '') : ''
-  const others = [...new Set([...failedOn, ...(state === 'stuck' ? on : [])])].filter(node => node !== self)
-  const failures = [
-    ...(hasFailedHere ? [cause('FAILED', `${name} has failed on ${self}: ${failed}${rest}`)] : []),
-    ...others.map(node => cause('FAILED', `${name} has failed on ${node}; to see why, type on ${node}: tandem status`)),
-  ]
-  if (on.length > 1 && isServing(group)) return [cause('TWICE', `${name} might run on ${listed(on)}`), ...failures]
-  if (failures.length > 0 && (isServing(group) || why === undefined || rest !== '' || why.endsWith(failed ?? '\n')))
-    return failures
-  if (state === 'stuck') return failures
-  if (isDown(group) && why !== undefined) return [cause('DOWN', `${name} is down: ${why}`), ...failures]
-  const slow = group.resources.find(resource => resource.state === state && (group.sinceS ?? slowS) >= slowS)
-  if (slow !== undefined && isDown(group)) {
-    const text = `${slow.name} is still ${state} on ${self}${group.sinceS ? `, after ${span(group.sinceS)}` : ''}`
-    return [cause('DOWN', text, advise(toType('to see what it does', 'journalctl -e', self)))]
+  const failures = [...new Set([...(hasFailedHere ? [self] : []), ...failedOn, ...(state === 'stuck' ? on : [])])].map(
+    node => {
+      const reason =
+        node !== self
+          ? `; to see why, type on ${node}: tandem status`
+          : failed
+            ? `: ${failed}${isServing(group) ? '' : waits}`
+            : ''
+      return cause('FAILED', node, undefined, `${name} has failed on ${node}${reason}`)
+    },
+  )
+
+  function down(): Found {
+    const said = (text?: string, advice?: Partial<Advised>): Found =>
+      cause('DOWN', owner, downText(group), text, advice)
+    const isIsolated = on.length === 0 && problems.some(({ code }) => code === 'ISOLATED')
+    if (runsSick(group) && !isDown(group)) return said(why && `${name} does not work: ${why}`)
+    if (state === 'blocked' || state === 'stuck' || (hasFailedHere && (state === 'failed' || state === 'stopping')))
+      return said()
+    if (isIsolated) return said()
+    const silence = problems.find(({ code, about }) => code === 'SILENT' && about === owner)
+    if (why !== undefined) return said(`${name} is down: ${why}`, { ...adviceIn(silence), ...adviceIn(group) })
+    const slow = group.resources.find(resource => resource.state === state && (group.sinceS ?? slowS) >= slowS)
+    if (slow === undefined) return said()
+    const text = `${slow.name} is still ${state}${group.sinceS ? `, after ${span(group.sinceS)}` : ''}`
+    return said(text, advise(toType('to see what it does', 'journalctl -e', self)))
   }
-  return state === 'alone' && why !== undefined ? [cause('ALONE', why.replace(/^no \w+ node could take it: /, ''))] : []
+
+  const stop = blocked === undefined ? why : `a stop of ${name} has failed on ${self}: ${blocked}`
+  const twice = `${name} might run on both ${listed(on)}`
+  const alone = `${name} runs, but no other node could take it`
+  const found: readonly (Found | false)[] = [
+    on.length > 1 && isServing(group) && cause('TWICE', on[0]!, twice, `${name} runs, or might run, on ${listed(on)}`),
+    state === 'blocked' &&
+      !isMaintained &&
+      cause('BLOCKED', blocked === undefined ? on[0]! : self, undefined, stop ?? `a stop of ${name} has failed`),
+    (isDown(group) || runsSick(group)) && down(),
+    state === 'halted' && cause('HALTED', owner, undefined, why ?? `${name} is stopped`),
+    state === 'alone' && cause('ALONE', owner, alone, group.takeover?.why ?? why),
+    state === 'unknown' && !isDown(group) && cause('UNKNOWN', owner, `${name} is being checked on ${listed(on)}`),
+  ]
+  return [
+    ...found.filter(one => one !== false),
+    ...(isMaintained || state === 'blocked' || state === 'halted' ? [] : failures),
+  ]
 }
 
-function nodeCauses(node: NodeStatus, isExplained: boolean): readonly Found[] {
-  const { name, state, death, why, standby, leaving } = node
-  const cause = (text: string): Found[] => [{ code: 'NODE', about: name, text, ...nodeAdvice(node) }]
-  if (state !== 'up' && isExplained) return []
-  if (death === 'left') return cause(`${name} is shut down`)
-  if (state !== 'up') return cause(`${name} is ${state === 'unseen' ? 'not heard yet' : state}: ${why}`)
-  if (leaving) return cause(`${name} is shutting down`)
-  return standby ? cause(`${name} is in standby`) : []
+function nodeCauses({ problems, hearing }: Seen, node: NodeStatus): readonly Found[] {
+  const { name, state, death, why, standby, leaving, here, fault } = node
+  const is =
+    death === 'left'
+      ? 'shut down'
+      : state === 'unseen'
+        ? 'not heard yet'
+        : state !== 'up'
+          ? state
+          : leaving
+            ? 'shutting down'
+            : standby && 'in standby'
+  if (!is) return []
+  const summary = fault === 'old-files' ? `${name} ${oldFilesText}` : `${name} is ${is}`
+  const cause = { code: 'NODE', about: name, summary } as const
+  // These errors say more about the node than its state does.
+  const tells = ({ code, about, level }: Finding): boolean =>
+    level === 'error' &&
+    (here ? code === 'FILES' : code === 'SILENCE' || (['SILENT', 'VERSION'].includes(code) && about === name))
+  const isCut = hearing?.cuts.some(({ deaf, unheard }) => [...deaf, ...unheard].includes(name))
+  if (state !== 'up' && (problems.some(tells) || (isCut && !here))) return [{ ...cause, text: summary }]
+  const hasReason = state !== 'up' && death !== 'left' && why !== undefined
+  return [
+    {
+      code: 'NODE',
+      about: name,
+      ...(hasReason ? { summary, text: `${name} is ${is}: ${why}` } : { text: summary }),
+      ...nodeAdvice(node),
+    },
+  ]
 }
+
+export const oldFilesText = 'uses an older copy of its configuration files, because the current ones have errors'

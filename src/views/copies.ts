@@ -11,7 +11,7 @@ import { tellsFalseRecord } from '../core/recordKeeping.ts'
 import { isHeard } from '../core/records.ts'
 import type { Cluster } from '../core/state.ts'
 import { partners } from '../core/votes.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 import { copiedResources } from '../resources/safetyClass.ts'
 
 /** See `newCopyCommand` of `Bound`. */
@@ -52,14 +52,14 @@ function ageText(c: Cluster, group: Group, node: NodeId): string {
 /** `Date` throws for later times. */
 const lastDateS = 8.64e12
 
-export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined): readonly StatusProblem[] => [
+export const copyProblems = (c: Cluster, commandFor: NewCopyCommand | undefined): readonly Finding[] => [
   ...c.config.groups.flatMap(group =>
     group.homes.filter(node => isInvalid(c, group, node)).map(node => problemOf(c, group, node, commandFor)),
   ),
   ...doubtedWitness(c),
 ]
 
-function doubtedWitness(c: Cluster): readonly StatusProblem[] {
+function doubtedWitness(c: Cluster): readonly Finding[] {
   const witness = c.config.witness && c.members.peers.get(c.config.witness)
   if (!witness || !c.isUnbroken) return []
   const isRestore = knowsBetter(c, witness)
@@ -77,10 +77,10 @@ function doubtedWitness(c: Cluster): readonly StatusProblem[] {
   return [{ level: 'error', code: 'WITNESS', text, ...steps }]
 }
 
-function problemOf(c: Cluster, group: Group, node: NodeId, commandFor: NewCopyCommand | undefined): StatusProblem {
+function problemOf(c: Cluster, group: Group, node: NodeId, commandFor: NewCopyCommand | undefined): Finding {
   const source = otherHome(group, node)
   const text = `${group.name}: ${invalidText(c, group, node)}; Tandem neither starts nor connects it`
-  const problem = { level: 'error', code: 'INVALID-COPY', text } as const
+  const problem = { level: 'error', code: 'INVALID-COPY', group: group.name, about: node, text } as const
   // Nobody is told to erase a copy while it may be the better one.
   const serves = holders(c, group).includes(source) && claimOf(c, group, source)?.state === 'running'
   return serves && !isInvalid(c, group, source) ? { ...problem, ...newCopyAdvice(c, group, node, commandFor) } : problem

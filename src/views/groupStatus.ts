@@ -48,8 +48,8 @@ export interface GroupSurroundings {
   /** The node to which the group was assigned before its last move; undefined: not known. */
   readonly formerOwner: (group: string) => NodeId | undefined
   readonly takeovers?: (group: string) => GroupStatus['takeovers']
-  /** The steps that an agent has advised in this text about a failure. */
-  readonly stepsIn?: (group: GroupName, why: string) => readonly AdviceStep[]
+  /** The steps that an agent has advised after the last start or stop, if that has failed. */
+  readonly stepsAfter?: (op: 'start' | 'stop', group: GroupName) => readonly AdviceStep[]
   /** The checks from agents.ini that run on this node for the group. */
   readonly checksOf?: (group: GroupName) => readonly CheckStatus[]
 }
@@ -88,7 +88,8 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const attempt = nextAttempt(c, group)
   const failback = failbackOf(c, group, around.nowMs)
   const advice = adviceOf(c, group, on, failedOn)
-  const cure = (why !== undefined && around.stepsIn?.(group.name, why)) || []
+  const { failed, blocked } = groupState(c, group.name).run
+  const cure = ((blocked ?? failed) && around.stepsAfter?.(blocked ? 'stop' : 'start', group.name)) || []
   const since = around.sinceMs(group.name)
   const takeovers = around.takeovers?.(group.name)
   const taker = outlook.why === undefined ? successor : undefined
@@ -98,11 +99,19 @@ export function groupStatus(c: Cluster, group: Group, around: GroupSurroundings)
   const doubt =
     taker && unansweredOn(c, group).includes(taker) ? ` (but ${taker} may be off the network of its address)` : ''
   const start = taker === undefined ? unpromised : `starts on ${taker} about ${afterS} s later${remark}${doubt}`
-  const fate = ifDies(c, group, on, start, lacking ?? outlook.why)
+  const lastResort =
+    (lacking ?? outlook.why ?? still) === undefined && !start
+      ? lastResorts(c, group).find(node => node !== on[0])
+      : undefined
+  const fate = ifDies(c, group, on, start, lacking ?? outlook.why, lastResort)
   const takeover =
     taker !== undefined && state !== 'blocked' && !isStoppedByOperator(c, group.name)
       ? { promised: true, node: taker, afterS }
-      : { promised: false, why: lacking ?? outlook.why ?? unproven ?? fate }
+      : {
+          promised: false,
+          why: lacking ?? outlook.why ?? unproven ?? (able === undefined && !still ? unableOnes(c, group, on) : fate),
+          ...(lastResort && { lastResort }),
+        }
   return {
     name: group.name,
     home: group.homes[0]!,
@@ -270,7 +279,7 @@ function whyGroup(
 }
 
 /** What keeps this node from a new attempt at a group that has failed here, as the end of a sentence; empty: nothing. */
-function whyItWaits(c: Cluster, group: Group): string {
+export function whyItWaits(c: Cluster, group: Group): string {
   const { self } = c.config
   const barred = whyNoAttempt(c, group)
   if (barred !== undefined) return `; ${self} does not try again by itself, because ${barred}`
@@ -394,6 +403,7 @@ function ifDies(
   on: readonly NodeId[],
   start: string | undefined,
   lacking: string | undefined,
+  again: NodeId | undefined,
 ): string {
   if (isStoppedByOperator(c, group.name))
     return `no node starts ${group.name} until an operator types: tandem start ${shellWord(group.name)}`
@@ -408,8 +418,7 @@ function ifDies(
   const still = suspendedText(c, group)
   if (still !== undefined) return `if ${active} dies now: ${group.name} would NOT start elsewhere (${still})`
   if (group.homes.length === 1) return `if ${active} dies now: ${group.name} would be down: only ${active} may run it`
-  const again = lastResorts(c, group).find(node => node !== active)
-  if (lacking === undefined && again !== undefined)
+  if (again !== undefined)
     return `if ${active} dies now: ${again} tries to start ${group.name}, but that has failed there before`
   const why = lacking ?? unableOnes(c, group, [active], false)
   return `if ${active} dies now: ${group.name} would NOT start elsewhere (${why})`

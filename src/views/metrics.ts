@@ -3,8 +3,9 @@
  * each node, with different `instance` labels.
  * Names and units follow https://prometheus.io/docs/practices/naming
  */
+import { rowOf } from '../protocol/findings.ts'
 import type { Status } from '../protocol/status.ts'
-import { isDown, isHeard, isWell } from './verdicts.ts'
+import { isDown, isHeard, isWell } from './groupStates.ts'
 
 type Labels = Readonly<Record<string, string>>
 
@@ -34,6 +35,29 @@ export const metrics: readonly Metric[] = [
     type: 'gauge',
     help: 'When the daemon of this node wrote these figures. It does so every 15 seconds.',
     samples: ({ node, time }) => [{ labels: { node }, value: Date.parse(time) / 1000 }],
+  },
+  {
+    name: 'tandem_state',
+    type: 'gauge',
+    help: 'The verdict of the cluster, as the plugin gives it: 0 all well, 1 warning, 2 critical.',
+    samples: ({ node, severity }) =>
+      severity ? [{ labels: { node }, value: ['ok', 'warning', 'critical'].indexOf(severity) }] : [],
+  },
+  {
+    name: 'tandem_finding',
+    type: 'gauge',
+    help: 'How many findings the cluster has with these labels. Only the node in the label "node" reports a notice.',
+    samples({ node, causes = [], problems }) {
+      const notices = problems.flatMap(one => (one.level === 'warning' ? { ...one, node, severity: 'notice' } : []))
+      const all = [...causes, ...notices].map(({ code, severity = 'warning', group = '', about, node }) => ({
+        code,
+        severity,
+        group,
+        node: about ?? node,
+        runbook: rowOf(code).runbook ?? 'TandemFinding',
+      }))
+      return [...Map.groupBy(all, labelsText).values()].map(same => ({ labels: same[0]!, value: same.length }))
+    },
   },
   {
     name: 'tandem_node_heard',

@@ -11,7 +11,7 @@ import { homeWaitMs, longStayMs, recentMoves, returnAtMs } from '../core/moveHis
 import { isHomeward } from '../core/moves.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
 import { type Cluster, groupState } from '../core/state.ts'
-import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+import type { Finding, GroupStatus } from '../protocol/status.ts'
 
 const timesText = (count: number): string => (count === 1 ? 'once' : `${count} times in a row`)
 
@@ -46,7 +46,7 @@ export function failbackOf(c: Cluster, group: Group, nowMs: number): GroupStatus
 /** One failure and the return after it are two moves. */
 const restlessMoves = 3
 
-export const restlessProblems = (c: Cluster, nowMs: number): readonly StatusProblem[] =>
+export const restlessProblems = (c: Cluster, nowMs: number): readonly Finding[] =>
   c.config.groups.flatMap(group => {
     const moves = recentMoves(c, group, nowMs)
     if (moves.length < restlessMoves) return []

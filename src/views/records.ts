@@ -8,9 +8,9 @@ import { isHeard, isLeftOut, whyNoRecordFor } from '../core/records.ts'
 import { releaseOf } from '../core/releases.ts'
 import { type Cluster, groupState } from '../core/state.ts'
 import { partners } from '../core/votes.ts'
-import type { StatusProblem } from '../protocol/status.ts'
+import type { Finding } from '../protocol/status.ts'
 
-export function recordProblems(c: Cluster): readonly StatusProblem[] {
+export function recordProblems(c: Cluster): readonly Finding[] {
   const { groups } = c.config
   const peers = [...c.members.peers.values()]
   const earlier = peers.flatMap(({ node, report }) => (report && releaseOf(c, node) < ownRelease ? node : []))
@@ -20,14 +20,14 @@ export function recordProblems(c: Cluster): readonly StatusProblem[] {
   ]
 }
 
-const unfinished = (hosts: readonly NodeId[]): StatusProblem => ({
+const unfinished = (hosts: readonly NodeId[]): Finding => ({
   level: 'warning',
   code: 'UPGRADE',
   text: `the upgrade is not finished: an earlier release runs on ${listed(hosts)}`,
   fix: 'upgrade Tandem there, and restart tandemd and tandem-beat on each host that you have upgraded',
 })
 
-function writesWait(c: Cluster, group: Group, hearsAll: boolean): StatusProblem | undefined {
+function writesWait(c: Cluster, group: Group, hearsAll: boolean): Finding | undefined {
   const { self } = c.config
   const runs = c.groups.get(group.name)!.run.live > 0 && !isLeftOut(c, group, self)
   const why = runs ? whyNoRecordFor(c, group, self) : undefined

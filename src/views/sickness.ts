@@ -8,7 +8,7 @@ import { claimOf } from '../core/claims.ts'
 import { checksOf, failingText, isCurrent } from '../core/health.ts'
 import { isStoppedByOperator } from '../core/operatorStops.ts'
 import type { Cluster } from '../core/state.ts'
-import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+import type { Finding, GroupStatus } from '../protocol/status.ts'
 
 const isFlagged = (c: Cluster, group: Group, node: NodeId, flag: 'healthy' | 'sick'): boolean =>
   claimOf(c, group, node)?.[flag] === true && isCurrent(c, node)
@@ -51,10 +51,18 @@ export function sicknessOf(c: Cluster, node: NodeId) {
   }
 }
 
-export const sickProblems = (c: Cluster): readonly StatusProblem[] =>
+export const sickProblems = (c: Cluster): readonly Finding[] =>
   c.config.nodes.flatMap(node => {
     const found = sicknessOf(c, node)
     if (found === undefined) return []
     const { why, isPlanned, ...advice } = found
-    return { level: isPlanned ? 'warning' : 'error', code: 'SICK', text: `${node} is sick: ${why}`, ...advice }
+    const summary = `${node} is sick`
+    return {
+      level: isPlanned ? 'warning' : 'error',
+      code: 'SICK',
+      about: node,
+      summary,
+      text: `${summary}: ${why}`,
+      ...advice,
+    }
   })

@@ -8,7 +8,7 @@ import { claimOf } from '../core/claims.ts'
 import { lacksCarrier } from '../core/connectivity.ts'
 import { inabilityOf, isUnableToServe, isUp, unansweredOn } from '../core/silentAddresses.ts'
 import { type Cluster, ownerOf } from '../core/state.ts'
-import type { GroupStatus, StatusProblem } from '../protocol/status.ts'
+import type { Finding, GroupStatus } from '../protocol/status.ts'
 
 export function answersOf(c: Cluster, group: Group): Pick<GroupStatus, 'answers'> {
   if (unansweredOn(c, group).length > 0) return { answers: false }
@@ -30,16 +30,21 @@ const maintenanceAdvice = ({ name }: Group): Advised =>
   advise(toType('when your work on the address is done', `tandem maintenance off ${shellWord(name)}`))
 
 /** @param silent the addresses of a group that this node gets no answer from. */
-export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): StatusProblem | undefined {
+export function silenceProblem(c: Cluster, group: Group, silent: readonly string[] = []): Finding | undefined {
   const owner = ownerOf(c, group)
   const asking = unansweredOn(c, group)
   const isFound = isUp(c, owner) && isUnableToServe(c, group, owner)
   if (asking.length === 0 && !isFound) return undefined
-  const error = { level: 'error', code: 'UNANSWERED' } as const
+  const error = { level: 'error', code: 'UNANSWERED', group: group.name, about: owner } as const
   const address = silent.length > 0 ? listed(silent) : 'an address'
   const text = `${group.name} runs on ${owner}, but ${address} does not answer ${asking.length > 0 ? listed(asking) : 'all the time'}`
   if (c.standing.maintained.has(group.name))
-    return { ...error, text: `${text}. In maintenance, Tandem does not repair it`, ...maintenanceAdvice(group) }
+    return {
+      ...error,
+      isPlanned: true,
+      text: `${text}. In maintenance, Tandem does not repair it`,
+      ...maintenanceAdvice(group),
+    }
   if (isFound) {
     const { what, ...advice } = findingOf(c, group, owner)
     return { ...error, text: `${text}: ${what}`, ...advice }
@@ -52,7 +57,7 @@ export function silenceProblem(c: Cluster, group: Group, silent: readonly string
   return { ...error, text, ...advice }
 }
 
-function formerProblem(c: Cluster, group: Group, node: NodeId): StatusProblem {
+function formerProblem(c: Cluster, group: Group, node: NodeId): Finding {
   const { what, commands } = findingOf(c, group, node)
   return {
     level: 'warning',
@@ -65,7 +70,7 @@ function formerProblem(c: Cluster, group: Group, node: NodeId): StatusProblem {
 export const silenceProblems = (
   c: Cluster,
   silent: (group: GroupName) => readonly string[] = () => [],
-): readonly StatusProblem[] =>
+): readonly Finding[] =>
   c.config.groups.flatMap(group => [
     ...[silenceProblem(c, group, silent(group.name)) ?? []].flat(),
     ...group.homes

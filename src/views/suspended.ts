@@ -1,13 +1,15 @@
 /** Describes suspensions of fail-over (`tandem disarm`, `tandem maintenance`) in the status and in command output. Pure. */
+
 import { type Advised, advise, adviseIn, toType, typed } from '../common/advice.ts'
 import { shellWord } from '../common/shellWord.ts'
 import { disarmOf, lastOf, maintenancesOf } from '../common/suspension.ts'
 import type { GroupName, NodeId, SuspendingOrder } from '../common/types.ts'
+import { listedAre } from '../common/words.ts'
 import type { SuspensionOrder } from '../core/events.ts'
 import type { Cluster } from '../core/state.ts'
 import { unconfirmed } from '../core/suspension.ts'
 import { disarmText, maintenanceText } from '../core/suspensionOrders.ts'
-import type { StatusProblem, SuspendedStatus, SuspensionStatus } from '../protocol/status.ts'
+import type { Finding, SuspendedStatus, SuspensionStatus } from '../protocol/status.ts'
 
 /** What `tandem disarm` and `tandem maintenance` have suspended; undefined if nothing is. */
 export function suspendedStatus(c: Cluster, nowMs: number, time: Date): SuspendedStatus | undefined {
@@ -29,9 +31,9 @@ export function suspendedStatus(c: Cluster, nowMs: number, time: Date): Suspende
   }
 }
 
-export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
+export function suspensionProblems(c: Cluster): readonly Finding[] {
   const { disarmed, maintained } = c.standing
-  const problem = (code: string, text: string, advice: Advised): StatusProblem => ({
+  const problem = (code: Finding['code'], text: string, advice: Advised): Finding => ({
     level: 'error',
     code,
     text,
@@ -40,15 +42,25 @@ export function suspensionProblems(c: Cluster): readonly StatusProblem[] {
   const open = disarmed || maintained.size > 0 ? unconfirmed(c) : []
   return [
     ...(disarmed
-      ? [problem('DISARMED', disarmedMeaning(c), advise(toType('to allow fail-over again', 'tandem arm')))]
+      ? [
+          {
+            ...problem('DISARMED', disarmedMeaning(c), advise(toType('to allow fail-over again', 'tandem arm'))),
+            // Only the node where an order was typed knows its reason.
+            about: disarmOf(c.suspension!)!.epoch.minter,
+            summary: 'fail-over is disarmed',
+          },
+        ]
       : []),
-    ...maintenancesOf(c.suspension, c.members.readMarkAtMs).map(({ groups }) =>
-      problem(
+    ...maintenancesOf(c.suspension, c.members.readMarkAtMs).map(({ groups, epoch }) => ({
+      ...problem(
         'MAINTENANCE',
         maintenanceMeaning(c, groups),
         advise(...maintenanceCommands(c, 'off', groups).map(command => toType('to end the maintenance', command))),
       ),
-    ),
+      about: epoch.minter,
+      subject: groups.join(),
+      summary: `${listedAre(groups)} in maintenance`,
+    })),
     ...(open.length === 0
       ? []
       : [
@@ -65,7 +77,7 @@ export const disarmedMeaning = (c: Cluster): string =>
   `fail-over ${disarmText(c)}: no node takes over from a silent one`
 
 export const maintenanceMeaning = (c: Cluster, groups: readonly GroupName[]): string =>
-  `${maintenanceText(c, groups)}: Tandem does not start, stop or move it`
+  `${maintenanceText(c, groups)}: Tandem does not start, stop or move ${groups.length > 1 ? 'them' : 'it'}`
 
 /** The commands that change the maintenance of these groups, and of no other. */
 export function maintenanceCommands(c: Cluster, verb: 'on' | 'off', groups: readonly GroupName[]): readonly string[] {
@@ -139,7 +151,7 @@ export function suspensionChanges(before: Cluster, after: Cluster): readonly str
     ...(disarms ? [disarmedMeaning(after)] : []),
     ...(was.disarmed && !now.disarmed ? ['fail-over is armed again'] : []),
     ...begun.map(({ groups }) => maintenanceMeaning(after, groups)),
-    ...(ended.length > 0 ? [`${ended.join(', ')} is no longer in maintenance`] : []),
+    ...(ended.length > 0 ? [`${listedAre(ended)} no longer in maintenance`] : []),
     `the order takes full effect when these nodes have saved it too: ${peers}`,
   ]
 }

@@ -23,7 +23,6 @@ const subjects = {
       ...['src/agents/drbd/', 'src/features/drbd/', theList, programs, packages],
       // The field `drbd` of the status and of the model is released.
       ...['src/protocol/', 'src/web/', 'src/common/model.ts', 'src/config/toModel.ts', 'src/forecast/'],
-      'src/features/alerts/errorRules.ts', // so is the error code DRBD
       // The names of scripts and OCF agents.
       ...[
         'src/resources/safetyClass.ts',

@@ -1,4 +1,3 @@
-/** Advice is data: its sentence is made from its steps, and no status has a command only in a sentence. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -52,9 +51,7 @@ test('no source of a status writes a command into the text of a fix', () => {
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.ts'))
   const makers = files
     .map(name => ({ name, text: readFileSync(join(source, name), 'utf8') }))
-    .filter(({ text }) =>
-      /\b(StatusProblem|DataProblem|DrbdProblem|GroupStatus|CutStatus)\b|code: '[A-Z_-]+'/.test(text),
-    )
+    .filter(({ text }) => /\b(Finding|DataProblem|Finding|GroupStatus|CutStatus)\b|code: '[A-Z_-]+'/.test(text))
     .filter(({ name }) => name !== 'features/alerts/message.ts') // it reads a status, and writes mails
   expect(makers.length).toBeGreaterThan(30)
   const written = makers.flatMap(({ name, text }) =>

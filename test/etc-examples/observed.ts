@@ -1,4 +1,5 @@
 /** A simulated cluster as Prometheus sees it: the metrics that each node writes, read every 30 seconds. */
+
 import type { BeatStats } from '../../src/beat/lines.ts'
 import type { Group, GroupName, LinkName, NodeId } from '../../src/common/types.ts'
 import type { Settings } from '../../src/config/settings.ts'
@@ -10,6 +11,7 @@ import type { Manager, SimHost } from '../../src/forecast/hosts/types.ts'
 import { beatStats } from '../../src/membership/beatStats.ts'
 import type { Status } from '../../src/protocol/status.ts'
 import { metricsText } from '../../src/views/metrics.ts'
+import { verdictOf } from '../../src/views/verdict.ts'
 import { act } from '../simulator/faults.ts'
 import { SimulatedWorld } from '../simulator/world.ts'
 
@@ -39,7 +41,7 @@ const setting: Setting = {
   deadpingMs: 60_000,
 }
 
-/** What happens, in seconds after the start, in the words of `test/simulator/faults.ts`, or `break power switches`. */
+/** What happens, in seconds after the start, in the words of `test/simulator/faults.ts`, `break power switches`, or `remark` for an error of a check on alpha. */
 export type Events = readonly (readonly [atS: number, words: string])[]
 
 export const stepS = 30
@@ -61,16 +63,21 @@ export function seriesOf(events: Events, untilS: number): { readonly series: str
   const series = new Map<string, string[]>()
   act(world, 'start all')
   let isSwitchBroken = false
+  let hasRemark = false
   for (const [atS, words] of events)
     world.at(atS * 1000, () => {
       if (words === 'break power switches') isSwitchBroken = true
+      else if (words === 'remark') hasRemark = true
       else act(world, words)
     })
   for (let atS = 0; atS <= untilS; atS += 15) {
     world.run(atS * 1000)
     for (const host of world.hosts) {
       const { manager, node } = host
-      if (manager) files.set(node, metricsText(withFences(statusOfHost(host, historyOf(manager)), isSwitchBroken)))
+      if (!manager) continue
+      const status = withFences(statusOfHost(host, historyOf(manager)), isSwitchBroken)
+      const remark = { code: 'REMARK', node: 'alpha', severity: 'warning', text: 'data outside the disk' } as const
+      files.set(node, metricsText(hasRemark ? { ...status, ...verdictOf([remark]) } : status))
     }
     if (atS % stepS === 0) scrape(world, files, series, atS / stepS)
   }

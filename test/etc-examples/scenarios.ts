@@ -58,6 +58,7 @@ export const scenarios: Readonly<Record<string, readonly [Events, Firing]>> = {
   ],
   'one of two links is cut': [[[300, 'cut alpha beta eth1']], { 14: [], 17: ['TandemLinkDown'] }],
   'the power switches do not answer': [[[300, 'break power switches']], { 14: [], 17: ['TandemPowerSwitch'] }],
+  'a check on alpha reports an error': [[[300, 'remark']], { 6: [], 9: ['TandemFinding'] }],
   'the files of beta differ': [
     [
       [300, 'config beta differs'],

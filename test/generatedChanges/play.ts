@@ -1,7 +1,7 @@
 /** Plays a generated change on a pair as an administrator would, and judges it by what runs on the hosts. */
 import type { AdviceStep } from '../../src/common/advice.ts'
 import type { Status } from '../../src/protocol/status.ts'
-import { isServing } from '../../src/views/verdicts.ts'
+import { isServing } from '../../src/views/groupStates.ts'
 import { type Change, isAddress, type Line, type Name, nodes, resourcesIn, serviceOf, textOf } from './generate.ts'
 import type { Pair } from './pair.ts'
 

@@ -1,6 +1,6 @@
 /** The first lines of `tandem status` in ten troubles, on both nodes. `TANDEM_SHOW=1` prints them, with `explain` and `history`. */
 
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { type as typeWords } from '../cli/fake.ts'
@@ -29,9 +29,9 @@ const haresources = 'alpha name=web data=none 10.0.0.100/24/eth0 svc::web\n'
 const agentsIni = '[svc::web]\nmonitor_interval = 1s\n'
 let haCf: string
 
-async function start(files: Files = {}): Promise<void> {
+async function start(files: Files = {}, isStarted?: () => boolean): Promise<void> {
   haCf = `${leased.replace('initdead 8s', 'initdead 60')}bcast eth0 eth1\nping ${await testbed.gateway()}\nauto_failback off\nnode alpha beta\n`
-  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni, ...files })
+  await startNodes(testbed, [alpha, beta], { haCf, haresources, agentsIni, ...files }, isStarted)
 }
 
 const linesOn = async (node: TestNode, words = ['status']): Promise<string[]> =>
@@ -117,6 +117,28 @@ test('a node is sick', async () => {
   })
   await runIn(beta.host, ['kill', readFileSync(join(beta.host.dir, 'proxy.log'), 'utf8').trim()])
   await expectFirst(/beta is sick: .*no program listens there.*fix: repair the service on beta/)
+})
+
+test('an error that only the active node finds is the verdict of both, as long as it lasts', async () => {
+  const check = join(testbed.dir, 'remark')
+  const write = (text: string) => writeFileSync(check, `#!/bin/sh\n${text}\n`, { mode: 0o755 })
+  write('echo tandem-error: data outside the disk')
+  await start({ agentsIni: `${agentsIni}check = command ${check}\n` }, () => true)
+  await expectFirst(/DEGRADED: on alpha, .*data outside the disk/)
+  for (const node of [alpha, beta]) {
+    expect((await type(node, 'status')).code).toBe(6)
+    expect((await type(node, 'status', '--plugin')).out).toMatch(/^TANDEM WARNING - on alpha, .*data outside the disk/)
+  }
+  write(':')
+  await expectFirst(/all well/)
+})
+
+test('a maintenance stands once, with its reason', async () => {
+  await start()
+  await type(beta, 'maintenance', 'on', '--reason', 'upgrade')
+  await expectFirst(
+    /DEGRADED: web is in maintenance cause: web is in .*on beta: upgrade.* fix: [^:]*: tandem maintenance off web runs/,
+  )
 })
 
 test('the files differ', async () => {

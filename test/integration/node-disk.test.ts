@@ -49,7 +49,7 @@ test('a hanging state folder is reported, and does not stop a new heartbeat proc
   await startNodes(testbed, [alpha, beta], { haCf, haresources: 'alpha svc::db\n' })
   disk.hang()
   const seen = await untilStatus(alpha, 'the disk failure', ({ state }) => state !== 'ok')
-  expect(seen.headline).toContain('DEGRADED: the state folder cannot be written (the disk does not answer)')
+  expect(seen.headline).toMatch(/^DEGRADED: on \w+, the state folder cannot be written \(the disk does not answer\)/)
   const before = pidOf(alpha, 'beat')!
   signal(before, 'SIGKILL')
   await until('a new heartbeat process', patienceMs, () => ![undefined, before].includes(pidOf(alpha, 'beat')))

@@ -150,7 +150,9 @@ test.each([
   const seen = await untilStatus(alpha, 'the error in status', ({ problems }) => why.test(problems[0]?.text ?? ''))
   expect(seen.problems[0]).toMatchObject({ level: 'error', code: 'FILES' })
   await outlast([alpha, beta], 1_600)
-  await untilStatus(beta, 'all well', well)
+  // Without its former key, tandemd cannot tell beta of its error.
+  const told = 'authkeys' in change ? '' : 'alphaFILES'
+  await untilStatus(beta, 'no error of beta', ({ causes }) => causes.map(one => one.node + one.code).join() === told)
   expect([calls(alpha), calls(beta)]).toEqual([['start web'], ['start db']])
   configure(alpha, files)
   expect((await type(alpha, 'reload')).code).toBe(0)

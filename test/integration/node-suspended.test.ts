@@ -83,7 +83,7 @@ test('while fail-over is disarmed, an outage of the switch for three deadtimes m
     seen => confirmed(seen) && seen.nodes.every(({ state }) => state === 'up'),
   )
   expect(again).toMatchObject({ state: 'degraded', groups: [{ state: 'alone' }] })
-  expect(again.headline).toContain('fail-over is disarmed for another')
+  expect(again.headline).toBe('DEGRADED: fail-over is disarmed')
   const shown = await type(alpha, 'status')
   expect(shown).toMatchObject({ code: 6, out: expect.stringContaining('ordered on alpha: switch') })
   expect((await type(alpha, 'explain', web)).out.replace(/\s+/g, ' ')).toContain('fail-over is disarmed for another')

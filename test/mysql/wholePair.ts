@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { AdviceStep } from '../../src/common/advice.ts'
-import type { Status, StatusProblem } from '../../src/protocol/status.ts'
+import type { Finding, Status } from '../../src/protocol/status.ts'
 import { spawnIn } from '../hosts/host.ts'
 import { inNetwork } from '../hosts/place.ts'
 import { run } from '../hosts/shell.ts'
@@ -161,13 +161,13 @@ export async function follow(
   return next === undefined ? out : `${out}\n${await typeOk(pair, on, next)}`
 }
 
-export const problemIn = (seen: Status, words: RegExp): StatusProblem | undefined =>
+export const problemIn = (seen: Status, words: RegExp): Finding | undefined =>
   seen.problems.find(({ text }) => words.test(text))
 
-export const untilProblem = async ({ node }: Member, words: RegExp): Promise<StatusProblem> =>
+export const untilProblem = async ({ node }: Member, words: RegExp): Promise<Finding> =>
   problemIn(await untilStatus(node, `the problem ${words}`, seen => !!problemIn(seen, words), 90_000), words)!
 
-export const stepOf = ({ commands = [], text }: StatusProblem, words: RegExp): AdviceStep => {
+export const stepOf = ({ commands = [], text }: Finding, words: RegExp): AdviceStep => {
   const step = commands.find(({ command }) => words.test(command ?? ''))
   if (step === undefined) throw new Error(`no command ${words} for: ${text}`)
   return step

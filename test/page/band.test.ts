@@ -1,7 +1,9 @@
 /** Which band the page shows, and how it shows advice. These tests need no browser. */
+
 import { expect, test } from 'vitest'
 import { advise, onEach, toType } from '../../src/common/advice.ts'
 import type { GroupStatus, NodeStatus } from '../../src/protocol/status.ts'
+import { withVerdict } from '../../src/views/causes.ts'
 import { stepsOf } from '../../src/web/browser/status/advice.ts'
 import { bandOf } from '../../src/web/browser/status/band.ts'
 import { overviewOf, story } from './fakeDaemon.ts'
@@ -31,7 +33,7 @@ test.each<[band: string, mail: Partial<GroupStatus>, beta: Partial<NodeStatus>, 
 ])('%s (%#)', (wanted, mail, beta, checking = []) => {
   const groups = well.groups.map(one => (one.name === 'mail' ? { ...one, ...mail } : one))
   const nodes = well.nodes.map(one => (one.name === 'beta' ? { ...one, ...beta } : one))
-  const band = bandOf({ overview: overviewOf({ ...well, state: 'degraded', groups, nodes }, { checking }) })!
+  const band = bandOf({ overview: overviewOf(withVerdict({ ...well, groups, nodes }), { checking }) })!
   expect(`${band.sign}: ${band.title}`).toBe(wanted)
 })
 
@@ -57,7 +59,7 @@ test('the band shows the commands of a group and of a problem, and equal advice 
   const advice = advise(toType('to repair it', 'fsck -f /dev/sdb', 'beta'))
   const groups = well.groups.map(one => ({ ...one, state: 'blocked' as const, ...advice }))
   const problems = [{ level: 'error' as const, code: 'X', text: 'x', ...advise(toType('to see', 'dmesg')) }]
-  const band = bandOf({ overview: overviewOf({ ...well, state: 'down', groups, problems }) })!
+  const band = bandOf({ overview: overviewOf(withVerdict({ ...well, groups: groups.slice(1), problems })) })!
   expect(band.fixes.map(({ command, on }) => [command, on])).toEqual([
     ['fsck -f /dev/sdb', ['beta']],
     ['dmesg', ['alpha']],

@@ -1,4 +1,5 @@
 /** Takes the place of tandemd, for states that need special hardware or many hosts, and to count the requests of the server. */
+
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -8,6 +9,7 @@ import type { Overview } from '../../src/protocol/overview.ts'
 import { makePageFolder } from '../../src/protocol/pageFolder.ts'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import { readJsonLines } from '../../src/system/jsonLines.ts'
+import { withVerdict } from '../../src/views/causes.ts'
 import { sleep } from '../hosts/shell.ts'
 
 /** A status of test/cli/status/stories, with the fields that the terminal does not need. */
@@ -21,7 +23,16 @@ export function story(name: string): Status {
     } as object),
     ...group,
   }))
-  return { ...status, groups }
+  return judged({ ...status, groups })
+}
+
+/** With the fields that tandemd derives from the others. */
+export function judged(status: Status): Status {
+  const groups = status.groups.map(group => {
+    const [, node, afterS] = / starts on (\S+) about (\d+) s/.exec(group.ifDies) ?? []
+    return { ...group, takeover: node ? { promised: true, node, afterS: Number(afterS) } : { promised: false } }
+  })
+  return withVerdict({ ...status, groups })
 }
 
 export const overviewOf = (status: Status, more: Partial<Overview> = {}): Overview => ({

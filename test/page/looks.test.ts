@@ -9,7 +9,7 @@ import { advise } from '../../src/common/advice.ts'
 import type { GroupStatus, Status } from '../../src/protocol/status.ts'
 import { needs } from '../needs.ts'
 import { forPages, looks, screenshot, setLook, type Tab, useChromium } from './chromium.ts'
-import { type FakeDaemon, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
+import { type FakeDaemon, judged, overviewOf, startFakeDaemon, story } from './fakeDaemon.ts'
 import { type PageServer, startServer } from './server.ts'
 import { expectGoodLooks, textOf, untilTitle } from './statusView.ts'
 
@@ -37,8 +37,6 @@ function fiveNodes(): Status {
   const failed = { state: 'failed', on: [], failedOn: ['beta'], ifDies: 'backup runs nowhere', ...advice } as const
   return {
     ...well,
-    state: 'down',
-    headline: 'DOWN: backup has failed',
     nodes: names.map((name, at) => ({ ...well.nodes[Math.min(at, 1)]!, name })),
     groups: groups.with(-1, { ...groups.at(-1)!, ...failed }),
   }
@@ -72,7 +70,7 @@ describe('the status view', needs(forPages), () => {
   })
 
   async function show(status: Status, title: string): Promise<void> {
-    daemon.overview = overviewOf(status, { gaps: gapsOf(status) })
+    daemon.overview = overviewOf(judged(status), { gaps: gapsOf(status) })
     await untilTitle(tab.page, title)
     await expect.poll(() => textOf(tab.page, '.board thead b')).toBe(status.nodes.map(({ name }) => name).join('\n'))
   }
@@ -112,9 +110,16 @@ describe('the status view', needs(forPages), () => {
     const text = 'beta is sick: healthy::proxy: exit code 1, it said: <img/src=x/onerror=alert(1)>'
     const sickOn = (...names: string[]): Status => ({
       ...well,
-      state: 'degraded',
-      headline: 'DEGRADED: beta is sick',
-      problems: [{ level: 'error', code: 'SICK', text, fix: 'repair the service on beta' }],
+      problems: [
+        {
+          level: 'error',
+          code: 'SICK',
+          about: 'beta',
+          summary: 'beta is sick',
+          text,
+          fix: 'repair the service on beta',
+        },
+      ],
       lease: { seconds: 1, kind: 'exact', exactMs: 850 },
       nodes: well.nodes.map(node => (names.includes(node.name) ? { ...node, sickFor: ['lb'] } : node)),
       groups: [
@@ -131,7 +136,7 @@ describe('the status view', needs(forPages), () => {
         },
       ],
     })
-    await show(sickOn('beta'), 'beta is sick')
+    await show(sickOn('beta'), 'No sure take-over')
     expect(await textOf(tab.page, '.board')).toMatch(/lb data=none.*healthy::proxy\s+passes\s+fails.*exact, 850 ms/s)
     expect(await textOf(tab.page, '.band code')).toBe('<img/src=x/onerror=alert(1)>')
     await show(sickOn('alpha', 'beta'), 'lb runs on a sick node')

@@ -213,12 +213,13 @@ describe('closed by default', {
     await expect
       .poll(() => errorsOn('n1'), { timeout: patienceMs, interval: 1_000 })
       .toMatch(/in each network.*tandem close/)
-    await pair.sh(
-      'n1',
-      product === postgresql
-        ? `echo 'host shop app 10.77.1.0/24 md5' >>$etc/pg_hba.conf`
-        : `q "CREATE USER report@'10.77.1.%' IDENTIFIED BY 'Secret-123'"`,
-    )
+    for (const host of product === postgresql ? guests : (['n1'] as const))
+      await pair.sh(
+        host,
+        product === postgresql
+          ? `echo 'host shop app 10.77.1.0/24 md5' >>$etc/pg_hba.conf`
+          : `q "CREATE USER report@'10.77.1.%' IDENTIFIED BY 'Secret-123'"`,
+      )
     const plan = await pair.must('n1', 'tandem close --dry-run')
     report(plan)
     expect(plan.replace(/\s+/g, ' ')).toMatch(

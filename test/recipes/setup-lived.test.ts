@@ -223,14 +223,14 @@ describe('a pair of PostgreSQL', { ...forServers, timeout: roundLimitMs }, () =>
       expect((await pair.type('tandem status')).said).not.toContain('not tried')
     }))
 
-  test('warns of a setting that only one node has, until the command that it names is typed', () =>
+  test('reports a setting that only one node has, until the command that it names is typed', () =>
     on(plain, async pair => {
       await pair.type(pair.command)
       await pair.sh('n1', `echo 'host shop app 10.9.0.0/16 scram-sha-256' >>$etc/pg_hba.conf`)
       for (const host of ['n1', 'n2'] as const)
         await expect
           .poll(() => problemsOf(pair, host), soon)
-          .toEqual([expect.stringMatching(/^warning: \S+pg_hba.conf differs/)])
+          .toEqual([expect.stringMatching(/^error: \S+pg_hba.conf differs/)])
       expect((await pair.type('tandem check --live')).flat).toContain('pg_hba.conf differs')
       await pair.sh('n1', (await pair.status('n1')).problems[0].commands[0].command)
       for (const host of ['n1', 'n2'] as const) await expect.poll(() => problemsOf(pair, host), soon).toEqual([])

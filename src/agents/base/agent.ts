@@ -7,7 +7,7 @@ import type { Installer } from '../../common/packages.ts'
 import type { Group, GroupName, NodeId, Outcome, Resource, ResourceFacts } from '../../common/types.ts'
 import type { AgentKey, Operations } from '../../config/operations.ts'
 import type { ProblemText } from '../../config/problem.ts'
-import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, GroupStatus } from '../../protocol/status.ts'
 import type { ServiceAddress } from './addresses.ts'
 import type { Copies } from './copies.ts'
 import type { Host } from './host.ts'
@@ -121,7 +121,7 @@ export interface Bound {
   /** `probe`: the caller does not know whether the resource should run, as after maintenance. */
   monitor(host: Host, purpose?: 'probe'): Promise<Seen>
   /** Problems that `monitor` found, but that do not count as a failure of the resource; `tandem status` shows them. */
-  troubles?(): readonly StatusProblem[]
+  troubles?(): readonly Finding[]
   /** Checks without changing anything whether the stopped resource could start on this node. Left out if that cannot be checked. */
   ready?(host: Host): Promise<readonly Hindrance[]>
   /** The agent's own judgement of a resource that is about to be added. Returns why it cannot start here. Changes nothing. */
@@ -205,9 +205,9 @@ export interface Guard {
 }
 
 /** A problem of the data, or only its text. */
-export type DataProblem = string | (Pick<StatusProblem, 'text'> & Partial<StatusProblem>)
+export type DataProblem = string | (Pick<Finding, 'text'> & Partial<Finding>)
 
-export const wholeProblem = (one: DataProblem): StatusProblem => ({
+export const wholeProblem = (one: DataProblem): Finding => ({
   level: 'error',
   code: 'DATA',
   ...(typeof one === 'string' ? { text: one } : one),

@@ -3,13 +3,13 @@
  * manager about them through this interface.
  */
 import type { AloneAnswer, CopyFlag, GroupName, NodeId, SyncReport } from '../../common/types.ts'
-import type { Status, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, Status } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 
 export interface Copies {
   /** The fields of the status that describe the copies. */
   status(): Partial<Status>
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
   /** Whether `problems` contains a problem of this resource. */
   isTold(resource: string): boolean
   /** The state of the copy under a running resource, in a few words. */

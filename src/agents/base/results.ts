@@ -1,6 +1,8 @@
 /** What agents and the programs that they run return. */
-import { type AdviceStep, type Advised, advise, endingWith, toType, withFix } from '../../common/advice.ts'
+
+import { type Advised, advise, endingWith, toType, withFix } from '../../common/advice.ts'
 import type { Outcome, ProbeStatus } from '../../common/types.ts'
+import type { Finding } from '../../protocol/status.ts'
 
 export const done: Outcome = { ok: true }
 export const failed = (why: string): Outcome => ({ ok: false, why })
@@ -59,14 +61,11 @@ export interface ResourceProblem {
 export const isProblem = (value: unknown): value is ResourceProblem =>
   typeof value === 'object' && value !== null && 'problem' in value
 
-/** Why a stopped resource could not start on this node, or a warning that a program other than Tandem might start it. */
-export interface Hindrance {
-  /** error: a start would fail now. warning: a start might fail, or a program other than Tandem might start the resource. */
-  readonly level: 'error' | 'warning'
-  /** What is wrong, and what to do about it. */
-  readonly text: string
-  /** The steps of the advice in `text`. */
-  readonly commands?: readonly AdviceStep[]
+/**
+ * A finding of an agent, which gets its code from the one who asks. An error: a start would fail now. A warning: it might fail, or another
+ * program might start the resource. The text ends with the advice.
+ */
+export interface Hindrance extends Pick<Finding, 'level' | 'text' | 'commands'> {
   /**
    * Set if the problem is that the host starts the resource at boot, without Tandem. This is reported for running resources too.
    */

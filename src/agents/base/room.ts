@@ -4,7 +4,7 @@ import { advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { AgentKey } from '../../config/operations.ts'
 import { wholeNumber } from '../../config/values.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { megabytes } from '../../system/progress.ts'
 import type { Host } from './host.ts'
 
@@ -30,12 +30,12 @@ const leastInodes = 16
 export interface RoomWatch {
   /** Begins a look if one is due, and does not wait for it. */
   look(host: Host): void
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
   forget(): void
 }
 
 export function watchRoom(resource: string, directory: string, warnPercent: number): RoomWatch {
-  let found: StatusProblem | undefined
+  let found: Finding | undefined
   let dueAtMs = Number.NEGATIVE_INFINITY
   let mounts = 0
 
@@ -73,7 +73,7 @@ export function roomProblem(
   directory: string,
   disk: Pick<StatsFs, 'bsize' | 'blocks' | 'bfree' | 'bavail' | 'files' | 'ffree'>,
   warnPercent: number,
-): StatusProblem | undefined {
+): Finding | undefined {
   const { bsize: size, blocks, bfree: free, bavail: available, files: inodes, ffree: freeInodes } = disk
   if (!(blocks > 0)) return undefined
   const ofBlocks = (100 * (blocks - free)) / (blocks - free + available)

@@ -1,6 +1,7 @@
 /** This node's copies of the DRBD devices that the groups use: their state and their problems. */
 
 import type { Group, GroupName, Outcome } from '../../common/types.ts'
+import type { Finding } from '../../protocol/status.ts'
 import type { Bound } from '../base/agent.ts'
 import type { Copies, CopiesInCluster } from '../base/copies.ts'
 import type { Host } from '../base/host.ts'
@@ -18,15 +19,7 @@ import { currentState, drbdEvents, everything } from './events.ts'
 import { noteCaughtUp, noteMissedWrites } from './missed.ts'
 import { watchOwnCopies } from './ownCopy.ts'
 import { readConfig } from './readiness.ts'
-import {
-  type DrbdProblem,
-  type PairNames,
-  problemOf,
-  reportOf,
-  stuckProblem,
-  whyNoMove,
-  whyNoTakeOver,
-} from './report.ts'
+import { type PairNames, problemOf, reportOf, stuckProblem, whyNoMove, whyNoTakeOver } from './report.ts'
 import { outdate } from './start.ts'
 import {
   type DrbdNames,
@@ -93,7 +86,7 @@ export function drbdCopies(
     all.find(({ drbd }) => drbd === 'all' || drbd.includes(name))?.pairOn(host)
 
   /** Tandem ends this itself, so the usual advice to connect would be wrong. */
-  function apartProblem(name: string, state: DrbdState): DrbdProblem | undefined {
+  function apartProblem(name: string, state: DrbdState): Finding | undefined {
     const pair = pairOf(name)
     const isHeld = pair !== undefined && isApartFromPartner(state, pair.homes) && willReconnect(host, name)
     if (!isHeld || isFrozen(state) || hasLostDisk(state) || lacksDiskQuorum(state)) return undefined
@@ -101,7 +94,7 @@ export function drbdCopies(
     return { level: 'warning', code: 'DRBD', text }
   }
 
-  const behindOf = (some: readonly DrbdBound[], isShown = (_: string) => true): readonly DrbdProblem[] =>
+  const behindOf = (some: readonly DrbdBound[], isShown = (_: string) => true): readonly Finding[] =>
     namesOf(some, known)
       .filter(isShown)
       .flatMap(name => {
@@ -117,7 +110,7 @@ export function drbdCopies(
     return cluster && other && third === undefined ? { self: cluster.self, other } : undefined
   }
 
-  function dispute(name: string, state: DrbdState): DrbdProblem | undefined {
+  function dispute(name: string, state: DrbdState): Finding | undefined {
     const group = groupWith(name)
     return disputeOf(
       host,
@@ -131,7 +124,7 @@ export function drbdCopies(
   const mismatchThere = (name: string, state: DrbdState): string | undefined =>
     state.refusals.length === 0 ? dispute(name, state)?.text : undefined
 
-  function problemsOf(some: readonly DrbdBound[]): readonly DrbdProblem[] {
+  function problemsOf(some: readonly DrbdBound[]): readonly Finding[] {
     const up = upOf(some, host)
     const disputes = new Map(up.map(([name, state]) => [name, dispute(name, state)]))
     return [

@@ -1,13 +1,9 @@
-/**
- * Problems about which copy is right: a refused connection, or differences that a verify has found. Often only one node sees them,
- * so it tells the others, and all show the same.
- */
+import type { Finding } from '../../protocol/status.ts'
 import type { Host } from '../base/host.ts'
 import { hasMismatch, mismatchOf } from './behind.ts'
 import { isSameHost } from './config.ts'
 import { currentState, drbdEvents } from './events.ts'
 import { explainRefusal, standingRefusal } from './refusals.ts'
-import type { DrbdProblem } from './report.ts'
 import { type Connection, connectionsOf, type DrbdState, isFrozen, isLinked, isUp } from './state.ts'
 
 export interface Around {
@@ -28,12 +24,7 @@ export function tellDispute(host: Host, name: string): void {
 const unknown: Around = { self: 'this node', homes: [], keeper: undefined }
 
 /** A mismatch of this node's own copy is not among them: behind.ts reports that. */
-export function disputeOf(
-  host: Host,
-  name: string,
-  state: DrbdState,
-  around: Around = unknown,
-): DrbdProblem | undefined {
+export function disputeOf(host: Host, name: string, state: DrbdState, around: Around = unknown): Finding | undefined {
   const { self, homes, keeper } = around
   const others = homes.filter(node => node !== self)
   /** DRBD 8.4 has no name for its peer, and no connection while it is StandAlone. */
@@ -42,7 +33,7 @@ export function disputeOf(
       ? (others.length === 1 && others[0]) || 'the other node'
       : (others.find(node => isSameHost(node, one.peer)) ?? one.peer)
 
-  function refused(cause: string, peer: string, refuser: string): DrbdProblem | undefined {
+  function refused(cause: string, peer: string, refuser: string): Finding | undefined {
     const nodes = [self, peer].sort() as [string, string]
     const isPair = others.join() === peer
     const told = explainRefusal(name, cause, { nodes, refuser, isPair, keeper: nodes.find(node => node === keeper) })

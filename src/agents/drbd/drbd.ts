@@ -1,6 +1,7 @@
 import { advise, toType } from '../../common/advice.ts'
 import type { Outcome } from '../../common/types.ts'
 import { parseDuration } from '../../config/values.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { ownMs } from '../../system/clock.ts'
 import { type Agent, type Timeouts, timeoutsFor } from '../base/agent.ts'
 import { isInRecord } from '../base/clusterView.ts'
@@ -33,7 +34,6 @@ import { drbdFacts } from './devices.ts'
 import { currentState, drbdEvents, everything } from './events.ts'
 import { noteMissedWrites } from './missed.ts'
 import { adviceFor, drbdReadiness } from './readiness.ts'
-import type { DrbdProblem } from './report.ts'
 import { bringAllUp, checkCopy, outdate, startOne } from './start.ts'
 import {
   type DrbdNames,
@@ -299,7 +299,7 @@ export function worstOf(seen: readonly Seen[]): Seen {
 export interface DrbdMonitor {
   look(operation: DrbdOperation, name: string): Promise<Seen>
   /** A problem for each resource whose state the last check could not read. */
-  problems(): readonly DrbdProblem[]
+  problems(): readonly Finding[]
   /** Removes all problems from `problems`, because the resources are being stopped. */
   forget(): void
 }
@@ -354,7 +354,7 @@ function lastHeard({ host }: DrbdOperation, name: string): Seen | undefined {
   return seen.status === 'stopped' ? undefined : seen
 }
 
-const problem = (why: string): DrbdProblem => ({
+const problem = (why: string): Finding => ({
   level: 'error',
   code: 'DRBD',
   text: `${why}; the group keeps running, and its last known DRBD state is shown`,

@@ -1,6 +1,6 @@
 /** What `tandem status` shows about DRBD: the state of each resource, its problems, and commands to fix them. Does no I/O. */
 import { type Advised, advise, adviseIn, replaceCommand, typed } from '../../common/advice.ts'
-import type { DrbdReport, ResyncProgress, StatusProblem } from '../../protocol/status.ts'
+import type { DrbdReport, Finding, ResyncProgress } from '../../protocol/status.ts'
 import { isSameHost } from './config.ts'
 import { keepsDiskQuorum, votersOf } from './quorum.ts'
 import {
@@ -45,10 +45,6 @@ export function reportOf(resource: string, state: DrbdState, procDrbd: string | 
   }
 }
 
-export interface DrbdProblem extends StatusProblem {
-  readonly code: 'SPLIT-BRAIN' | 'DRBD'
-}
-
 /** The two nodes of a group that has no third. */
 export interface PairNames {
   readonly self: string
@@ -61,7 +57,7 @@ export function problemOf(
   state: DrbdState,
   procDrbd: string | undefined,
   pair?: PairNames,
-): DrbdProblem | undefined {
+): Finding | undefined {
   const isPrimary = state.role === 'Primary'
   const disk = diskOf(state)
   if (lacksDiskQuorum(state) || state.suspended?.includes('quorum')) return diskQuorumProblem(name, state, isPrimary)
@@ -82,7 +78,7 @@ export function problemOf(
 }
 
 /** A frozen primary that should give way to another node. `resume-io` would confirm writes that the other node never gets. */
-export const stuckProblem = (name: string, why: string): DrbdProblem => ({
+export const stuckProblem = (name: string, why: string): Finding => ({
   level: 'error',
   code: 'DRBD',
   text: `${name} is frozen on this node, so its group cannot stop here and make way for the other node: ${why}`,
@@ -95,7 +91,7 @@ export const stuckProblem = (name: string, why: string): DrbdProblem => ({
 const namesOf = (peers: readonly Connection[]): string => peers.map(({ peer }) => peer).join(' and ')
 
 /** Never advises `drbdadm resume-io`, which would turn frozen writes into errors. */
-function diskQuorumProblem(name: string, state: DrbdState, isPrimary: boolean): DrbdProblem {
+function diskQuorumProblem(name: string, state: DrbdState, isPrimary: boolean): Finding {
   const onPrimary =
     state.suspended === undefined ? 'programs that use it get I/O errors' : 'its I/O is frozen until the quorum is back'
   const text = `${name} has no quorum on this node: ${isPrimary ? onPrimary : 'this node cannot take over'}`
@@ -134,7 +130,7 @@ function reconnect(name: string, lost: readonly Connection[]): Advised {
 }
 
 /** Some peers of DRBD 9 are not connected, but not all. */
-function lostPeersProblem(name: string, state: DrbdState): DrbdProblem | undefined {
+function lostPeersProblem(name: string, state: DrbdState): Finding | undefined {
   const lost = lostOf(state)
   if (lost.length === 0) return undefined
   const peers = lost.map(one => `${one.peer} (${one.state})`).join(' and ')
@@ -147,7 +143,7 @@ function lostPeersProblem(name: string, state: DrbdState): DrbdProblem | undefin
   return { level: 'warning', code: 'DRBD', text, ...reconnect(name, lost) }
 }
 
-function diskProblem(name: string, state: DrbdState, disk: string, pair: PairNames | undefined): DrbdProblem {
+function diskProblem(name: string, state: DrbdState, disk: string, pair: PairNames | undefined): Finding {
   const effect = hasGoodPeer(state)
     ? 'DRBD uses the disk of the peer instead'
     : isConnected(state) || state.role === 'Primary'
@@ -167,7 +163,7 @@ function diskProblem(name: string, state: DrbdState, disk: string, pair: PairNam
   }
 }
 
-function connectionProblem(name: string, state: DrbdState, isPrimary: boolean): DrbdProblem {
+function connectionProblem(name: string, state: DrbdState, isPrimary: boolean): Finding {
   const words = copiesOf(state).map(one => one.state)
   if (words.length === 0 && state.connections.size > 0)
     return {
@@ -186,7 +182,7 @@ const awaitsResync = (one: Connection): boolean =>
   [...one.volumes.values()].some(({ replication }) => replication === 'WFBitMapS') ||
   (peerDiskOf(one) === 'Inconsistent' && isEstablished(one))
 
-function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progress: string): DrbdProblem | undefined {
+function syncProblem(name: string, state: DrbdState, isPrimary: boolean, progress: string): Finding | undefined {
   const behind = copiesOf(state).filter(one => isLinked(one) && !isGood(one))
   const disk = diskOf(state)
   if (isPrimary && disk === 'UpToDate' && behind.length > 0) {

@@ -1,6 +1,6 @@
 import { shellWord } from '../../common/shellWord.ts'
 import type { Resource } from '../../common/types.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { ownMs } from '../../system/clock.ts'
 import { notInstalled } from '../../system/installAdvice.ts'
 import { type Agent, type BindContext, type Bound, type Timeouts, timeoutsFor } from '../base/agent.ts'
@@ -110,7 +110,7 @@ export function bindFilesystem(
    * True after a program such as fsck, mount or umount has timed out: it might still use the device. A successful stop resets this.
    */
   let hasTimedOut = false
-  let ofLinks: readonly StatusProblem[] = []
+  let ofLinks: readonly Finding[] = []
   const hung = (): void => {
     hasTimedOut = true
   }

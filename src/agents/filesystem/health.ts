@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os'
 import { exactSpan } from '../../common/duration.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { processStat } from '../../system/processes.ts'
 import { explain } from '../../system/ran.ts'
 import type { Host } from '../base/host.ts'
@@ -47,7 +47,7 @@ export function mountStatus(spec: MountSpec, state: MountState): Seen {
 }
 
 /** The file system serves on, but the next start would not find it. */
-export function lostName(spec: MountSpec, { ours, knownBy, paths }: MountState): readonly StatusProblem[] {
+export function lostName(spec: MountSpec, { ours, knownBy, paths }: MountState): readonly Finding[] {
   if (knownBy !== 'memory' || !hasBlockDevice(spec) || paths?.source === undefined) return []
   const name = nameOf(spec.source)
   const now = paths.source.kind === 'missing' ? 'has vanished' : `now leads to ${paths.source.path}`

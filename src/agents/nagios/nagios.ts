@@ -7,7 +7,7 @@ import { basename } from 'node:path'
 import type { Outcome } from '../../common/types.ts'
 import { printable } from '../../common/untrustedText.ts'
 import { usualOperations } from '../../config/operations.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { ownMs } from '../../system/clock.ts'
 import { explain, type Ran } from '../../system/ran.ts'
 import { type Agent, type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
@@ -104,7 +104,7 @@ function bound(args: Arguments, context: BindContext): Bound {
     const isNaemon = /^naemon|\/naemon\.cfg$/.test(`${baseOf(args, host)} ${config.path}`)
     return findWarnings(host, context, config, { isNaemon, objects })
   }
-  let troubles: readonly StatusProblem[] = []
+  let troubles: readonly Finding[] = []
   return {
     ...systemd(`${args.name}.service`, context),
     timeouts,

@@ -5,7 +5,7 @@
  * Therefore the answers count only after the script has clearly reported `running` or `stopped` once on this node. Until then the
  * resource counts as running from a successful start to a successful stop. It is not monitored, and `tandem status` says so.
  */
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { fileName } from '../../system/logs.ts'
 import type { Bound, Kind } from '../base/agent.ts'
 import type { Host } from '../base/host.ts'
@@ -41,7 +41,7 @@ export interface ScriptStatus {
   started(script: Bound): Promise<void>
   /** Whether the script has ever given a clear answer to `status` on this node. */
   isProven(): boolean
-  troubles(): readonly StatusProblem[]
+  troubles(): readonly Finding[]
 }
 
 export const isScript = (agent: Bound): agent is ScriptBound => Object.hasOwn(statusForms, agent.kind)

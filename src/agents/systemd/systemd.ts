@@ -3,7 +3,7 @@
 import { type Advised, advise, toType } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { Outcome } from '../../common/types.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { ownMs, ownTime, pause } from '../../system/clock.ts'
 import { fileName } from '../../system/logs.ts'
 import { type BindContext, type Bound, timeoutsFor } from '../base/agent.ts'
@@ -221,7 +221,7 @@ const busAdvice = (unit: string): Advised =>
   )
 
 /** A timer or socket still works if its service has failed, and a move would rarely help. So this is only a warning. */
-function failedJobs(resource: string, family: Family): readonly StatusProblem[] {
+function failedJobs(resource: string, family: Family): readonly Finding[] {
   if (broken(family).length > 0) return []
   const triggered = family.all.flatMap(unit => listed(unit, 'Triggers'))
   return family.all

@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import type { BindContext, Bound } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
+import type { Advice } from '../../agents/base/results.ts'
 import { isProblem, might } from '../../agents/base/results.ts'
 import { runCheck } from '../../agents/check/check.ts'
 import { createHost } from '../../agents/host.ts'
@@ -21,7 +22,7 @@ import { shortagesHere } from '../../daemon/resources/readiness.ts'
 import { newStopTimes, stopQuery } from '../../daemon/resources/stopTimes.ts'
 import { readRecords } from '../../files/recordFiles.ts'
 import { withWrittenNames } from '../../files/recordNames.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { filesHere } from '../../system/program.ts'
 import { sayFault } from '../../system/programFault.ts'
@@ -29,7 +30,7 @@ import { runner } from '../../system/runner.ts'
 import { table } from '../../system/table.ts'
 import { createColors } from '../../system/terminal.ts'
 import type { CheckOptions, CheckResult } from './check.ts'
-import { differences, type LiveFinding } from './differences.ts'
+import { differences } from './differences.ts'
 import { type Facts, factsBySsh, factsFromFile, gatherFacts, type PeerFacts } from './facts.ts'
 
 export interface LiveOptions extends Pick<CheckOptions, 'configDir' | 'format' | 'color'> {
@@ -44,7 +45,7 @@ export interface LiveOptions extends Pick<CheckOptions, 'configDir' | 'format' |
 interface LiveResult {
   readonly node: NodeId
   readonly resources: readonly ResourceResult[]
-  readonly host: readonly LiveFinding[]
+  readonly host: readonly Advice[]
   readonly compared: readonly Comparison[]
 }
 
@@ -54,14 +55,14 @@ interface ResourceResult {
   readonly status: ProbeStatus
   /** Set if the check of agents.ini was run: that of a `healthy::` resource, or of one that runs here. */
   readonly check?: 'passes' | 'fails'
-  readonly findings: readonly LiveFinding[]
+  readonly findings: readonly Advice[]
 }
 
 interface Comparison {
   readonly node: string
   /** How the facts of the node were obtained: `by ssh` or `from beta.json`. Undefined if that failed; `findings` then says why. */
   readonly by: string | undefined
-  readonly findings: readonly LiveFinding[]
+  readonly findings: readonly Advice[]
 }
 
 /** Adds the live checks to the result of `tandem check`, unless the files have errors. */
@@ -175,14 +176,14 @@ export async function look(bound: Bound, host: Host): Promise<Pick<ResourceResul
   const why =
     blind && isScript(bound) ? `${reason}, so Tandem will not monitor the resource; ${statusRemedy(bound)}` : reason
   const advice = (await bound.advice?.(host)) ?? []
-  const unclear: readonly LiveFinding[] = status === 'unknown' || cure ? [{ level: 'warning', text: why }] : []
+  const unclear: readonly Advice[] = status === 'unknown' || cure ? [{ level: 'warning', text: why }] : []
   const hindrances = ((await bound.ready?.(host)) ?? []).filter(({ atBoot }) => atBoot || status === 'stopped')
   return { status, findings: [...unclear, ...hindrances, ...advice] }
 }
 
-async function findLocalData(host: Host, settings: Settings, configDir: string): Promise<readonly LiveFinding[]> {
+async function findLocalData(host: Host, settings: Settings, configDir: string): Promise<readonly Advice[]> {
   const lasting = textFiles(join(usualFolders.stateDir, 'agents'))
-  const found: LiveFinding[] = []
+  const found: Advice[] = []
   for (const group of settings.groups.filter(({ homes }) => homes.includes(settings.self))) {
     const record = readRecord(lasting, group.name)
     const keepers = keepersIn(group, at => {
@@ -200,14 +201,14 @@ async function findLocalData(host: Host, settings: Settings, configDir: string):
 }
 
 /** Searches the history of this node for resources that were slow to stop. Finds none if this user cannot read the history. */
-async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly LiveFinding[]> {
+async function findSlowStops(settings: Settings, stateDir: string): Promise<readonly Advice[]> {
   const times = newStopTimes()
   const found = await readRecords(stateDir, stopQuery).catch(() => undefined)
   for (const record of withWrittenNames(found?.records ?? [], settings.groups)) times.add(record)
   return times.problems(settings).map(findingOf)
 }
 
-const findingOf = ({ level, text, fix }: StatusProblem): LiveFinding => ({ level, text: `${text}; ${fix}` })
+const findingOf = ({ level, text, fix }: Finding): Advice => ({ level, text: `${text}; ${fix}` })
 
 const notAsked = { problem: '--no-ssh was given, and --facts names no file of that node' }
 
@@ -222,7 +223,7 @@ function wrongFile(
   file: string,
   found: ReturnType<typeof factsFromFile>,
   { nodes, self }: Settings,
-): readonly LiveFinding[] {
+): readonly Advice[] {
   if ('problem' in found) return [{ level: 'error', text: found.problem }]
   if (found.every(({ node }) => node === self))
     return [{ level: 'error', text: `${file} has the facts of this node; give the file of another node` }]
@@ -234,7 +235,7 @@ function wrongFile(
 function renderLive({ node, resources, host, compared }: LiveResult, color: boolean): string {
   const paint = createColors(color)
   const levels = { error: paint.red('error'), warning: paint.yellow('warning'), note: paint.dim('note') }
-  const lineOf = ({ level, text }: LiveFinding): string => `      ${levels[level]}: ${text}\n`
+  const lineOf = ({ level, text }: Advice): string => `      ${levels[level]}: ${text}\n`
   const heads = table(
     resources.map(({ resource, status, findings, check }) => [resource, stateText(status, findings, check)]),
   )
@@ -258,13 +259,13 @@ const startTexts = {
   'no problems': 'can start here',
 } as const
 
-function stateText(status: ProbeStatus, findings: readonly LiveFinding[], check: ResourceResult['check']): string {
+function stateText(status: ProbeStatus, findings: readonly Advice[], check: ResourceResult['check']): string {
   if (check) return status === 'running' ? `runs here; its check ${check}` : `its check ${check} here`
   if (status === 'running') return 'runs here'
   return status === 'unknown' ? 'state unknown' : startTexts[worstOf(findings)]
 }
 
-function worstOf(findings: readonly LiveFinding[]): keyof typeof startTexts {
+function worstOf(findings: readonly Advice[]): keyof typeof startTexts {
   if (findings.some(({ level }) => level === 'error')) return 'errors'
   return findings.some(({ level }) => level === 'warning') ? 'warnings' : 'no problems'
 }

@@ -2,12 +2,14 @@
  * `tandem status --plugin`: the status as Nagios and Icinga read it. The first line has the state, a sentence and the performance
  * data; below it is the page of `tandem status`. Format: https://www.monitoring-plugins.org/doc/guidelines.html
  */
+
 import { exit } from '../../common/exitCodes.ts'
 import { clean } from '../../common/untrustedText.ts'
 import { groupCalled } from '../../config/groupNames.ts'
-import type { Status } from '../../protocol/status.ts'
+import type { GroupStatus, Status } from '../../protocol/status.ts'
 import type { Terminal } from '../../system/terminal.ts'
-import { isDown, isHeard, isWell, runsSick, verdictOf } from '../../views/verdicts.ts'
+import { isDown, isHeard, isWell, runsSick, stateOfGroup } from '../../views/groupStates.ts'
+import { leadText } from '../../views/verdict.ts'
 import { pluginCodes } from '../frame/pluginCodes.ts'
 import { renderStatus } from './renderStatus.ts'
 import { readStatus } from './statusCommand.ts'
@@ -51,27 +53,32 @@ export function pluginOutput(status: Status, word?: string): [State, string] {
   const only = word === undefined ? undefined : groupCalled(word, status.groups)
   if (typeof only === 'string') return ['UNKNOWN', firstLine('UNKNOWN', only)]
   const shown = only === undefined ? status : { ...status, groups: [only] }
-  const state = stateOf[only === undefined ? status.state : verdictOf(only)]
+  const state = stateFor(status, only)
   const sentence = withFailingChecks(only === undefined ? clusterSentence(status) : groupSentences(shown), shown)
   const page = renderStatus(status, { width: 100, height: 24, color: false, group: only?.name })
   return [state, within(longestOutput, firstLine(state, sentence, performanceData(shown)), page)]
 }
 
+function stateFor(status: Status, only: GroupStatus | undefined): State {
+  const state = stateOf[only === undefined ? status.state : stateOfGroup(only)]
+  const causes = status.causes?.filter(({ group }) => only === undefined || group === only.name) ?? []
+  if (causes.some(({ severity }) => severity === 'critical')) return 'CRITICAL'
+  return causes.some(({ severity }) => severity === 'warning') && state === 'CRITICAL' ? 'WARNING' : state
+}
+
 function clusterSentence(status: Status): string {
   if (status.state === 'down')
-    return groupSentences({ ...status, groups: status.groups.filter(group => verdictOf(group) === 'down') })
-  if (status.state === 'degraded') return status.headline.replace(/^[A-Z]+: /, '')
+    return groupSentences({ ...status, groups: status.groups.filter(group => stateOfGroup(group) === 'down') })
+  if (status.state === 'degraded') return leadText(status)
   return ['all well', ...(status.groups.length > 0 ? [groupSentences(status)] : [])].join(': ')
 }
 
 /** Adds which checks fail on the sick nodes, because a notification often has only the first line. */
 function withFailingChecks(sentence: string, { groups, problems }: Status): string {
   const sick = groups.flatMap(({ sickOn = [] }) => sickOn)
-  return problems.reduce((soFar, { code, text }) => {
-    const start = code === 'SICK' && sick.map(node => `${node} is sick`).find(words => text.startsWith(words))
-    if (!start) return soFar
-    return soFar.endsWith(start) ? `${soFar}${text.slice(start.length)}` : `${soFar}; ${text}`
-  }, sentence)
+  const found = problems.filter(({ code, about }) => code === 'SICK' && sick.includes(about!))
+  const first = found.some(({ summary }) => summary === sentence) ? [] : [sentence]
+  return [...first, ...found.map(({ text }) => text)].join('; ')
 }
 
 /** A sentence about each group, the worst group first. */
@@ -81,6 +88,7 @@ function groupSentences(status: Status): string {
     const group = status.groups.find(one => clean(one.name) === name)!
     if (group.answers === false && !runsSick(group)) return `${name} runs on ${place}, but an address does not answer`
     if (isWell(group)) return `${name} runs on ${place}`
+    if (group.state === 'alone' && group.sickOn?.length && !runsSick(group)) return `${name} is alone`
     const condition = runsSick(group) ? 'does not work' : `is ${isDown(group) ? 'down' : state}`
     return `${name} ${condition}${why === undefined ? '' : `: ${why.text}`}`
   })

@@ -5,7 +5,7 @@ import type { Status } from '../../protocol/status.ts'
 import { columnSizes } from '../../system/table.ts'
 import { type Layout, painter, type Tone, type Toned, wrap } from '../../system/terminal.ts'
 import { answersOf, answerText, briefAnswersOf } from '../../views/answers.ts'
-import { causesOf, furtherCauses, isInHeadline } from '../../views/commonCauses.ts'
+import { causesOf, furtherCauses, keyOf, leadText } from '../../views/verdict.ts'
 import { type Detail, type GroupRow, groupRows, type NodeRow, nodeRows, nodesSentence } from './statusSentences.ts'
 
 export interface RenderOptions extends Layout {
@@ -46,7 +46,7 @@ export function renderBrief(status: Status, { group, width, color }: RenderOptio
   const lines = [
     ...headline(status, width),
     ...first.flatMap((cause, at) => [
-      ...(at === 0 && isInHeadline(status, cause) ? [] : said(`cause: ${cause.text}`, 'bad')),
+      ...(at === 0 && cause.text === leadText(status) ? [] : said(`cause: ${cause.text}`, 'bad')),
       // Causes with the same advice have it once, after the last of them.
       ...fixes(first[at + 1]?.fix === cause.fix ? undefined : cause.fix),
     ]),
@@ -96,9 +96,12 @@ function headline(status: Status, width: number): Line[] {
 }
 
 function problems(status: Status, width: number): Line[] {
-  const listed = status.problems.filter(problem => problem.fix !== undefined || !status.headline.includes(problem.text))
-  const said = [status.headline, ...listed.map(({ text }) => text), ...status.groups.flatMap(({ why }) => why ?? [])]
-  const further = furtherCauses(status, said).map(cause => ({ ...cause, level: 'error' }))
+  const further = furtherCauses(status).map(cause => ({ ...cause, level: 'error' }))
+  const listed = status.problems.filter(
+    problem =>
+      (problem.fix !== undefined || problem.text !== leadText(status)) &&
+      !further.some(cause => (problem.about ?? problem.subject) !== undefined && keyOf(cause) === keyOf(problem)),
+  )
   return [...further, ...listed].flatMap(({ level, text, fix }) => [
     ...paragraph(`  ${level.padEnd(9)}`, ' '.repeat(11), text, level === 'error' ? 'bad' : 'warn', width),
     ...(fix ? paragraph(' '.repeat(11), ' '.repeat(16), `fix: ${fix}`, 'plain', width) : []),

@@ -16,8 +16,8 @@ import type {
 } from '../../protocol/status.ts'
 import type { Tone, Toned } from '../../system/terminal.ts'
 import { someOf } from '../../views/answers.ts'
+import { isFailed, runsSick } from '../../views/groupStates.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
-import { runsSick } from '../../views/verdicts.ts'
 
 /** Which resources of a group to show: all, those with a problem, or none. */
 export type Detail = 'all' | 'troubled' | 'none'
@@ -164,9 +164,7 @@ function hereFacts(status: Status): string[] {
 function whyNoLease({ timing, problems }: Status): string {
   if (problems.some(({ code }) => code === 'LEASE')) return 'the exact lease has stopped working'
   const times = { keepaliveMs: 1_000 * timing.keepaliveS, deadtimeMs: 1_000 * timing.deadtimeS }
-  if (leaseFor(times, true) === 'none') return 'deadtime is too short'
-  const [, why] = problems.flatMap(({ text }) => /the exact lease would prevent that, but ([^;]*)/.exec(text) ?? [])
-  return why === undefined ? 'the exact lease is not in use' : `the exact lease is not in use: ${why}`
+  return leaseFor(times, true) === 'none' ? 'deadtime is too short' : 'the exact lease is not in use'
 }
 
 function leaseWords(status: Status, holds: boolean): string {
@@ -216,7 +214,7 @@ function groupSentences(status: Status, group: GroupStatus, level: Detail): Tone
   const troubles = [
     group.on.length > 1 ? `RUNS ON ${listed(group.on)}` : '',
     group.why ?? means,
-    group.failedOn.length > 0 && !group.why?.includes('failed to start')
+    group.failedOn.length > 0 && !(isFailed(group) && group.why !== undefined && group.failedOn.join() === status.node)
       ? `it has failed on ${listed(group.failedOn)}`
       : '',
     group.on.length > 0 && group.state !== 'blocked' && !group.on.includes(group.owner) && !isMaintained

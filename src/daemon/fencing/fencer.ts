@@ -9,7 +9,7 @@ import type { Settings } from '../../config/settings.ts'
 import { mayFence } from '../../core/fencing.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Heard } from '../../membership/membership.ts'
-import type { FenceStatus, NodeStatus, StatusProblem } from '../../protocol/status.ts'
+import type { FenceStatus, Finding, NodeStatus } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { type FenceAttempt, type FoundOff, startAttempt, watchLateNodes, watchReboots } from './attempt.ts'
 import { boardProxies } from './boardProxy.ts'
@@ -60,7 +60,7 @@ export interface Fencer {
   saveProof(node: NodeId, proof: Proof): Promise<void>
   /** The runs of `tandem fence prove` that have begun and not ended, each with the tested node and the step that it has reached. */
   unfinished(): Promise<readonly (readonly [NodeId, ProofProgress])[]>
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
   /** Adds to the status of a node what is known of its power switches. */
   withTest(node: NodeStatus): NodeStatus
   /** For `tandem fence test`: asks the power switches of one node, or of all nodes, for their state. Returns the exit code. */
@@ -139,13 +139,13 @@ export function openFencer(options: FencerOptions): Fencer {
     fenceTurnMs,
   })
   /** They are not among the problems of a node, which say that its power switch does not work. */
-  const turnProblems = (c: Cluster): readonly StatusProblem[] =>
+  const turnProblems = (c: Cluster): readonly Finding[] =>
     c.config.fenceTurnMs === undefined
       ? []
       : [...turnNotShared(c), ...[...fences.keys()].flatMap(node => turnTooShort(measured(node, c)))]
 
-  function problemsOf(node: NodeId): readonly StatusProblem[] {
-    const problem = (text: string, advice?: Advised): StatusProblem => ({
+  function problemsOf(node: NodeId): readonly Finding[] {
+    const problem = (text: string, advice?: Advised): Finding => ({
       level: 'error',
       code: 'FENCE',
       text,

@@ -8,7 +8,7 @@ import { otherNodes } from '../../core/rightNode.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Ending, FenceRequest } from '../../protocol/requests.ts'
 import type { Status } from '../../protocol/status.ts'
-import { isServing } from '../../views/verdicts.ts'
+import { isServing } from '../../views/groupStates.ts'
 import { nextOff } from './powerSwitch.ts'
 import { openProofs, type ProofOptions, type TellLine, whyUnhealthy } from './proofs.ts'
 

@@ -7,7 +7,7 @@ import { type Advised, advise, toType } from '../../common/advice.ts'
 import { tenths } from '../../common/duration.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Membership, Peer } from '../../membership/membership.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 import type { DeviceAnswer, PowerAnswer, PowerSwitch } from './powerSwitch.ts'
 
@@ -15,7 +15,7 @@ export interface PowerTests {
   /** Call this with each new cluster state. Starts the tests that are due. */
   look(members: Pick<Membership, 'peers' | 'traces'>): void
   /** What is wrong with the power switches of `node`. Empty if `node` is this host, or if its heartbeats do not arrive. */
-  problemsOf(node: NodeId): readonly StatusProblem[]
+  problemsOf(node: NodeId): readonly Finding[]
   /** When all power switches of that node last answered "on". */
   testedAtMs(node: NodeId): number | undefined
   /** What the power switches of the node answered in the last test, in the order of its `fence` lines. */
@@ -86,7 +86,7 @@ export function startPowerTests({ switches, clock, say, cancel }: PowerTestsOpti
     if (before.length > 0 && now.length === 0) say('info', `the power switch of ${node} answers as it should`)
   }
 
-  function problemsOf(node: NodeId): readonly StatusProblem[] {
+  function problemsOf(node: NodeId): readonly Finding[] {
     const { answers = [] } = last.get(node) ?? {}
     const level = answers.some(({ power }) => power === 'on') ? 'warning' : 'error'
     return answers.flatMap(({ power, devices }) =>

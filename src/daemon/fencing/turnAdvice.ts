@@ -6,7 +6,7 @@ import type { NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import { sharesTurn, turnInForce } from '../../core/fenceTurn.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { type Proof, proofKey, readProofs } from './powerSwitch.ts'
 
 export interface Measured {
@@ -47,7 +47,7 @@ export function turnAdvice(measured: Measured): string | undefined {
 }
 
 /** A warning if the turn is too short for the power switch of that node. */
-export function turnTooShort(measured: Measured): StatusProblem[] {
+export function turnTooShort(measured: Measured): Finding[] {
   const { node, lines, keepaliveMs, fenceTurnMs } = measured
   const advised = advisedTurn(measured)
   if (advised === undefined || fenceTurnMs === undefined) return []
@@ -76,11 +76,11 @@ export async function readMeasured(
 }
 
 /** For `tandem check --live`: the same warnings, for files that need not be in force yet. */
-export const shortTurnProblems = async (settings: Settings, stateDir: string): Promise<readonly StatusProblem[]> =>
+export const shortTurnProblems = async (settings: Settings, stateDir: string): Promise<readonly Finding[]> =>
   (await readMeasured(settings, stateDir)).flatMap(turnTooShort)
 
 /** A warning if the living peer does not state the turn of this node. */
-export function turnNotShared(c: Cluster): StatusProblem[] {
+export function turnNotShared(c: Cluster): Finding[] {
   const { ms, why } = turnInForce(c)
   const isUp = [...c.members.peers.values()].every(({ health }) => health === 'up')
   if (why === undefined || !isUp || sharesTurn(c)) return []

@@ -5,7 +5,7 @@ import { advise, toType } from '../../common/advice.ts'
 import type { LinkName, NodeId } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { PeerStats } from '../../membership/beatStats.ts'
-import type { LinkStatus, Status, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, LinkStatus, Status } from '../../protocol/status.ts'
 
 /** The status of the heartbeat process. `stats` is undefined until it has sent its first statistics. */
 export const processStatus = (
@@ -26,7 +26,7 @@ export const processStatus = (
 export const watchdogProblems = (
   { watchdog: device }: Pick<Settings, 'watchdog'>,
   { watchdog: isOpen }: Status['beat'],
-): readonly StatusProblem[] => {
+): readonly Finding[] => {
   if (isOpen !== false) return []
   const text = `the watchdog ${device} is not open, so nothing resets this node if it hangs`
   const advice = advise(
@@ -106,7 +106,7 @@ export interface HeartbeatTroubles {
   note(trouble: Pick<Trouble, 'code' | 'text'>): void
   /** Takes the numbers of refused datagrams so far, by reason. Called every few seconds, and for each `status`. */
   count(refused: Readonly<Record<string, number>>): void
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
 }
 
 /** A problem with heartbeats is over if it is not reported again within this time. A lasting one is reported once a minute. */
@@ -175,12 +175,13 @@ export interface Listening {
   readonly isBehind?: boolean
 }
 
-export const sharedKeyProblems = ({ witness }: Settings, stats: BeatStats | undefined): StatusProblem[] =>
+export const sharedKeyProblems = ({ witness }: Settings, stats: BeatStats | undefined): Finding[] =>
   stats?.isKeyShared && witness !== undefined
     ? [
         {
           level: 'error',
           code: 'OPEN',
+          about: witness,
           text: `the witness ${witness} has the key of the nodes, so it can give orders, and read what they tell each other`,
           ...advise(toType('to give it a key of its own', 'tandem key rotate')),
         },

@@ -13,7 +13,7 @@ import type { Level } from '../../core/noteText.ts'
 import { groupWithoutUseOfLease, lapsesWithinMs, mostLapses } from '../../core/silentAddresses.ts'
 import type { Cluster } from '../../core/state.ts'
 import { problemLine } from '../../files/configuration.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { readIfThere } from '../../system/optionalFiles.ts'
 
 /** The line for the log about the lease in use, or why there is none. */
@@ -54,7 +54,7 @@ export function memoryTeller(
 }
 
 export interface LostLease {
-  readonly problem: StatusProblem
+  readonly problem: Finding
   /** When to try the lease again; missing: at the next reload. */
   readonly againAfterMs?: number
 }
@@ -83,7 +83,7 @@ export function whyNoExactLease(node: {
   return { problem: lostLeaseProblem(node.state(), lapses, advice), againAfterMs: 600_000 }
 }
 
-const lostLeaseProblem = ({ config }: Cluster, why: string, advice: Advised): StatusProblem => ({
+const lostLeaseProblem = ({ config }: Cluster, why: string, advice: Advised): Finding => ({
   level: 'warning',
   code: 'LEASE',
   text: `the exact lease has stopped working (${why}), so service addresses have ${hasShortTimes(config.timing) ? 'no lease: if tandemd is killed, two nodes might have the same address' : 'only their lifetime as a lease, which a pause of this host ends sooner'}`,

@@ -21,7 +21,7 @@ import {
   versionsOf,
   writeShared,
 } from '../../files/sharedFiles.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 
 interface Surroundings {
   readonly configDir: string
@@ -38,7 +38,7 @@ interface Surroundings {
 export interface ChangeWatch {
   /** Call this when the files on disk have taken effect. */
   noteReload(): void
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
 }
 
 const lookMs = 2_000

@@ -4,7 +4,7 @@ import type { Group, NodeId } from '../../common/types.ts'
 import type { CheckTarget } from '../../config/check.ts'
 import { aimAtOwnNode, hostsAsked, isBackend, isLoopback, plainHost, servicePlaces } from '../../config/checkAim.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 
 export interface AimFacts {
   readonly groups: readonly Group[]
@@ -16,7 +16,7 @@ export interface AimFacts {
 }
 
 export interface WrongAim {
-  readonly problem: StatusProblem
+  readonly problem: Finding
   /** Whether a result says something about this node now: it has the service address, or that belongs to a backend. */
   readonly counts: boolean
 }
@@ -28,7 +28,7 @@ export function wrongAim(facts: AimFacts, name: string, target: CheckTarget): ()
   const places = servicePlaces(facts.groups)
   const homes = facts.groups.flatMap(group => (group.resources.some(one => one.name === name) ? group.homes : []))
   const correct = `correct its line "check" in agents.ini: ${aimAtOwnNode}`
-  const problem = (level: StatusProblem['level'], what: string): StatusProblem => ({
+  const problem = (level: Finding['level'], what: string): Finding => ({
     level,
     code: 'CHECK',
     text: `${name} asks ${what}`,

@@ -8,7 +8,7 @@ import { withFix } from '../../common/advice.ts'
 import { type Group, type GroupName, isHealthCheck, type Resource } from '../../common/types.ts'
 import type { Check } from '../../config/check.ts'
 import { hostsAsked } from '../../config/checkAim.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import type { Clock } from '../../system/clock.ts'
 import { type AimFacts, wrongAim } from './checkAims.ts'
 import { type MonitorOptions, refusalProblem, steadyRun } from './monitors.ts'
@@ -48,7 +48,7 @@ export interface ChecksOptions extends AimFacts, Pick<MonitorOptions, 'operation
 export interface Checks {
   /** The check of an ordinary resource is listed only while that runs here. */
   results(): readonly CheckState[]
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
   end(): void
 }
 
@@ -121,7 +121,7 @@ export function startChecks(options: ChecksOptions): Checks {
   const results = (): readonly CheckState[] => parts.flatMap(part => part.results())
   const named = new Map([...all.values()].flat().map(({ resource, check }) => [resource.name, check.target]))
 
-  function staleName(resource: string): readonly StatusProblem[] {
+  function staleName(resource: string): readonly Finding[] {
     const target = named.get(resource)!
     if (target.by === 'command' || !options.isStale(hostsAsked(target)[0]!.host)) return []
     const text = `no name server answers, so the check of ${resource} uses the last known address of ${target.shown}`
@@ -143,8 +143,8 @@ function refusalIn(
   { say }: ChecksOptions,
   what: string,
   found: string | Refusal | undefined,
-  before: StatusProblem | undefined,
-): StatusProblem | undefined {
+  before: Finding | undefined,
+): Finding | undefined {
   const problem = typeof found === 'object' ? refusalProblem(what, found) : undefined
   if (problem && problem.text !== before?.text) say(withFix(problem))
   return problem
@@ -200,7 +200,7 @@ function watchHealth(
   tell()
   const aims = new Map([...distinct].map(([key, one]) => [key, wrongAim(options, one.resource.name, one.check.target)]))
   const said = new Set<string>()
-  const refusals = new Map<string, StatusProblem | undefined>()
+  const refusals = new Map<string, Finding | undefined>()
   for (const [key, one] of distinct)
     atIntervals(clock, ended, 0, async () => {
       const aimBefore = aims.get(key)!()
@@ -252,7 +252,7 @@ function watchResource(options: ChecksOptions, group: Group, one: Checked, ended
   let verdict = noVerdict
   /** The state of the group for which the failures are counted. After a restart of the resource they begin anew. */
   let countedIn = running()
-  let refusal: StatusProblem | undefined
+  let refusal: Finding | undefined
   atIntervals(options.clock, ended, everyMs, async () => {
     const before = running()
     if (before !== countedIn) verdict = noVerdict

@@ -3,14 +3,13 @@ import type { AdviceStep } from '../../common/advice.ts'
 import type { GroupName, Job, Outcome } from '../../common/types.ts'
 
 /** One for the process, because a failure outlives a reload. */
-const last = new Map<`${Job['op']} ${GroupName}`, Extract<Outcome, { ok: false }>>()
+const last = new Map<`${Job['op']} ${GroupName}`, Outcome>()
 
-export function keepAdvice({ op, group }: Pick<Job, 'op' | 'group'>, outcome: Outcome): void {
-  if (!outcome.ok) last.set(`${op} ${group}`, outcome)
-}
+export const keepAdvice = ({ op, group }: Pick<Job, 'op' | 'group'>, outcome: Outcome): void =>
+  void last.set(`${op} ${group}`, outcome)
 
-/** The steps for the failure that this text about the group contains. None after a restart of tandemd. */
-export function stepsIn(group: GroupName, why: string): readonly AdviceStep[] {
-  const known = [last.get(`stop ${group}`), last.get(`start ${group}`)]
-  return known.find(failure => failure && why.includes(failure.why))?.commands ?? []
+/** None after a restart of tandemd. */
+export function stepsAfter(op: 'start' | 'stop', group: GroupName): readonly AdviceStep[] {
+  const outcome = last.get(`${op} ${group}`)
+  return (outcome?.ok === false && outcome.commands) || []
 }

@@ -19,7 +19,7 @@ import type { Event } from '../../core/events.ts'
 import { isInContact } from '../../core/newestData.ts'
 import { release06, releaseOf } from '../../core/releases.ts'
 import type { Cluster } from '../../core/state.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import type { LocalResources } from './localResources.ts'
 import type { MonitorOptions } from './monitors.ts'
 import { ending, repeat } from './repeat.ts'
@@ -33,7 +33,7 @@ const followMs = 500
 /** An administrator may set up a replication or shared storage at any time. */
 const lookMs = 30_000
 
-export function watchLocalData(options: LocalDataOptions): { problems(): StatusProblem[]; end(): void } {
+export function watchLocalData(options: LocalDataOptions): { problems(): Finding[]; end(): void } {
   const { groups, resources, state } = options
   const { ended, end } = ending()
   const watched = groups
@@ -56,7 +56,7 @@ function watchGroup(
   keepers: readonly Keeper[],
   { groups, resources: { host }, clock, state, say, post }: LocalDataOptions,
   ended: AbortSignal,
-): () => StatusProblem[] {
+): () => Finding[] {
   const { name, homes } = group
   const { self } = state().config
   const others = homes.filter(node => node !== self)

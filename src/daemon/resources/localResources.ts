@@ -17,7 +17,7 @@ import { lifetimeSeconds } from '../../common/lease.ts'
 import type { Group, GroupName, Job, Outcome, Resource } from '../../common/types.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Effect } from '../../core/events.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { addressReturns } from './addressReturns.ts'
 import { stoppingEarlyServices } from './earlyServices.ts'
 import { keepAdvice } from './failureAdvice.ts'
@@ -66,11 +66,11 @@ export interface LocalResources {
   /** Whether this host has too little disk space or memory to take over more groups. */
   shortages(): Promise<readonly Shortage[]>
   /** Problems found by the monitors that are not failures of a resource. */
-  troubles(): readonly StatusProblem[]
+  troubles(): readonly Finding[]
   /** See `newCopyCommand` of `Bound`. */
   newCopyCommand(resource: string): string | undefined
   /** For `tandem status`: the resources whose agent (such as a script) is missing or unusable at this moment. */
-  missingAgents(): readonly StatusProblem[]
+  missingAgents(): readonly Finding[]
   /** One sentence for each resource that might still run here, but cannot be stopped, because its script is missing or unusable. */
   missingScripts(): readonly string[]
   /** The systemd units among the resources, and those that agents need until tandemd has ended. */

@@ -10,7 +10,7 @@ import { agentIntervalMs, type Operations, usualOperations } from '../../config/
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { holds, type Run } from '../../resources/run.ts'
 import type { Clock } from '../../system/clock.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
@@ -31,9 +31,9 @@ export interface MonitorOptions {
   /** Which status shows a copy of the resource while its group does not run here; undefined: none does. */
   findsCopy?(group: Group, at: number): CopyEvidence | undefined
   /** Called when such a copy is found, and with undefined when it is gone. */
-  onCopy?(resource: string, problem: StatusProblem | undefined): void
+  onCopy?(resource: string, problem: Finding | undefined): void
   /** Called when a check is turned away, and with undefined when that is over. */
-  onRefusal?(resource: string, problem: StatusProblem | undefined): void
+  onRefusal?(resource: string, problem: Finding | undefined): void
   post(event: Event): void
   say(text: string): void
 }
@@ -75,7 +75,7 @@ export function steadyRun(state: Cluster, { name }: Group, at: number): Run | un
 }
 
 /** @param what the resource, and its group if it has only one. */
-export const refusalProblem = (what: string, { why, advice }: Refusal): StatusProblem => ({
+export const refusalProblem = (what: string, { why, advice }: Refusal): Finding => ({
   level: 'error',
   code: 'UNCHECKED',
   text: `${what} cannot be checked: ${why}`,

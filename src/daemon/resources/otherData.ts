@@ -10,7 +10,7 @@ import { type Advised, advise } from '../../common/advice.ts'
 import { jsonText } from '../../common/jsonText.ts'
 import { choiceIn } from '../../common/serviceFiles.ts'
 import type { GroupName } from '../../common/types.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { fileName } from '../../system/logs.ts'
 import { parseJson } from '../../system/storedFile.ts'
 
@@ -79,11 +79,11 @@ export const otherData: Tool<OtherData> = (host: Host) => {
     return other ? explain(group, other, Object.entries(other.choices)[0]!) : whyNoStart(group)
   }
 
-  function problemsOf(group: GroupName): readonly StatusProblem[] {
+  function problemsOf(group: GroupName): readonly Finding[] {
     const [other, owner] = [problemOf(group), owners.get(group)]
     return [
-      ...(other ? [{ ...other, code: 'OTHER-DATA' }] : []),
-      ...(owner ? [{ text: owner.text, fix: owner.fix, commands: owner.commands, code: 'OWNER' }] : []),
+      ...(other ? [{ ...other, code: 'OTHER-DATA' as const }] : []),
+      ...(owner ? [{ text: owner.text, fix: owner.fix, commands: owner.commands, code: 'OWNER' as const }] : []),
     ].map(one => ({ ...one, level: 'error' }))
   }
 

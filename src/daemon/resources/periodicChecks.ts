@@ -10,7 +10,7 @@ import type { Settings } from '../../config/settings.ts'
 import type { Event } from '../../core/events.ts'
 import type { Cluster } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { monotonicClock, nowMs } from '../../system/clock.ts'
 import { knownAddresses, lookUpState } from '../../system/hostNames.ts'
 import type { HeartbeatClient } from '../heartbeat/heartbeatClient.ts'
@@ -63,10 +63,10 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   const readiness = startReadinessChecks({ ...shared, groups, ready, follow, post })
   const localData = watchLocalData({ ...shared, groups, resources, post })
   const data = startDataReports({ ...shared, reporting: resources.reporting() })
-  const [strays, refusals] = [new Map<string, StatusProblem>(), new Map<string, StatusProblem>()]
+  const [strays, refusals] = [new Map<string, Finding>(), new Map<string, Finding>()]
   const keepIn =
-    (found: Map<string, StatusProblem>) =>
-    (resource: string, problem: StatusProblem | undefined): void =>
+    (found: Map<string, Finding>) =>
+    (resource: string, problem: Finding | undefined): void =>
       void (problem === undefined ? found.delete(resource) : found.set(resource, problem))
   const remarks = keepRemarks(say)
   const checks = startChecks({
@@ -113,7 +113,7 @@ export function startPeriodicChecks(options: PeriodicChecksOptions): PeriodicChe
   ]
   return {
     problems: isTold => [
-      ...shortages.found().map(({ level, text }) => ({ level, text, code: 'ROOM' })),
+      ...shortages.found().map(({ level, text }) => ({ level, text, code: 'ROOM' as const })),
       ...localData.problems(),
       ...strays.values(),
       ...refusals.values(),

@@ -12,7 +12,7 @@ import { isAboutStart } from '../../core/fitness.ts'
 import { reasonsAgainst } from '../../core/hosting.ts'
 import { groupState, groupsWith } from '../../core/state.ts'
 import { isInMaintenance } from '../../core/suspension.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { type Clock, pause } from '../../system/clock.ts'
 import type { MonitorOptions } from './monitors.ts'
 import { ending, onEnd, repeat } from './repeat.ts'
@@ -31,7 +31,7 @@ export interface ReadinessChecks {
    * The problems that the last checks found for groups that do not run here.
    * @param isTold returns true for a resource whose problems `tandem status` shows already. They are left out here.
    */
-  problems(isTold?: (resource: string) => boolean): readonly StatusProblem[]
+  problems(isTold?: (resource: string) => boolean): readonly Finding[]
   /**
    * Checks these groups now. If one runs here and another node reports that it could not start there, waits for the next check of
    * that node; also for the first check of a node. Resolves within a time limit even if a check hangs.
@@ -61,11 +61,11 @@ const warningAgainMs = 20_000
 const peerLimitMs = errorAgainMs + 2 * watchMs + 500
 const peerPollMs = 100
 
-interface Found extends StatusProblem {
+interface Found extends Finding {
   readonly resource: string
 }
 
-const hasError = (problems: readonly StatusProblem[] = []): boolean => problems.some(({ level }) => level === 'error')
+const hasError = (problems: readonly Finding[] = []): boolean => problems.some(({ level }) => level === 'error')
 
 /** Starts the regular checks whether each group could start on this node. They check one resource at a time. */
 export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks {
@@ -112,7 +112,7 @@ export function startReadinessChecks(options: ReadinessOptions): ReadinessChecks
       problems.push(
         ...hindrances.map(({ level, text, commands, startsAnyway }) => ({
           level,
-          code: 'READY',
+          code: 'READY' as const,
           text: startsAnyway
             ? `${group.name} could start here, but ${text}`
             : `${group.name} might fail to start here: ${name}: ${text}`,

@@ -8,7 +8,7 @@ import type { Group } from '../../common/types.ts'
 import { type Settings, waitsForOperator } from '../../config/settings.ts'
 import { lateStop, racesTakeover } from '../../config/timing.ts'
 import type { HistoryRecord, RecordQuery } from '../../protocol/record.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { bearsShortTimes } from '../../resources/safetyClass.ts'
 
 export interface StopTimes {
@@ -21,7 +21,7 @@ export interface StopTimes {
       Settings,
       'groups' | 'nodes' | 'pings' | 'fences' | 'timing' | 'witness' | 'watchdog' | 'unfencedTakeover'
     >,
-  ): readonly StatusProblem[]
+  ): readonly Finding[]
 }
 
 /** Selects the records of stops in the history. */

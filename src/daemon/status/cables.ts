@@ -10,7 +10,7 @@ import { type Interface, interfaceNamed } from '../../common/hostNetwork.ts'
 import type { Group } from '../../common/types.ts'
 import { listed } from '../../common/words.ts'
 import { type Settings, waitsForOperator } from '../../config/settings.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
 
 type Wiring = Pick<Settings, 'nodes' | 'links' | 'pings' | 'groups' | 'fences' | 'splitPolicy' | 'unfencedTakeover'>
@@ -23,7 +23,7 @@ export function cableProblems(
   settings: Wiring,
   deviceOf: (address: string) => string | undefined,
   known: readonly Interface[],
-): readonly StatusProblem[] {
+): readonly Finding[] {
   const { nodes, links, pings, groups, fences, splitPolicy } = settings
   const [cable, second] = new Set(links.filter(({ own }) => !own).map(({ device }) => device))
   const isFenced = fences.size > 0

@@ -5,7 +5,7 @@ import { policyTowards, waitsFor } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
 import { type FenceFacts, flagsOf } from '../../core/takeover.ts'
 import { byQuorum, isPair } from '../../core/votes.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { safetyClass } from '../../resources/safetyClass.ts'
 import type { RehearsalFaults } from '../network/rehearse.ts'
 
@@ -48,7 +48,7 @@ export function cutWarningOf(c: Cluster, group: Group, [holder]: readonly string
 }
 
 /** What the rehearsal of this node has found, with what to write. And a short warning if the peer would take it for dead. */
-export function rehearsalProblems(c: Cluster, verdict: RehearsalFaults | undefined): readonly StatusProblem[] {
+export function rehearsalProblems(c: Cluster, verdict: RehearsalFaults | undefined): readonly Finding[] {
   const partner = partnerOf(c)
   const peer = partner && c.members.peers.get(partner)
   if (!peer) return []

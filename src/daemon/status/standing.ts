@@ -7,7 +7,7 @@ import { isolationAdvice, isolationText } from '../../core/lostNodes.ts'
 import { mustAsk, silenceFor, silenceText } from '../../core/silence.ts'
 import { type Cluster, groupsWith } from '../../core/state.ts'
 import { hasOtherVersion } from '../../membership/membership.ts'
-import type { PingStatus, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, PingStatus } from '../../protocol/status.ts'
 
 /** A ping node is up if it has answered within warntime: the core uses the same limit. */
 export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
@@ -29,7 +29,7 @@ export function pingStatus(c: Cluster, nowMs: number): readonly PingStatus[] {
 const duplicateText = (group: string): string =>
   `another host also uses an address of ${group}, which runs here: stop ${group} on one of the two hosts, then repair the heartbeat links between them`
 
-function isolationProblem(c: Cluster, why: Isolation): StatusProblem {
+function isolationProblem(c: Cluster, why: Isolation): Finding {
   const found = isolationAdvice(c) ?? isolations[why]
   return {
     level: 'error',
@@ -39,8 +39,8 @@ function isolationProblem(c: Cluster, why: Isolation): StatusProblem {
   }
 }
 
-export function standingProblems(c: Cluster, nowMs: number): readonly StatusProblem[] {
-  const problem = (code: string, text: string): StatusProblem => ({ level: 'error', code, text })
+export function standingProblems(c: Cluster, nowMs: number): readonly Finding[] {
+  const problem = (code: Finding['code'], text: string): Finding => ({ level: 'error', code, text })
   const isolated = c.standing.isolated ? [isolationProblem(c, c.standing.isolated)] : []
   const unreadable = [...c.members.peers.values()].filter(peer => hasOtherVersion(c.members, peer))
   const versions = unreadable.map(({ node }) => ({
@@ -48,6 +48,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
       'VERSION',
       `${node} is alive, but runs another version of Tandem, whose heartbeats this node cannot read`,
     ),
+    about: node,
     ...advise(toType('to see what runs there', 'tandem status', node)),
   }))
   const silences = [...c.standing.silences].flatMap(([node, silence]) => {
@@ -63,7 +64,13 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
       silence === 'pledged-no-start' && c.config.groups.some(group => silenceFor(c, group, peer) === 'waits')
     const text = idle ? undefined : silenceText(c, node, waits ? 'waits' : silence)
     if (text === undefined) return []
-    return [{ ...problem('SILENT', text), ...(silence === 'not-fenced' && { commands: confirmAdvice(node).commands }) }]
+    return [
+      {
+        ...problem('SILENT', text),
+        about: node,
+        ...(silence === 'not-fenced' && { commands: confirmAdvice(node).commands }),
+      },
+    ]
   })
   const pings = pingStatus(c, nowMs)
     .filter(({ state }) => state !== 'up')
@@ -71,6 +78,7 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
       const since = lastS === undefined ? 'has not answered yet' : `has not answered for ${lastS} s`
       return {
         ...problem('PING', `ping node ${name} ${since}`),
+        subject: name,
         fix: `check whether ${name} is switched on and can be reached`,
       }
     })
@@ -79,8 +87,8 @@ export function standingProblems(c: Cluster, nowMs: number): readonly StatusProb
 }
 
 /** Warns of nodes that reach fewer ping nodes than others, or have no carrier. Tandem might move groups away from such nodes. */
-function differences(c: Cluster): readonly StatusProblem[] {
-  const problem = (code: string, text: string): StatusProblem => ({ level: 'warning', code, text })
+function differences(c: Cluster): readonly Finding[] {
+  const problem = (code: Finding['code'], text: string): Finding => ({ level: 'warning', code, text })
   const { self, pings, nodes, witness, configDigest } = c.config
   const comparable = nodes.filter(node => {
     if (node === witness) return false

@@ -14,30 +14,21 @@ import { unfit } from '../../core/fitness.ts'
 import { differing } from '../../core/learn.ts'
 import { firstWaitText } from '../../core/loneStart.ts'
 import { differsText } from '../../core/noteText.ts'
-import { stoppedText } from '../../core/operatorStops.ts'
 import { hasPledge } from '../../core/pledges.ts'
-import { type Cluster, isLongSilent } from '../../core/state.ts'
-import { disarmText } from '../../core/suspensionOrders.ts'
+import { type Cluster, groupOf, groupState, isLongSilent } from '../../core/state.ts'
 import { byQuorum } from '../../core/votes.ts'
 import type { Hearing } from '../../membership/beatStats.ts'
 import type { Peer } from '../../membership/membership.ts'
-import type {
-  GroupStatus,
-  HearingStatus,
-  LinkStatus,
-  NodeStatus,
-  Status,
-  StatusProblem,
-} from '../../protocol/status.ts'
+import type { Finding, GroupStatus, HearingStatus, LinkStatus, NodeStatus, Status } from '../../protocol/status.ts'
 import { type AddressKnowledge, addressProblems, addressStatus, noFacts } from '../../views/addresses.ts'
+import { oldFilesText, withVerdict } from '../../views/causes.ts'
 import { copyProblems, type NewCopyCommand } from '../../views/copies.ts'
-import { type GroupSurroundings, groupStatus } from '../../views/groupStatus.ts'
+import { type GroupSurroundings, groupStatus, whyItWaits } from '../../views/groupStatus.ts'
 import { restlessProblems } from '../../views/moveHistory.ts'
 import { recordProblems } from '../../views/records.ts'
-import { groupsSickOn, sicknessOf, sickProblems } from '../../views/sickness.ts'
+import { groupsSickOn, sickProblems } from '../../views/sickness.ts'
 import { silenceProblems } from '../../views/silentAddresses.ts'
 import { suspendedStatus, suspensionProblems } from '../../views/suspended.ts'
-import { downText, isWell, verdictOf } from '../../views/verdicts.ts'
 import type { ClosedLink, Listening } from '../heartbeat/linkStatus.ts'
 import type { RehearsalFaults } from '../network/rehearse.ts'
 import { hearingOf, noPeerHeard } from './hearing.ts'
@@ -57,7 +48,7 @@ export interface StatusFacts extends GroupSurroundings {
   readonly closedLinks: readonly ClosedLink[]
   readonly ears: Listening
   /** Reports of heartbeats that arrive, but that this node refuses because of a mistake in a configuration file. */
-  readonly troubles: readonly StatusProblem[]
+  readonly troubles: readonly Finding[]
   /** Problems of the network that clients use, for example a ping that cannot be sent, or an interface without carrier. */
   readonly outside: readonly string[]
   /** What this node knows of the addresses of a group. */
@@ -69,15 +60,15 @@ export interface StatusFacts extends GroupSurroundings {
   /** The fields that describe this node's copies of replicated devices. */
   readonly copies?: Partial<Status>
   readonly newCopyCommand?: NewCopyCommand
-  readonly agentProblems?: readonly StatusProblem[]
+  readonly agentProblems?: readonly Finding[]
   /** Other problems, for example in the configuration files, or reasons why a group could not start here. Listed last. */
-  readonly standing: readonly StatusProblem[]
+  readonly standing: readonly Finding[]
   /** Why the last write to the state folder failed. */
   readonly diskWhy: string | undefined
   /** The error of a test write to the state folder just now. The core itself notices the fault only when it next saves. */
   readonly unwritable?: string | undefined
   /** Why tandemd does not use the present configuration files; undefined: it uses them. */
-  readonly notInForce?: StatusProblem | undefined
+  readonly notInForce?: Finding | undefined
   /** The last reports of resources with data of their own, such as a replicated database. The key is the name of the resource. */
   readonly told?: ReadonlyMap<string, DataReport & { readonly group: GroupName }>
 }
@@ -110,25 +101,18 @@ export function statusOf(c: Cluster, around: StatusFacts): Status {
     ...cutProblems(hearing),
     ...rehearsalProblems(c, around.rehearsed),
     ...(around.agentProblems ?? []),
-    ...dataProblems(around),
+    ...dataProblems(c, around),
     ...around.standing,
   ].map(one => (around.shortNames ? { ...one, text: withShortNames(one.text, around.shortNames) } : one))
   const { keepaliveMs, warntimeMs, deadtimeMs, initdeadMs } = c.config.timing
-  const state = groups.some(group => verdictOf(group) === 'down')
-    ? 'down'
-    : nodes.some(isTroubled) || !groups.every(isWell) || problems.some(p => p.level === 'error')
-      ? 'degraded'
-      : 'ok'
   const s = (ms: number): number => ms / 1000
   const suspended = suspendedStatus(c, around.nowMs, around.time)
-  return {
-    schema: 'tandem/status/v1',
+  const seen = {
+    schema: 'tandem/status/v1' as const,
     version: around.version,
     cluster: around.clusterName,
     node: c.config.self,
     time: around.time.toISOString(),
-    state,
-    headline: headlineOf(c, state, nodes, groups, problems),
     problems,
     timing: {
       keepaliveS: s(keepaliveMs),
@@ -153,6 +137,19 @@ export function statusOf(c: Cluster, around: StatusFacts): Status {
       ...(around.lockedKiB ? { lockedMiB: Math.ceil(around.lockedKiB / 1024) } : {}),
     },
   }
+  const short = (text: string | undefined) =>
+    text && around.shortNames ? withShortNames(text, around.shortNames) : text
+  return withVerdict(seen, {
+    wrongKey: c.outside.wrongKey,
+    runOf(name) {
+      const { failed, blocked } = groupState(c, name as GroupName).run
+      return {
+        failed: short(failed),
+        blocked: short(blocked),
+        waits: failed ? whyItWaits(c, groupOf(c, name as GroupName)) : '',
+      }
+    },
+  })
 }
 
 function fenceTurnOf(c: Cluster): NonNullable<Status['fenceTurn']> {
@@ -185,9 +182,11 @@ function withData(status: GroupStatus, { told = new Map() }: StatusFacts): Group
   return { ...status, ifDies, data: own.flatMap(({ lines }) => lines), ...(waits.length > 0 && { waits }) }
 }
 
-const dataProblems = ({ told = new Map() }: StatusFacts): StatusProblem[] =>
-  [...told].flatMap(([resource, { problems }]) =>
-    problems.map(wholeProblem).map((one: StatusProblem) => ({ ...one, text: `${resource}: ${one.text}` })),
+const dataProblems = ({ config: { self } }: Cluster, { told = new Map() }: StatusFacts): Finding[] =>
+  [...told].flatMap(([subject, { group, problems }]) =>
+    problems
+      .map(wholeProblem)
+      .map((one: Finding) => ({ group, about: self, subject, ...one, text: `${subject}: ${one.text}` })),
   )
 
 function heard({ config, members }: Cluster, { nowMs, ears }: StatusFacts, hearing: Hearing): HearingStatus {
@@ -195,7 +194,7 @@ function heard({ config, members }: Cluster, { nowMs, ears }: StatusFacts, heari
   return hearingOf({ self, nodes, timing, forMs: nowMs - members.bornAtMs, hearing, ears })
 }
 
-const cutProblems = (hearing: HearingStatus | undefined): readonly StatusProblem[] =>
+const cutProblems = (hearing: HearingStatus | undefined): readonly Finding[] =>
   (hearing?.cuts ?? []).map(({ kind, text, fix, commands }) => ({
     level: 'error',
     code: kind === 'one-way' ? 'ONE-WAY' : 'CUT',
@@ -203,43 +202,6 @@ const cutProblems = (hearing: HearingStatus | undefined): readonly StatusProblem
     fix,
     ...(commands && { commands }),
   }))
-
-const isTroubled = (node: NodeStatus): boolean => node.state !== 'up' || node.standby || node.leaving
-
-function headlineOf(
-  c: Cluster,
-  state: Status['state'],
-  nodes: readonly NodeStatus[],
-  groups: readonly GroupStatus[],
-  problems: readonly StatusProblem[],
-): string {
-  if (state === 'ok') return 'all well'
-  const down = downText(groups)
-  if (down !== undefined) return `DOWN: ${down}`
-  if (c.config.oldFiles) return `DEGRADED: ${c.config.self} ${oldFilesText}`
-  const node = nodes.find(isTroubled)
-  if (node !== undefined) return `DEGRADED: ${node.name} is ${conditionOf(c, node)}`
-  if (c.standing.disarmed) return `DEGRADED: fail-over ${disarmText(c)}`
-  const sick = c.config.nodes.find(name => sicknessOf(c, name)?.isPlanned === false)
-  if (sick !== undefined) return `DEGRADED: ${sick} is sick`
-  const group = groups.find(one => !isWell(one))
-  if (group?.state === 'alone') return `DEGRADED: ${group.name} runs, but no other node could take it`
-  if (group?.state === 'unknown' && c.standing.maintained.has(group.name as GroupName))
-    return `DEGRADED: ${group.name} is in maintenance`
-  if (group?.state === 'halted') return `DEGRADED: ${stoppedText(c, group.name as GroupName)}`
-  if (group?.state === 'running') return `DEGRADED: ${group.name} might run on both ${group.on.join(' and ')}`
-  if (group !== undefined) return `DEGRADED: ${group.name} is ${group.state}`
-  return `DEGRADED: ${problems.find(problem => problem.level === 'error')?.text ?? 'see below'}`
-}
-
-function conditionOf(c: Cluster, node: NodeStatus): string {
-  if (c.members.peers.get(node.name as NodeId)?.left === true) return 'shut down'
-  if (node.state === 'unseen') return 'not heard yet'
-  if (node.state !== 'up') return node.state
-  return node.standby ? 'in standby' : 'shutting down'
-}
-
-const oldFilesText = 'uses an older copy of its configuration files, because the current ones have errors'
 
 function selfStatus(c: Cluster, around: StatusFacts): NodeStatus {
   const why = c.disk.writable
@@ -249,7 +211,7 @@ function selfStatus(c: Cluster, around: StatusFacts): NodeStatus {
     name: c.config.self,
     state: why ? 'sick' : 'up',
     here: true,
-    ...(why && { why }),
+    ...(why && { why, fault: c.disk.writable ? 'old-files' : 'unwritable' }),
     standby: c.standby,
     leaving: c.leaving !== undefined,
     realtime: around.beat.realtime,
@@ -260,14 +222,16 @@ function selfStatus(c: Cluster, around: StatusFacts): NodeStatus {
 function peerStatus(c: Cluster, peer: Peer, around: StatusFacts): NodeStatus {
   const trace = c.members.traces.get(peer.node)!
   const silentS = round((around.nowMs - trace.arrivedAtMs) / 1000)
-  const isUnable =
-    peer.health === 'up' && (peer.unresponsive || peer.report?.unwritable === true || peer.report?.oldFiles === true)
+  const { unwritable, oldFiles } = peer.report ?? {}
+  const fault =
+    peer.health === 'up' && (peer.unresponsive ? 'unresponsive' : unwritable ? 'unwritable' : oldFiles && 'old-files')
   const why = whyOf(c, peer, silentS)
   return {
     name: peer.node,
-    state: isUnable ? 'sick' : peer.health,
+    state: fault ? 'sick' : peer.health,
     here: false,
     ...(why === undefined ? {} : { why }),
+    ...(fault && { fault }),
     ...(peer.health === 'dead' && { death: deathOf(c, peer) }),
     ...(c.lost.has(peer.node) && { lost: true as const }),
     standby: peer.report?.standby ?? false,
@@ -313,7 +277,7 @@ const round = (value: number): number => Math.round(value * 10) / 10
  * Warns if the heartbeat process was recently delayed so much that a somewhat longer delay would make the peers declare this node
  * dead. To be safe, deadtime must be at least five times the longest delay, plus one keepalive.
  */
-function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): StatusProblem | undefined {
+function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Finding | undefined {
   const { keepaliveMs, deadtimeMs } = c.config.timing
   const needMs = deadtimeForDelay(keepaliveMs, lateMaxMs)
   if (needMs <= deadtimeMs) return undefined
@@ -322,8 +286,8 @@ function delayProblem(c: Cluster, { lateMaxMs, realtime }: Status['beat']): Stat
   return { level: 'warning', code: 'LATE', text, fix }
 }
 
-function liveProblems(c: Cluster, around: StatusFacts): StatusProblem[] {
-  const found: StatusProblem[] = []
+function liveProblems(c: Cluster, around: StatusFacts): Finding[] {
+  const found: Finding[] = []
   if (around.beat.state === 'down')
     found.push({
       level: 'error',
@@ -347,7 +311,8 @@ function liveProblems(c: Cluster, around: StatusFacts): StatusProblem[] {
     const what = peer.health === 'up' || peer.health === 'late' ? differing(c, peer.report) : undefined
     if (what === undefined) continue
     const text = differsText(peer.node, what, otherLines(c, peer))
-    found.push({ level: 'error', code: 'DIFFERS', text, ...(what !== 'nodes' && pushAdvice) })
+    const [about = '', subject = ''] = [c.config.self, peer.node].sort()
+    found.push({ level: 'error', code: 'DIFFERS', about, subject, text, ...(what !== 'nodes' && pushAdvice) })
   }
   const silence = around.beat.state === 'up' ? noPeerHeard(c, around.nowMs, around.ears) : undefined
   if (silence !== undefined) found.push({ level: 'error', code: 'SILENCE', ...silence })

@@ -8,17 +8,19 @@ import { hiddenIn } from '../../config/hider.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Notices } from '../../daemon/control/notices.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
+import { rowOf, testEveryMs } from '../../protocol/findings.ts'
 import type { Ending } from '../../protocol/requests.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
 import type { HistoryFeature } from '../history/daemon.ts'
-import { needsTest, testEveryMs } from './errorRules.ts'
 import { canSend, firstSender, newWatch } from './incidents.ts'
 import { errorCodes, type Message } from './message.ts'
 import { openAlertFile, openOutbox } from './outbox.ts'
 import { firstAccepted, openSend } from './send.ts'
 
 const lookEveryMs = 2_000
+
+const needsTest = (code: string): boolean => rowOf(code).needsTest === true
 
 export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature {
   const { dirs, hide, settings, node } = daemon
@@ -34,7 +36,7 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
   let notices: Notices | undefined
   let testAtMs = clock.nowMs() + testEveryMs
   /** The errors that only the last test has shown. */
-  let tested: readonly StatusProblem[] = []
+  let tested: readonly Finding[] = []
 
   const save = (): void => file.save({ queued: outbox.all(), told: watch.told() })
   const sendNow = (message: Message): readonly Promise<string | undefined>[] => {
@@ -103,7 +105,7 @@ export function alertsFeature(daemon: Daemon, history: HistoryFeature): Feature 
     lookAgain()
   }
 
-  function problems(): readonly StatusProblem[] {
+  function problems(): readonly Finding[] {
     const waiting = outbox.waiting()
     if (waiting === undefined) return []
     const text = `${waiting.count} alert ${waiting.count === 1 ? 'message' : 'messages'} could not be sent, because all alert lines in ha.cf failed: ${waiting.why}`

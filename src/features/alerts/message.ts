@@ -10,16 +10,16 @@ import { ordersOf } from '../../common/suspension.ts'
 import type { Group, GroupName, NodeId } from '../../common/types.ts'
 import { cutBetweenWords } from '../../common/untrustedText.ts'
 import { type Cluster, ownerOf } from '../../core/state.ts'
+import { type AlertKind, kinds } from '../../protocol/alertKinds.ts'
+import { ownAlertOf, rowOf } from '../../protocol/findings.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
-import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../protocol/status.ts'
-import { furtherCauses } from '../../views/commonCauses.ts'
+import type { Finding, GroupStatus, NodeStatus, Status } from '../../protocol/status.ts'
+import { isDown, isServing, runsSick } from '../../views/groupStates.ts'
 import { nodeAdvice } from '../../views/nodeAdvice.ts'
 import { isOutOfService, sicknessOf } from '../../views/sickness.ts'
 import { silenceProblem } from '../../views/silentAddresses.ts'
 import { maintenanceCommands } from '../../views/suspended.ts'
-import { isDown, isServing, runsSick } from '../../views/verdicts.ts'
-import { type Alerted, ruleOf } from './errorRules.ts'
-import { type AlertKind, kinds } from './kinds.ts'
+import { furtherCauses } from '../../views/verdict.ts'
 
 export interface Condition {
   readonly kind: AlertKind
@@ -97,7 +97,7 @@ export function conditionsOf(
 
 /** The errors of the status that need an alert. */
 export const errorCodes = ({ problems }: Status): readonly string[] => [
-  ...new Set(problems.flatMap(({ level, code }) => (level === 'error' && 'what' in ruleOf(code) ? code : []))),
+  ...new Set(problems.flatMap(({ level, code }) => (level === 'error' && ownAlertOf(code) ? code : []))),
 ]
 
 /** Several nodes may see one fault. Of those with the same error, the one with the first name reports it. */
@@ -112,14 +112,14 @@ function errorCondition(
   errorsOn: ErrorsOn,
 ): Condition {
   const { self } = c.config
-  const { what, toldAs = [], forMs = minuteMs, isOfService } = ruleOf(code) as Alerted
+  const { toldAs = [], forMs = minuteMs, isOfService } = ownAlertOf(code)!
   const { text: why, fix } = problems.find(one => one.code === code && one.level === 'error')!
   // That another node is unhealthy says nothing about this one.
   const tells = ({ kind, about }: Condition): boolean => toldAs.includes(kind) && (kind !== 'unfit' || about === self)
   const isTold = others.some(tells) || reporterOf(c, code, errorsOn) !== self
   const isWork = c.standing.disarmed || c.standing.maintained.size > 0 || nodes.some(({ standby }) => standby)
   const waitMs = isTold ? neverMs : isOfService && isWork ? workMs : forMs
-  const text = `reports ${what}`
+  const text = `reports ${rowOf(code).what}`
   return { kind: 'error', code, about: self, text, why, ...(fix && { fix }), forMs: waitMs, gapMs: 10_000, by: self }
 }
 
@@ -170,7 +170,7 @@ function waitConditions(
       kind === 'commits'
         ? ['COMMITS-WAIT', 'cannot commit', 10_000]
         : ['REPLICA-WAITS', 'has a replica that is held up', minuteMs]
-    const problem = problems.find(one => one.code === code && one.text.includes(`: ${wait.node}: `))
+    const problem = problems.find(one => one.code === code && one.group === about && one.about === wait.node)
     const details = problem && { why: problem.text, ...(problem.fix && { fix: problem.fix }) }
     const isPlanned = c.standing.maintained.has(about as GroupName)
     return { kind, about, text, ...details, forMs: isPlanned ? neverMs : forMs, by: wait.node as NodeId }
@@ -180,16 +180,13 @@ function waitConditions(
 const diskOn = (node: string): string => `a data disk on ${node}`
 
 /** The node that has mounted the disk sends the message, because only it sees the disk. */
-function roomCondition(
-  { config: { self } }: Cluster,
-  { code, level, text: why, fix }: StatusProblem,
-): readonly Condition[] {
+function roomCondition({ config: { self } }: Cluster, { code, level, text: why, fix }: Finding): readonly Condition[] {
   if (code !== 'FULL') return []
   const [kind, text] = level === 'error' ? (['full', 'is full'] as const) : (['filling', 'is nearly full'] as const)
   return [{ kind, about: diskOn(self), text, why, ...(fix && { fix }), forMs: 0, by: self }]
 }
 
-const isGrave = ({ code, level }: StatusProblem): boolean => code === 'REMARK' && level === 'error'
+const isGrave = ({ code, level }: Finding): boolean => code === 'REMARK' && level === 'error'
 
 function remarkCondition({ config: { self } }: Cluster, { problems }: Status): readonly Condition[] {
   const why = problems.find(isGrave)?.text
@@ -259,7 +256,7 @@ function nodeConditions(c: Cluster, node: NodeStatus, errorsOn: ErrorsOn): reado
  * after 30 s, and some management boards wrongly answer "off" for 3 minutes after their server starts. The node that ran the test
  * (`by`) sends the alert, because the other nodes do not know the result.
  */
-const fenceCondition = (by: NodeId, node: string, { text: why, fix }: StatusProblem): Condition => ({
+const fenceCondition = (by: NodeId, node: string, { text: why, fix }: Finding): Condition => ({
   kind: 'fence',
   about: switchOf(node),
   text: 'is out of order',
@@ -381,7 +378,10 @@ export function begunText(conditions: readonly Condition[], status: Status, when
   const cause = dead !== undefined && ['down', 'failing', 'twice'].includes(first.kind) ? ` (${sentence([dead])})` : ''
   const alike = conditions.filter(({ kind, text }) => kind === first.kind && text === first.text)
   const said = conditions.map(one => `${sentence([one])}${one.why === undefined ? '' : `: ${one.why}`}`)
-  const causes = furtherCauses(status, said)
+  // What only a lasting cause says has had its own message.
+  const causes = furtherCauses(status).filter(
+    ({ code }) => !rowOf(code).isLasting && !conditions.some(one => one.code === code),
+  )
   const fixes = [...conditions, ...causes].flatMap(({ fix }) => fix ?? [])
   const happened = [...said, ...causes.map(({ text }) => text)]
   return { subject: `${sentence(alike)}${cause}`, body: bodyOf(happened, status, when, fixes) }

@@ -1,21 +1,20 @@
-/** Tells the other nodes what is wrong here, and adds their causes and the own ones to the status. */
+/** Tells the other nodes what is wrong here, and gives the status the verdict that follows from their causes and the own ones. */
 import * as v from 'valibot'
 import type { NodeId } from '../../common/types.ts'
 import { hiddenIn } from '../../config/hider.ts'
-import { withShortNames } from '../../config/shortNames.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { FactValues } from '../../daemon/control/sharedFacts.ts'
 import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
+import { rowOf } from '../../protocol/findings.ts'
 import { type Cause, CauseSchema, type Status } from '../../protocol/status.ts'
 import { monotonicClock as clock } from '../../system/clock.ts'
 import { parseJson } from '../../system/storedFile.ts'
-import { causesHere } from '../../views/causes.ts'
-import { commonCauses, pointsTo, withoutNumbers, worstFirst } from '../../views/commonCauses.ts'
+import { commonCauses, isExplained, keyOf, verdictOf } from '../../views/verdict.ts'
 
 /** `soon` follows an event of the core; it lets a fail-over end first. */
 const lookAfterMs = { soon: 500, troubled: 2_000, calm: 10_000 }
 /** A time in a text changes at each look, which is no reason to send it. */
-const renewMs = 30_000
+const renewMs = 10_000
 const mostTold = 5
 /** Short enough for one heartbeat, also if each character must be escaped. */
 const piece = /.{1,80}/gsu
@@ -28,17 +27,33 @@ function asFacts(causes: readonly Cause[]): FactValues {
   return new Map(text.match(piece)!.map((part, at) => [`${at}`.padStart(2, '0'), part]))
 }
 
-export function causesFeature({ node, settings, hide, say }: Daemon): Feature {
+export function causesFeature({ node, status, hide, say }: Daemon): Feature {
   let shared: NodeTools['causes']
   let told = { what: '', atMs: 0 }
   let next = { atMs: Number.POSITIVE_INFINITY, cancel: (): void => {} }
 
-  function own(c: Cluster, status: Status): readonly Cause[] {
-    const causes = causesHere(c, status)
-    if (causes.length === 0) return causes
-    const { shortNames } = settings().logging
-    const named = causes.map(one => (shortNames ? { ...one, text: withShortNames(one.text, shortNames) } : one))
-    return hiddenIn(named, hide())
+  let since = new Map<string, string>()
+  let needsTest = false
+
+  /** Each status that is made tells the other nodes what it has found, so that their next one agrees with it. */
+  function tell({ causes = [], node: self, time }: Status): readonly Cause[] {
+    since = new Map(causes.map(keyOf).map(key => [key, since.get(key) ?? time]))
+    const own =
+      causes.length === 0
+        ? causes
+        : hiddenIn(
+            causes.map(one => ({ ...one, since: since.get(keyOf(one))! })),
+            hide(),
+          )
+    const news = own.filter(({ code, about }) => !rowOf(code).isCommon || about === self).slice(0, mostTold)
+    const what = JSON.stringify(news.map(one => [keyOf(one), isExplained(one)]))
+    if (what !== told.what || clock.nowMs() - told.atMs > renewMs) {
+      shared.share(asFacts(news))
+      told = { what, atMs: clock.nowMs() }
+    }
+    needsTest = own.some(({ code }) => rowOf(code).needsTest)
+    lookIn(own.some(({ code }) => !rowOf(code).isLasting) ? lookAfterMs.troubled : lookAfterMs.calm)
+    return own
   }
 
   function lookIn(ms: number): void {
@@ -48,18 +63,11 @@ export function causesFeature({ node, settings, hide, say }: Daemon): Feature {
     next = { atMs, cancel: clock.after(ms, look) }
   }
 
-  function look(): void {
+  async function look(): Promise<void> {
     next.atMs = Number.POSITIVE_INFINITY
-    const c = node().state()
-    if (c.leaving !== undefined || c.config.self === c.config.witness) return
+    if (node().state().leaving !== undefined) return
     try {
-      const causes = worstFirst(own(c, node().quickStatus()).filter(one => pointsTo(one) === undefined))
-      const what = withoutNumbers(JSON.stringify(causes))
-      if (what !== told.what || clock.nowMs() - told.atMs > renewMs) {
-        shared.share(asFacts(causes.slice(0, mostTold)))
-        told = { what, atMs: clock.nowMs() }
-      }
-      lookIn(causes.length > 0 ? lookAfterMs.troubled : lookAfterMs.calm)
+      await (needsTest ? status() : node().quickStatus())
     } catch (error) {
       // A fault in a text must not end tandemd.
       say('WARN', `the other nodes do not learn what is wrong here: ${(error as Error).stack}`)
@@ -74,14 +82,12 @@ export function causesFeature({ node, settings, hide, say }: Daemon): Feature {
 
   function withCauses(status: Status): Status {
     const c = node().state()
+    if (c.config.self === c.config.witness) return status
     const heard = [...c.members.peers.values()].filter(
-      peer => peer.health === 'up' && !peer.unresponsive && ![peer.node, c.config.self].includes(c.config.witness!),
+      ({ node, health, unresponsive }) => ['up', 'late'].includes(health) && !unresponsive && node !== c.config.witness,
     )
-    const lists = new Map([
-      [status.node, own(c, status)],
-      ...heard.map(peer => [peer.node, toldBy(peer.node)] as const),
-    ])
-    return { ...status, causes: commonCauses(lists, status.state === 'ok') }
+    const lists = new Map([[status.node, tell(status)], ...heard.map(peer => [peer.node, toldBy(peer.node)] as const)])
+    return { ...status, ...verdictOf(commonCauses(status.node, lists)) }
   }
 
   return {

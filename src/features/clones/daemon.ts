@@ -10,7 +10,7 @@ import { shellWord } from '../../common/shellWord.ts'
 import type { NodeId } from '../../common/types.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Feature, NodeHooks, NodeTools } from '../../daemon/feature.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 
 const namingMs = 10_000
 const lookEveryMs = 2_000
@@ -34,7 +34,7 @@ interface Clash {
 type Tools = Pick<NodeTools, 'notices' | 'serviceInterfaces' | 'host' | 'clock'>
 
 export function clonesFeature(): Feature {
-  let problems = (): readonly StatusProblem[] => []
+  let problems = (): readonly Finding[] => []
   return {
     problems: () => problems(),
     join(tools) {
@@ -46,10 +46,10 @@ export function clonesFeature(): Feature {
 }
 
 export function watchClones({ notices, serviceInterfaces, host, clock }: Tools): NodeHooks & {
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
 } {
   let named = { what: '', untilMs: 0 }
-  let problems: readonly StatusProblem[] = []
+  let problems: readonly Finding[] = []
   let nextLookMs = 0
   /** By the index of an interface; false also while that is being found out. */
   const harms = new Map<number, boolean>()
@@ -92,7 +92,7 @@ export function watchClones({ notices, serviceInterfaces, host, clock }: Tools):
 }
 
 /** Both nodes give the same advice. It spares a node that serves, if it can. */
-function problemOf({ groups }: Cluster, { mac, own, other }: Clash): StatusProblem {
+function problemOf({ groups }: Cluster, { mac, own, other }: Clash): Finding {
   const [first, second] = own.node < other.node ? [own, other] : [other, own]
   const serves = ({ node }: Card): boolean => [...groups.values()].some(({ assignment }) => assignment.owner === node)
   const { node, device } = serves(second) && !serves(first) ? first : second
@@ -100,6 +100,7 @@ function problemOf({ groups }: Cluster, { mac, own, other }: Clash): StatusProbl
   return {
     level: 'error',
     code: 'SAME-MAC',
+    subject: mac,
     text: `${first.device} on ${first.node} and ${second.device} on ${second.node} have the same hardware address ${mac}, so a switch sends some requests of clients to the wrong node`,
     ...advise(
       `give ${node} another hardware address, in the settings of its virtual machine or of its network`,

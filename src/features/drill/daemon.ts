@@ -14,7 +14,7 @@ import type { Daemon, Feature, NodeTools } from '../../daemon/feature.ts'
 import { openProofs, type TellLine } from '../../daemon/fencing/proofs.ts'
 import { type DrillAnswer, type DrillRecord, drillStatus } from '../../protocol/drill.ts'
 import type { DrillRequest } from '../../protocol/requests.ts'
-import type { Status, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, Status } from '../../protocol/status.ts'
 import { openDrillFile, type Unfinished } from './drillFile.ts'
 import { planDrill, planText } from './plan.ts'
 import { type DrillTools, runDrill, undoDrill } from './run.ts'
@@ -161,7 +161,7 @@ const isSettling = (c: Cluster): boolean =>
     return (peer === undefined || peer.health === 'up') && (flagsOf(c, name).rehearsing || isChecking)
   })
 
-const runningProblem: StatusProblem = {
+const runningProblem: Finding = {
   level: 'warning',
   code: 'DRILL',
   text: 'a drill is running on this node, and undoes itself',

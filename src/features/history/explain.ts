@@ -14,8 +14,8 @@ import { inPresentForm } from '../../earlier/history.ts'
 import type { HistoryRecord, MoveRecord } from '../../protocol/record.ts'
 import type { Cause, GroupStatus, NodeStatus } from '../../protocol/status.ts'
 import { failOn, layoutOf, type Terminal, wrap } from '../../system/terminal.ts'
-import { causesOf } from '../../views/commonCauses.ts'
 import { clockOf, dayOf } from '../../views/localTime.ts'
+import { causesOf } from '../../views/verdict.ts'
 import { type Found, type FoundRecords, findRecords, type ReadOptions, reportSource } from './records.ts'
 
 /** The output of `tandem explain --format json`. Later releases may add fields to version 1, but remove none. */

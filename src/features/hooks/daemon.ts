@@ -8,7 +8,7 @@ import { type HookState, hookKeyOn, readCommand } from '../../config/hooks.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Cluster } from '../../core/state.ts'
 import type { Daemon, Feature } from '../../daemon/feature.ts'
-import type { StatusProblem } from '../../protocol/status.ts'
+import type { Finding } from '../../protocol/status.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { textFiles } from '../../system/durableFiles.ts'
 import { fileName } from '../../system/logs.ts'
@@ -24,7 +24,7 @@ interface Calls {
   readonly waiting: { readonly state: HookState; readonly group: Group; readonly settings: Settings }[]
   done: Promise<void> | undefined
   /** By resource and key, until that command succeeds. */
-  readonly failures: Map<string, StatusProblem>
+  readonly failures: Map<string, Finding>
 }
 
 export function hooksFeature({ dirs, say }: Daemon): Feature {

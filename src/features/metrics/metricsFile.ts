@@ -1,7 +1,7 @@
 /** Writes the metrics to the file that ha.cf names, for the textfile collector of Prometheus. */
 import { rm } from 'node:fs/promises'
 import type { Level } from '../../core/noteText.ts'
-import type { Status, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, Status } from '../../protocol/status.ts'
 import { withTimeLimit } from '../../system/clock.ts'
 import { replaceShared } from '../../system/durableFiles.ts'
 import { inFolderOf } from '../../system/heldFiles.ts'
@@ -12,7 +12,7 @@ export interface MetricsFile {
   /** From now on, the figures are written to this file; undefined: to no file. */
   use(path: string | undefined): void
   /** Why the file cannot be written. */
-  problems(): readonly StatusProblem[]
+  problems(): readonly Finding[]
 }
 
 export function keepMetricsFile(status: () => Promise<Status>, say: (level: Level, text: string) => void): MetricsFile {

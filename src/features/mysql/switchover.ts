@@ -68,9 +68,7 @@ export async function switchover(
   const wrong = found.find(one => typeof one === 'string')
   if (typeof wrong === 'string') return fail(exit.usage, wrong)
   const heldUp = read.status.problems.find(
-    ({ code, text }) =>
-      code === 'REPLICA-WAITS' &&
-      resources.some(({ resource }) => text.startsWith(`${resource.name}: ${target.node}: `)),
+    ({ code, group, about }) => code === 'REPLICA-WAITS' && group === meant.name && about === target.node,
   )
   if (heldUp !== undefined) return fail(exit.refused, `${withFix(heldUp)}; nothing has changed`)
   const pairs = found.flatMap(one => (typeof one === 'string' ? [] : one.pair))

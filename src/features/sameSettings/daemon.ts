@@ -21,7 +21,7 @@ import {
   type Inventory,
   inventoryReader,
 } from '../../files/inventory.ts'
-import type { GroupStatus, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, GroupStatus } from '../../protocol/status.ts'
 import { hasData } from '../../resources/safetyClass.ts'
 import { monotonicClock } from '../../system/clock.ts'
 import { writeDurably } from '../../system/durableFiles.ts'
@@ -107,7 +107,7 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     })
   }
 
-  function problems(): readonly StatusProblem[] {
+  function problems(): readonly Finding[] {
     const found = differences().filter(
       ({ text }) => monotonicClock.nowMs() - (since.get(text) ?? Number.NaN) >= leastAgeMs,
     )
@@ -118,8 +118,9 @@ export function sameSettingsFeature({ dirs, node, say }: Daemon, history: Histor
     }
     return [...found.slice(0, mostWarnings), ...(more > 0 ? [rest] : [])].map(one => ({
       ...one,
-      level: 'warning',
+      level: 'error',
       code: 'UNEQUAL',
+      subject: 'settings',
     }))
   }
 

@@ -12,7 +12,7 @@ import { isUnprotectedOn } from '../../core/silence.ts'
 import type { Cluster } from '../../core/state.ts'
 import { flagsOf } from '../../core/takeover.ts'
 import type { NodeStatus, Status } from '../../protocol/status.ts'
-import { isHeard, isServing } from '../../views/verdicts.ts'
+import { isHeard, isServing } from '../../views/groupStates.ts'
 
 /** Reasons against a take-over that show that the silent node is alive. */
 const signsOfLife: readonly (string | undefined)[] = ['answers', 'unproven']

@@ -1,7 +1,7 @@
 /** The times in which tandemd did not run: for the log, the status and the metrics. */
 import { tenths } from '../../common/duration.ts'
 import type { Timing } from '../../common/types.ts'
-import type { ManagerStatus, StatusProblem } from '../../protocol/status.ts'
+import type { Finding, ManagerStatus } from '../../protocol/status.ts'
 import { clockOf } from '../../views/localTime.ts'
 import { graceText } from './advice.ts'
 
@@ -47,10 +47,7 @@ export function newDelays(nowMs: () => number, wallMs: () => number, say: (text:
 }
 
 /** Only a warning, so that it changes no exit code and sends no alert. */
-export function delayProblems(
-  { longestDelay }: ManagerStatus,
-  graceS: () => number | undefined,
-): readonly StatusProblem[] {
+export function delayProblems({ longestDelay }: ManagerStatus, graceS: () => number | undefined): readonly Finding[] {
   if (longestDelay === undefined || longestDelay.seconds * 1000 < leastToldMs) return []
   const text = `tandemd did not run for ${tenths(longestDelay.seconds)} at ${clockOf(longestDelay.time).slice(0, 8)}, its longest delay in the last hour; ${graceText(graceS())}`
   return [{ level: 'warning', code: 'SLOW-MANAGER', text, fix: 'find out what overloads this host, or makes it swap' }]

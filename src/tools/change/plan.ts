@@ -7,7 +7,7 @@ import { listed } from '../../common/words.ts'
 import type { FileChange } from '../../files/change.ts'
 import { confirm } from '../../remote/questions.ts'
 import { table } from '../../system/table.ts'
-import { isDown, isServing } from '../../views/verdicts.ts'
+import { isDown, isServing } from '../../views/groupStates.ts'
 import { type Member, NodeLost, notConfirmed } from './member.ts'
 import type { ChangeSession } from './session.ts'
 

@@ -1,10 +1,11 @@
 /** Checks and stops the groups on this node with the agents of Tandem, while no tandemd runs. */
+
 import type { Bound } from '../../agents/base/agent.ts'
 import type { Host } from '../../agents/base/host.ts'
+import type { Advice } from '../../agents/base/results.ts'
 import { isProblem, type ResourceProblem } from '../../agents/base/results.ts'
 import { bindContext, resolve } from '../../agents/resolve.ts'
 import { isScript, statusRemedy } from '../../agents/scripts/scriptStatus.ts'
-import type { LiveFinding } from '../../cli/check/differences.ts'
 import { look, withHost } from '../../cli/check/live.ts'
 import { usualFolders } from '../../common/folders.ts'
 import type { Group, ProbeStatus, Resource } from '../../common/types.ts'
@@ -15,7 +16,7 @@ import { filesHere } from '../../system/program.ts'
 export interface ResourceReport {
   readonly name: string
   readonly status: ProbeStatus
-  readonly findings: readonly LiveFinding[]
+  readonly findings: readonly Advice[]
   /** Only for a script: how it must answer `status`. */
   readonly remedy?: string
 }

@@ -7,7 +7,7 @@
 import { withFix } from '../../common/advice.ts'
 import { shellWord } from '../../common/shellWord.ts'
 import type { GroupStatus, Status } from '../../protocol/status.ts'
-import { isServing } from '../../views/verdicts.ts'
+import { isServing } from '../../views/groupStates.ts'
 import type { WhyNot } from '../setup/steps.ts'
 
 export const groupIn = ({ groups }: Pick<Status, 'groups'>, name: string): GroupStatus | undefined =>

@@ -1,13 +1,13 @@
 /** The last steps of `tandem setup`: check the written files on each node, start the daemons, and see that the pair works. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LiveFinding } from '../../cli/check/differences.ts'
+import type { Advice } from '../../agents/base/results.ts'
 import { attempt, Failure, failIf, orElse } from '../../common/failure.ts'
 import { usualFolders } from '../../common/folders.ts'
 import { unsafeCodes } from '../../config/rootPrograms.ts'
 import type { Status } from '../../protocol/status.ts'
 import { failureOf, type Remote } from '../../remote/remote.ts'
-import { isWell } from '../../views/verdicts.ts'
+import { isWell } from '../../views/groupStates.ts'
 import { codesOfSettings } from './recipes.ts'
 import { hasState } from './record.ts'
 import { type Step, script, undoneBy } from './steps.ts'
@@ -15,14 +15,14 @@ import { instanceFolders, unitOf } from './witnessHost.ts'
 
 /** The part of `tandem check --live --format json` that is used here. */
 interface Checked {
-  readonly problems: readonly (LiveFinding & { readonly code: string; readonly why: string; readonly fix: string })[]
-  readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: LiveFinding[] }
+  readonly problems: readonly (Advice & { readonly code: string; readonly why: string; readonly fix: string })[]
+  readonly live?: { readonly resources: readonly CheckedResource[]; readonly host: Advice[] }
 }
 
 interface CheckedResource {
   readonly resource: string
   readonly check?: 'passes' | 'fails'
-  readonly findings: LiveFinding[]
+  readonly findings: Advice[]
 }
 
 async function askJson<T>(remote: Remote, words: readonly string[]): Promise<T> {
@@ -58,8 +58,7 @@ export const checkStep = (
       ...(checked.live?.resources.flatMap(one => (one.resource === unready ? [] : one.findings)) ?? []),
       ...(checked.live?.host ?? []),
     ]
-    const texts = (level: LiveFinding['level']): string[] =>
-      findings.flatMap(one => (one.level === level ? one.text : []))
+    const texts = (level: Advice['level']): string[] => findings.flatMap(one => (one.level === level ? one.text : []))
     for (const text of texts('warning')) warn(text)
     // On a sick node, the pair would never be all well.
     const sick = checked.live?.resources.find(
@@ -100,13 +99,13 @@ const settleMs = 150_000
 
 /**
  * Warnings that do not end by waiting, and are no reason to fail: one delay during the start, which is remembered for an hour with short
- * times; a unit that could start the service; a disk that is rather full; settings that were to stay different; idle events; a warning of a check;
+ * times; a unit that could start the service; a disk that is rather full; idle events; a warning of a check;
  * privileged accounts of a database; commits that were undone.
  */
-const bearable = ['LATE', 'READY', 'FULL', 'UNEQUAL', 'EVENTS', 'REMARK', 'WRITERS', 'UNDONE', ...codesOfSettings]
+const bearable = ['LATE', 'READY', 'FULL', 'EVENTS', 'REMARK', 'WRITERS', 'UNDONE', ...codesOfSettings]
 
-export const isSettled = ({ state, groups, problems }: Status): boolean =>
-  state === 'ok' ||
+export const isSettled = ({ state, ready, groups, problems }: Status): boolean =>
+  (ready ?? state === 'ok') ||
   (groups.every(isWell) &&
     problems.length > 0 &&
     problems.every(({ code, level }) => level === 'warning' && bearable.includes(code)))

@@ -4,7 +4,7 @@ import { advise, toType } from '../../../src/common/advice.ts'
 import { usualOperations } from '../../../src/config/operations.ts'
 import type { Event } from '../../../src/core/events.ts'
 import { startMonitors } from '../../../src/daemon/resources/monitors.ts'
-import type { StatusProblem } from '../../../src/protocol/status.ts'
+import type { Finding } from '../../../src/protocol/status.ts'
 import { groups, newCore, web } from '../cores.ts'
 
 /** Time as the test wants it, and looks that answer when it says so. */
@@ -18,7 +18,7 @@ function setUp(options: { everyMs?: number | 'off'; found?: (resource: string) =
   const posted: Event[] = []
   const said: string[] = []
   const nudges: (() => void)[] = []
-  const shown = new Map<string, StatusProblem | undefined>()
+  const shown = new Map<string, Finding | undefined>()
   const end = startMonitors({
     onRefusal: (resource, problem) => shown.set(resource, problem),
     groups,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Seen } from '../../../src/agents/base/results.ts'
 import { startMonitors } from '../../../src/daemon/resources/monitors.ts'
-import type { StatusProblem } from '../../../src/protocol/status.ts'
+import type { Finding } from '../../../src/protocol/status.ts'
 import { fakeClock } from '../../agents/fakes.ts'
 import { db, groups, web, wellCore } from '../cores.ts'
 
@@ -11,7 +11,7 @@ function waitingNode(isUnit = true) {
   const core = wellCore()
   const clock = fakeClock()
   const seen = new Map<string, Seen>([['db', { status: 'stopped' }]])
-  const shown = new Map<string, StatusProblem | undefined>()
+  const shown = new Map<string, Finding | undefined>()
   const said: string[] = []
   const before = core.effects.length
   startMonitors({

@@ -197,7 +197,7 @@ describe('the waiting node is sick', () => {
       `"TANDEM WARNING - beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
     )
     expect(pluginLine(pair, 'web')).toMatchInlineSnapshot(
-      `"TANDEM WARNING - web is alone: no healthy node could take it: beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
+      `"TANDEM WARNING - web is alone; beta is sick: healthy::proxy fails there | nodes_heard=2;2:;;0;2 groups_up=1;1:;;0;1 groups_with_takeover=0;1:;;0;1 heartbeat_age=0s;3;10;0 nodes_sick=1;0;;0;2"`,
     )
     expect(metricsOf(pair)).toMatchInlineSnapshot(`
       [
@@ -209,7 +209,7 @@ describe('the waiting node is sick', () => {
     `)
     expect(pageOf(pair)).toMatchInlineSnapshot(`
       [
-        "soon: beta is sick",
+        "soon: No sure take-over",
         "up, this node | runs here | running | passes",
         "sick | sick here |  | fails",
       ]
@@ -244,7 +244,7 @@ describe('the waiting node is sick', () => {
     `)
     expect(pageOf(pair)).toMatchInlineSnapshot(`
       [
-        "soon: alpha is sick",
+        "soon: No sure take-over",
         "sick, this node | sick here |  | fails",
         "up | runs here | running | passes",
       ]

@@ -9,7 +9,7 @@ import { renderStatus } from '../../../src/cli/status/renderStatus.ts'
 import { advise, toType } from '../../../src/common/advice.ts'
 import { contentsOf } from '../../../src/common/digest.ts'
 import type { LinkName, Outcome } from '../../../src/common/types.ts'
-import { keepAdvice, stepsIn } from '../../../src/daemon/resources/failureAdvice.ts'
+import { keepAdvice, stepsAfter } from '../../../src/daemon/resources/failureAdvice.ts'
 import { newGroupHistory } from '../../../src/daemon/status/groupHistory.ts'
 import { type StatusFacts, statusOf } from '../../../src/daemon/status/status.ts'
 import { type GroupStatus, type LinkStatus, type Status, StatusSchema } from '../../../src/protocol/status.ts'
@@ -221,7 +221,7 @@ describe('what a group waits for', () => {
     const core = wellCore()
     core.hear({ web: { state: 'running' } })
     const status = statusFrom(core)
-    expect(status).toMatchObject({ state: 'degraded', headline: 'DEGRADED: web might run on both alpha and beta' })
+    expect(status).toMatchObject({ state: 'degraded', headline: 'CRITICAL: web might run on both alpha and beta' })
     expect(group(status, web)).toMatchObject({ state: 'running', on: [alpha, beta] })
   })
 
@@ -229,7 +229,7 @@ describe('what a group waits for', () => {
     const core = wellCore()
     core.hear({ db: { state: 'unknown' } }) // tandemd was restarted on beta
     const status = statusFrom(core)
-    expect(status).toMatchObject({ state: 'degraded', headline: 'DEGRADED: db is unknown' })
+    expect(status).toMatchObject({ state: 'degraded', headline: 'DEGRADED: db is being checked on beta' })
     expect(group(status, db)).toMatchObject({ state: 'unknown', on: [beta] })
   })
 })
@@ -341,13 +341,14 @@ describe('failures', () => {
       core.hear()
       core.finish(web, failure)
       core.finish(web)
-      return group(statusFrom(core, { stepsIn }), web)
+      return group(statusFrom(core, { stepsAfter }), web)
     }
     const clear = 'tandem clear web'
     expect(toldOf(outcome)).toMatchObject({
       why: 'alpha failed to run it: disk: errors remain; to repair it, type: fsck -f /dev/sdb',
       commands: [repair, { command: clear, on: alpha }],
     })
+    keepAdvice(job, failing)
     expect(toldOf(failing).commands).toMatchObject([{ command: clear }])
   })
 })
@@ -597,10 +598,10 @@ describe('an address that does not answer', () => {
     const core = wellCore()
     core.hear({ web: { answered: true, unanswered: true } })
     const status = statusFrom(core)
-    expect(status.headline).toBe('DEGRADED: web runs on alpha, but an address does not answer beta')
+    expect(status.headline).toBe('CRITICAL: web runs on alpha, but an address does not answer beta')
     expect(group(status, 'web').ifDies).toMatch(/later \(but beta may be off the network of its address\)$/)
     const firstLine = (name: string): string => pluginOutput(status, name)[1].split(' |')[0]!
-    expect(firstLine('web')).toBe('TANDEM WARNING - web runs on alpha, but an address does not answer')
+    expect(firstLine('web')).toBe('TANDEM CRITICAL - web runs on alpha, but an address does not answer')
     expect(firstLine('db')).toBe('TANDEM OK - db runs on beta')
   })
 

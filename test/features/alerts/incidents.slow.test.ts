@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest'
 import type { DataReport } from '../../../src/agents/base/agent.ts'
 import type { AlertWay } from '../../../src/config/settings.ts'
 import { statusOf } from '../../../src/daemon/status/status.ts'
-import { errorRules } from '../../../src/features/alerts/errorRules.ts'
 import { newWatch, overAfterMs } from '../../../src/features/alerts/incidents.ts'
 import { conditionsOf } from '../../../src/features/alerts/message.ts'
 import { programFor } from '../../../src/features/alerts/send.ts'
 import { newRecorder, newStamp } from '../../../src/features/history/recorder.ts'
-import type { LinkStatus, StatusProblem } from '../../../src/protocol/status.ts'
+import { ownAlertOf, rows } from '../../../src/protocol/findings.ts'
+import type { Finding, LinkStatus } from '../../../src/protocol/status.ts'
 import { beta, type Core, db, newCore, web } from '../../daemon/cores.ts'
 
 const link = (name: string, state: LinkStatus['state']): LinkStatus => ({
@@ -23,11 +23,11 @@ interface Watched {
   readonly core: Core
   links: readonly LinkStatus[]
   /** What the last test of the power switch of beta has found. */
-  fence: readonly StatusProblem[]
+  fence: readonly Finding[]
   /** What the database of web reports. */
   data?: Partial<DataReport> | undefined
   /** Further problems of the status of alpha. */
-  problems: readonly StatusProblem[]
+  problems: readonly Finding[]
   /** How far the clock of the alerts is ahead of that of the core. */
   aheadMs: number
   /** Subjects of the messages since the last call, with the node that has to send each. */
@@ -132,7 +132,7 @@ describe('a node dies', () => {
         if alpha dies now: db would NOT start elsewhere (beta is dead)
 
       What to do:
-        switch beta on, or repair the network to it; or, if it runs, type there: systemctl start tandemd
+        switch beta on, or repair the network to it; or, if it runs, type there: systemctl start tandemd; if a new machine takes its place, type: tandem node replace beta
         to see more, type on alpha: tandem status
       "
     `)
@@ -219,8 +219,8 @@ describe('a node is shut down', () => {
 })
 
 describe('an error of the status', () => {
-  const error = (code: string): StatusProblem => ({ level: 'error', code, text: `text of ${code}`, fix: 'mend it' })
-  const withAlert = Object.entries(errorRules).flatMap(([code, rule]) => ('noAlert' in rule ? [] : code))
+  const error = (code: string): Finding => ({ level: 'error', code, text: `text of ${code}`, fix: 'mend it' })
+  const withAlert = Object.keys(rows).filter(ownAlertOf)
 
   test.each([...withAlert, 'UNHEARD-OF'])('%s: one message if it lasts, and one when it is over', code => {
     const watched = watch()
@@ -332,7 +332,7 @@ describe('only redundancy is lost', () => {
 })
 
 describe('the power switch of beta', () => {
-  const silent: StatusProblem = { level: 'error', code: 'FENCE', text: 'it does not answer', fix: 'check the device' }
+  const silent: Finding = { level: 'error', code: 'FENCE', text: 'it does not answer', fix: 'check the device' }
 
   test('has failed one test: there is no message', () => {
     const watched = watch()

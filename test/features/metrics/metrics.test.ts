@@ -16,6 +16,7 @@ import { newTakeovers } from '../../../src/daemon/status/groupHistory.ts'
 import { keepMetricsFile, type MetricsFile } from '../../../src/features/metrics/metricsFile.ts'
 import type { DrillRecord } from '../../../src/protocol/drill.ts'
 import type { Status } from '../../../src/protocol/status.ts'
+import { withVerdict } from '../../../src/views/causes.ts'
 import { metrics, metricsText } from '../../../src/views/metrics.ts'
 import { type Core, db, newCore, wellCore } from '../../daemon/cores.ts'
 import { eventually } from '../../eventually.ts'
@@ -85,7 +86,8 @@ tandem_maintenance{cluster="shop",group="10.0.0.9/24/eth0"} 0
 tandem_maintenance{cluster="shop",group="mail"} 0
 tandem_files_equal{cluster="shop"} 1
 `)
-    for (const { name } of metrics) expect(text).toContain(`# HELP ${name} `)
+    const troubled = metricsText(withVerdict(story('beta-dead')))
+    for (const { name } of metrics) expect(text + troubled).toContain(`# HELP ${name} `)
   })
 
   test('are all listed in the manual', () => {

@@ -196,6 +196,7 @@ export function holdUpProblem(one: HoldUp, settings: MysqlSettings, version: str
   return {
     level: isError ? 'error' : 'warning',
     code: one.who === 'commits' ? 'COMMITS-WAIT' : 'REPLICA-WAITS',
+    about: one.node,
     text: holdUpText(one),
     ...advise(...cure(one, settings, version), ...(isError ? [] : ['a take-over does that by itself'])),
   }

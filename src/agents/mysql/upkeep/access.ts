@@ -30,7 +30,7 @@ export function accessProblems({ node, settings, serviceAddresses = [] }: Pair, 
   const everywhere = bound.some(isWildcard) ? ['it listens in each network'] : []
   const isDeaf =
     serviceAddresses.length > 0 && !bound.some(isHostName) && !serviceAddresses.some(one => listensOn(bound, one))
-  const problem = (code: string, text: string, purpose: string): DataProblem => ({
+  const problem = (code: 'OPEN' | 'DATA', text: string, purpose: string): DataProblem => ({
     code,
     text: `the database of ${node} ${text}`,
     ...advise(toType(purpose, 'tandem close', node)),

@@ -1,7 +1,7 @@
 /** What `tandem status` says about the databases of a resource: their roles, their problems, and which one could take over. */
 import { type Advised, advise, toType } from '../../../common/advice.ts'
 import { exactSpan } from '../../../common/duration.ts'
-import type { DataProblem, DataReport, GroupPresence } from '../../base/agent.ts'
+import { type DataProblem, type DataReport, type GroupPresence, wholeProblem } from '../../base/agent.ts'
 import { riskProblems, risksFor, rowsGivenUp } from '../pair/judgeRisks.ts'
 import {
   decidePromotion,
@@ -55,6 +55,7 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
     lines: [...all].map(([name, state]) => `${name}: ${state ? describe(situation, state) : withoutState(name)}`),
     problems: [
       ...[...(errors ?? [])].map(([name, error]) => ({
+        about: name,
         text: `${name}: ${withoutState(name)}`,
         ...cureOfError(error, settings, node),
       })),
@@ -71,7 +72,10 @@ export function statusOf(situation: Situation, stand: GroupPresence): DataReport
         : [
             ...rememberedProblems(situation),
             ...riskProblems(situation),
-            ...[...all].flatMap(([name, state]) => (state && replicaProblem(situation, name, state)) ?? []),
+            ...[...all].flatMap(([name, state]) => {
+              const found = state && replicaProblem(situation, name, state)
+              return found ? { about: name, ...wholeProblem(found) } : []
+            }),
           ]),
     ],
     ...prospect(situation, stand),

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { span } from '../../../common/duration.ts'
 import type { Overview } from '../../../protocol/overview.ts'
 import type { GroupStatus, LinkStatus, NodeStatus } from '../../../protocol/status.ts'
-import { isServing, verdictOf } from '../../../views/verdicts.ts'
+import { isServing, stateOfGroup } from '../../../views/groupStates.ts'
 import { Curve } from './Curve.tsx'
 import { type Cell, checksOf, groupCell, nodeCell, resourceCell } from './cells.ts'
 import { bound, Name, Text } from './Text.tsx'
@@ -16,7 +16,7 @@ export const isLarge = ({ status }: Overview): boolean => status.nodes.length > 
 const nodesOnPhone = 3
 
 const rankOf = (group: GroupStatus): number =>
-  verdictOf(group) === 'down' || group.on.length > 1 ? 0 : verdictOf(group) === 'ok' ? 2 : 1
+  stateOfGroup(group) === 'down' || group.on.length > 1 ? 0 : stateOfGroup(group) === 'ok' ? 2 : 1
 
 /** Each node has `ucast` lines with its own addresses. Those of the same interface share a row, such as `ucast eth0`. */
 function rowOf({ name }: LinkStatus, { links }: NodeStatus): string {

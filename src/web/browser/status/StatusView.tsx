@@ -1,15 +1,17 @@
 /** The status view, in the order of reading: the band, the answers, problems, the board, the past, and commands. */
+
 import { useEffect, useState } from 'preact/hooks'
+import { causesOf } from '../../../views/verdict.ts'
 import './status.css'
 import type { Overview } from '../../../protocol/overview.ts'
-import type { StatusProblem } from '../../../protocol/status.ts'
+import type { Finding } from '../../../protocol/status.ts'
 import { answersOf, momentOf, type StatusAnswer } from '../../../views/answers.ts'
 import { clockOf, dayOf } from '../../../views/localTime.ts'
 import type { PageConnection } from '../shared/connection.ts'
 import { Icon } from '../shared/Icon.tsx'
 import { nextSteps, stepsOf } from './advice.ts'
 import { Board, isLarge } from './Board.tsx'
-import type { Band } from './band.ts'
+import { type Band, mostInBand } from './band.ts'
 import { Commands } from './Commands.tsx'
 import { barsOf, barsSoFar, Phases } from './Phases.tsx'
 import { bound, capital, Text } from './Text.tsx'
@@ -30,10 +32,7 @@ export function StatusView({
         <div class={lost ? 'old' : ''}>
           <div class="wide">
             <dl class="answers">{answersOf(overview.status).map(answerRow)}</dl>
-            <Problems
-              here={overview.status.node}
-              problems={problemsOf(overview).filter(one => !band.problems?.includes(one))}
-            />
+            <Problems here={overview.status.node} problems={problemsOf(overview)} />
             <Parts overview={overview} isMoving={band.sign === 'moving'} />
           </div>
         </div>
@@ -114,24 +113,15 @@ function answerRow({ question, answer, detail, trouble, dying }: StatusAnswer) {
   )
 }
 
-/** A group that runs, but has failed on another node, is no problem of the status. An operator must still clear it. */
-function problemsOf({ status }: Overview): readonly StatusProblem[] {
-  const failed = status.groups.filter(({ state, failedOn }) => state === 'running' && failedOn.length > 0)
-  return [
-    ...status.problems,
-    ...failed.map(({ name, failedOn, fix, commands }): StatusProblem => {
-      return {
-        level: 'warning',
-        code: 'FAILED',
-        text: `${name} has failed on ${failedOn.join(' and ')}`,
-        ...(fix && { fix }),
-        ...(commands && { commands }),
-      }
-    }),
-  ]
-}
+/** All that the band lacks. */
+const problemsOf = ({ status }: Overview): readonly Finding[] => [
+  ...causesOf(status)
+    .slice(mostInBand)
+    .map(cause => ({ ...cause, level: 'error' as const })),
+  ...status.problems.filter(({ level }) => level === 'warning'),
+]
 
-const Problems = ({ problems, here }: { readonly problems: readonly StatusProblem[]; readonly here: string }) =>
+const Problems = ({ problems, here }: { readonly problems: readonly Finding[]; readonly here: string }) =>
   problems.length > 0 && (
     <section class="problems">
       <h2>{problems.some(({ level }) => level === 'error') ? 'Problems' : 'Warnings'}</h2>

@@ -1,11 +1,9 @@
-/** Commands to copy: those in the advice of tandemd, and those that make sense in the present state. */
-import type { AdviceStep } from '../../../common/advice.ts'
 import { shellWord } from '../../../common/shellWord.ts'
 import { briefName } from '../../../config/groupNames.ts'
 import type { Overview } from '../../../protocol/overview.ts'
-import type { Status } from '../../../protocol/status.ts'
+import type { Finding, Status } from '../../../protocol/status.ts'
 import { successorOf } from '../../../views/answers.ts'
-import { isWell } from '../../../views/verdicts.ts'
+import { isWell } from '../../../views/groupStates.ts'
 
 /** A step as the page shows it. */
 export interface Shown {
@@ -15,14 +13,8 @@ export interface Shown {
   readonly on?: readonly string[]
 }
 
-/** `commands` may be missing if the advice has none. */
-export interface StatusAdvice {
-  readonly fix?: string | undefined
-  readonly commands?: readonly AdviceStep[] | undefined
-}
-
 /** @param here the node that gives the advice. */
-export function stepsOf({ fix, commands }: StatusAdvice, here?: string): readonly Shown[] {
+export function stepsOf({ fix, commands }: Pick<Finding, 'fix' | 'commands'>, here?: string): readonly Shown[] {
   const shown: Shown[] = []
   for (const { text, command, on = here } of commands ?? (fix === undefined ? [] : [{ text: fix }])) {
     const nodes = on === undefined ? [] : [on]

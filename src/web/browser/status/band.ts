@@ -1,15 +1,14 @@
-/** The band at the top of the status view: whether an operator must act, why, and what helps. The first rule that applies decides. */
-import { listed } from '../../../common/words.ts'
+/** The band at the top of the status view: the verdict, its causes, and what helps. */
+import { rowOf } from '../../../protocol/findings.ts'
 import type { Overview } from '../../../protocol/overview.ts'
-import type { GroupStatus, NodeStatus, Status, StatusProblem } from '../../../protocol/status.ts'
+import type { Cause, GroupStatus, Status } from '../../../protocol/status.ts'
 import { momentOf, someOf } from '../../../views/answers.ts'
-import { furtherCauses } from '../../../views/commonCauses.ts'
-import { clockOf } from '../../../views/localTime.ts'
-import { nodeAdvice } from '../../../views/nodeAdvice.ts'
-import { isDown, isFailed, isServing, runsSick } from '../../../views/verdicts.ts'
+import { isDown, isFailed } from '../../../views/groupStates.ts'
+import { clockOf, shortDay } from '../../../views/localTime.ts'
+import { causesOf, leadText } from '../../../views/verdict.ts'
 import type { PageConnection } from '../shared/connection.ts'
 import type { Sign } from '../shared/Icon.tsx'
-import { type Shown, type StatusAdvice, stepsOf } from './advice.ts'
+import { type Shown, stepsOf } from './advice.ts'
 
 export interface Band {
   readonly sign: Sign
@@ -20,35 +19,38 @@ export interface Band {
   readonly reasons: readonly string[]
   /** What to do. */
   readonly fixes: readonly Shown[]
-  /** The problems that `reasons` and `fixes` contain already. */
-  readonly problems?: readonly StatusProblem[]
 }
 
-/** Each of its fixes is the steps of one piece of advice. */
-type Found = Omit<Band, 'headline' | 'fixes'> & { readonly fixes: readonly Fix[] }
-type Fix = readonly Shown[]
-type Rule = (overview: Overview) => Found | undefined
+/** A band names at most this many causes. The others stand below it. */
+export const mostInBand = 3
 
 /** Undefined until the first update. */
 export function bandOf({ overview, lost }: PageConnection): Band | undefined {
   if (lost !== undefined) return lostBand(lost, overview?.status)
   if (overview === undefined) return undefined
-  const found = [twice, down, failing, moving, suspended, late, sick, noTakeover, degraded]
-    .map(rule => rule(overview))
-    .find(Boolean)
-  const band: Found = found ?? { sign: 'ok', title: 'All well', reasons: [], fixes: [] }
   const { status } = overview
-  const causes = ['ok', 'moving'].includes(band.sign) ? [] : furtherCauses(status, band.reasons).slice(0, most)
-  return {
-    ...band,
-    headline: status.headline,
-    reasons: [...causes.map(({ text }) => text), ...band.reasons],
-    fixes: distinct([...causes.map(one => stepsOf(one, status.node)), ...band.fixes]).flat(),
-  }
+  const { state, severity, headline, node } = status
+  if (state === 'ok') return { sign: 'ok', title: 'All well', headline, reasons: [], fixes: [] }
+  const onItsWay = moving(overview)
+  if (onItsWay) return { sign: 'moving', headline, fixes: [], ...onItsWay }
+  const causes = causesOf(status)
+  const first = causes.slice(0, mostInBand)
+  const isPlanned = causes.every(({ code }) => rowOf(code).isOrder)
+  const sign = ['critical', 'down'].includes(severity ?? state)
+    ? 'now'
+    : isPlanned && causes.length > 0
+      ? 'pause'
+      : 'soon'
+  const title = sign === 'pause' ? pauseTitle(status) : titleOf(status)
+  const advice = new Map(first.map(one => [one.fix ?? one.text, stepsOf(one, node)]))
+  const reasons = first.map(({ text }) => text).filter(text => text !== leadText(status))
+  return { sign, title, headline, reasons: [...reasons, ...outlook(status, sign)], fixes: [...advice.values()].flat() }
 }
 
 function lostBand(lost: NonNullable<PageConnection['lost']>, status: Status | undefined): Band {
-  const old = status && `Everything below is from ${clockOf(status.time).slice(0, 8)}, and can be wrong now.`
+  const old =
+    status &&
+    `Everything below is from ${shortDay(status.time, status.time)}, ${clockOf(status.time).slice(0, 8)}, and can be wrong now.`
   const reasons = [`${old ?? ''} The page of another node can show the cluster.`]
   if (lost !== 'cut-off') {
     const title = {
@@ -64,40 +66,47 @@ function lostBand(lost: NonNullable<PageConnection['lost']>, status: Status | un
   return { sign: 'soon', title: 'This page is cut off', headline: `${node} does not answer`, reasons, fixes }
 }
 
-/** A band names at most this many groups or problems. The board below it shows all. */
-const most = 3
+const subject = (names: readonly unknown[], one: string, many: string): string =>
+  names.length === 1 ? `${names[0]} ${one}` : `${names.length} groups ${many}`
 
-const subject = (groups: readonly GroupStatus[], one: string, many: string): string =>
-  groups.length === 1 ? `${groups[0]!.name} ${one}` : `${groups.length} groups ${many}`
+/** The groups of the causes with that code. */
+const groupsWith = ({ causes = [], groups }: Status, code: Cause['code']): readonly GroupStatus[] =>
+  groups.filter(({ name }) => causes.some(one => one.code === code && one.group === name))
 
-const unique = (texts: readonly (string | undefined | false)[]): readonly string[] =>
-  [...new Set(texts)].filter(text => typeof text === 'string').slice(0, most)
+const namesOf = (some: readonly { readonly name: string }[]): string[] => some.map(({ name }) => name)
 
-const distinct = (fixes: readonly Fix[]): readonly Fix[] =>
-  [...new Map(fixes.map(fix => [JSON.stringify(fix), fix])).values()].filter(fix => fix.length > 0)
-
-/** The first advice about these nodes and groups. */
-const fixesOf = ({ node }: Status, nodes: readonly NodeStatus[], groups: readonly StatusAdvice[]): readonly Fix[] =>
-  distinct([...nodes.flatMap(one => nodeAdvice(one) ?? []), ...groups].map(one => stepsOf(one, node))).slice(0, most)
-
-/** Adds the first errors of the status to the reasons and fixes. */
-function withErrors({ problems, headline, node }: Status, band: Found): Found {
-  const errors = problems.filter(({ level }) => level === 'error').slice(0, most)
-  const texts = errors.map(({ text }) => text).filter(text => !headline.includes(text))
-  const reasons = [...band.reasons.filter(reason => !texts.some(text => reason.includes(text))), ...texts]
-  return {
-    ...band,
-    reasons,
-    fixes: distinct([...band.fixes, ...errors.map(one => stepsOf(one, node))]),
-    problems: errors,
-  }
+function titleOf(status: Status): string {
+  const [twice, down, alone] = [groupsWith(status, 'TWICE'), groupsWith(status, 'DOWN'), groupsWith(status, 'ALONE')]
+  const late = namesOf(status.nodes.filter(({ state }) => state === 'late'))
+  if (twice.length > 0) return subject(namesOf(twice), 'runs twice', 'run twice')
+  if (down.length > 0 && !down.some(isDown)) return subject(namesOf(down), 'runs on a sick node', 'run on a sick node')
+  if (down.length > 0)
+    return down.every(({ state }) => state === 'unknown')
+      ? subject(namesOf(down), 'is out of reach', 'are out of reach')
+      : subject(namesOf(down), 'is down', 'are down')
+  if (status.severity === 'critical') return 'At risk now'
+  if (late.length > 0) return `${someOf(late)} ${late.length > 1 ? 'are' : 'is'} late`
+  if (alone.length === 0) return 'Needs attention'
+  return alone.some(isLost) ? 'No node to take over' : 'No sure take-over'
 }
 
-const twice: Rule = ({ status }) => {
-  const groups = status.groups.filter(({ on }) => on.length > 1)
-  if (groups.length === 0 || !groups.some(isServing)) return undefined
-  const reasons = unique(groups.map(({ name, on }) => `${name} runs, or might run, on ${listed(on)}.`))
-  return withErrors(status, { sign: 'now', title: subject(groups, 'runs twice', 'run twice'), reasons, fixes: [] })
+/** A sick node, or one on which the group has failed, still tries it. */
+const isLost = ({ takeover, sickOn }: GroupStatus): boolean => takeover?.lastResort === undefined && !sickOn?.length
+
+function pauseTitle(status: Status): string {
+  const { maintenance, disarmed } = status.suspended ?? {}
+  if (maintenance ?? disarmed) return maintenance ? 'Maintenance' : 'Fail-over is disarmed'
+  return subject(namesOf(groupsWith(status, 'HALTED')), 'is stopped', 'are stopped')
+}
+
+function outlook(status: Status, sign: Sign): readonly string[] {
+  const order = status.suspended?.maintenance ?? status.suspended?.disarmed
+  if (sign === 'pause') return order ? [`It ends by itself on ${momentOf(order.until, status.time)}.`] : []
+  const lost = sign === 'soon' ? groupsWith(status, 'ALONE').filter(isLost) : []
+  const hosts = [...new Set(lost.flatMap(({ on }) => on))]
+  return lost.length > 0
+    ? [`If ${hosts.join(' or ')} dies now, no other node takes over ${someOf(namesOf(lost))}.`]
+    : []
 }
 
 /** Between the stop on one node and the start on the next, a group runs nowhere for a moment. */
@@ -109,7 +118,8 @@ function isOnItsWay(group: GroupStatus, { status, checking }: Overview): boolean
   if (state === 'starting' || state === 'stopping') return why === undefined && canHost(status, owner)
   if (isFailed(group)) return false
   const node = status.nodes.find(({ name }) => name === owner)
-  if (checking.includes(owner)) return (node?.fence?.problems.length ?? 0) === 0
+  // A node whose tandemd is gone is asked again and again.
+  if (checking.includes(owner)) return node?.state === 'dead' && (node.fence?.problems.length ?? 0) === 0
   return state === 'stopped' && canHost(status, owner) && (sinceS ?? handOverS) < handOverS
 }
 
@@ -117,120 +127,25 @@ const canHost = ({ nodes, problems }: Status, name: string): boolean =>
   !problems.some(({ code }) => code === 'ISOLATED') &&
   nodes.some(node => node.name === name && node.state === 'up' && !node.standby && !node.leaving)
 
-const isMaintained = ({ suspended }: Status, { name }: GroupStatus): boolean =>
-  suspended?.maintenance?.groups.includes(name) === true
-
-const down: Rule = overview => {
-  const { status } = overview
-  const groups = status.groups.filter(one => isDown(one) && !isOnItsWay(one, overview) && !isMaintained(status, one))
-  if (groups.length === 0) return undefined
-  const isUnknown = groups.every(({ state }) => state === 'unknown')
-  const title = isUnknown
-    ? subject(groups, 'is out of reach', 'are out of reach')
-    : subject(groups, 'is down', 'are down')
-  const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
-  const fixes = fixesOf(status, [], groups)
-  return withErrors(status, { sign: 'now', title, reasons, fixes })
-}
-
-/** A group that is about to leave its sick node needs no operator. */
-const failing: Rule = ({ status }) => {
-  const groups = status.groups.filter(one => runsSick(one) && one.on.includes(one.owner) && !isMaintained(status, one))
-  if (groups.length === 0) return undefined
-  const title = subject(groups, 'runs on a sick node', 'run on a sick node')
-  const reasons = unique(groups.map(({ name, why }) => why && (groups.length > 1 ? `${name}: ${why}` : why)))
-  return withErrors(status, { sign: 'now', title, reasons, fixes: fixesOf(status, status.nodes, []) })
-}
-
-const moving: Rule = overview => {
+/** All that is down is on its way back, and needs no operator. A restart after a failure is no such case. */
+function moving(overview: Overview): Pick<Band, 'title' | 'reasons'> | undefined {
   const { status, checking, lastMove } = overview
-  const groups = status.groups.filter(one => isDown(one) && isOnItsWay(one, overview))
-  if (groups.length === 0) return undefined
+  const groups = groupsWith(status, 'DOWN')
+  const needsLook = ({ code, group, about, severity }: Cause): boolean =>
+    code === 'FAILED'
+      ? groups.some(({ name, owner }) => name === group && owner === about)
+      : code !== 'DOWN' && severity === 'critical'
+  if (groups.length === 0 || !groups.every(one => isDown(one) && isOnItsWay(one, overview))) return undefined
+  if (status.causes!.some(needsLook)) return undefined
   const isDeath =
     checking.length > 0 || status.nodes.some(({ name, state }) => state === 'dead' && name === lastMove?.from)
   const isMove = groups.some(({ name }) => name === lastMove?.group) && lastMove?.state === 'unfinished'
   const steps = groups.map(({ name, owner, because }) => {
-    if (!checking.includes(owner)) return `${name} goes to ${owner}: ${because}.`
+    if (!checking.includes(owner))
+      return isDeath || isMove ? `${name} goes to ${owner}: ${because}.` : `${name} starts on ${owner}.`
     const hasFence = status.nodes.some(node => node.name === owner && node.fence !== undefined)
     return `${owner} is dead. ${status.node} ${hasFence ? 'switches it off' : 'checks that it is really gone'} first.`
   })
   const title = isDeath ? 'Taking over' : isMove ? 'Moving' : 'Starting'
-  return { sign: 'moving', title, reasons: [...unique(steps), 'You need not do anything.'], fixes: [] }
-}
-
-const isTroubled = ({ state, standby, leaving }: NodeStatus): boolean => state !== 'up' || standby || leaving
-
-/** Each order is unconfirmed for a moment. If that lasts, a node is dead or sick, and another rule applies. */
-const plannedCodes = ['MAINTENANCE', 'DISARMED', 'UNCONFIRMED']
-
-/** Planned work. Any other trouble comes first, because it needs an operator. */
-const suspended: Rule = ({ status }) => {
-  const { maintenance, disarmed } = status.suspended ?? {}
-  const order = maintenance ?? disarmed
-  const stopped = status.groups.filter(({ state }) => state === 'halted')
-  const errors = status.problems.filter(({ level }) => level === 'error')
-  const isAlone = (group: GroupStatus): boolean => group.state === 'alone' && !disarmed && !isMaintained(status, group)
-  if (errors.some(({ code }) => !plannedCodes.includes(code))) return undefined
-  if ((order === undefined && stopped.length === 0) || status.nodes.some(isTroubled) || status.groups.some(isAlone))
-    return undefined
-  const end = order && `It ends by itself on ${momentOf(order.until, status.time)}.`
-  const title = maintenance
-    ? 'Maintenance'
-    : disarmed
-      ? 'Fail-over is disarmed'
-      : subject(stopped, 'is stopped', 'are stopped')
-  const band = withErrors(status, { sign: 'pause', title, reasons: [], fixes: fixesOf(status, [], stopped) })
-  return { ...band, reasons: [...band.reasons, ...(end ? [end] : [])] }
-}
-
-const nodeReasons = ({ nodes }: Status): readonly string[] =>
-  unique(nodes.map(({ name, why }) => why && `${name}: ${why}`))
-
-const late: Rule = ({ status }) => {
-  const names = status.nodes.filter(({ state }) => state === 'late').map(({ name }) => name)
-  if (names.length === 0) return undefined
-  const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} late`
-  const fixes = fixesOf(status, status.nodes, [])
-  return withErrors(status, { sign: 'soon', title, reasons: nodeReasons(status), fixes })
-}
-
-/** A dead node, or an order such as standby, comes first: that is why no node can take over. */
-const sick: Rule = ({ status }) => {
-  const names = status.nodes.filter(({ sickFor }) => sickFor).map(({ name }) => name)
-  if (names.length === 0 || status.nodes.some(isTroubled)) return undefined
-  const title = `${someOf(names)} ${names.length > 1 ? 'are' : 'is'} sick`
-  const band = withErrors(status, { sign: 'soon', title, reasons: [], fixes: [] })
-  const risks = unique(status.groups.map(({ state, ifDies }) => state === 'alone' && ifDies))
-  return { ...band, reasons: [...band.reasons, ...risks] }
-}
-
-const noTakeover: Rule = ({ status }) => {
-  const groups = status.groups.filter(({ state }) => state === 'alone')
-  if (groups.length === 0) return undefined
-  // A node on which a group has failed still tries it, as the last resort.
-  const lost = groups.filter(({ ifDies }) => !ifDies.includes(' tries to start '))
-  const hosts = [...new Set(lost.flatMap(({ on }) => on))]
-  const risks = [
-    lost.length > 0 &&
-      `If ${hosts.join(' or ')} dies now, no other node takes over ${someOf(lost.map(({ name }) => name))}.`,
-    ...groups.map(group => !lost.includes(group) && group.ifDies),
-  ]
-  const causes = status.nodes.some(isTroubled) ? nodeReasons(status) : unique(groups.map(({ why }) => why))
-  const fixes = fixesOf(
-    status,
-    status.nodes,
-    groups.filter(one => !isMaintained(status, one)),
-  )
-  return withErrors(status, {
-    sign: 'soon',
-    title: lost.length > 0 ? 'No node to take over' : 'No sure take-over',
-    reasons: [...causes, ...unique(risks)],
-    fixes,
-  })
-}
-
-const degraded: Rule = ({ status }) => {
-  if (status.state === 'ok') return undefined
-  const fixes = fixesOf(status, status.nodes, status.groups)
-  return withErrors(status, { sign: 'soon', title: 'Needs attention', reasons: nodeReasons(status), fixes })
+  return { title, reasons: [...[...new Set(steps)].slice(0, mostInBand), 'You need not do anything.'] }
 }

@@ -2,7 +2,7 @@
 import { span } from '../../../common/duration.ts'
 import type { GroupStatus, NodeStatus, Status } from '../../../protocol/status.ts'
 import { successorOf } from '../../../views/answers.ts'
-import { isFailed, isHeard, isServing } from '../../../views/verdicts.ts'
+import { isFailed, isHeard, isServing } from '../../../views/groupStates.ts'
 import type { Sign } from '../shared/Icon.tsx'
 
 export interface Cell {
@@ -121,11 +121,13 @@ export function checksOf(status: Status): readonly CheckRow[] {
       cellOf: ({ here }) => (!here ? { text: '' } : state === 'up' ? { text: 'reached' } : risk('no answer')),
     }),
   )
-  const differences = problems.filter(({ code }) => code === 'DIFFERS').map(({ text }) => text.split(/[\s,:;]+/))
+  const differences = problems
+    .filter(({ code }) => code === 'DIFFERS')
+    .flatMap(({ about, subject }) => [about, subject])
   const filesCell = (node: NodeStatus): Cell => {
     if (node.here) return { text: 'compared here' }
     if (!isHeard(node)) return { text: 'unknown' }
-    return differences.some(words => words.includes(node.name)) ? risk('different') : { text: 'the same' }
+    return differences.includes(node.name) ? risk('different') : { text: 'the same' }
   }
   const leaseCell = ({ here }: NodeStatus): Cell => ({ text: here ? `exact, ${lease.exactMs} ms` : '' })
   return [

@@ -41,7 +41,8 @@
       when: not _tandem_hears
 
 - name: Wait for "all well"
-  ansible.builtin.command: tandem status
+  # "ready" bears a cause that only a person can end, such as an open database.
+  ansible.builtin.shell: "tandem status --json | grep -q '^  \"ready\": true' || tandem status"
   register: _tandem_after
   until: _tandem_after.rc == 0 or now().timestamp() > _tandem_began | int + tandem_wait | int
   retries: "{{ tandem_wait }}"

@@ -22,26 +22,21 @@ export const isDown = (group: GroupStatus): boolean =>
 export const runsSick = (group: GroupStatus): boolean =>
   isServing(group) && group.on.some(node => group.sickOn?.includes(node))
 
-/** Describes the group that is down, for the first line of `tandem status`. If several are down, a failed one is preferred. */
-export function downText(groups: readonly GroupStatus[]): string | undefined {
-  const down = groups.filter(isDown)
-  const worst = down.find(isFailed) ?? down.find(({ on }) => on.length === 0) ?? down[0]
-  if (worst === undefined) return sickText(groups.find(runsSick))
-  const { name, state, on, why } = worst
-  if (worst.frozen) return `${name} is frozen on ${on.join(' and ')}`
+/** Describes a group without service, for the first line of `tandem status`. */
+export function downText(group: GroupStatus): string {
+  const { name, state, on, why } = group
+  if (!isDown(group)) return `${name} runs on ${on.join(' and ')}, but its health check fails`
+  if (group.frozen) return `${name} is frozen on ${on.join(' and ')}`
   if (state === 'unknown') return `${name} runs on no node that this node hears`
   if (state === 'failed') return `${name} has failed`
   // A starting group has a `why` only if its start is held up, so some of its resources are still stopped.
   if (state === 'starting' && why !== undefined) return `${name} runs only in part on ${on.join(' and ')}`
-  return `${name} is ${state}${isFailed(worst) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
+  return `${name} is ${state}${isFailed(group) || on.length === 0 ? '' : ` on ${on.join(' and ')}`}`
 }
-
-const sickText = (group: GroupStatus | undefined): string | undefined =>
-  group && `${group.name} runs on ${group.on.join(' and ')}, but its health check fails`
 
 /** The group runs on one node that is not sick, and another node can take it over. */
 export const isWell = (group: GroupStatus): boolean =>
   group.state === 'running' && group.on.length < 2 && !runsSick(group) && !group.frozen
 
-export const verdictOf = (group: GroupStatus): Status['state'] =>
+export const stateOfGroup = (group: GroupStatus): Status['state'] =>
   isDown(group) || runsSick(group) ? 'down' : isWell(group) && group.answers !== false ? 'ok' : 'degraded'
