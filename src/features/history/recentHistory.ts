@@ -1,10 +1,12 @@
 /** The newest records, the last move and the last fail-over. They are in memory, so that an open web page causes no disk reads. */
+
 import { isFailure } from '../../common/reasons.ts'
 import { inPresentForm } from '../../earlier/history.ts'
 import type { RecentRecord } from '../../protocol/overview.ts'
 import type { HistoryRecord } from '../../protocol/record.ts'
 import type { FailoverStatus, Status } from '../../protocol/status.ts'
 import { isEnd, type Timeline, timelineOf } from '../../protocol/timeline.ts'
+import { someOf } from '../../views/answers.ts'
 
 export interface RecentHistory {
   /** Takes each record, oldest first. */
@@ -41,8 +43,26 @@ interface Move {
 
 const timelineFor = (move: Move): Timeline => (move.timeline ??= timelineOf(move.records, move.decision.event!)!)
 
+/** One event, and the further groups to which the same has happened. */
+interface Line {
+  readonly first: HistoryRecord
+  readonly more: readonly string[]
+}
+
+const kindOf = ({ boot, code, level, peer, claim, why, move, job }: HistoryRecord): string =>
+  JSON.stringify([boot, code, level, peer, claim, why, move?.from, move?.to, move?.rule, job?.op])
+
+function withRecord(lines: readonly Line[], record: HistoryRecord): readonly Line[] {
+  const { group, atMs } = record
+  const at = lines.findLastIndex(({ first }) => atMs - first.atMs < togetherMs && kindOf(first) === kindOf(record))
+  const { first, more = [] } = lines[at] ?? {}
+  if (first?.group === undefined || group === undefined || group === first.group)
+    return [...lines.slice(1 - recordsKept), { first: record, more: [] }]
+  return lines.with(at, { first, more: [...new Set([...more, group])] })
+}
+
 export function newRecentHistory(): RecentHistory {
-  let newest: readonly RecentRecord[] = []
+  let newest: readonly Line[] = []
   let causes: readonly HistoryRecord[] = []
   let last: Move | undefined
   /** The moves of the last fail-over, by their event. */
@@ -65,8 +85,8 @@ export function newRecentHistory(): RecentHistory {
 
   return {
     add(record) {
-      const { code, event, move, time, level, text } = record
-      if (level !== 'debug') newest = [...newest.slice(1 - recordsKept), { time, level, text }]
+      const { code, event, move, level } = record
+      if (level !== 'debug') newest = withRecord(newest, record)
       if (causeCodes.includes(code)) causes = [...causes.slice(1 - causesKept), record]
       if (event === undefined) return
       if (code === 'assigned' && move !== undefined)
@@ -76,7 +96,12 @@ export function newRecentHistory(): RecentHistory {
       own.hasEnded = own.records.push(record) >= recordsOfMoveMax || isEnd(record)
       own.timeline = undefined
     },
-    records: () => newest,
+    records: () =>
+      newest.map(({ first: { time, level, text }, more }) => ({
+        time,
+        level,
+        text: more.length === 0 ? text : `${text}; likewise for ${someOf(more)}`,
+      })),
     lastMove: () => last && timelineFor(last),
     withFailover: status =>
       failover.size === 0 ? status : { ...status, lastFailover: summaryOf([...failover.values()]) },

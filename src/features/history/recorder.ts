@@ -72,7 +72,7 @@ export function newRecorder(stamp: StampRecord, add: (record: HistoryRecord) => 
           return put({ ...jobDraft(note, note.job, groupOf(c, note.job.group), start.atMs), event: start.event }, nowMs)
         }
         case 'assigned':
-          return put(worded(moveDraft(note, note.mintedHere, isEarlier(c, note.decision.toldBy, nowMs))), nowMs)
+          return put(worded(moveDraft(note, note.mintedHere, isEarlier(c, note, nowMs))), nowMs)
         case 'ordered':
           put({ code: note.code, ...textOf(note), groups: note.groups, words: note.words, ...userOf(note) }, nowMs)
           for (const move of note.moves) put(moveDraft(move, true, false), nowMs)
@@ -100,11 +100,12 @@ const eventNow = (c: Cluster, group: GroupName): string => eventId(group, c.grou
 
 /**
  * Whether a move that the peer `toldBy` reports might be old. That is so if the peer has only just come up: its first report
- * contains the last move of every group, however long ago that was.
+ * contains the last move of every group, however long ago that was. And this node was not there when it was taken for dead.
  */
-function isEarlier(c: Cluster, toldBy: NodeId | undefined, nowMs: number): boolean {
+function isEarlier(c: Cluster, { was, decision: { toldBy, rule } }: Move, nowMs: number): boolean {
   const peer = toldBy === undefined ? undefined : c.members.peers.get(toldBy)
-  return peer !== undefined && nowMs - peer.upSinceMs < c.config.timing.keepaliveMs / 2
+  const wasAway = was.owner === c.config.self && rule === 'owner-dead'
+  return peer !== undefined && (wasAway || nowMs - peer.upSinceMs < c.config.timing.keepaliveMs / 2)
 }
 
 function moveDraft({ group, was, now, decision }: Move, decidedHere: boolean, earlier: boolean): RecordDraft {

@@ -1,5 +1,7 @@
 /** The top line, the title and icon of the tab, and the view that the address names: `#what-if...` or the status. */
+
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import type { Status } from '../../protocol/status.ts'
 import { clockOf } from '../../views/localTime.ts'
 import type { PageConnection } from './shared/connection.ts'
 import { type Sign, shapes } from './shared/Icon.tsx'
@@ -18,8 +20,12 @@ export function Shell({ connection }: { readonly connection: PageConnection }) {
   const state = isWhatIf && (band === undefined || band.sign === 'ok') ? 'What if?' : band?.title
   useTab(state === undefined ? name : `${state} – ${name}`, band?.sign)
   useLayoutEffect(() => void scrollTo(0, 0), [isWhatIf])
+  const present = presentOf(status)
   // The same element each time, so that an update of the status does not draw this view again.
-  const whatIf = useMemo(() => <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} />, [hash, isLive])
+  const whatIf = useMemo(
+    () => <WhatIf route={hash.replace(/^#(what-if\/?)?/, '')} isLive={isLive} present={present} />,
+    [hash, isLive, present],
+  )
   return (
     <>
       <header class="top">
@@ -50,6 +56,14 @@ export function Shell({ connection }: { readonly connection: PageConnection }) {
     </>
   )
 }
+
+/** What a forecast begins with, without the times that run. */
+const presentOf = (status: Status | undefined): string =>
+  JSON.stringify([
+    status?.groups.map(({ name, line, on, state }) => [name, line, on, state]),
+    status?.nodes.map(({ name, state, standby }) => [name, state, standby]),
+    [status?.timing, status?.autoFailback, status?.causes?.map(({ code }) => code)],
+  ])
 
 function useHash(): string {
   const [hash, setHash] = useState(location.hash)

@@ -71,3 +71,15 @@ test('only the newest records are kept', () => {
       .join(),
   ).toBe('42,43,44,45,46,47,48,49')
 })
+
+test('ten groups that stop together take one line, so the death before them stays', () => {
+  const death = crash.records.find(({ code }) => code === 'node-dead')!
+  const stopped = Array.from({ length: 10 }, (_, at) => ({
+    ...death,
+    ...{ code: 'claim', claim: 'stopped', group: `g${at}`, text: `g${at} is stopped on alpha` },
+  }))
+  expect(after([death, ...stopped]).records.map(({ text }) => text)).toEqual([
+    death.text,
+    'g0 is stopped on alpha; likewise for g1, g2, g3 and 6 more',
+  ])
+})

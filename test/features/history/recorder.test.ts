@@ -123,6 +123,16 @@ test('a move in the first report of another node is marked as earlier', () => {
   expect(move!.text).toBe('web was already moved to beta before this node learnt of it (decided by beta): alpha died')
 })
 
+test('so is the move after its own death, however late the manager reads it', () => {
+  const assignment = { owner: beta, epoch: { counter: 7, minter: beta }, by: 'policy', because: 'owner-dead' } as const
+  const core = newCore()
+  const told = recording(core)
+  core.obey()
+  core.hear({ web: { assignment, state: 'running' } })
+  core.silence(2_000)
+  expect(told.look().find(({ code }) => code === 'assigned')).toMatchObject({ move: { earlier: true } })
+})
+
 test('an address that was lost and came back is recorded with its group', () => {
   const core = wellCore()
   const told = recording(core)

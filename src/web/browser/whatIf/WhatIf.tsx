@@ -21,6 +21,8 @@ interface Props {
   readonly route: string
   /** Whether a server has sent the page. Then `model.json` describes its cluster. */
   readonly isLive: boolean
+  /** Changes whenever the cluster does. */
+  readonly present: string
 }
 
 /** A question with its answer. The view shows it until the worker has answered the next question. */
@@ -32,11 +34,11 @@ interface Answered {
   readonly error: string | undefined
 }
 
-export function WhatIf({ route, isLive }: Props) {
+export function WhatIf({ route, isLive, present }: Props) {
   const wanted = readRoute(route)
   const named = lessons.find(({ id }) => id === wanted.lesson)
   const lesson = named ?? (isLive ? undefined : lessons[0])
-  const [live, fetchAgain] = useModel(lesson === undefined)
+  const [live, fetchAgain] = useModel(lesson === undefined, present)
   const model = lesson ? lessonModels[lesson.id] : live.model
   const isLesson = named !== undefined && wanted.steps === undefined
   const question = useMemo(
@@ -54,7 +56,7 @@ export function WhatIf({ route, isLive }: Props) {
 
   const problem =
     !lesson && live.problem
-      ? `The page has no description of the cluster, because ${live.problem}. To find the cause, type on its node: tandem status`
+      ? `The page has no description of the cluster, because ${live.problem}. It tries again by itself. To find the cause, type on its node: tandem status`
       : answered?.error && `The simulator failed: ${answered.error}`
   const startOver = (): void => {
     location.hash = linkTo({ lesson: named?.id, steps: [] })
@@ -72,7 +74,7 @@ export function WhatIf({ route, isLive }: Props) {
           {problem ? (
             <p class="hint" role="alert">
               {problem}{' '}
-              <button type="button" onClick={startOver}>
+              <button type="button" onClick={live.problem ? fetchAgain : startOver}>
                 Try again
               </button>
             </p>
