@@ -93,7 +93,9 @@ export function place(
   if (device === undefined) {
     if (wanted.device !== undefined) return { problem: `there is no interface ${wanted.device} on this node` }
     const example = wanted.family === 4 ? `${wanted.address}/24/eth0` : `[${wanted.address}]/64/eth0`
-    return { problem: `no interface of this host is in the subnet of ${wanted.address}; write ${example}` }
+    return {
+      problem: `no interface of this host is in the subnet of ${wanted.address}; unless that address is mistyped, write ${example}`,
+    }
   }
   const present = find(wanted, around.interfaces)[0]
   const next = subnetOf({ ...wanted, device }, around, around.isService)

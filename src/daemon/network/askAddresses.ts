@@ -77,6 +77,8 @@ interface Target {
   readonly from: string | undefined
   /** Its clients are in a subnet in which this host has no address. The router may know nothing of it. */
   readonly isForeign: boolean
+  /** A ping has come back the way that a client of another subnet would take. */
+  isRouted?: true
   readonly owner: NodeId
   misses: Misses
   /** What has come back since the last question; undefined: no question is open. */
@@ -240,7 +242,11 @@ export function askAddresses(options: AskAddressOptions): AddressClient {
     const noRoute = (): void => {
       returns.isPinged = false
     }
-    prober.once({ how: 'echo', address: to }, { answered: onPacket, unsent: noRoute })
+    const onRouted = (): void => {
+      target.isRouted = true
+      onPacket()
+    }
+    prober.once({ how: 'echo', address: to }, { answered: onRouted, unsent: noRoute })
     if (target.isForeign) prober.once({ how: 'echo', address, device, to: 'neighbour' }, { answered: onPacket })
     if (target.misses.packet === 0 || !(isUrgent || hasNeverAnswered(caseOf(options.state(), target)))) return
     target.hangUp = options.tryConnect(to, onPacket, discardPort)
@@ -322,7 +328,8 @@ export function askAddresses(options: AskAddressOptions): AddressClient {
     if (hasNeverAnswered(known)) return 'never'
     if (!target.isCounted) return 'new'
     const { packet } = target.misses
-    if (known.memory.pingsOn.includes(target.owner) && packet < mostMisses) return 'answers'
+    if (known.memory.pingsOn.includes(target.owner) && packet < mostMisses)
+      return target.isForeign && !target.isRouted ? 'not-routed' : 'answers'
     return packet < mostMisses ? 'new' : target.isPinged ? 'no-pings' : 'not-pinged'
   }
 

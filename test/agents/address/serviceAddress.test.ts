@@ -125,7 +125,8 @@ describe('place', () => {
   })
   test('without mask and interface, the problem contains an example to write', () => {
     expect(place(wanted('10.7.0.9'), { ...around, routes: [byGateway] })).toEqual({
-      problem: 'no interface of this host is in the subnet of 10.7.0.9; write 10.7.0.9/24/eth0',
+      problem:
+        'no interface of this host is in the subnet of 10.7.0.9; unless that address is mistyped, write 10.7.0.9/24/eth0',
     })
     expect(place(wanted('10.7.0.9//eth1'), { ...around, routes: [] })).toEqual({
       problem: expect.stringContaining('write 10.7.0.9/24/eth1'),

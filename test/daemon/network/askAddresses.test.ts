@@ -13,17 +13,17 @@ const answersTo = (text: string): string[] =>
   )
 
 /** beta runs db, whose address has answered for some rounds. */
-async function asking() {
+async function asking(args = ['10.0.0.9'], heard = (text: string) => text) {
   const [core, clock] = [wellCore(), fakeClock()]
   const world = { answers: true, own: '10.0.0.1', routers: [] }
-  const perl = fakeChildren((text, events) => (world.answers ? answersTo(text) : ['hello']).forEach(events.line))
+  const perl = fakeChildren((text, events) => (world.answers ? answersTo(heard(text)) : ['hello']).forEach(events.line))
   const update = networkUpdater(() => ({
     eth0: [
       { address: world.own, cidr: `${world.own}/24`, mac: ownHardware, family: 'IPv4', netmask: '', internal: false },
     ],
   }))
   const client = askAddresses({
-    groups: [{ ...groups[1]!, resources: [{ name: 'ip', agent: 'IPaddr2', args: ['10.0.0.9'], address: true }] }],
+    groups: [{ ...groups[1]!, resources: [{ name: 'ip', agent: 'IPaddr2', args, address: true }] }],
     clock,
     prober: openProber(clock, perl.spawn),
     tryConnect: () => () => {},
@@ -109,4 +109,11 @@ test('an address is asked only while its group runs', async () => {
   client.look(core.cluster())
   await clock.advance(300)
   expect(perl.written).toHaveLength(1)
+})
+
+test('an address of another subnet is confirmed only by a ping through the router', async () => {
+  const findings = async (heard?: (text: string) => string) =>
+    (await asking(['192.168.0.10/24/eth0'], heard)).client.asked(db).map(({ finding }) => finding)
+  expect(await findings()).toEqual(['answers'])
+  expect(await findings(text => text.replace(/^.* echo \S+ +$/gm, ''))).toEqual(['not-routed'])
 })
