@@ -56,6 +56,7 @@ const subjects = {
     words: /nagios|naemon/i,
     places: [
       ...['src/agents/nagios/', 'src/gearman/', theList, packages, serviceFiles],
+      'src/protocol/findings.ts', // the code NAGIOS is released
       'src/tools/setup/install.ts', // which repository of the RHEL family has a package
       ...inSetup('recipes'),
     ],
