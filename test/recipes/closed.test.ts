@@ -269,6 +269,14 @@ describe('closed by default', {
   })
 })
 
+/** The TCP ports of both nodes that answer in the second network. */
+async function openPorts({ lan }: Containers): Promise<string[]> {
+  const scan = `for host in 10.77.1.1 10.77.1.2; do perl -MIO::Socket::INET -le \
+    'IO::Socket::INET->new(PeerAddr => "$ARGV[0]:$_", Timeout => 1) and print "$ARGV[0]:$_" for 1..65535' $host; done`
+  const [program, ...words] = inNetwork(lan, ['sh', '-c', scan])
+  return (await execa(program!, words, { timeout: 120_000 })).stdout.split('\n')
+}
+
 describe('a plain service', {
   ...needs('root', 'mmdebstrap', 'systemd-container', 'tcpdump'),
   timeout: 900_000,
@@ -287,6 +295,8 @@ systemctl daemon-reload`
     const seen = await watchSwitch(containers)
     for (const host of guests) await sh(host, app)
     await sh('n1', 'systemctl restart nginx; dpkg --install /share/tandem_*.deb')
+    const openBefore = await openPorts(containers)
+    expect(openBefore).toContain('10.77.1.2:22')
     const check = 'command /usr/bin/test --password=MarkedCheck'
     const setup = `tandem setup beta --address 10.77.0.100 --service nginx --data none --check '${check}'`
     expect(await sh('n1', `${setup} --yes && tandem drill --yes`)).not.toContain('Marked')
@@ -304,6 +314,7 @@ systemctl daemon-reload`
     const wire = await seen()
     expect(wire, 'the capture has the requests of the drill').toContain('HTTP/1')
     expect(wire).not.toMatch(/Marked|cannot connect/)
+    expect(openBefore).toEqual(expect.arrayContaining(await openPorts(containers)))
   })
 })
 
