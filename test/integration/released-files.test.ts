@@ -1,11 +1,13 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { needs } from '../needs.ts'
 import { oddities, writeConfiguration } from '../released/configurations.ts'
 import { readerOf } from '../released/readers.ts'
-import { history, latestRelease } from '../released/releases.ts'
+import { history, latestRelease, withRelease } from '../released/releases.ts'
 import { limitMs } from '../released/scenario.ts'
 import { isLong, rounds } from '../size.ts'
-import { clean, log, startDaemon, status, until, untilStatus } from './nodeTestbed.ts'
+import { clean, killAll, log, startDaemon, status, until, untilStatus } from './nodeTestbed.ts'
 import { alpha, testbed, useNodes } from './useNodes.ts'
 
 describe('files of a release', needs(history(latestRelease)), () => {
@@ -23,6 +25,10 @@ describe('files of a release', needs(history(latestRelease)), () => {
       const title = `${nth} (${writeConfiguration(alpha.configDir, nth, true).join('; ')})`
       if (!read(alpha.configDir, 'alpha').settings) continue
       started++
+      // A node that has never run refuses a doubtful line.
+      startDaemon(withRelease(testbed, latestRelease), alpha)
+      await untilStatus(alpha, title, () => existsSync(join(alpha.stateDir, 'files', 'ha.cf')), limitMs)
+      await killAll(alpha, { withRenewer: true })
       const daemon = startDaemon(testbed, alpha)
       await until(title, limitMs, async () => daemon.exitCode !== null || (await status(alpha)) !== undefined)
       expect(daemon.exitCode, `${title}: ${log(alpha).slice(-2_000)}`).toBeNull()
