@@ -66,7 +66,8 @@ listens() {
     return 0
   fi
   wanted=$(service_addresses "$2")
-  printf '%s\n' "$places" | grep -qxF -e "${wanted:=$address}" ||
+  wanted=${wanted:-$address}
+  printf '%s\n' "$places" | grep -qxF -e "$wanted" ||
     alarm "the service does not listen on $(echo "$wanted" | head -n 1), so its clients cannot reach it; to add that address, type: tandem close"
 }
 

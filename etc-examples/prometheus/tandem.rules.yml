@@ -114,10 +114,13 @@ groups:
           runbook_url: /usr/share/doc/tandem/runbook/TandemGroupTwice.md
 
       # All that no other rule of this file tells of. Each node reports the same findings, so one trouble gives one alert.
+      # While a group is down, TandemGroupDown stands for its findings.
       - alert: TandemFinding
         expr: |
           max by (cluster, code, severity, group, node) (
-            tandem_finding{runbook="TandemFinding", severity!="notice"} and on (instance) instance:tandem_age_seconds < 120
+            tandem_finding{runbook="TandemFinding", severity!="notice"}
+              unless on (instance, group) tandem_finding{code="DOWN"}
+              and on (instance) instance:tandem_age_seconds < 120
           )
         for: 2m
         annotations:

@@ -1,16 +1,15 @@
 /** A program of an account in a `respawn root` line, on a real daemon. accounts.test.ts has the other ways to root. */
-import { chownSync, existsSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { configure, quickPair, runs, startDaemon, type, untilStatus, well } from './nodeTestbed.ts'
+import { configure, killAll, quickPair, runs, startDaemon, type, untilStatus, well } from './nodeTestbed.ts'
 import { alpha, beta, testbed, useNodes } from './useNodes.ts'
 
 useNodes()
 
-test('the node starts and serves; the status has an error until its cure is typed, and a reload is refused', async () => {
+test('a node that has run starts and serves; the status has an error until its cure is typed, and a reload is refused', async () => {
   const program = join(alpha.host.dir, 'helper')
   writeFileSync(program, `#!/bin/sh\ntouch ${program}.ran\nexec sleep 600\n`, { mode: 0o755 })
-  chownSync(program, 1, 1)
   for (const node of [alpha, beta]) {
     configure(node, {
       haCf: quickPair + (node === alpha ? `respawn root ${program}\n` : ''),
@@ -18,6 +17,12 @@ test('the node starts and serves; the status has an error until its cure is type
     })
     startDaemon(testbed, node)
   }
+  // A node that has never run refuses such a line.
+  await untilStatus(alpha, 'all well', well)
+  for (const node of [alpha, beta]) await killAll(node, { withRenewer: true })
+  rmSync(`${program}.ran`)
+  chownSync(program, 1, 1)
+  for (const node of [alpha, beta]) startDaemon(testbed, node)
   const status = await untilStatus(alpha, 'the group runs', runs('svc::web', 'alpha'))
   expect(existsSync(`${program}.ran`)).toBe(true)
   expect(status.problems.filter(({ code }) => code === 'HA011')).toMatchObject([

@@ -7,7 +7,19 @@ import { expect, onTestFinished, test } from 'vitest'
 import { settingsFile } from '../../../src/tools/setup/database.ts'
 
 const written = (version: string, hasInitFile: boolean) =>
-  settingsFile({ version, serverId: 1, otherId: 2, hasBinlog: false, lastFile: '', hasInitFile }, 0).text
+  settingsFile(
+    {
+      version,
+      serverId: 1,
+      otherId: 2,
+      hasBinlog: false,
+      lastFile: '',
+      hasInitFile,
+      addresses: ['127.0.0.1'],
+      getsCertificate: false,
+    },
+    0,
+  ).text
 
 const [former, present] = [written('MariaDB', true), written('MariaDB', false)]
 const commented = present.replace('!include', '# !include')
