@@ -121,11 +121,13 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
     const from = sourceAddress(device, network.interfaces, isService)
     if (from === undefined) return
     const own = addressesOf(peer.node).find(address => isOn(address, device, network))
-    const service = groups
-      .filter(({ name }) => isAloneWith(peer.report?.claims.get(name)))
-      .flatMap(serviceAddresses)
-      .filter(one => one.family === 4 && !isMine(one.address, network.interfaces))
-      .find(one => interfaceOf(one, network, isService)?.device === device)?.address
+    const serviceNow = (): string | undefined =>
+      groups
+        .filter(({ name }) => isAloneWith(peers.get(peer.node)?.report?.claims.get(name)))
+        .flatMap(serviceAddresses)
+        .filter(one => one.family === 4 && !isMine(one.address, network.interfaces))
+        .find(one => interfaceOf(one, network, isService)?.device === device)?.address
+    const service = serviceNow()
     const askOwn = (then: (answers: readonly string[]) => void): void => {
       if (own === undefined) return then([])
       ask({ address: own, device }, then, answers => learn(peer, device, answers))
@@ -142,6 +144,8 @@ export function learnHardwareAddresses(options: HardwareOptions): PeerHardwareAd
       const before = knownOf(peer).devices[device] ?? []
       if (answers.length === 0 || answers.some(one => before.includes(one))) return
       ask({ address: service!, device }, owners => {
+        // Meanwhile the peer may have given the group up, or found another host with its address.
+        if (serviceNow() !== service) return
         if (own === undefined) return learn(peer, device, owners)
         // The peer might have just died, and another host answered. So store the MAC address only if the peer's own address answers.
         if (owners.length > 0) askOwn(again => again.length > 0 && learn(peer, device, owners))

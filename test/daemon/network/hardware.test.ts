@@ -44,8 +44,8 @@ beforeEach(() => {
 })
 
 /** Beta as this node sees it; its group runs there while it lives. */
-function see(health: Peer['health'], boot: string): void {
-  const report = { claims: new Map([[web, { state: 'running' }]]) }
+function see(health: Peer['health'], boot: string, stranger = false): void {
+  const report = { claims: new Map([[web, { state: 'running', stranger }]]) }
   hardware.look(new Map([[beta, { node: beta, health, boot, report } as unknown as Peer]]))
 }
 const known = () => hardware.of(beta, 'eth0')
@@ -108,6 +108,13 @@ describe('from answers for a service address', () => {
     answerFor(other)
     replies(probes.all.at(-1)!, other)
     probes.all.at(-1)!.end()
+    expect(known()).toEqual([first])
+  })
+  test('an answer is not learnt if the peer has meanwhile found another host with that address', () => {
+    answerFor(other)
+    see('up', 'a', true)
+    replies(probes.all.at(-1)!, other)
+    if (probes.all.at(-1)!.name.includes('10.0.0.2')) replies(probes.all.at(-1)!, first)
     expect(known()).toEqual([first])
   })
   test('an additional answer is from another host', () => {
