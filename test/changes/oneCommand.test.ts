@@ -102,6 +102,15 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     await expectNoOutage('replace a node', 'alpha', 'beta')
   })
 
+  /** The typist keeps the edited file, which is the one error of the cluster. */
+  const untilTakenBack = name =>
+    untilStatus(
+      cluster.testbed.node(name),
+      'no error but the files of the typist',
+      ({ causes }) => causes.every(({ code, node }) => code === 'FILES' && node !== name),
+      60_000,
+    )
+
   test.for(['alpha', 'beta'])('push on %s of a line that does not run is taken back on all nodes', async typist => {
     await cluster.reset(pair)
     const [alpha, other] = [cluster.testbed.node('alpha'), typist === 'alpha' ? 'beta' : 'alpha']
@@ -114,7 +123,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
       expect.stringContaining('svc::db'),
       haresources,
     ])
-    await cluster.untilWell(other)
+    await untilTakenBack(other)
     for (const node of ['alpha', 'beta']) expect((await statusOf(node)).groups[0]!.line).not.toContain('svc::db')
     expect([calls(alpha), cluster.lostProbes()]).toEqual([['start web', 'start db', 'stop db'], 0])
     behave(alpha, 'db.start-fails')
@@ -148,7 +157,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     misbehave(beta, 'db.start-fails')
     cluster.edit('alpha', 'haresources', () => `${haresources}${mail} svc::db\n`)
     expect(await type('alpha', 'tandem push --yes', 4)).toMatch(/no luck with db.*the cluster is in the old state/s)
-    await cluster.untilWell('beta')
+    await untilTakenBack('beta')
     expect([serves(alpha, 'db'), cluster.read('beta', 'haresources'), cluster.lostProbes()]).toEqual([true, before, 0])
     behave(beta, 'db.start-fails')
   })
@@ -169,7 +178,7 @@ describe('changes of a running cluster', { ...needs(...forCluster), timeout: 180
     misbehave(cluster.testbed.node('alpha'), 'db.start-fails')
     cluster.edit('alpha', 'haresources', text => `${text.replace('svc::web', 'svc::web svc::db')}${mail} svc::extra\n`)
     expect(await type('alpha', 'tandem push --yes', 4)).toContain('the cluster is in the old state')
-    await cluster.untilWell('beta')
+    await untilTakenBack('beta')
     expect([calls(cluster.testbed.node('beta')), cluster.read('beta', 'haresources')]).toEqual([
       ['start extra', 'stop extra'],
       haresources,

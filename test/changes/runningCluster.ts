@@ -111,7 +111,7 @@ export async function openCluster(): Promise<RunningCluster> {
       mount --bind ${node.stateDir} /var/lib/tandem
       rm -f /usr/bin/systemctl /root/.ssh/* /etc/hosts
       printf %s "$1" >/usr/bin/systemctl; chmod 755 /usr/bin/systemctl
-      ln -s ${node.host.dir}/svc /etc/svc
+      ln -s ${node.host.dir}/svc /etc/svc-knobs
       cd ${testbed.dir}
       cp hosts /etc/hosts; cp key /root/.ssh/id_ed25519; cp key.pub /root/.ssh/authorized_keys
       echo "* $(cat key.pub)" >/root/.ssh/known_hosts

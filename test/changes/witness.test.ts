@@ -89,7 +89,7 @@ describe('a witness', { ...needs(...forCluster), timeout: 180_000 }, () => {
         sed 's/10.77.0.\\([12]\\)$/10.77.0.5\\1/' web/ha.cf >other/ha.cf; printf %s "$3" >other/authkeys
         for name in other web; do systemctl enable --now tandem-witness@$name; done`,
         `${haCf}witness gamma`,
-        cluster.read('alpha', 'authkeys'),
+        (await cluster.type('alpha', 'tandem key witness gamma')).output,
         key('7'),
       )
       for (const name of ['alpha', 'beta']) await type(name, 'tandem reload')

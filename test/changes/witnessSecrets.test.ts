@@ -113,8 +113,6 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
     for (const command of ['push', 'key rotate', 'node remove beta'])
       expect(await type('gamma', `tandem ${command} --yes`, 4)).toContain('type the command on alpha or beta')
 
-    // The way back, as the changelog has it: the last release compares the fence lines.
-    await type('alpha', wayBack)
     await rebootWith('gamma', 'earlier')
     await type('alpha', 'tandem push --yes')
     await rebootWith('beta', 'earlier')
@@ -141,7 +139,7 @@ describe('a witness', { ...needs(...forCluster, history(latestRelease)), timeout
 
   test('gets a key of its own from a rotation, loses no answer, and can go back to the last release', async () => {
     await cluster.reset(withWitness, [], key('5'))
-    expect(await type('alpha', 'tandem status', 1)).toMatch(/gamma has the key of the nodes.*tandem key rotate/s)
+    expect(await type('alpha', 'tandem status', 6)).toMatch(/gamma has the key of the nodes.*tandem key rotate/s)
     expect(await type('alpha', 'tandem push --yes')).toMatch(/keeps one key.*type: tandem key rotate/)
     for (const name of ['beta', 'alpha']) {
       expect(await type(name, 'tandem key rotate --yes')).toContain('gamma has a key of its own')

@@ -1,7 +1,9 @@
 /** One host is the witness of two pairs, with the same address and port. It runs the command of tandem-witness@.service twice. */
+
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'vitest'
+import { keyOfWitness } from '../files/witnessKey.ts'
 import {
   configure,
   key,
@@ -40,7 +42,7 @@ test('the active nodes of both pairs lose their power: the witness gives its vot
     for (const node of all) {
       configure(node, {
         haCf,
-        authkeys: key(`${at + 1}`),
+        authkeys: node === witness ? keyOfWitness(key(`${at + 1}`), 'gamma') : key(`${at + 1}`),
         ...(node !== witness && { haresources: `${name}1 svc::${name}\n` }),
       })
       startDaemon(testbed, node)

@@ -195,12 +195,14 @@ export function configure(node: TestNode, { haCf, haresources, authkeys, agentsI
   write('authkeys', authkeys ?? (isWitness ? keyOfWitness(key('5'), node.name) : key('5')), 0o600)
   if (agentsIni === undefined) rmSync(join(node.configDir, 'agents.ini'), { force: true })
   else write('agents.ini', agentsIni, 0o600)
-  write('resource.d/svc', svcScript, 0o755)
+  // A script that is being started cannot be written.
+  if (readText(join(node.configDir, 'resource.d/svc')) !== svcScript) write('resource.d/svc', svcScript, 0o755)
+  else chmodSync(join(node.configDir, 'resource.d/svc'), 0o755)
 }
 
 /** `svc::web` runs while the file svc/web.up exists. Files such as svc/web.start-fails simulate faults, see `misbehave`. */
 const svcScript = `#!/bin/sh
-cd "$HA_DIR/../svc" || exit 1
+cd "$HA_DIR/../svc" 2>/dev/null || cd /etc/svc-knobs || exit 1
 [ "$2" = status ] || echo "$2 $1" >>calls
 [ -e "$1.$2-hangs" ] && sleep 600
 [ -e "$1.$2-slow" ] && sleep 3
